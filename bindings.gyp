@@ -1,114 +1,70 @@
+# Everything native that a release has: the addons, knot, vagga. Debug and sanitizer builds, unit tests and fuzzers are
+# those of CMakeLists.txt, from the same sources.
 {
   "target_defaults": {
     "default_configuration": "Release",
-    "defines": ["NAPI_VERSION=8", "NODE_ADDON_API_DISABLE_CPP_EXCEPTIONS", "NODE_ADDON_API_DISABLE_DEPRECATED"],
-    "include_dirs": ["native", "<!@(node -p \"require('node-addon-api').include_dir\")"],
-    "cflags_cc!": ["-std=gnu++17", "-std=gnu++20", "-fno-rtti"],
-    "cflags_cc": ["-std=c++20", "-fno-exceptions", "-fvisibility=hidden", "-Wall", "-Wextra", "-Werror", "-Wno-missing-field-initializers", "-Wno-cast-function-type"],
+    "defines": ["_GNU_SOURCE"],
+    "include_dirs": ["native"],
+    "cflags_cc!": ["-std=gnu++17", "-std=gnu++20"],
+    "cflags_cc": ["-include", "base/precompiled.hpp", "-std=c++20", "-fno-exceptions", "-fno-rtti", "-fvisibility=hidden", "-Wall", "-Wextra", "-Werror", "-Wno-missing-field-initializers", "-Wno-cast-function-type"],
     "cflags!": ["-fno-omit-frame-pointer"],
-    "configurations": { "Release": { "cflags": ["-O2"] } }
+    "cflags": ["-ffunction-sections", "-fdata-sections"],
+    "configurations": { "Release": { "cflags": ["-O2"] } },
+    "target_conditions": [
+      ["_type==\"loadable_module\"", {
+        "defines": ["NAPI_VERSION=8", "NODE_ADDON_API_DISABLE_CPP_EXCEPTIONS", "NODE_ADDON_API_DISABLE_DEPRECATED", "NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS"],
+        "include_dirs": ["<!@(node -p \"require('node-addon-api').include_dir\")"]
+      }],
+      # Static: nothing of the host's libraries is needed, or kept in memory per container.
+      ["_type==\"executable\"", {
+        "ldflags!": ["-rdynamic"],
+        "ldflags": ["-static", "-Wl,--gc-sections", "-s"]
+      }]
+    ]
   },
   "targets": [
     {
+      "target_name": "container_core",
+      "type": "static_library",
+      "sources": ["<!@(node scripts/batches.mjs container_core native/container --without addon)"]
+    },
+    {
       "target_name": "container",
-      "defines": ["_GNU_SOURCE"],
-      "sources": [
-        "native/container/addon.cc",
-        "native/container/addon_layers.cc",
-        "native/container/addon_namespaces.cc",
-        "native/container/addon_network.cc",
-        "native/container/addon_spec.cc",
-        "native/container/addon_terminal.cc",
-        "native/container/addon_tree.cc",
-        "native/container/bridge.cc",
-        "native/container/capabilities.cc",
-        "native/container/cgroup.cc",
-        "native/container/channel.cc",
-        "native/container/child.cc",
-        "native/container/clone.cc",
-        "native/container/descriptors.cc",
-        "native/container/ending.cc",
-        "native/container/fill.cc",
-        "native/container/folder.cc",
-        "native/container/identity.cc",
-        "native/container/init.cc",
-        "native/container/layers.cc",
-        "native/container/limits.cc",
-        "native/container/listening.cc",
-        "native/container/mounts.cc",
-        "native/container/namespaces.cc",
-        "native/container/netlink.cc",
-        "native/container/network.cc",
-        "native/container/overlay.cc",
-        "native/container/packet_filter.cc",
-        "native/container/path.cc",
-        "native/container/probe.cc",
-        "native/container/replace.cc",
-        "native/container/seccomp.cc",
-        "native/container/sockets.cc",
-        "native/container/special.cc",
-        "native/container/start.cc",
-        "native/container/test_network.cc",
-        "native/container/tree.cc"
-      ]
+      "dependencies": ["container_core"],
+      "sources": ["<!@(node scripts/batches.mjs container native/container --only addon)"]
     },
     {
       "target_name": "hash",
-      "defines": ["_GNU_SOURCE"],
-      "sources": [
-        "native/hash/addon.cc",
-        "native/hash/beneath.cc",
-        "native/hash/blake2b.cc",
-        "native/hash/blake2b_simd.cc",
-        "native/hash/file_list.cc",
-        "native/hash/fill.cc",
-        "native/hash/folder_names.cc",
-        "native/hash/jobs.cc",
-        "native/hash/read_ahead.cc"
-      ]
+      "sources": ["<!@(node scripts/batches.mjs hash native/hash)"]
     },
     {
       "target_name": "scanner",
-      "defines": ["_GNU_SOURCE"],
+      "sources": ["<!@(node scripts/batches.mjs scanner native/history native/scanner)"]
+    },
+    {
+      "target_name": "knot",
+      "type": "executable",
+      "dependencies": ["container_core"],
+      "sources": ["<!@(node scripts/batches.mjs knot native/knot --without early_signals)"]
+    },
+    {
+      "target_name": "early-signals",
+      "product_extension": "so",
       "sources": [
-        "native/history/plan.cc",
-        "native/history/series.cc",
-        "native/history/snapshot.cc",
-        "native/scanner/addon.cc",
-        "native/scanner/addon_objects.cc",
-        "native/scanner/cgroup_files.cc",
-        "native/scanner/cgroup_identity.cc",
-        "native/scanner/cgroup_mounts.cc",
-        "native/scanner/cgroups.cc",
-        "native/scanner/cpu_stat.cc",
-        "native/scanner/disks.cc",
-        "native/scanner/file_systems.cc",
-        "native/scanner/hardware_sensors.cc",
-        "native/scanner/kept_file.cc",
-        "native/scanner/labels_json.cc",
-        "native/scanner/load_average.cc",
-        "native/scanner/md_arrays.cc",
-        "native/scanner/mem_info.cc",
-        "native/scanner/memory_share.cc",
-        "native/scanner/meta.cc",
-        "native/scanner/net_counters.cc",
-        "native/scanner/net_interfaces.cc",
-        "native/scanner/net_snmp6.cc",
-        "native/scanner/open_files.cc",
-        "native/scanner/own_metrics.cc",
-        "native/scanner/pressure.cc",
-        "native/scanner/process_files.cc",
-        "native/scanner/process_sums.cc",
-        "native/scanner/processes.cc",
-        "native/scanner/scan.cc",
-        "native/scanner/scan_thread_end.cc",
-        "native/scanner/series_table.cc",
-        "native/scanner/socket_stat.cc",
-        "native/scanner/socket_table.cc",
-        "native/scanner/stall_watch.cc",
-        "native/scanner/uptime.cc",
-        "native/scanner/values_file.cc",
-        "native/scanner/vm_stat.cc"
+        "native/knot/early_signals.cc"
+      ]
+    },
+    {
+      "target_name": "vagga",
+      "type": "executable",
+      "dependencies": ["container_core"],
+      "sources": ["<!@(node scripts/batches.mjs vagga native/vagga)"]
+    },
+    {
+      "target_name": "vagga-network",
+      "type": "executable",
+      "sources": [
+        "native/network/main.cc"
       ]
     }
   ]

@@ -1,5 +1,5 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,17 +7,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { packageRoot } from '../src/native/load.ts';
 import { createScanner } from '../src/native/scanner.ts';
 import { buildReplay, packKeys, parseCorpus, type RecordedSeries, readCorpus } from './corpus/corpus.ts';
+import { cpuUsOf, type Memory, type Monitor, memoryOf, startNetdata, startNodeExporter } from './monitors.ts';
+import { Peers } from './peers.ts';
 import { type BenchRow, benchRow } from './row.ts';
 
 const programs = 20;
 const countersEach = 500;
-/** Caches, first scans and the JIT are not what a daemon costs in the long run. */
+/** Time for caches, first scans and the JIT compiler, which do not count for a long-running daemon. */
 const warmUpMs = 20_000;
 const measuredMs = 60_000;
-/** What everybody is asked for at: the agent's own period. */
+/** The agent's default interval, which the other programs use too. */
 const periodMs = 2_000;
-const ticksPerSecond = 100;
-/** Until the last of the children has become what it is to be. */
+/** Time until the last child has executed its program. */
 const settleMs = 500;
 const mib = 1024 * 1024;
 const agentPort = 28_379;
@@ -25,26 +26,21 @@ const exporterPort = 29_100;
 const netdataPort = 29_999;
 
 interface Cost {
-  /** Of one core. */
+  /** Share of one core. */
   readonly cpuShare: number;
   readonly memory: Memory;
   readonly metrics: number;
 }
 
-/** Resident, MiB. `files`: pages of programs and libraries, clean and shared with others that run them. */
-interface Memory {
-  readonly all: number;
-  readonly files: number;
-}
-
 /**
- * The agent with 10 000 exported metrics that move as recorded ones did, a full hour of them behind it, an open page and
- * carbon on, for a minute; in the same minute, where Debian's packages are there, node_exporter scraped as often, and
- * netdata at its own second.
+ * Measures the agent for a minute with 10 000 exported metrics that change like recorded ones, a full hour of history,
+ * an open page and carbon. Its peers are Debian's node_exporter, queried at the same interval, and netdata with its own
+ * interval of a second.
  */
 export async function measure(): Promise<readonly BenchRow[]> {
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-bench-'));
   const children: ChildProcess[] = [];
+  const monitors = new Map<string, Monitor>();
   const sink = createServer((socket) => void socket.resume().on('error', () => {})).listen(0, '127.0.0.1');
   const launch = (command: string, words: readonly string[], env: NodeJS.ProcessEnv = process.env): ChildProcess => {
     const child = spawn(command, words, { env, stdio: 'ignore' });
@@ -65,31 +61,43 @@ export async function measure(): Promise<readonly BenchRow[]> {
     const words = agentWords(folder, carbonPort);
     await fillHour(folder);
     const agent = launch(process.execPath, words);
-    const exporter = has('prometheus-node-exporter')
-      ? launch('prometheus-node-exporter', [`--web.listen-address=127.0.0.1:${exporterPort}`])
-      : null;
-    const netdata = has('netdata') ? launch('netdata', netdataWords(folder)) : null;
+    const peers = new Peers<Cost>();
+    const starts = {
+      node_exporter: () => startNodeExporter(exporterPort),
+      netdata: () => startNetdata(netdataPort, folder),
+    };
+    for (const [name, start] of Object.entries(starts)) {
+      await peers.attempt(name, async () => monitors.set(name, await start()));
+    }
     await answers(`http://127.0.0.1:${agentPort}/status`);
     const page = new WebSocketClient(agentPort);
     const scrapes = setInterval(() => {
       for (const each of exports) each.write();
-      if (exporter !== null) void fetch(`http://127.0.0.1:${exporterPort}/metrics`).then((reply) => reply.text());
+      void peers.attempt('node_exporter', () => monitors.get('node_exporter')?.scrape());
     }, periodMs);
     try {
       await sleep(warmUpMs);
-      const before = [agent, exporter, netdata].map((child) => (child === null ? 0 : ticks(child)));
+      const before = cpuUsOf(agent);
+      const ofPeers = new Map<string, number>();
+      for (const [name, monitor] of monitors) {
+        await peers.attempt(name, () => ofPeers.set(name, monitor.cpuUs()));
+      }
       await sleep(measuredMs);
-      const cost = async (index: number, child: ChildProcess, metrics: Promise<number>): Promise<Cost> => ({
-        cpuShare: (ticks(child) - (before[index] ?? 0)) / ticksPerSecond / (measuredMs / 1000),
-        memory: memory(child),
-        metrics: await metrics,
-      });
+      const cpuShare = (us: number): number => us / 1000 / measuredMs;
       const status = await agentStatus();
-      const own = await cost(0, agent, Promise.resolve(status.health.series));
+      const own = {
+        cpuShare: cpuShare(cpuUsOf(agent) - before),
+        memory: memoryOf(agent),
+        metrics: status.health.series,
+      };
       if (own.metrics < programs * countersEach) throw new Error(`the agent knows ${own.metrics} metrics only`);
-      const peers: (readonly [string, Cost])[] = [];
-      if (exporter !== null) peers.push(['node_exporter', await cost(1, exporter, exporterMetrics())]);
-      if (netdata !== null) peers.push(['netdata', await cost(2, netdata, netdataMetrics())]);
+      for (const [name, monitor] of monitors) {
+        await peers.measure(name, async () => ({
+          cpuShare: cpuShare(monitor.cpuUs() - (ofPeers.get(name) ?? 0)),
+          memory: monitor.memory(),
+          metrics: await monitor.metrics(),
+        }));
+      }
       if (page.messages < measuredMs / periodMs / 2) throw new Error(`the page got ${page.messages} messages only`);
       return rows(own, status, peers);
     } finally {
@@ -99,13 +107,14 @@ export async function measure(): Promise<readonly BenchRow[]> {
     }
   } finally {
     for (const child of children) child.kill('SIGKILL');
+    for (const monitor of monitors.values()) await monitor.stop();
     sink.close();
     await sleep(500);
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-function rows(own: Cost, status: AgentStatus, peers: readonly (readonly [string, Cost])[]): readonly BenchRow[] {
+function rows(own: Cost, status: AgentStatus, peers: Peers<Cost>): readonly BenchRow[] {
   const perMetric = ({ cpuShare, metrics }: Cost): number => (cpuShare * 1e6) / metrics;
   const bench = 'agent';
   const { historyBytes, historySamples } = status.health;
@@ -116,33 +125,26 @@ function rows(own: Cost, status: AgentStatus, peers: readonly (readonly [string,
     benchRow({ bench, figure: `resident memory, ${what}`, value: own.memory.all, unit: 'MiB' }, { maxValue: 100 }),
     benchRow({ bench, figure: 'of it clean pages of programs and libraries', value: own.memory.files, unit: 'MiB' }),
     benchRow({ bench, figure: 'of it the coded history, without keys', value: historyBytes / mib, unit: 'MiB' }),
-    ...peers.flatMap(([peer, cost]) => [
-      benchRow({
-        ...{ bench, figure: `CPU per metric (${peer} has ${cost.metrics})`, unit: 'µs/s' },
-        ...{ value: perMetric(own), peer, peerValue: perMetric(cost) },
-      }),
-      benchRow({
-        bench,
-        figure: 'resident memory',
-        unit: 'MiB',
-        value: own.memory.all,
-        peer,
-        peerValue: cost.memory.all,
-      }),
-    ]),
+    ...['node_exporter', 'netdata'].flatMap((peer) => {
+      const [cost] = peers.values(peer);
+      const figure = `CPU per metric${cost === undefined ? '' : ` (${peer} has ${cost.metrics})`}`;
+      const resident = { bench, figure: 'resident memory', value: own.memory.all, unit: 'MiB' };
+      return [
+        peers.row({ bench, figure, value: perMetric(own), unit: 'µs/s' }, peer, perMetric),
+        peers.row(resident, peer, ({ memory }) => memory.all),
+      ];
+    }),
   ];
 }
 
-const has = (program: string): boolean => spawnSync(program, ['--version']).error === undefined;
-
 interface Exported {
   readonly path: string;
-  /** The next sample of each metric. */
+  /** Writes the next sample of each metric. */
   write(): void;
   close(): void;
 }
 
-/** By SeriesKind. */
+/** Indexed by SeriesKind. */
 const metaTypes = ['counter 8', 'level 8 signed', 'level 8 float'] as const;
 
 function exported(path: string, program: number, corpus: readonly RecordedSeries[]): Exported {
@@ -156,7 +158,7 @@ function exported(path: string, program: number, corpus: readonly RecordedSeries
   const lines = series.map(({ kind }, index) => `${metaTypes[kind]}: {"metric":"m${index}","group":"bench"}\n`);
   writeFileSync(`${path}.meta`, lines.join(''));
   const fd = openSync(`${path}.values`, 'r+');
-  // Another place of the hour for each: no two programs move together.
+  // Each program starts at another time of the recorded hour, so that their metrics do not change together.
   let scan = program * 90;
   return {
     path,
@@ -171,7 +173,7 @@ function exported(path: string, program: number, corpus: readonly RecordedSeries
   };
 }
 
-/** The hour before: for each series that a scan sees now, as many samples as an agent would have. */
+/** Creates the previous hour of history: for each current series as many samples as an agent would have. */
 async function fillHour(folder: string): Promise<void> {
   await sleep(settleMs);
   const scanner = createScanner();
@@ -197,33 +199,6 @@ function agentWords(folder: string, carbonPort: number): readonly string[] {
   ];
 }
 
-/** In the foreground, on loopback, with its state in the folder, asking nobody else. */
-function netdataWords(folder: string): readonly string[] {
-  const config = join(folder, 'netdata.conf');
-  const dirs = ['cache', 'lib', 'netdata-log'].map((name) => join(folder, name));
-  for (const dir of dirs) mkdirSync(dir);
-  const [cache, lib, log] = dirs;
-  writeFileSync(
-    config,
-    `[global]\n run as user = root\n[directories]\n cache = ${cache}\n lib = ${lib}\n log = ${log}\n[db]\n mode = ram\n retention = 3600\n[web]\n bind to = 127.0.0.1\n default port = ${netdataPort}\n[registry]\n enabled = no\n[cloud]\n enabled = no\n`,
-  );
-  return ['-D', '-c', config];
-}
-
-/** proc_pid_stat(5), fields 14 to 17: with the children that were waited for. */
-function ticks(child: ChildProcess): number {
-  const text = readFileSync(`/proc/${child.pid}/stat`, 'latin1');
-  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  return [11, 12, 13, 14].reduce((sum, at) => sum + Number(fields[at]), 0);
-}
-
-/** proc_pid_status(5). */
-function memory(child: ChildProcess): Memory {
-  const status = readFileSync(`/proc/${child.pid}/status`, 'utf8');
-  const field = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(status)?.[1]) / 1024;
-  return { all: field('VmRSS'), files: field('RssFile') };
-}
-
 async function answers(url: string): Promise<void> {
   for (let attempt = 0; attempt < 100; attempt++) {
     const fine = await fetch(url).then(
@@ -236,24 +211,19 @@ async function answers(url: string): Promise<void> {
   throw new Error(`${url} does not answer`);
 }
 
-const text = async (url: string): Promise<string> => (await fetch(url)).text();
+async function text(url: string): Promise<string> {
+  return (await fetch(url)).text();
+}
 
 interface AgentStatus {
   readonly health: { readonly series: number; readonly historyBytes: number; readonly historySamples: number };
 }
 
-const agentStatus = async (): Promise<AgentStatus> =>
-  JSON.parse(await text(`http://127.0.0.1:${agentPort}/status`)) as AgentStatus;
-
-const exporterMetrics = async (): Promise<number> =>
-  (await text(`http://127.0.0.1:${exporterPort}/metrics`)).match(/^[^#\n].*$/gm)?.length ?? 0;
-
-async function netdataMetrics(): Promise<number> {
-  const all = await text(`http://127.0.0.1:${netdataPort}/api/v1/allmetrics?format=prometheus`);
-  return all.match(/^[^#\n].*$/gm)?.length ?? 0;
+async function agentStatus(): Promise<AgentStatus> {
+  return JSON.parse(await text(`http://127.0.0.1:${agentPort}/status`)) as AgentStatus;
 }
 
-/** The page's stream, read and thrown away by another process: its cost is not the agent's. */
+/** Reads the page's stream in another process, so that the cost of reading does not count for the agent. */
 class WebSocketClient {
   messages = 0;
   readonly #child: ChildProcess;

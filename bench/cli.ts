@@ -5,7 +5,7 @@ import { type BenchRow, benchRow, median } from './row.ts';
 
 const rounds = 25;
 
-/** Commands that need not load a part do not load it: help within 1.5 × of an empty Node. */
+/** Simple commands load only what they need, so `help` takes at most 1.5 × as long as an empty Node.js program. */
 export async function measure(): Promise<readonly BenchRow[]> {
   const program = join(packageRoot(), 'bin', 'stellwerk.js');
   const commands = {
@@ -14,7 +14,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
     'vagga --help': [program, 'vagga', '--help'],
   };
   const times = new Map<string, number[]>(Object.keys(commands).map((name) => [name, []]));
-  // Interleaved, so that a noisy minute hits all of them alike.
+  // Runs the commands in turns, so that other load affects all of them equally.
   for (let round = 0; round < rounds; round++) {
     for (const [name, args] of Object.entries(commands)) {
       const start = process.hrtime.bigint();

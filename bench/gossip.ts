@@ -1,28 +1,29 @@
+import { seeded } from '../src/base/random.ts';
 import { type GossipConfig, lan } from '../src/cluster/gossip/config.ts';
 import { encode } from '../src/cluster/wire/encode.ts';
 import { acquaint } from '../src/sim/acquainted.ts';
 import { gossipOnly } from '../src/sim/gossip-only.ts';
-import { seeded } from '../src/sim/random.ts';
-import { type Machine, type SimNode, type StepNode, type World, world } from '../src/sim/world.ts';
+import type { Machine, SimNode, StepNode, World } from '../src/sim/model.ts';
+import { world } from '../src/sim/world.ts';
 import { type BenchRow, benchRow, median } from './row.ts';
 
 const nodes = 1_000;
 const slowNodes = nodes / 20;
 const crashes = 10;
 const second = 1_000;
-/** Probing and its timers have come into step by then. */
+/** By then the timers for probes have settled. */
 const warmUpMs = 3 * second;
 const restMs = 4 * second;
-/** At most: it ends when all know of all crashes. */
+/** Upper limit; the run ends when all nodes know of all crashes. */
 const slowMs = 22 * second;
-/** Every so many packets of a kind are encoded for their size. */
+/** One of this many packets of each kind is encoded to determine its size. */
 const sampleEvery = 64;
 /** "SWK", format, cluster, MAC: src/cluster/wire/authenticate.ts. */
 const sealBytes = 28;
 
 /**
- * Our machine with the numbers of memberlist's DefaultLANConfig (its config.go) where they differ: one probe a second,
- * no word of third parties in acks, full state exchange every 30 s × 6 for a thousand nodes, the dead left alone.
+ * Our state machine with the values of memberlist's DefaultLANConfig (config.go): one probe a second, no reports about
+ * other nodes in acks, a full state exchange every 30 s × 6 for a thousand nodes, and no probes of dead nodes.
  */
 const memberlistLan: Partial<GossipConfig> = {
   mostProbesPerRound: 1,
@@ -31,18 +32,21 @@ const memberlistLan: Partial<GossipConfig> = {
   deadProbeIntervalMs: 3_600 * second,
 };
 
-/** memberlist's util.go: suspicion timeout = mult × log10(n) × interval; SWIM, 3: the first probe is e/(e−1) rounds off. */
+/**
+ * memberlist's util.go: suspicion timeout = mult × log10(n) × interval. SWIM, section 3: the first probe takes e/(e−1)
+ * rounds on average.
+ */
 const formulaMs = (Math.E / (Math.E - 1)) * 1_000 + 1_000 + 4 * Math.log10(nodes) * 1_000;
 
 interface Watched {
   readonly machine: Machine;
-  /** Id of who is held for dead → indices of who holds it. */
+  /** Id of a node that is considered dead → indices of the nodes that do so. */
   readonly heldDead: ReadonlyMap<string, ReadonlySet<number>>;
-  /** How often a node came to be held for dead by somebody who does not stand still himself. */
+  /** How often a node was declared dead by a node that was not paused. */
   readonly burials: ReadonlyMap<string, number>;
 }
 
-/** The machine with an eye on who calls whom dead. */
+/** The state machine, which also records which nodes declare others dead. */
 function watched(indexOf: (id: string) => number, isSlow: (index: number) => boolean): Watched {
   const heldDead = new Map<string, Set<number>>();
   const burials = new Map<string, number>();
@@ -70,10 +74,10 @@ function watched(indexOf: (id: string) => number, isSlow: (index: number) => boo
 interface Figures {
   readonly restBytesPerSecond: number;
   readonly slowBytesPerSecond: number;
-  /** Of each crash; infinite: not in time. */
+  /** One value for each crash; infinite: not detected in time. */
   readonly firstMs: readonly number[];
   readonly allMs: readonly number[];
-  /** Of nodes that were well, called dead by nodes that were well. */
+  /** Healthy nodes that were declared dead by healthy nodes. */
   readonly wronglyBuried: number;
   readonly slowBuried: number;
   readonly nodeHours: number;
@@ -86,7 +90,12 @@ function run(config: Partial<GossipConfig>, loss: number, seed: number): Figures
   const { machine, heldDead, burials } = watched((id) => indices.get(id) ?? -1, isSlow);
   const traffic = byteCounter();
   const sim = world({
-    ...{ seed, nodes, machine, checked: false, clocksFromZero: true, gossip: { ...lan, ...config } },
+    seed,
+    nodes,
+    machine,
+    checked: false,
+    clocksFromZero: true,
+    gossip: { ...lan, ...config },
     weather: { loss, duplication: 0, delayMs: [0.2, 2] },
     onSend: traffic.count,
   });
@@ -130,8 +139,8 @@ function run(config: Partial<GossipConfig>, loss: number, seed: number): Figures
 }
 
 /**
- * Stands still for 2 to 8 s, goes on for 0.5 to 2 s, and so on, as in the experiments of Lifeguard (Dadgar, Phillips,
- * Currey 2018, section V): a process without processor time, whose socket fills meanwhile.
+ * Pauses for 2 to 8 s, runs for 0.5 to 2 s, and repeats this, as in the experiments of Lifeguard (Dadgar, Phillips,
+ * Currey 2018, section V). This simulates a process without processor time, whose socket buffer fills in the meantime.
  */
 function stumble(sim: World, node: SimNode, chance: () => number): void {
   const stillMs = 2 * second + chance() * 6 * second;
@@ -139,7 +148,7 @@ function stumble(sim: World, node: SimNode, chance: () => number): void {
   sim.at(sim.nowMs() + stillMs + 500 + chance() * 1_500, () => stumble(sim, node, chance));
 }
 
-/** Counts packets by kind; encodes each so many for the mean size of its kind. */
+/** Counts packets by kind, and encodes some of them for their mean size. */
 function byteCounter() {
   let kinds = new Map<string, { packets: number; sampled: number; bytes: number }>();
   return {
@@ -162,7 +171,10 @@ function byteCounter() {
   };
 }
 
-/** A crash among a thousand nodes, found by our numbers and by memberlist's, under the same faults. */
+/**
+ * Compares how fast a crash among a thousand nodes is detected with our settings and with memberlist's, under the same
+ * faults.
+ */
 export async function measure(): Promise<readonly BenchRow[]> {
   const rows: BenchRow[] = [];
   const cpu = process.cpuUsage();
@@ -185,48 +197,76 @@ function rowsOf(under: string, own: Figures, theirs: Figures): BenchRow[] {
   return [
     benchRow(
       {
-        ...{ bench, figure: `crash to the first that calls it dead, median of ${crashes}, ${slow}`, unit: 's' },
-        ...{ value: seconds(own.firstMs), peer, peerValue: seconds(theirs.firstMs) },
+        bench,
+        figure: `crash to the first that calls it dead, median of ${crashes}, ${slow}`,
+        unit: 's',
+        value: seconds(own.firstMs),
+        peer,
+        peerValue: seconds(theirs.firstMs),
       },
       { maxRatio: 1 },
     ),
     benchRow(
       {
-        ...{ bench, figure: `the same beside the published formula`, unit: 's' },
-        ...{ value: seconds(own.firstMs), peer: 'SWIM and memberlist’s formulas', peerValue: formulaMs / second },
+        bench,
+        figure: `the same beside the published formula`,
+        unit: 's',
+        value: seconds(own.firstMs),
+        peer: 'SWIM and memberlist’s formulas',
+        peerValue: formulaMs / second,
       },
       { maxRatio: 1 },
     ),
     benchRow(
       {
-        ...{ bench, figure: `crash to all who are well knowing it, median of ${crashes}, ${slow}`, unit: 's' },
-        ...{ value: seconds(own.allMs), peer, peerValue: seconds(theirs.allMs) },
+        bench,
+        figure: `crash to all who are well knowing it, median of ${crashes}, ${slow}`,
+        unit: 's',
+        value: seconds(own.allMs),
+        peer,
+        peerValue: seconds(theirs.allMs),
       },
       { maxRatio: 1 },
     ),
     benchRow(
       {
-        ...{ bench, figure: `wrongly called dead, ${slow}`, unit: 'per node-hour' },
-        ...{ value: own.wronglyBuried / own.nodeHours, peer, peerValue: theirs.wronglyBuried / theirs.nodeHours },
+        bench,
+        figure: `wrongly called dead, ${slow}`,
+        unit: 'per node-hour',
+        value: own.wronglyBuried / own.nodeHours,
+        peer,
+        peerValue: theirs.wronglyBuried / theirs.nodeHours,
       },
       { maxValue: theirs.wronglyBuried / theirs.nodeHours },
     ),
     benchRow({
-      ...{ bench, figure: `of those that stand still, called dead, ${slow}`, unit: 'times' },
-      ...{ value: own.slowBuried, peer, peerValue: theirs.slowBuried },
+      bench,
+      figure: `of those that stand still, called dead, ${slow}`,
+      unit: 'times',
+      value: own.slowBuried,
+      peer,
+      peerValue: theirs.slowBuried,
     }),
     benchRow(
       {
-        ...{ bench, figure: `sent at rest, ${where}`, unit: 'bytes/s per node' },
-        ...{ value: own.restBytesPerSecond, peer, peerValue: theirs.restBytesPerSecond },
+        bench,
+        figure: `sent at rest, ${where}`,
+        unit: 'bytes/s per node',
+        value: own.restBytesPerSecond,
+        peer,
+        peerValue: theirs.restBytesPerSecond,
       },
-      // spec/cantal.md 6.3: 15 to 30 kB/s, whatever the size.
+      // The traffic of a node must stay below this, whatever the size of the cluster.
       { maxValue: 15_000 },
     ),
     benchRow(
       {
-        ...{ bench, figure: `sent, ${slow}`, unit: 'bytes/s per node' },
-        ...{ value: own.slowBytesPerSecond, peer, peerValue: theirs.slowBytesPerSecond },
+        bench,
+        figure: `sent, ${slow}`,
+        unit: 'bytes/s per node',
+        value: own.slowBytesPerSecond,
+        peer,
+        peerValue: theirs.slowBytesPerSecond,
       },
       { maxValue: 30_000 },
     ),

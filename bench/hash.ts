@@ -6,27 +6,33 @@ import { folderCache, type HashCache } from '../src/vagga/version/cache.ts';
 import { hashTree } from '../src/vagga/version/files.ts';
 import { compileSelection } from '../src/vagga/version/rules.ts';
 import { openStream } from '../src/vagga/version/stream.ts';
-import { type BenchRow, benchRow, median } from './row.ts';
+import { Peers } from './peers.ts';
+import { need } from './programs.ts';
+import { type BenchRow, median } from './row.ts';
 
-/** As a checkout with its dependencies has: a thousand folders, files of 0 to 4 KiB. */
+/** Similar to a checkout with its dependencies: a thousand folders with files of 0 to 4 KiB. */
 const small = { folders: 1_000, each: 100 };
 const large = { files: 4, mebibytes: 64 };
 const rounds = 3;
-/** Behind the last change of a file, until the cache trusts what it sees. */
+/** The cache is used only if the last change of a file is older than this. */
 const trustedAfterMs = 2_500;
 const threads = availableParallelism();
 
-/** Milliseconds on the clock, and of processors. */
+/** Elapsed time and processor time in milliseconds. */
 interface Cost {
   readonly time: number;
   readonly cpu: number;
 }
 
-type Way = () => Promise<Cost> | Cost;
+interface Measured {
+  readonly own: ReadonlyMap<string, readonly Cost[]>;
+  /** Also has our own ways. */
+  readonly peers: Peers<Cost>;
+}
 
 /**
- * The version of a step that takes a whole tree, from listing its folders to the hash, beside tools that hash each file:
- * those get their list from `find`, and neither sort it nor look at modes and owners.
+ * Computes the version of a step that uses a whole tree, from listing the folders to the hash. Compares it with tools
+ * that hash each file. These get their list from `find`, and neither sort it nor read modes and owners.
  */
 export async function measure(): Promise<readonly BenchRow[]> {
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-bench-hash-'));
@@ -50,51 +56,45 @@ export async function measure(): Promise<readonly BenchRow[]> {
       smallRows('cpu', 'one thread', 'b3sum', 1),
       smallRows('cpu', 'cache', 'one thread', 0.5),
       largeRows('time', 'threads', 'sha256sum', 1),
-      // These share their work out, file by file or even within one; ours is one hash of all.
+      // These programs hash files in parallel, or even parts of a file. Ours computes a single hash of all files.
       largeRows('time', 'threads', 'b2sum', null),
       largeRows('time', 'threads', 'b3sum', null),
       largeRows('cpu', 'one thread', 'b2sum', 1),
       largeRows('time', 'cache', 'threads', 0.1),
-    ].flat();
+    ];
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-/** `share`: files that xargs gives to one process at a time. */
-async function costs(
-  folder: string,
-  source: string,
-  share: number,
-  cache: HashCache,
-): Promise<ReadonlyMap<string, Cost>> {
-  const command = (program: string): string =>
-    `find ${join(folder, source)} -type f -print0 | xargs -0 -P ${threads} -n ${share} ${program}`;
-  const ways: Readonly<Record<string, Way>> = {
+/** `share`: number of files that xargs passes to one process. */
+async function costs(folder: string, source: string, share: number, cache: HashCache): Promise<Measured> {
+  const theirs = (program: string): Cost =>
+    pipeline(`find ${join(folder, source)} -type f -print0 | xargs -0 -P ${threads} -n ${share} ${need(program)}`);
+  const own: Readonly<Record<string, () => Promise<Cost>>> = {
     'one thread': () => ours(folder, source, 1),
     threads: () => ours(folder, source, threads),
     cache: () => ours(folder, source, threads, cache),
-    sha256sum: () => theirs(command('sha256sum')),
-    b2sum: () => theirs(command('b2sum')),
-    ...(has('b3sum') ? { b3sum: () => theirs(command('b3sum')) } : {}),
   };
-  const seen = new Map<string, Cost[]>(Object.keys(ways).map((name) => [name, []]));
-  // The first round warms the page cache and ours.
+  const values = new Map<string, Cost[]>(Object.keys(own).map((name) => [name, []]));
+  const peers = new Peers<Cost>();
+  // The first round is not counted; it fills the page cache and our own cache.
   for (let round = 0; round <= rounds; round++) {
-    for (const [name, run] of Object.entries(ways)) {
+    for (const [name, run] of Object.entries(own)) {
       const cost = await run();
-      if (round > 0) seen.get(name)?.push(cost);
+      if (round > 0) values.get(name)?.push(cost);
+    }
+    for (const name of ['sha256sum', 'b2sum', 'b3sum']) {
+      const cost = await peers.attempt(name, () => theirs(name));
+      if (round > 0 && cost !== undefined) await peers.measure(name, () => cost);
     }
   }
-  return new Map(
-    [...seen].map(([name, all]) => [
-      name,
-      { time: median(all.map(({ time }) => time)), cpu: median(all.map(({ cpu }) => cpu)) },
-    ]),
-  );
+  // Our own ways are compared with each other too.
+  for (const [name, costs] of values) for (const cost of costs) await peers.measure(name, () => cost);
+  return { own: values, peers };
 }
 
-function rowsOf(what: string, all: ReadonlyMap<string, Cost>) {
+function rowsOf(what: string, { own: values, peers }: Measured) {
   const words: Readonly<Record<string, string>> = {
     threads: `${threads} threads`,
     cache: 'nothing changed',
@@ -102,12 +102,11 @@ function rowsOf(what: string, all: ReadonlyMap<string, Cost>) {
     b2sum: `b2sum, xargs -P ${threads}`,
     b3sum: `b3sum, xargs -P ${threads}`,
   };
-  return (kind: keyof Cost, own: string, peer: string, maxRatio: number | null): readonly BenchRow[] => {
-    const [value, peerValue] = [all.get(own)?.[kind], all.get(peer)?.[kind]];
-    if (value === undefined || peerValue === undefined) return [];
+  return (kind: keyof Cost, own: string, peer: string, maxRatio: number | null): BenchRow => {
+    const of = (cost: Cost): number => cost[kind];
     const figure = `${kind === 'cpu' ? 'CPU' : 'time'} of ${what}, ${words[own] ?? own}`;
-    const row = { bench: 'hash', figure, value, unit: 'ms', peer: words[peer] ?? peer, peerValue };
-    return [benchRow(row, maxRatio === null ? undefined : { maxRatio })];
+    const row = { bench: 'hash', figure, value: median((values.get(own) ?? []).map(of)), unit: 'ms' };
+    return peers.row(row, peer, of, maxRatio === null ? undefined : { maxRatio }, words[peer]);
   };
 }
 
@@ -118,8 +117,8 @@ async function ours(folder: string, source: string, count: number, cache?: HashC
   return { time: Number(process.hrtime.bigint() - start) / 1e6, cpu: (user + system) / 1e3 };
 }
 
-/** By bash, whose `time` counts all processes of a pipeline. */
-function theirs(command: string): Cost {
+/** Uses bash, whose `time` includes all processes of a pipeline. */
+function pipeline(command: string): Cost {
   const script = `TIMEFORMAT='%3R %3U %3S'; time { ${command}; } > /dev/null`;
   const { status, stderr } = spawnSync('bash', ['-c', script], {
     encoding: 'utf8',
@@ -139,17 +138,17 @@ async function version(root: string, source: string, count: number, cache?: Hash
   const stop = await hashTree(
     stream,
     {
-      ...{
-        root,
-        source,
-        rootName: '/work',
-        form: 'copy',
-        preserveModes: false,
-        umask: 0o002,
-        ownerUid: -1,
-        ownerGid: -1,
-      },
-      ...{ uidMap: [], gidMap: [], judge: selection.judge },
+      root,
+      source,
+      rootName: '/work',
+      form: 'copy',
+      preserveModes: false,
+      umask: 0o002,
+      ownerUid: -1,
+      ownerGid: -1,
+      uidMap: [],
+      gidMap: [],
+      judge: selection.judge,
     },
     count,
     () => undefined,
@@ -181,8 +180,4 @@ function makeLarge(folder: string): void {
       writeFileSync(join(folder, `large-${index}`), block, { flag: 'a' });
     }
   }
-}
-
-function has(program: string): boolean {
-  return spawnSync(program, ['--version'], { stdio: 'ignore' }).status === 0;
 }

@@ -10,14 +10,17 @@ import { buildReplay, packKeys, parseCorpus, readCorpus } from './corpus/corpus.
 import { type BenchRow, benchRow, median } from './row.ts';
 
 const series = 10_000;
-/** An hour at 2 s. */
+/** An hour at intervals of 2 s. */
 const leastScans = 1800;
-/** The Gorilla paper's mean (Pelkonen et al., VLDB 2015, section 4.1), of other data: Facebook's, once a minute. */
+/**
+ * The mean in the Gorilla paper (Pelkonen et al., VLDB 2015, section 4.1), for other data: Facebook's, sampled once a
+ * minute.
+ */
 const gorillaPublished = 1.37;
 const rounds = 3;
 const mib = 1024 * 1024;
 
-/** As bench/yardsticks/history/replay.cc prints them. */
+/** As printed by bench/yardsticks/history/replay.cc. */
 interface Figures {
   readonly recorded: number;
   readonly recordedScans: number;
@@ -40,10 +43,10 @@ interface Figures {
 }
 
 /**
- * What an hour of 10 000 series costs: a real host's, recorded at 2 s, through the real store at full speed, and read
- * back bit by bit. The peers get the same samples: Gorilla's coding as in the paper, each series with its own stamps;
- * zlib the columns of 64-bit words, differences of neighbours already taken, whole: it could neither append nor be read
- * from the middle.
+ * The memory for an hour of 10 000 series, recorded on a real host at intervals of 2 s. They are written to the real
+ * store at full speed and compared bit by bit. The same samples are encoded as in the Gorilla paper, where each series
+ * has its own time stamps, and with zlib. zlib gets whole columns of 64-bit words as differences, so it could neither
+ * append samples nor read from the middle.
  */
 export async function measure(): Promise<readonly BenchRow[]> {
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-bench-'));
@@ -56,15 +59,21 @@ export async function measure(): Promise<readonly BenchRow[]> {
     const middle = (of: (figures: Figures) => number): number => median(runs.map(of));
     const what = `${series} series × ${first.scans} samples at 2 s, of ${first.recorded} × ${first.recordedScans} recorded ones`;
     const bytes = {
-      ...{ bench: 'history', figure: `bytes per sample, ${what}`, unit: 'B' },
+      bench: 'history',
+      figure: `bytes per sample, ${what}`,
+      unit: 'B',
       value: first.historyBytes / first.samples,
     };
     const append = {
-      ...{ bench: 'history', figure: 'append of a sample', unit: 'ns' },
+      bench: 'history',
+      figure: 'append of a sample',
+      unit: 'ns',
       value: middle(({ appendNanos }) => appendNanos),
     };
     const read = {
-      ...{ bench: 'history', figure: `read of one series' ${first.scans} samples`, unit: 'µs' },
+      bench: 'history',
+      figure: `read of one series' ${first.scans} samples`,
+      unit: 'µs',
       value: middle(({ readMicros }) => readMicros),
     };
     const thousand = middle(({ thousandMillis }) => thousandMillis);
@@ -98,15 +107,21 @@ export async function measure(): Promise<readonly BenchRow[]> {
         { maxValue: 50 },
       ),
       benchRow({
-        ...{ bench: 'history', figure: 'anomaly marker of a sample', unit: 'ns' },
+        bench: 'history',
+        figure: 'anomaly marker of a sample',
+        unit: 'ns',
         value: middle(({ watchNanos }) => watchNanos),
       }),
       benchRow({
-        ...{ bench: 'history', figure: 'samples it marks, with no fault put in', unit: '%' },
+        bench: 'history',
+        figure: 'samples it marks, with no fault put in',
+        unit: '%',
         value: first.watchMarkedPerMillion / 1e4,
       }),
       benchRow({
-        ...{ bench: 'history', figure: `faults it marks, of ${first.faults} (tenfold for 30 scans)`, unit: '%' },
+        bench: 'history',
+        figure: `faults it marks, of ${first.faults} (tenfold for 30 scans)`,
+        unit: '%',
         value: (first.faultsMarked / first.faults) * 100,
       }),
     ];
@@ -115,7 +130,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
   }
 }
 
-/** The same hour in an agent's scanner, asked as a page asks: a thousand of its series, summed scan by scan. */
+/** The same hour in an agent's scanner, with a query like that of a page: the sum of a thousand series at each scan. */
 function query(folder: string, replay: (...words: readonly string[]) => string): number {
   const keys = join(folder, 'keys');
   const snapshot = join(folder, 'snapshot');
@@ -151,7 +166,7 @@ function query(folder: string, replay: (...words: readonly string[]) => string):
   return median(took);
 }
 
-/** Per sample, of the recorded series. */
+/** Bytes per sample of the recorded series. */
 function bytesOfZlib(): number {
   let bytes = 0;
   let samples = 0;

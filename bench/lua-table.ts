@@ -1,7 +1,7 @@
 import type { Json } from '../src/verwalter/canonical.ts';
 
-/** A JSON value as a constructor in Lua. */
-export const luaTable = (value: Json): string => {
+/** Writes a JSON value as a Lua table constructor. */
+export function luaTable(value: Json): string {
   if (value === null) return 'nil';
   if (typeof value === 'string')
     return `"${value.replace(/[\\"\n\r\0]/g, (c) => `\\${String(c.charCodeAt(0)).padStart(3, '0')}`)}"`;
@@ -10,4 +10,4 @@ export const luaTable = (value: Json): string => {
   return `{${Object.entries(value)
     .map(([key, item]) => `[${luaTable(key)}]=${luaTable(item)}`)
     .join(',')}}`;
-};
+}

@@ -1,16 +1,11 @@
-import { spawnSync } from 'node:child_process';
-import type { BenchRow } from './row.ts';
-
-interface Bench {
-  readonly about: string;
-  measure(): Promise<readonly BenchRow[]>;
-}
+import { answer, endMeasurement, measureIsolated } from './isolated.ts';
+import { type BenchRow, lineOf } from './row.ts';
 
 interface Entry {
   readonly about: string;
-  /** Of node, for a bench that is measured in a process of its own. */
+  /** Options for Node.js. */
   readonly flags?: readonly string[];
-  readonly load: () => Promise<{ measure: Bench['measure'] }>;
+  readonly load: () => Promise<{ measure(): Promise<readonly BenchRow[]> }>;
 }
 
 const benches: Readonly<Record<string, Entry>> = {
@@ -23,9 +18,14 @@ const benches: Readonly<Record<string, Entry>> = {
     about: 'container start beside the bare C program, bubblewrap, runc and crun',
     load: () => import('./container/container.ts'),
   },
+  export: {
+    about: 'answers about 10 000 and 100 000 series at once beside the same in JavaScript',
+    load: () => import('./export.ts'),
+  },
   gossip: {
     about: 'a crash among 1000 simulated nodes: how soon it is known, at what price, beside memberlist’s numbers',
-    // States are replaced, not changed: with V8's usual nursery most of the time goes into copying them.
+    // The simulator creates many new objects. With V8's default size of the young generation, most time would be spent
+    // on copying them.
     flags: ['--max-semi-space-size=64'],
     load: () => import('./gossip.ts'),
   },
@@ -34,6 +34,15 @@ const benches: Readonly<Record<string, Entry>> = {
     load: () => import('./hash.ts'),
   },
   history: { about: 'bytes and time per sample of the one-hour history', load: () => import('./history.ts') },
+  http: {
+    about: 'requests a second of an agent with 10 000 metrics beside a plain server of the same library',
+    load: () => import('./http.ts'),
+  },
+  journal: { about: 'what it costs that a killed agent loses next to nothing', load: () => import('./journal.ts') },
+  'peer-tls': {
+    about: 'requests between two agents, with and without TLS',
+    load: () => import('./peer-tls.ts'),
+  },
   replay: {
     about: 'a recorded day of 100 nodes: bytes a round, and how fast another scheduler runs through it',
     load: () => import('./replay.ts'),
@@ -52,13 +61,18 @@ const benches: Readonly<Record<string, Entry>> = {
   },
   sim: {
     about: 'simulated node-hours a second beside a queue without machines',
-    // As bench gossip.
+    // For the same reason as in `gossip`.
     flags: ['--max-semi-space-size=64'],
     load: () => import('./sim.ts'),
   },
   'vagga-layers': {
     about: 'a container built again after a change of its last step, and the disk of both versions',
     load: () => import('./vagga-layers.ts'),
+  },
+  together: {
+    about: 'a scan of 5 000 processes beside 100 000 exported metrics, and of each alone',
+    flags: ['--expose-gc'],
+    load: () => import('./together.ts'),
   },
   vagga: {
     about: 'from Enter to the first instruction of a command of vagga, beside bubblewrap, node -e 0, crun and podman',
@@ -67,8 +81,14 @@ const benches: Readonly<Record<string, Entry>> = {
   scan: { about: 'a scan of 10 000 metrics beside a C program that only preads', load: () => import('./scan.ts') },
 };
 
-const names = process.argv.slice(2).filter((word) => !word.startsWith('--'));
-const options = process.argv.slice(2).filter((word) => word.startsWith('--'));
+const words = process.argv.slice(2);
+const [first] = words;
+// Only the process of a single benchmark has a channel to the process that started it.
+const own = process.send !== undefined && first !== undefined ? benches[first] : undefined;
+if (own !== undefined) await answer(async () => (await own.load()).measure());
+
+const names = words.filter((word) => !word.startsWith('--'));
+const options = words.filter((word) => word.startsWith('--'));
 const unknown = [...names.filter((name) => !(name in benches)), ...options.filter((option) => option !== '--json')];
 if (unknown.length > 0) {
   const list = Object.entries(benches).map(([name, { about }]) => `  ${name.padEnd(12)}${about}`);
@@ -78,44 +98,20 @@ if (unknown.length > 0) {
   process.exit(2);
 }
 
+for (const [signal, code] of [['SIGINT', 130] as const, ['SIGTERM', 143] as const]) {
+  process.once(signal, () => {
+    endMeasurement();
+    process.exit(code);
+  });
+}
 const asJson = options.includes('--json');
 const rows: BenchRow[] = [];
-let failed = false;
-for (const [name, bench] of Object.entries(benches)) {
+for (const [name, { flags = [] }] of Object.entries(benches)) {
   if (names.length > 0 && !names.includes(name)) continue;
-  try {
-    for (const row of await measured(name, bench)) {
-      rows.push(row);
-      if (!asJson) process.stdout.write(`${line(row)}\n`);
-    }
-  } catch (error) {
-    failed = true;
-    process.stderr.write(`bench ${name}: ${error instanceof Error ? error.message : String(error)}\n`);
+  for (const row of await measureIsolated(process.argv[1] ?? '', name, flags)) {
+    rows.push(row);
+    if (!asJson) process.stdout.write(`${lineOf(row)}\n`);
   }
 }
 if (asJson) process.stdout.write(`${JSON.stringify(rows, null, 2)}\n`);
-process.exit(failed ? 1 : 0);
-
-async function measured(name: string, { flags = [], load }: Entry): Promise<readonly BenchRow[]> {
-  if (flags.every((flag) => process.execArgv.includes(flag))) return (await load()).measure();
-  const words = [...flags, process.argv[1] ?? '', name, '--json'];
-  const { status, stdout } = spawnSync(process.execPath, words, {
-    encoding: 'utf8',
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  if (status !== 0) throw new Error(`its process ended with ${status}`);
-  return JSON.parse(stdout) as readonly BenchRow[];
-}
-
-function line(row: BenchRow): string {
-  const own = `${row.bench}: ${row.figure}: ${number(row.value)} ${row.unit}`;
-  const peer =
-    row.peer === null || row.peerValue === null ? '' : `  | ${row.peer}: ${number(row.peerValue)} ${row.unit}`;
-  const ratio = row.ratio === null ? '' : `  | ${row.ratio.toFixed(2)} ×`;
-  const aim = row.aim === null ? '' : `  | aim ${row.aim}: ${row.met ? 'met' : 'NOT met'}`;
-  return own + peer + ratio + aim;
-}
-
-function number(value: number): string {
-  return value >= 100 ? value.toFixed(0) : value >= 10 ? value.toFixed(1) : value.toFixed(3);
-}
+process.exitCode = rows.some(({ failure }) => failure !== null) ? 1 : 0;

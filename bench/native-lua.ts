@@ -5,16 +5,20 @@ import { join } from 'node:path';
 import type { JsonObject } from '../src/verwalter/canonical.ts';
 import { library } from '../src/verwalter/scheduler/library.ts';
 import { luaTable } from './lua-table.ts';
+import { need } from './programs.ts';
 import mainLua from './scheduler.lua';
 
+export const nativeName = 'lua5.4, scheduler(input) alone';
+
 /**
- * Median ms of processor time of `scheduler(input)` of bench/scheduler.lua under lua5.4, without a sandbox, the tables
- * ready in memory: over all inputs, or over so many rounds of them in turn. Nothing where lua5.4 is not installed.
+ * Median processor time in ms of `scheduler(input)` in bench/scheduler.lua with lua5.4, without a sandbox and with the
+ * tables in memory: over all inputs, or over a number of rounds.
  */
 export async function nativeLua(
   inputs: AsyncIterable<JsonObject> | Iterable<JsonObject>,
   rounds?: number,
-): Promise<{ peer?: string; peerValue?: number }> {
+): Promise<number> {
+  const lua = need('lua5.4');
   const folder = mkdtempSync(join(tmpdir(), 'bench-lua-'));
   try {
     let count = 0;
@@ -41,11 +45,8 @@ export async function nativeLua(
       table.sort(times)
       print(times[#times // 2 + 1])`,
     );
-    const out = execFileSync('lua5.4', ['bench.lua'], { cwd: folder, encoding: 'utf8' });
-    return { peer: 'lua5.4, scheduler(input) alone', peerValue: Number(out.trim().split('\n').at(-1)) };
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return {};
-    throw error;
+    const out = execFileSync(lua, ['bench.lua'], { cwd: folder, encoding: 'utf8' });
+    return Number(out.trim().split('\n').at(-1));
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,25 +8,29 @@ import { promqlRoutes } from '../src/cantal/promql/routes.ts';
 import { cantalRoutes } from '../src/cantal/routes.ts';
 import { startCantal } from '../src/cantal/shell.ts';
 import { type HttpServer, startHttp } from '../src/http/server.ts';
-import { createScanner, type Scanner } from '../src/native/scanner.ts';
+import { openScanner, shareScanner } from '../src/native/export.ts';
+import { createScanner } from '../src/native/scanner.ts';
+import { type Monitor, startNodeExporter } from './monitors.ts';
+import { itself, Peers } from './peers.ts';
+import { need } from './programs.ts';
 import { type BenchRow, benchRow, median } from './row.ts';
 
-/** An hour at the usual 2 s. */
+/** An hour at the default interval of 2 s. */
 const scans = 1800;
 const asked = { programs: 20, countersEach: 50 };
 const scraped = { programs: 20, countersEach: 500 };
 const repeats = 15;
 const scrapes = 40;
 const exporterPort = 29_101;
-const ticksPerSecond = 100;
 const noLimit = { refusal: () => null, charge: () => {} };
 
 /**
- * Questions as a page or Grafana asks them, over HTTP, of a real scanner that holds an hour of a recorded host: the scans
- * were a millisecond apart, so the stamps are closer than in life. And what a scrape of 10 000 metrics costs the agent,
- * beside node_exporter, which reads its numbers while it is scraped.
+ * Queries of pages and of Grafana over HTTP, sent to a real scanner with a recorded hour. The scans ran at intervals of
+ * a millisecond, so their time stamps are closer than usual. Also measures the cost of a scrape of 10 000 metrics for
+ * the agent and for node_exporter, which reads its values during the scrape.
  */
 export async function measure(): Promise<readonly BenchRow[]> {
+  need('curl');
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-bench-'));
   try {
     return [...(await queries(join(folder, 'asked'))), ...(await scrapeRows(join(folder, 'scraped')))];
@@ -54,7 +58,7 @@ async function queries(folder: string): Promise<readonly BenchRow[]> {
       return reply.text();
     };
     const get = (path: string) => async () => (await fetch(server.url + path)).text();
-    /** How long an answer takes, and the processor's part of it: the same on a machine that has nothing else to do. */
+    /** The elapsed time of an answer, and its processor time, which would be the same on an idle machine. */
     const rows = async (name: string, ask: () => Promise<string>, shows: RegExp, maxValue?: number) => {
       const first = await ask();
       if (!shows.test(first)) throw new Error(`${name}: ${first.slice(0, 200)}`);
@@ -99,54 +103,65 @@ async function queries(folder: string): Promise<readonly BenchRow[]> {
 
 async function scrapeRows(folder: string): Promise<readonly BenchRow[]> {
   const { server, stop } = await serve(folder, scraped, 20);
-  const exporter = has('prometheus-node-exporter') ? startExporter() : null;
   try {
     const metrics = scraped.programs * scraped.countersEach;
     const own = async (path: string) => {
-      await fetchAll(server.url + path, 5);
+      // Equal queries share an answer until the next scan, so each query uses another part of the name that all series
+      // have.
+      const url = (n: number) => `${server.url}${path}?pattern=${'requests'.slice(0, n % 9)}`;
+      await fetchAll(url, 5);
       const before = process.cpuUsage();
-      const bytes = await fetchAll(server.url + path, scrapes);
+      const bytes = await fetchAll(url, scrapes);
       const used = process.cpuUsage(before);
       if (bytes < metrics * 20 * scrapes) throw new Error(`${path}: only ${bytes} bytes`);
       return (used.user + used.system) / scrapes / metrics;
     };
-    const peer = exporter === null ? {} : await exporterCost(exporter);
-    const row = async (path: string) => ({
-      ...{ bench: 'query', figure: `CPU of a scrape of ${path}, per metric of ${metrics}`, unit: 'µs', ...peer },
-      value: await own(path),
+    const peers = new Peers();
+    const exporter = 'node_exporter';
+    let exported = 0;
+    await peers.measure(exporter, async () => {
+      const monitor = await startNodeExporter(exporterPort);
+      try {
+        exported = await monitor.metrics();
+        return (await scrapeUs(monitor)) / exported;
+      } finally {
+        await monitor.stop();
+      }
     });
-    const aim = exporter === null ? undefined : { maxRatio: 0.5 };
-    return [benchRow(await row('/metrics'), aim), benchRow(await row('/v1/metrics.json'), aim)];
+    const row = async (path: string): Promise<BenchRow> => {
+      const figure = `CPU of a scrape of ${path}, per metric of ${metrics}`;
+      const label = exported === 0 ? exporter : `${exporter}, per metric of ${exported}`;
+      return peers.row(
+        { bench: 'query', figure, value: await own(path), unit: 'µs' },
+        exporter,
+        itself,
+        { maxRatio: 0.5 },
+        label,
+      );
+    };
+    return [await row('/metrics'), await row('/v1/metrics.json')];
   } finally {
-    exporter?.kill('SIGKILL');
     await stop();
   }
 }
 
-function startExporter(): ChildProcess {
-  return spawn('prometheus-node-exporter', [`--web.listen-address=127.0.0.1:${exporterPort}`], { stdio: 'ignore' });
+/** Processor time of a scrape. */
+async function scrapeUs(exporter: Monitor): Promise<number> {
+  await fetchAll(() => exporter.url, 5);
+  const before = exporter.cpuUs();
+  await fetchAll(() => exporter.url, scrapes);
+  return (exporter.cpuUs() - before) / scrapes;
 }
 
-async function exporterCost(exporter: ChildProcess): Promise<{ peer: string; peerValue: number }> {
-  const url = `http://127.0.0.1:${exporterPort}/metrics`;
-  for (let attempt = 0; (await fetch(url).catch(() => null)) === null; attempt++) {
-    if (attempt > 100) throw new Error('node_exporter does not answer');
-    await sleep(100);
-  }
-  await fetchAll(url, 5);
-  const metrics = (await (await fetch(url)).text()).match(/^[^#\n].*$/gm)?.length ?? 0;
-  const before = ticks(exporter);
-  await fetchAll(url, scrapes);
-  const micros = ((ticks(exporter) - before) / ticksPerSecond) * 1e6;
-  return { peer: `node_exporter, per metric of ${metrics}`, peerValue: micros / scrapes / metrics };
-}
-
-/** By another process, one after the other: what the reader costs is not part of it. Returns how much came. */
-async function fetchAll(url: string, times: number): Promise<number> {
-  const curl = spawn('curl', ['-s', ...Array.from({ length: times }, () => url)], {
+/**
+ * Requests the answers one after another in another process, so that the cost of reading does not count. Returns the
+ * size of the answers.
+ */
+async function fetchAll(url: (n: number) => string, times: number): Promise<number> {
+  const curl = spawn('curl', ['-s', ...Array.from({ length: times }, (_, n) => url(n))], {
     stdio: ['ignore', 'pipe', 'ignore'],
   });
-  // Counted by wc, not here.
+  // wc counts the bytes, so that this process does not have to.
   const count = spawn('wc', ['-c'], { stdio: [curl.stdout, 'pipe', 'ignore'] });
   let text = '';
   for await (const chunk of count.stdout ?? []) text += String(chunk);
@@ -158,7 +173,7 @@ interface Served {
   stop(): Promise<void>;
 }
 
-/** A scanner that has seen a /proc of programs alone, whose counters grew between its scans. */
+/** A scanner with a simulated /proc that contains only programs. Their counters increase between the scans. */
 async function serve(folder: string, size: { programs: number; countersEach: number }, seen: number): Promise<Served> {
   const programs = Array.from({ length: size.programs }, (_, index) => program(folder, index, size.countersEach));
   const scanner = createScanner({
@@ -167,8 +182,8 @@ async function serve(folder: string, size: { programs: number; countersEach: num
     processMetrics: false,
   });
   const cantal = startCantal({
-    // Scans happen here, as fast as they can.
-    scanner: unstarted(scanner),
+    // The other scanner object runs the scans as fast as possible; this one only reads.
+    scanner: openScanner(shareScanner(scanner)),
     intervalMs: 2000,
     version: 'bench',
   });
@@ -192,17 +207,7 @@ async function serve(folder: string, size: { programs: number; countersEach: num
   };
 }
 
-function unstarted(scanner: Scanner): Scanner {
-  const { snapshot, keysSince, keyGeneration, history, floats, processes, states, anomalies, health, messages } =
-    scanner;
-  const read = { snapshot, keysSince, keyGeneration, history, floats, processes, states, anomalies, health, messages };
-  const names = Object.keys(read) as (keyof typeof read)[];
-  // The addon's functions want their own object.
-  const own = Object.fromEntries(names.map((name) => [name, read[name].bind(scanner)])) as unknown as typeof read;
-  return { ...scanner, ...own, start: () => {}, stop: () => {} };
-}
-
-/** A process that is only there as files; returns what makes its counters grow. */
+/** A process that exists only as files. Returns a function that increases its counters. */
 function program(folder: string, index: number, counters: number): (scan: number) => void {
   const own = join(folder, 'proc', String(100 + index));
   const root = join(folder, `root${index}`);
@@ -224,12 +229,3 @@ function program(folder: string, index: number, counters: number): (scan: number
     writeSync(values, bytes, 0, bytes.length, 0);
   };
 }
-
-/** proc_pid_stat(5), fields 14 and 15. */
-function ticks(child: ChildProcess): number {
-  const text = readFileSync(`/proc/${child.pid}/stat`, 'latin1');
-  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  return Number(fields[11]) + Number(fields[12]);
-}
-
-const has = (program: string): boolean => spawnSync(program, ['--version']).error === undefined;

@@ -13,29 +13,37 @@ import { type BenchRow, benchRow } from './row.ts';
 
 const peers = 2;
 const intervalMs = 2_000;
-/** Whole scans, so that every one is in. */
+/** A whole number of scans, so that all of them are included. */
 const measuredMs = 20 * intervalMs;
 const settleMs = 4 * intervalMs;
 const key = Buffer.alloc(32, 7);
-const idOf = (number: number): string => String(number).repeat(32);
+function idOf(number: number): string {
+  return String(number).repeat(32);
+}
 
-const fine = (condition: unknown) => ({ source: 'Fine', condition });
-const cgroups = (condition: unknown) => fine(['And', condition, ['Has', 'cgroup']]);
+function fine(condition: unknown) {
+  return { source: 'Fine', condition };
+}
+function cgroups(condition: unknown) {
+  return fine(['And', condition, ['Has', 'cgroup']]);
+}
 const byGroup = ['SumBy', 'cgroup', 'Ignore'];
-/** What the page of all containers asks, and the memory of the page of all hosts. */
+/** The queries of the page with all containers, and the memory of the page with all hosts. */
 const page = {
   ticks: {
     series: cgroups(['RegexLike', 'metric', '^(user|system)_time$']),
-    ...{ extract: ['HistoryByNum', 16], functions: [['Rate'], byGroup] },
+    extract: ['HistoryByNum', 16],
+    functions: [['Rate'], byGroup],
   },
   rss: { series: cgroups(['Eq', 'metric', 'rss']), extract: ['Tip'], functions: [byGroup] },
   memory: { series: fine(['RegexLike', 'metric', '^memory\\.(MemTotal|MemFree|Buffers|Cached)$']), extract: ['Tip'] },
 };
-/** A chart of the last five minutes: all points come again at each answer. */
+/** A chart of the last five minutes. Each answer contains all points again. */
 const chart = {
   cpu: {
     series: fine(['And', ['RegexLike', 'metric', '^cpu\\.'], ['Not', ['Has', 'cpu']]]),
-    ...{ extract: ['HistoryByNum', 140], functions: [['NonNegativeDerivative']] },
+    extract: ['HistoryByNum', 140],
+    functions: [['NonNegativeDerivative']],
   },
 };
 
@@ -44,13 +52,14 @@ interface Node {
   readonly remote: Remote;
   readonly http: PeerClient;
   readonly member: ClusterMember;
-  /** All members are known now. */
+  /** Called when all members are known. */
   joined(): void;
 }
 
 /**
- * What a live page costs the network: bytes that one agent and one of its peers exchange (TCP payload, both ways, with
- * HTTP heads and WebSocket frames), while the page asks for its figures at each scan. Real scanners, all of this host.
+ * The network traffic of an open page: bytes between an agent and one of its peers (TCP payload in both directions,
+ * including HTTP headers and WebSocket frames), while the page requests its data at each scan. Uses real scanners, all
+ * on this host.
  */
 export async function measure(): Promise<readonly BenchRow[]> {
   const members: ClusterMember[] = [];
@@ -77,7 +86,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
 async function startNode(number: number, members: ClusterMember[], stops: (() => unknown)[]): Promise<Node> {
   const id = idOf(number);
   const scanner = createScanner({ intervalMs });
-  // A past of 150 scans for the chart, faster than life.
+  // Creates 150 earlier scans for the chart, faster than in real time.
   for (let scan = 0; scan < 150; scan++) {
     scanner.scanOnce();
     await sleep(20);
@@ -87,7 +96,11 @@ async function startNode(number: number, members: ClusterMember[], stops: (() =>
   const name = `bench${number}`;
   let joined = () => {};
   const remote = startRemote({
-    ...{ cantal, http, keys: [key], intervalMs, log: (line: string) => process.stderr.write(`${line}\n`) },
+    cantal,
+    http,
+    keys: [key],
+    intervalMs,
+    log: (line: string) => process.stderr.write(`${line}\n`),
     host: { id, hostname: name, name, labels: {}, addr: '127.0.0.1:0', clusterName: 'bench', version: 'bench' },
     cluster: {
       self: { id },
@@ -100,7 +113,9 @@ async function startNode(number: number, members: ClusterMember[], stops: (() =>
     },
   });
   const server = await startHttp({
-    ...{ host: '127.0.0.1', port: 0, clusterKeys: [key] },
+    host: '127.0.0.1',
+    port: 0,
+    clusterKeys: [key],
     routes: cantalRoutes(cantal, remote),
     peerStreams: [remote.stream],
   });
@@ -111,8 +126,13 @@ async function startNode(number: number, members: ClusterMember[], stops: (() =>
     await cantal.stop();
   });
   const member: ClusterMember = {
-    ...{ id, addr: `127.0.0.1:${server.port}`, hostname: name, name },
-    ...{ knownSince: 0, lastReportDirect: null, liveness: 'alive' },
+    id,
+    addr: `127.0.0.1:${server.port}`,
+    hostname: name,
+    name,
+    knownSince: 0,
+    lastReportDirect: null,
+    liveness: 'alive',
   };
   members.push(member);
   return { cantal, remote, http, member, joined: () => joined() };
@@ -152,28 +172,32 @@ async function livePage(what: string, rules: Rules, asker: Node, counter: Counte
     benchRow(
       {
         ...row,
-        ...{ figure: `${what}, by stream, per peer`, value: streaming },
-        ...{ peer: 'asked every 2 s', peerValue: asking },
+        figure: `${what}, by stream, per peer`,
+        value: streaming,
+        peer: 'asked every 2 s',
+        peerValue: asking,
       },
       { maxRatio: 1 },
     ),
     benchRow({
-      ...{ ...row, figure: `${what}, by stream, per peer`, value: streaming },
-      ...{ peer: 'its messages before compression', peerValue: plain },
+      ...row,
+      figure: `${what}, by stream, per peer`,
+      value: streaming,
+      peer: 'its messages before compression',
+      peerValue: plain,
     }),
     benchRow({
-      ...{
-        ...row,
-        unit: 'B',
-        figure: `${what}, beginning of the stream with its first query, per peer`,
-        value: opening,
-      },
-      ...{ peer: 'its messages before compression', peerValue: plainOpening },
+      ...row,
+      unit: 'B',
+      figure: `${what}, beginning of the stream with its first query, per peer`,
+      value: opening,
+      peer: 'its messages before compression',
+      peerValue: plainOpening,
     }),
   ];
 }
 
-/** 360 buckets, as an hour in steps of 10 s has: here of 100 ms, as nobody waits for an hour. */
+/** 360 buckets, like an hour in steps of 10 s. Uses steps of 100 ms to avoid waiting for an hour. */
 async function hourOfOneSum(asker: Node, counter: Counter): Promise<readonly BenchRow[]> {
   const series = fine(['RegexLike', 'metric', '^cpu\\.(user|system|nice|irq|softirq)$']);
   const rule = {
@@ -191,7 +215,7 @@ async function hourOfOneSum(asker: Node, counter: Counter): Promise<readonly Ben
     return (counter.bytes() - before) / peers;
   };
   const options = { cantal: asker.cantal, cluster, http: asker.http, streams: null, intervalMs };
-  // An hour has 1800 samples; the raw answer is scaled to them from those that there are.
+  // An hour has 1800 samples, so the size of the raw answer is extrapolated from the existing ones.
   const raw = { ...rule, extract: ['HistoryByNum', 150], functions: [['NonNegativeDerivative']] };
   const rawBytes = (await bytesOf(() => queryByHost(options, { cpu: raw }, 5_000))) * (1800 / 150);
   const part = await bytesOf(() => asker.remote.queryCluster(checked.value, 5_000));
@@ -201,8 +225,10 @@ async function hourOfOneSum(asker: Node, counter: Counter): Promise<readonly Ben
     benchRow(
       {
         ...row,
-        ...{ figure: 'an hour of one sum in 360 steps, per peer', value: part },
-        ...{ peer: 'its raw samples', peerValue: rawBytes },
+        figure: 'an hour of one sum in 360 steps, per peer',
+        value: part,
+        peer: 'its raw samples',
+        peerValue: rawBytes,
       },
       { maxRatio: 0.1 },
     ),
@@ -210,7 +236,7 @@ async function hourOfOneSum(asker: Node, counter: Counter): Promise<readonly Ben
   ];
 }
 
-/** Of the messages of streams, before they were compressed. */
+/** Size of the stream messages before compression. */
 function bodies({ remote }: Node): number {
   const { peers: all } = remote.stats() as {
     readonly peers: readonly { readonly received: { readonly bytes: number } }[];
@@ -223,7 +249,7 @@ interface Counter {
   stop(): void;
 }
 
-/** All that this process's outgoing connections read and wrote. */
+/** All bytes that the outgoing connections of this process have read and written. */
 function countBytes(): Counter {
   const sockets = new Set<Socket>();
   let closed = 0;

@@ -5,11 +5,12 @@ import type { JsonObject } from '../src/verwalter/canonical.ts';
 import type { RoundToRecord } from '../src/verwalter/recording/body-of-round.ts';
 import { openRecordings, roundsOf } from '../src/verwalter/recording/recordings.ts';
 import { replay } from '../src/verwalter/replay/replay.ts';
-import { nativeLua } from './native-lua.ts';
+import { nativeLua, nativeName } from './native-lua.ts';
+import { itself, Peers } from './peers.ts';
 import { changedSources, recordCluster, recorderIn } from './recorded-cluster.ts';
 import { type BenchRow, benchRow } from './row.ts';
 
-/** REPLAY_HOURS=24 measures a whole day, which takes as long to record as to replay. */
+/** REPLAY_HOURS=24 measures a whole day. Recording it takes as long as replaying it. */
 const hours = Number(process.env.REPLAY_HOURS ?? 0.75);
 const nodes = Number(process.env.REPLAY_NODES ?? 100);
 const roundsOfADay = 17_280;
@@ -17,8 +18,8 @@ const nativeRounds = 20;
 const mostRecorded = 100;
 
 /**
- * Recording and replaying of 100 nodes with 1000 instances. Row 50 of the acceptance behaviours: 17 280 rounds with
- * --diff in less than 5 min. The peer runs the same main.lua and modules, with tables ready in memory, in one process.
+ * Records and replays the rounds of 100 nodes with 1000 instances. A day (17 280 rounds) with --diff must take less
+ * than 5 min. The comparison runs the same main.lua and modules in one process, with the tables in memory.
  */
 export async function measure(): Promise<readonly BenchRow[]> {
   const dir = mkdtempSync(join(tmpdir(), 'bench-replay-'));
@@ -50,7 +51,8 @@ export async function measure(): Promise<readonly BenchRow[]> {
     );
     if (failed > 0) throw new Error(`${failed} rounds failed`);
     const replayMs = (performance.now() - from) / recorded;
-    const native = await nativeLua(someInputs(dir));
+    const peers = new Peers();
+    await peers.measure(nativeName, () => nativeLua(someInputs(dir)));
     const row = (figure: string, value: number, unit: string) => ({ bench: 'replay', figure, value, unit });
     return [
       benchRow(row(`bytes recorded a round, ${nodes} nodes, ${nodes * 10} instances`, bytes, 'B'), {
@@ -58,10 +60,9 @@ export async function measure(): Promise<readonly BenchRow[]> {
       }),
       benchRow(row('processor time to record a round', await recordMs(dir), 'ms')),
       benchRow(row('a recorded round read', readMs, 'ms')),
-      benchRow(
-        { ...row(`a round replayed with --diff, of ${recorded}`, replayMs, 'ms'), ...native },
-        { maxValue: 300_000 / roundsOfADay },
-      ),
+      peers.row(row(`a round replayed with --diff, of ${recorded}`, replayMs, 'ms'), nativeName, itself, {
+        maxValue: 300_000 / roundsOfADay,
+      }),
       benchRow(row('rounds replayed a second', 1000 / replayMs, '1/s')),
     ];
   } finally {
@@ -69,12 +70,12 @@ export async function measure(): Promise<readonly BenchRow[]> {
   }
 }
 
-/** Processor ms to record one of the first rounds, without the scheduler's own work beside it. */
+/** Processor time in ms to record one of the first rounds, without the scheduler's own work. */
 async function recordMs(dir: string): Promise<number> {
   const rounds: RoundToRecord[] = [];
   let runtime: JsonObject['runtime'] | undefined;
   for await (const { input, ...round } of roundsOf(openRecordings([dir]), () => true)) {
-    // A leader's metadata stays one object until a file changes.
+    // A leader's metadata stays the same object until a file changes.
     runtime ??= input.runtime;
     const parents = input.parents_meta as readonly { readonly hash: string }[];
     const own = { ...input, runtime: runtime ?? null };
@@ -100,7 +101,7 @@ async function recordMs(dir: string): Promise<number> {
   }
 }
 
-/** The first of the recorded rounds. */
+/** The inputs of the first recorded rounds. */
 async function* someInputs(dir: string): AsyncGenerator<JsonObject> {
   let count = 0;
   for await (const { input } of roundsOf(openRecordings([dir]), () => true)) {

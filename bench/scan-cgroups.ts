@@ -1,13 +1,13 @@
 import { mkdirSync, readFileSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Real cgroups of v1 or v2, made for a bench and taken away behind it. */
+/** Creates real cgroups (v1 or v2) for a benchmark and removes them afterwards. */
 export interface CgroupCrowd {
   readonly groups: number;
   remove(): void;
 }
 
-/** In which hierarchies of v1 how many of the groups are: together some 10 000 numbers. */
+/** The share of the groups in each v1 hierarchy. Together they have about 10 000 values. */
 const v1Shares: readonly (readonly [controller: string, share: number])[] = [
   ['cpu', 1],
   ['cpuacct', 1],
@@ -16,7 +16,7 @@ const v1Shares: readonly (readonly [controller: string, share: number])[] = [
 ];
 const root = '/sys/fs/cgroup';
 
-/** Throws where this user may make none. */
+/** Throws if this user may not create cgroups. */
 export function makeCgroups(count: number): CgroupCrowd {
   const made: string[] = [];
   const remove = (): void => {

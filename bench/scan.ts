@@ -5,32 +5,37 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { packageRoot } from '../src/native/load.ts';
 import { createScanner, type Scanner } from '../src/native/scanner.ts';
+import { Peers } from './peers.ts';
+import { must } from './programs.ts';
 import { type BenchRow, benchRow, median } from './row.ts';
 import { makeCgroups } from './scan-cgroups.ts';
-import { measurePeers, plainNode } from './scan-peers.ts';
+import { measurePeers, type PeerCost, plainNode } from './scan-peers.ts';
 
-/** 10 000 metrics each way: cgroups; a few programs that export many; many that export none and have eight each. */
+/**
+ * 10 000 metrics of three kinds: cgroups; a few programs that export many; and many processes without exports that have
+ * eight metrics each.
+ */
 const exporters = { programs: 20, countersEach: 500 };
 const plainProcesses = 1250;
 const cgroups = 500;
-/** Exported metrics between which the cost of one more is taken. */
+/** Numbers of exported metrics between which the cost of an additional one is computed. */
 const steps = [1_000, 10_000, 100_000] as const;
 const rounds = 20;
 const scansPerRound = 5;
-/** Until the last of the children has become what it is to be. */
+/** Time until the last child has executed its program. */
 const settleMs = 500;
 
 /**
- * Scans of this host with 10 000 metrics more, beside plain C that preads the files which the scanner holds open, plain
- * Node.js that reads and splits them, and, per metric, Debian's node_exporter and netdata.
+ * Scans this host with 10 000 additional metrics. Compares the scanner with a plain C program that reads the same open
+ * files with pread, with plain Node.js that reads and parses them, and, per metric, with Debian's node_exporter and
+ * netdata.
  */
 export async function measure(): Promise<readonly BenchRow[]> {
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-bench-'));
   try {
     const pread = join(folder, 'pread');
     const source = join(packageRoot(), 'bench/yardsticks/scan/pread.c');
-    const built = spawnSync('cc', ['-O2', '-o', pread, source], { encoding: 'utf8' });
-    if (built.status !== 0) throw new Error(`cc pread.c: ${built.stderr}`);
+    must(spawnSync('cc', ['-O2', '-o', pread, source], { encoding: 'utf8' }), 'cc pread.c');
     const { programs, countersEach } = exporters;
     const export_ = (index: number) => writeValues(join(folder, `app${index}`));
     return [
@@ -61,25 +66,21 @@ async function withCgroups(pread: string, folder: string): Promise<readonly Benc
   try {
     const own = compare(pread, `${cgroups} cgroups`, 'cgroup.', 10_000);
     const cpu = cpuPerMetric();
-    const peers = await measurePeers(folder);
-    return [
-      ...own,
-      ...peers.map(({ peer, metrics, cpuUsPerMetric }) =>
-        benchRow(
-          {
-            ...{ bench: 'scan', figure: `CPU per metric and scan (${cpu.metrics} metrics; ${peer} has ${metrics})` },
-            ...{ value: cpu.us, unit: 'µs', peer, peerValue: cpuUsPerMetric },
-          },
-          { maxRatio: 1 },
-        ),
-      ),
-    ];
+    const peers = new Peers<PeerCost>();
+    await measurePeers(folder, peers);
+    const rows = ['node_exporter', 'netdata'].map((peer) => {
+      const [cost] = peers.values(peer);
+      const metrics = `${cpu.metrics} metrics${cost === undefined ? '' : `; ${peer} has ${cost.metrics}`}`;
+      const row = { bench: 'scan', figure: `CPU per metric and scan (${metrics})`, value: cpu.us, unit: 'µs' };
+      return peers.row(row, peer, ({ cpuUsPerMetric }) => cpuUsPerMetric, { maxRatio: 1 });
+    });
+    return [...own, ...rows];
   } finally {
     crowd.remove();
   }
 }
 
-/** Processor time of this process over scans that it does itself. */
+/** Processor time of this process for the scans that it runs itself. */
 function cpuPerMetric(): { readonly us: number; readonly metrics: number } {
   const scanner = createScanner();
   for (let scan = 0; scan < 20; scan++) scanner.scanOnce();
@@ -91,14 +92,14 @@ function cpuPerMetric(): { readonly us: number; readonly metrics: number } {
   return { us: (user + system) / scans / metrics, metrics };
 }
 
-/** Flat: one more exported metric costs the same among 100 000 as among 10 000. */
+/** An additional exported metric must cost the same with 100 000 metrics as with 10 000. */
 async function slope(export_: (index: number) => Readonly<Record<string, string>>): Promise<readonly BenchRow[]> {
   const times: number[] = [];
   for (const step of steps) {
     await withPrograms(step / exporters.countersEach, export_, () => {
       const scanner = createScanner({ maxSeries: 1_000_000 });
       for (let scan = 0; scan < 40; scan++) scanner.scanOnce();
-      // The least of many: processes that others start meanwhile are not exported metrics.
+      // Uses the minimum of many scans, because other processes on the host add to the scan.
       times.push(Math.min(...Array.from({ length: 60 }, () => scanCpuUs(scanner))));
       return [];
     });
@@ -109,8 +110,11 @@ async function slope(export_: (index: number) => Readonly<Record<string, string>
   return [
     benchRow(
       {
-        ...{ bench: 'scan', figure: 'CPU of one more exported metric, from 10 000 to 100 000', unit: 'ns' },
-        ...{ value: perMetric(large, middle, steps[2] - steps[1]), peer: 'from 1 000 to 10 000' },
+        bench: 'scan',
+        figure: 'CPU of one more exported metric, from 10 000 to 100 000',
+        unit: 'ns',
+        value: perMetric(large, middle, steps[2] - steps[1]),
+        peer: 'from 1 000 to 10 000',
         peerValue: perMetric(middle, small, steps[1] - steps[0]),
       },
       { maxRatio: 1.3 },
@@ -132,7 +136,7 @@ async function withPrograms(
 ): Promise<readonly BenchRow[]> {
   const children: ChildProcess[] = [];
   try {
-    // A program's file is read, not the program: it may as well sleep.
+    // The scanner reads only the program's file, so the program itself may sleep.
     for (let index = 0; index < count; index++) {
       children.push(spawn('/bin/sleep', ['1000'], { env: environmentOf(index), stdio: 'ignore' }));
     }
@@ -157,7 +161,7 @@ function writeValues(path: string): Readonly<Record<string, string>> {
 function compare(pread: string, what: string, metric: string, least: number): readonly BenchRow[] {
   const before = openFiles();
   const scanner = createScanner();
-  // The first scans open files and meet each series; from then on it is the same work each time.
+  // The first scans open files and create series. After them, each scan does the same work.
   for (let scan = 0; scan < 20; scan++) scanner.scanOnce();
   const files = [...openFiles()].flatMap(([fd, file]) => (before.has(fd) ? [] : [file]));
   const seen = scanner.keysSince(0).filter(({ labels }) => labels.metric?.startsWith(metric)).length;
@@ -175,7 +179,7 @@ function compare(pread: string, what: string, metric: string, least: number): re
     read = opened ?? 0;
     node.push(plainNode(files));
   }
-  // Processor time, which other programs of the host do not disturb; nothing here waits for a disk.
+  // Processor time, which other programs on the host do not affect. Nothing here waits for a disk.
   const figure = `CPU of a scan of the host and ${what}, in ${read} open files`;
   const row = { bench: 'scan', figure, value: median(own), unit: 'ms' };
   return [
@@ -184,7 +188,7 @@ function compare(pread: string, what: string, metric: string, least: number): re
   ];
 }
 
-/** The scanner keeps what it reads open, so /proc/self/fd is the list of it: descriptor → path. */
+/** The scanner keeps its files open, so /proc/self/fd lists them: descriptor → path. */
 function openFiles(): ReadonlyMap<string, string> {
   const files = readdirSync('/proc/self/fd').flatMap((fd) => {
     try {

@@ -1,4 +1,5 @@
--- A scheduler of the size of a large cluster: constraints, health by metrics, placement that stays, one entry a node and role.
+-- A scheduler for a large cluster, with constraints, health checks by metrics, stable placement, and one entry per node
+-- and role.
 local health = require 'stellwerk/health'
 local json = require 'json'
 local metrics = require 'stellwerk/metrics'

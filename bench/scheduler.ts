@@ -1,6 +1,6 @@
 import { canonicalJson, type Json, type JsonObject } from '../src/verwalter/canonical.ts';
-import { schedulerInput } from '../src/verwalter/input.ts';
 import type { Member } from '../src/verwalter/ports.ts';
+import { schedulerInput } from '../src/verwalter/round/input.ts';
 import {
   defaultLimits,
   runScheduler,
@@ -9,7 +9,8 @@ import {
 } from '../src/verwalter/scheduler/engine.ts';
 import { checkOutput } from '../src/verwalter/scheduler/output.ts';
 import { startRunner } from '../src/verwalter/scheduler/runner.ts';
-import { nativeLua } from './native-lua.ts';
+import { nativeLua, nativeName } from './native-lua.ts';
+import { itself, Peers } from './peers.ts';
 import { type BenchRow, benchRow, median } from './row.ts';
 import mainLua from './scheduler.lua';
 
@@ -19,14 +20,18 @@ const instanceCount = 10_000;
 const rounds = 7;
 const now = 1_800_000_000_000;
 
-/** Of this process, as os.clock() is for the peer: the machine may have other work. */
-const cpuMs = (): number => {
+/** Processor time of this process, comparable with os.clock() in Lua. Other load on the machine does not affect it. */
+function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
-};
+}
 
-const hex = (index: number): string => index.toString(16).padStart(32, '0');
-const hostOf = (index: number): string => `node${String(index).padStart(4, '0')}`;
+function hex(index: number): string {
+  return index.toString(16).padStart(32, '0');
+}
+function hostOf(index: number): string {
+  return `node${String(index).padStart(4, '0')}`;
+}
 
 const members = Array.from(
   { length: nodeCount - 1 },
@@ -65,7 +70,7 @@ const runtime: JsonObject = {
   ),
 };
 
-/** Two rules a node, six points each, as cantal answers them. */
+/** Two rules per node with six samples each, as cantal answers them. */
 const metrics: JsonObject = Object.fromEntries(
   Array.from({ length: nodeCount }, (_, index): [string, Json] => {
     const series = (base: number): Json => [
@@ -91,8 +96,11 @@ interface Lap {
 
 const hosts = new Set(Array.from({ length: nodeCount }, (_, index) => hostOf(index)));
 
-/** What the leader does in a round, in one thread: the product does the engine's part in a worker (a row of its own). */
-const lap = async (last: JsonObject, lastText: string): Promise<Lap> => {
+/**
+ * The leader's work in a round, in a single thread. The product runs the scheduler in a worker, which is measured
+ * separately.
+ */
+async function lap(last: JsonObject, lastText: string): Promise<Lap> {
   const started = cpuMs();
   const input = schedulerInput({
     nowMs: now,
@@ -130,13 +138,16 @@ const lap = async (last: JsonObject, lastText: string): Promise<Lap> => {
     data: output.data,
     input,
   };
-};
+}
 
-const requestOf = (input: JsonObject): SchedulerRequest => ({ sources: { 'main.lua': mainLua }, input, seed: 1 });
+function requestOf(input: JsonObject): SchedulerRequest {
+  return { sources: { 'main.lua': mainLua }, input, seed: 1 };
+}
 
 /**
- * A leader's round for 1 000 nodes with 10 000 instances of 50 roles: first the one that places everything, then rounds
- * in which nothing changes. Debian's lua5.4 runs the same main.lua and modules on the same tables, without a sandbox.
+ * A leader's round for 1000 nodes with 10 000 instances of 50 roles. The first round places everything; in the
+ * following ones nothing changes. Debian's lua5.4 runs the same main.lua and modules with the same tables, without a
+ * sandbox.
  */
 export async function measure(): Promise<readonly BenchRow[]> {
   const first = await lap({}, '');
@@ -150,10 +161,9 @@ export async function measure(): Promise<readonly BenchRow[]> {
   const thread = await throughWorker(laps.map(({ input }) => requestOf(input)));
   const transport = Math.max(0, thread - of(({ engine }) => engine));
   const lua = of(({ run }) => run.times.lua);
-  const native = await nativeLua(
-    [{ now, parents: [first.data], runtime, metrics, actions: {}, ...peersAsInput() }],
-    rounds,
-  );
+  const peers = new Peers();
+  const input = { now, parents: [first.data], runtime, metrics, actions: {}, ...peersAsInput() };
+  await peers.measure(nativeName, () => nativeLua([input], rounds));
   const row = (figure: string, value: number) => ({ bench: 'scheduler', figure, value, unit: 'ms' });
   const what = `${nodeCount} nodes, ${instanceCount} instances, ${roleCount} roles`;
   const mib = Math.max(first.run.memoryBytes, ...laps.map(({ run }) => run.memoryBytes)) / 1024 / 1024;
@@ -166,7 +176,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
       maxValue: 1000,
     }),
     benchRow({ bench: 'scheduler', figure: 'memory of the VM', value: mib, unit: 'MiB' }, { maxValue: 256 }),
-    benchRow({ ...row('of a round: main.lua itself', lua), ...native }),
+    peers.row(row('of a round: main.lua itself', lua), nativeName, itself),
     benchRow(
       row(
         'of a round: input assembled, with its seed',
@@ -212,7 +222,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
   ];
 }
 
-/** Median of the same rounds in the worker of the product. */
+/** Median time of the same rounds in the product's worker. */
 async function throughWorker(requests: readonly SchedulerRequest[]): Promise<number> {
   const runner = startRunner();
   const times: number[] = [];
@@ -229,10 +239,12 @@ async function throughWorker(requests: readonly SchedulerRequest[]): Promise<num
   return median(times);
 }
 
-const peersAsInput = (): JsonObject => ({
-  current_id: hex(0),
-  current_host: hostOf(0),
-  peers: Object.fromEntries(
-    members.map(({ id, hostname, lastReportDirect }) => [id, { hostname, last_report_direct: lastReportDirect }]),
-  ),
-});
+function peersAsInput(): JsonObject {
+  return {
+    current_id: hex(0),
+    current_host: hostOf(0),
+    peers: Object.fromEntries(
+      members.map(({ id, hostname, lastReportDirect }) => [id, { hostname, last_report_direct: lastReportDirect }]),
+    ),
+  };
+}

@@ -1,20 +1,20 @@
+import { seeded } from '../src/base/random.ts';
 import type { NodeState } from '../src/cluster/node.ts';
 import { acquaint } from '../src/sim/acquainted.ts';
 import { rough } from '../src/sim/network.ts';
 import { eventQueue } from '../src/sim/queue.ts';
-import { seeded } from '../src/sim/random.ts';
 import { world } from '../src/sim/world.ts';
 import { type BenchRow, benchRow, median } from './row.ts';
 
-/** Virtual time; a thousand nodes take some thirty steps a second each. */
+/** Virtual time. Each of a thousand nodes takes about thirty steps a second. */
 const sizes = [
   { nodes: 5, virtualMs: 600_000, rounds: 5 },
   { nodes: 101, virtualMs: 15_000, rounds: 3 },
   { nodes: 1_000, virtualMs: 1_000, rounds: 1 },
 ] as const;
-/** All have elected by then. */
+/** By then there is a leader. */
 const warmUpMs = 12_000;
-/** A thousand nodes need none: what is measured is gossip at rest, and the election's first steps. */
+/** Larger clusters skip the warm-up, because only gossip and the first steps of the election are measured. */
 const mostWarmNodes = 101;
 
 interface Run {
@@ -31,7 +31,10 @@ function simulate(nodes: number, virtualMs: number, checked: boolean, seed: numb
   return { seconds, steps: sim.stats().steps - before };
 }
 
-/** As many happenings through the same queue and the same dice, at nodes without a machine: what the world itself costs. */
+/**
+ * Sends as many events through the same queue with the same random numbers, but without state machines. This is the
+ * cost of the simulated world itself.
+ */
 function bareLoop(nodes: number, virtualMs: number, steps: number, seed: number): number {
   const random = seeded(seed);
   const queue = eventQueue<{ readonly node: number; readonly state: NodeState | null }>();
@@ -58,7 +61,10 @@ function processorTime(work: () => void): number {
   return (user + system) / 1e6;
 }
 
-/** Node-hours a second of a core, with and without looking at the invariants, beside a queue without machines. */
+/**
+ * Simulated node-hours per second on one core, with and without checking invariants, compared with an event queue
+ * without state machines.
+ */
 export async function measure(): Promise<readonly BenchRow[]> {
   const rows: BenchRow[] = [];
   for (const { nodes, virtualMs, rounds } of sizes) {
@@ -74,19 +80,29 @@ export async function measure(): Promise<readonly BenchRow[]> {
     const bench = 'sim';
     rows.push(
       benchRow({
-        ...{ bench, figure: `${nodes} nodes, every step looked at`, unit: 'node-hours/s', value: hours / checked },
-        ...{ peer: 'the same not looked at', peerValue: hours / unchecked },
+        bench,
+        figure: `${nodes} nodes, every step looked at`,
+        unit: 'node-hours/s',
+        value: hours / checked,
+        peer: 'the same not looked at',
+        peerValue: hours / unchecked,
       }),
       benchRow({
-        ...{ bench, figure: `${nodes} nodes, not looked at`, unit: 'µs/step' },
+        bench,
+        figure: `${nodes} nodes, not looked at`,
+        unit: 'µs/step',
         value: of((run) => (run.unchecked.seconds / run.unchecked.steps) * 1e6),
         peer: 'the same queue without machines',
         peerValue: of((run) => (run.bare / run.unchecked.steps) * 1e6),
       }),
       benchRow(
         {
-          ...{ bench, figure: `${nodes} nodes, processor time of a virtual second`, unit: 's' },
-          ...{ value: checked / (virtualMs / 1_000), peer: 'that second itself', peerValue: 1 },
+          bench,
+          figure: `${nodes} nodes, processor time of a virtual second`,
+          unit: 's',
+          value: checked / (virtualMs / 1_000),
+          peer: 'that second itself',
+          peerValue: 1,
         },
         nodes < 1_000 ? { maxRatio: 1 } : undefined,
       ),

@@ -3,9 +3,10 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { packageRoot } from '../src/native/load.ts';
+import { must, need } from './programs.ts';
 import { type BenchRow, benchRow, median } from './row.ts';
 
-/** As a root of a small distribution with a few packages has. */
+/** Similar to the root of a small distribution with a few packages. */
 const files = { folders: 200, each: 50, bytes: 8_000 };
 const rounds = 3;
 
@@ -13,8 +14,9 @@ const withLayers = 'build-layers: true';
 const without = 'build-layers: false';
 
 /**
- * A container of a root, a step that reads all of it, and a last step that changes: built, changed, built again. Beside
- * it the same with every step run each time, as the original does; the disk has both versions then.
+ * Builds a container from a base, a step that reads all its files, and a last step. Then changes the last step and
+ * builds again. Compares it with running every step each time, as the original vagga does; the disk then holds both
+ * versions.
  */
 export async function measure(): Promise<readonly BenchRow[]> {
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-bench-layers-'));
@@ -36,7 +38,10 @@ export async function measure(): Promise<readonly BenchRow[]> {
     const row = (figure: string, unit: string, measured: Record<string, number[]>, maxRatio: number): BenchRow =>
       benchRow(
         {
-          ...{ bench: 'vagga-layers', figure, unit, peer: 'every step run' },
+          bench: 'vagga-layers',
+          figure,
+          unit,
+          peer: 'every step run',
           value: median(measured[withLayers] ?? []),
           peerValue: median(measured[without] ?? []),
         },
@@ -76,7 +81,7 @@ function build(project: string, last: string, settings: string): number {
 function makeArchive(folder: string): string {
   const root = join(folder, 'root');
   mkdirSync(join(root, 'bin'), { recursive: true });
-  cpSync('/bin/busybox', join(root, 'bin/busybox'));
+  cpSync(need('busybox'), join(root, 'bin/busybox'));
   for (const name of ['sh', 'find', 'sha256sum', 'echo']) spawnSync('ln', ['-s', 'busybox', join(root, 'bin', name)]);
   for (let index = 0; index < files.folders; index += 1) {
     const inner = join(root, 'data', String(index));
@@ -86,8 +91,7 @@ function makeArchive(folder: string): string {
     }
   }
   const archive = join(folder, 'root.tar.gz');
-  const packed = spawnSync('tar', ['-C', root, '-czf', archive, '.']);
-  if (packed.status !== 0) throw new Error(`tar: ${packed.stderr}`);
+  must(spawnSync('tar', ['-C', root, '-czf', archive, '.']), 'tar');
   return archive;
 }
 

@@ -1,7 +1,8 @@
 // npm run bench -- [NAME …] [--json]
 import { join } from 'node:path';
-import { buildAll } from './build.mjs';
+import { buildAll, buildTools } from './build.mjs';
 import { root, run } from './run.mjs';
 
 await buildAll();
-run(process.execPath, [join(root, 'dist', 'bench.js'), ...process.argv.slice(2)]);
+await buildTools();
+run(process.execPath, [join(root, 'build', 'tools', 'bench.js'), ...process.argv.slice(2)]);

@@ -1,64 +1,154 @@
-// Builds the addons (node-gyp), knot and the fast path of vagga (CMake). Runs as npm's install script and before start and test.
-import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+// Compiles the addons, knot and vagga with node-gyp into `prebuilds/linux-ARCH/`, for this or another architecture.
+import { copyFileSync, cpSync, existsSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
-import { checkPrerequisites, cmake, nodeHeaders } from './prerequisites.mjs';
-import { root, run } from './run.mjs';
+import { join, relative } from 'node:path';
+import { lockCheckout } from './lock.mjs';
+import { installPackages } from './packages.mjs';
+import { precompileHeaders } from './precompile.mjs';
+import { checkPrerequisites, nodeHeaders } from './prerequisites.mjs';
+import { fail, root, runQuietly, succeeds } from './run.mjs';
 import { makeIfStale } from './stale.mjs';
 
-const jobs = String(availableParallelism());
+/** Targets of bindings.gyp: the file that each creates, and its name in the architecture's folder. */
+const clusterParts = {
+  container: { file: 'container.node', name: 'container.node' },
+  scanner: { file: 'scanner.node', name: 'scanner.node' },
+  knot: { file: 'knot', name: 'knot' },
+  'early-signals': { file: 'early-signals.node', name: 'early-signals.so' },
+};
+const vaggaParts = {
+  hash: { file: 'hash.node', name: 'hash.node' },
+  vagga: { file: 'vagga', name: 'vagga' },
+  'vagga-network': { file: 'vagga-network', name: 'vagga-network' },
+};
 
-export function buildNative() {
+/** Parts of ffi-napi, which calls libsystemd. */
+const ffiProducts = {
+  'ref-napi.node': { package: '@2060.io/ref-napi', file: 'binding.node' },
+  'ffi-napi.node': { package: 'ffi-napi', file: 'ffi_bindings.node' },
+};
+
+/** Debian's names of the cross compilers. */
+const compilers = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' };
+
+/**
+ * Builds the parts that `lithos`, `cantal` and `verwalter` need for one architecture. Needs node_modules, like all
+ * functions here.
+ */
+export function buildClusterParts(options) {
+  return buildParts('cluster', clusterParts, options);
+}
+
+/** Builds all parts of a package for one architecture. */
+export async function buildNative({ arch = process.arch, lock } = {}) {
+  await buildParts('cluster', clusterParts, { arch, lock });
+  await buildParts('vagga', vaggaParts, { arch, lock });
+  await buildFfi(arch, lock);
+}
+
+async function buildParts(group, parts, { arch = process.arch, lock } = {}) {
+  const folder = `prebuilds/linux-${arch}`;
+  await makeIfStale(`${group}-${arch}`, {
+    what: `${Object.keys(parts).join(', ')} (C++${arch === process.arch ? '' : `, ${arch}`})`,
+    inputs: ['native', 'binding.gyp', 'bindings.gyp', 'scripts/batches.mjs'],
+    outputs: Object.values(parts).map(({ name }) => `${folder}/${name}`),
+    async make() {
+      const built = await gyp(arch === process.arch ? root : besideFor(arch), arch, lock, Object.keys(parts));
+      for (const { file, name } of Object.values(parts)) place(join(built, file), folder, name);
+    },
+  });
+}
+
+/** Calls into libsystemd. */
+async function buildFfi(arch, lock) {
+  const folder = `prebuilds/linux-${arch}`;
+  await makeIfStale(`ffi-${arch}`, {
+    what: `ffi-napi${arch === process.arch ? '' : ` (${arch})`}`,
+    inputs: Object.values(ffiProducts).map((from) => `node_modules/${from.package}/package.json`),
+    outputs: Object.keys(ffiProducts).map((name) => `${folder}/${name}`),
+    async make() {
+      for (const [name, from] of Object.entries(ffiProducts)) {
+        // Uses a copy, so that node_modules stays unchanged.
+        const copy = join(root, 'build', `ffi-${arch}`, from.package);
+        rmSync(copy, { recursive: true, force: true });
+        cpSync(join(root, 'node_modules', from.package), copy, { recursive: true });
+        rmSync(join(copy, 'build'), { recursive: true, force: true });
+        place(join(await gyp(copy, arch, lock), from.file), folder, name);
+      }
+    },
+  });
+}
+
+/** Builds targets of a folder's binding.gyp, by default all. Returns the folder with the results. */
+async function gyp(folder, arch, lock, targets = []) {
+  const build = join(folder, 'build');
+  const unfinished = join(build, 'unfinished');
+  // A killed compiler leaves incomplete object files, which make considers complete.
+  if (existsSync(unfinished)) rmSync(join(build, 'Release'), { recursive: true, force: true });
+  mkdirSync(build, { recursive: true });
+  writeFileSync(unfinished, '');
+  const program = join(root, 'node_modules', 'node-gyp', 'bin', 'node-gyp.js');
+  // Keeps the path of this checkout out of the assertions in the headers of packages.
+  const flags = `${process.env.CXXFLAGS ?? ''} -ffile-prefix-map=${root}=.`;
+  const options = {
+    cwd: folder,
+    env: { ...process.env, ...(targets.length > 0 ? {} : { CXXFLAGS: flags }), ...compilersFor(arch) },
+    inherit: lock === undefined ? [] : [lock.fd],
+  };
+  const words = [program, 'configure', `--arch=${arch}`, '--loglevel=error', ...nodeHeaders()];
+  await runQuietly(process.execPath, words, options);
+  if (targets.length > 0) await precompileHeaders(build, options);
+  // Calls make like `node-gyp build`, which does not support targets.
+  await runQuietly('make', ['BUILDTYPE=Release', '-C', build, `-j${availableParallelism()}`, ...targets], options);
+  rmSync(unfinished);
+  return join(build, 'Release');
+}
+
+function compilersFor(arch) {
+  if (arch === process.arch) return {};
+  const prefix = compilers[arch] ?? fail(`there are packages for x64 and arm64, not for ${arch}`);
+  if (!succeeds(`${prefix}-g++`, ['--version'])) {
+    fail(`${prefix}-g++ is missing; on Debian and Ubuntu: apt-get install g++-${prefix.replace('_', '-')}`);
+  }
+  return {
+    CC: `${prefix}-gcc`,
+    CXX: `${prefix}-g++`,
+    AR: `${prefix}-ar`,
+    LINK: `${prefix}-g++`,
+    // Compilers for the helper programs of node-gyp itself.
+    CC_host: 'gcc',
+    CXX_host: 'g++',
+  };
+}
+
+/**
+ * node-gyp builds in the folder of binding.gyp, so each other architecture needs its own folder with links to the same
+ * sources.
+ */
+function besideFor(arch) {
+  const folder = join(root, 'build', `cross-${arch}`);
+  mkdirSync(folder, { recursive: true });
+  for (const name of ['binding.gyp', 'bindings.gyp', 'native', 'node_modules', 'package.json', 'scripts']) {
+    const link = join(folder, name);
+    rmSync(link, { force: true });
+    symlinkSync(relative(folder, join(root, name)), link);
+  }
+  return folder;
+}
+
+/** Creates a new file instead of overwriting the old one, which may be running. */
+function place(file, folder, name) {
+  mkdirSync(join(root, folder), { recursive: true });
+  const target = join(root, folder, name);
+  copyFileSync(file, `${target}.new`);
+  renameSync(`${target}.new`, target);
+}
+
+if (process.argv[1] === import.meta.filename) {
   checkPrerequisites();
-  const gyp = join(root, 'node_modules', 'node-gyp', 'bin', 'node-gyp.js');
-  makeIfStale('addons', {
-    inputs: ['native', 'binding.gyp', 'bindings.gyp'],
-    outputs: ['container', 'hash', 'scanner'].map((name) => `build/Release/${name}.node`),
-    make() {
-      process.stdout.write('stellwerk: building the addons (container, hash, scanner)\n');
-      // `configure build`, not `rebuild`: knot's build folder and the stamps stay.
-      run(process.execPath, [gyp, 'configure', 'build', `--jobs=${jobs}`, '--loglevel=error', ...nodeHeaders()], {
-        quiet: true,
-      });
-    },
-  });
-  buildFfi(gyp);
-  makePrograms('knot', { targets: ['knot', 'vagga-network'], programs: ['knot', 'network/vagga'], what: 'knot' });
-  makePrograms('vagga', { targets: ['vagga'], programs: ['vagga'], what: 'the fast path of vagga' });
-}
-
-/** Static programs of CMakeLists.txt in `build/FOLDER`. */
-function makePrograms(folder, { targets, programs, what }) {
-  makeIfStale(folder, {
-    inputs: ['native', 'CMakeLists.txt'],
-    outputs: programs.map((program) => `build/${folder}/${program}`),
-    make() {
-      process.stdout.write(`stellwerk: building ${what}\n`);
-      const program = cmake();
-      run(program, ['-S', '.', '-B', `build/${folder}`, '-DCMAKE_BUILD_TYPE=Release'], { quiet: true });
-      run(program, ['--build', `build/${folder}`, '--target', ...targets, '--parallel', jobs], { quiet: true });
-    },
-  });
-}
-
-/** Calls into libsystemd, where the optional package was installed. Without it systemd is not told that the agent is up. */
-function buildFfi(gyp) {
-  for (const name of ['@2060.io/ref-napi', 'ffi-napi']) {
-    const folder = join(root, 'node_modules', name);
-    if (!existsSync(folder)) return;
-    makeIfStale(name.replace('/', '-'), {
-      inputs: [`node_modules/${name}/package.json`],
-      outputs: [`node_modules/${name}/build/Release`],
-      make() {
-        process.stdout.write(`stellwerk: building ${name}\n`);
-        const args = [gyp, 'rebuild', '-C', folder, `--jobs=${jobs}`, '--loglevel=error', ...nodeHeaders()];
-        const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
-        if (status !== 0)
-          process.stderr.write(`stellwerk: ${name} does not build; sd_notify will be missing\n${stderr}`);
-      },
-    });
+  const lock = await lockCheckout();
+  await installPackages();
+  for (const arch of process.argv.length > 2 ? process.argv.slice(2) : [process.arch]) {
+    await buildNative({ arch, lock });
   }
 }
-
-if (process.argv[1] === import.meta.filename) buildNative();

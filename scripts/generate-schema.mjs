@@ -1,6 +1,6 @@
-// TypeScript from schema/*.fbs, committed so that neither a build nor a test needs the FlatBuffers compiler; and JSON
-// Schemas for editors from the schemas of src/vagga, committed so that an editor can name them.
-// `--check` writes nothing and exits 1 where the committed code is not what the schema says.
+// Generates TypeScript from schema/*.fbs, and JSON Schemas for editors from the schemas in src/vagga. The results are
+// committed, so that builds and tests do not need the FlatBuffers compiler, and editors can refer to the schemas.
+// `--check` writes nothing and exits with 1 if the committed files are outdated.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { build as esbuild } from 'esbuild';
@@ -43,12 +43,18 @@ for (const [name, made] of Object.entries(editorSchemas)) {
   process.stdout.write(`schema/${name}\n`);
 }
 
-/** What a module of src/ exports, with all that it imports. */
+/** Returns the exports of a module in src/, bundled with its imports. */
 async function describing(module) {
   const outfile = join(root, 'build', `generate-${process.pid}.mjs`);
   await esbuild({
-    ...{ absWorkingDir: root, entryPoints: [module], outfile, bundle: true },
-    ...{ format: 'esm', platform: 'node', external: ['yaml'], logLevel: 'warning' },
+    absWorkingDir: root,
+    entryPoints: [module],
+    outfile,
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    external: ['yaml'],
+    logLevel: 'warning',
   });
   try {
     return await import(outfile);
@@ -57,7 +63,7 @@ async function describing(module) {
   }
 }
 
-/** Path below the folder → text. */
+/** Returns a map from relative path to text. */
 async function generated(schema) {
   const flatc = await FlatcRunner.init();
   const input = { entry: '/input.fbs', files: { '/input.fbs': readFileSync(join(root, schema), 'utf8') } };
@@ -66,9 +72,9 @@ async function generated(schema) {
 }
 
 /**
- * As this repository writes TypeScript: imports name the file, and an enum is an object. Its type is number, since a
- * buffer may hold any. The accessors by union that come with an enum are left out: they would need the enum's reverse
- * half, and decode.ts has a switch of its own.
+ * Adapts the code to this repository's TypeScript: imports include file extensions, and enums are objects. Their type
+ * is number, because a buffer may contain any value. Removes the generated accessors for unions, which need the reverse
+ * mapping of an enum. decode.ts uses its own switch instead.
  */
 function erasable(text) {
   const plain = text

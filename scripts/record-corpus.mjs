@@ -1,5 +1,5 @@
 // Records this host for bench/history: node scripts/record-corpus.mjs [MINUTES] → bench/corpus/host-hour.br
-// What it records is what a scan sees, at the agent's own period; put a load on the host that is worth recording.
+// It records all metrics of the scans at the agent's default interval, so the host should have a realistic load.
 import { writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -9,14 +9,14 @@ import { root } from './run.mjs';
 
 const intervalMs = 2000;
 const mostSeries = 1000;
-/** Of the scans: a series that comes and goes fills no hour. */
+/** The share of scans that a series must have, because short-lived series are of no use. */
 const leastShare = 0.99;
-/** Names of a host's own: numbers will do. */
+/** Labels with names of this host, which are replaced by numbers. */
 const renamed = ['cgroup', 'mount', 'appname'];
 
 /**
- * A sample of the series, evenly over their sorted keys, as the bytes that bench/yardsticks/history/corpus.hpp
- * describes. `stamps` and each `words` run from the oldest; a word is the 64 bits as a signed BigInt, null = missing.
+ * Selects series evenly from their sorted keys, and encodes them in the format of bench/yardsticks/history/corpus.hpp.
+ * `stamps` and `words` start with the oldest sample. A word is the 64 bits as a signed BigInt; null means missing.
  */
 export function packCorpus(stamps, all) {
   const lasting = all
@@ -88,7 +88,9 @@ export function compressCorpus(bytes) {
 }
 
 async function record(minutes) {
-  const { createScanner } = createRequire(import.meta.url)(join(root, 'build', 'Release', 'scanner.node'));
+  const { createScanner } = createRequire(import.meta.url)(
+    join(root, 'prebuilds', `linux-${process.arch}`, 'scanner.node'),
+  );
   const scans = Math.round((minutes * 60_000) / intervalMs);
   const scanner = createScanner({
     intervalMs,

@@ -1,8 +1,8 @@
-// "Is this output older than what it is made of?" by content, so that a fresh clone, a branch switch and a
-// touched file are all judged rightly.
+// Decides whether outputs are older than their inputs. It compares contents, so that it works after a clone, a change
+// of branch, a move of the checkout, and for touched files.
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 import { root } from './run.mjs';
 
 function* filesBelow(path) {
@@ -14,27 +14,36 @@ function* filesBelow(path) {
   for (const name of readdirSync(path).sort()) yield* filesBelow(join(path, name));
 }
 
-function digest(inputs) {
+function digest(inputs, version) {
   const hash = createHash('sha256');
-  // The addons and the bundle belong to one Node ABI and one machine.
-  hash.update(`${process.versions.modules} ${process.arch}\n`);
+  hash.update(`${process.arch} ${version}\n`);
   for (const input of inputs) {
-    for (const file of filesBelow(join(root, input))) hash.update(file).update('\0').update(readFileSync(file));
+    for (const file of filesBelow(join(root, input)))
+      hash.update(relative(root, file)).update('\0').update(readFileSync(file));
   }
   return hash.digest('hex');
 }
 
-/** Calls `make` unless every output is there and was made from these very inputs. Says which it did. */
-export function makeIfStale(name, { inputs, outputs, make }) {
+/**
+ * Calls `make` unless all outputs exist and were built from exactly these inputs and, if given, by this `version` of
+ * the tool. Prints what it builds and how long it took.
+ */
+export async function makeIfStale(name, { what, inputs, outputs, version = '', make }) {
   const stamp = join(root, 'build', 'stamps', name);
-  const current = digest(inputs);
+  const current = digest(inputs, version);
   const fresh =
     outputs.every((output) => existsSync(join(root, output))) &&
     existsSync(stamp) &&
     readFileSync(stamp, 'utf8') === current;
   if (fresh) return false;
-  make();
+  const startedMs = performance.now();
+  process.stdout.write(`stellwerk: making ${what} …\n`);
+  // If the build is interrupted, the next one starts again.
+  rmSync(stamp, { force: true });
+  await make();
   mkdirSync(dirname(stamp), { recursive: true });
-  writeFileSync(stamp, current);
+  writeFileSync(`${stamp}.new`, current);
+  renameSync(`${stamp}.new`, stamp);
+  process.stdout.write(`stellwerk: made ${what} in ${Math.round((performance.now() - startedMs) / 1000)} s\n`);
   return true;
 }

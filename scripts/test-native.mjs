@@ -1,16 +1,19 @@
-// GoogleTest unit tests of the C++ core under AddressSanitizer and UndefinedBehaviorSanitizer.
-import { existsSync } from 'node:fs';
+// Runs the GoogleTest unit tests of the C++ code with AddressSanitizer and UndefinedBehaviorSanitizer.
+import { appendFileSync, existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { cmake } from './prerequisites.mjs';
-import { run } from './run.mjs';
+import { run, succeeds } from './run.mjs';
 
+/** Returns false if a test failed. */
 export function testNative() {
   const installed = ['/usr/lib', '/usr/lib64', '/usr/local/lib'].some(
     (folder) => existsSync(`${folder}/cmake/GTest`) || existsSync(`${folder}/${tuple()}/cmake/GTest`),
   );
   if (!installed) {
-    process.stdout.write('SKIPPED native unit tests: GoogleTest is missing (apt-get install libgtest-dev)\n');
-    return;
+    const line = 'native unit tests: GoogleTest is missing (apt-get install libgtest-dev)\n';
+    process.stdout.write(`SKIPPED ${line}`);
+    if (process.env.STELLWERK_SKIPPED) appendFileSync(process.env.STELLWERK_SKIPPED, line);
+    return true;
   }
   const program = cmake();
   const jobs = String(availableParallelism());
@@ -24,16 +27,21 @@ export function testNative() {
       '-DCMAKE_BUILD_TYPE=Debug',
       '-DSTELLWERK_TESTS=ON',
       '-DSTELLWERK_SANITIZE=address,undefined',
+      '-DCMAKE_UNITY_BUILD=ON',
     ],
     { quiet: true },
   );
   run(program, ['--build', 'build/asan', '--parallel', jobs], { quiet: true });
-  // ctest stands beside the cmake that was found.
-  run(program.replace(/cmake$/, 'ctest'), ['--test-dir', 'build/asan', '--output-on-failure', '--parallel', jobs]);
+  // ctest is in the same folder as cmake.
+  return succeeds(
+    program.replace(/cmake$/, 'ctest'),
+    ['--test-dir', 'build/asan', '--output-on-failure', '--parallel', jobs],
+    'inherit',
+  );
 }
 
 function tuple() {
   return process.arch === 'arm64' ? 'aarch64-linux-gnu' : 'x86_64-linux-gnu';
 }
 
-if (process.argv[1] === import.meta.filename) testNative();
+if (process.argv[1] === import.meta.filename && !testNative()) process.exitCode = 1;

@@ -1,12 +1,30 @@
-// npm test: builds what is not built yet, then native, unit and system tests. Arguments go to vitest.
-// The examples have a run of their own, `npm run test:examples`: they install distributions.
+// npm test: builds what is missing, then runs the native, unit, system and package tests, and ends with a list of what was
+// skipped. Arguments are passed to vitest. The examples have their own command, `npm run test:examples`, because they
+// install distributions.
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buildAll } from './build.mjs';
-import { root, run } from './run.mjs';
+import { buildAll, buildTools } from './build.mjs';
+import { fail, root, succeeds } from './run.mjs';
+import { skippedSummary } from './skipped.mjs';
 import { testNative } from './test-native.mjs';
 
 await buildAll();
+await buildTools();
+const folder = mkdtempSync(join(tmpdir(), 'stellwerk-tests-'));
+// The tests add their lines to it: test/skipped.ts.
+const skipped = join(folder, 'skipped');
+writeFileSync(skipped, '');
+process.env.STELLWERK_SKIPPED = skipped;
 const args = process.argv.slice(2);
-if (args.length === 0) testNative();
-const suites = args.some((arg) => arg.startsWith('--project')) ? [] : ['--project', 'unit', '--project', 'system'];
-run(process.execPath, [join(root, 'node_modules', 'vitest', 'vitest.mjs'), 'run', ...suites, ...args]);
+// The other tests run even after a failure, and either failure makes the whole run fail.
+const nativePassed = args.length > 0 || testNative();
+const suites = args.some((arg) => arg.startsWith('--project'))
+  ? []
+  : ['unit', 'vagga', 'system', 'packages'].flatMap((name) => ['--project', name]);
+const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs');
+const passed = succeeds(process.execPath, [vitest, 'run', ...suites, ...args], 'inherit');
+process.stdout.write(skippedSummary(readFileSync(skipped, 'utf8')));
+rmSync(folder, { recursive: true });
+if (!passed) fail('tests failed; see above');
+if (!nativePassed) fail('native unit tests failed; see above, or run npm run test:native');

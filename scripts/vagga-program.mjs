@@ -1,5 +1,5 @@
-// The Node program of vagga as one file, dist/vagga.cjs, with what V8 compiles of it, dist/vagga.cjs.cache: a person
-// waits for it at a prompt.
+// Bundles the Node program of vagga into a single file, dist/vagga.cjs, with V8's code cache in dist/vagga.cjs.cache.
+// This makes it start fast, because users wait for it at the prompt.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -10,7 +10,7 @@ import { root } from './run.mjs';
 
 const require = createRequire(import.meta.url);
 
-/** Parts of Node that take long to load and that a command whose container is built hardly ever needs. */
+/** Modules of Node that load slowly and are rarely needed by a command whose container is already built. */
 const rarelyNeeded = [
   'child_process',
   'crypto',
@@ -25,7 +25,7 @@ const rarelyNeeded = [
   'zlib',
 ];
 
-/** Loads a part of Node when something of it is first used, not when the program starts. */
+/** Loads modules of Node when they are first used instead of at the start. */
 const lazyParts = {
   name: 'lazy-parts-of-node',
   setup(build) {
@@ -41,7 +41,7 @@ const lazyParts = {
   },
 };
 
-/** Packages that a command hardly ever needs; the names that they export stand where esbuild cannot see them. */
+/** Packages that commands rarely need. Their exports are listed because esbuild cannot detect them. */
 const rarePackages = ['commander', 'docopt', 'diff', 'yaml'];
 
 const lazyPackages = {
@@ -58,16 +58,17 @@ const lazyPackages = {
   },
 };
 
-/** A CommonJS module that loads another when something of it is first used. */
-const getters = (names, path) =>
-  names
+/** A CommonJS module that loads another one when it is first used. */
+function getters(names, path) {
+  return names
     .map(
       (name) =>
         `Object.defineProperty(exports, '${name}', { enumerable: true, get: () => require('${path}').${name} });`,
     )
     .join('\n');
+}
 
-/** As esbuild takes it, over what the other bundles have. */
+/** Options for esbuild, in addition to those of the other bundles. */
 export const vaggaProgram = {
   entryPoints: { vagga: 'src/vagga/main.ts' },
   outExtension: { '.js': '.cjs' },
@@ -75,14 +76,14 @@ export const vaggaProgram = {
   splitting: false,
   minifyWhitespace: true,
   plugins: [lazyParts, lazyPackages],
-  // What bin/vagga-node.cjs calls.
+  // Called by bin/vagga-node.cjs.
   banner: {
     js: "(function (require, __filename) {const __moduleUrl = require('node:url').pathToFileURL(__filename).href;",
   },
   footer: { js: '})' },
 };
 
-/** What the program keeps of a project it takes once its files are so old (src/vagga/plan/conditions.ts). */
+/** The program caches data of a project only after its files have reached this age (src/vagga/fast-path/conditions.ts). */
 const untilKeptMs = 2_100;
 
 const yaml = `
@@ -94,18 +95,22 @@ commands:
   list: !Command { container: c, run: [ls, -l], aliases: [l] }
 `;
 
-/** Runs what a command needs of the program, and keeps what was compiled on the way. */
-export async function compileVagga() {
+/**
+ * Runs typical commands of the program below `folder` with the Node.js `node`, and stores V8's code cache for this
+ * version of it.
+ */
+export async function compileVagga({ folder: installed = root, node = process.execPath } = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-build-'));
   const project = join(folder, 'project');
   try {
     mkdirSync(join(project, '.vagga'), { recursive: true });
     writeFileSync(join(project, 'vagga.yaml'), yaml);
     writeFileSync(join(project, 'file'), '');
-    // Its containers can never be built: the command ends where that would begin, and all before was compiled.
+    // The containers of this project can never be built, so the command ends at that point, after all earlier code was
+    // compiled.
     writeFileSync(join(project, '.vagga', '.roots'), '');
     const run = (word, env) =>
-      spawnSync(process.execPath, [join(root, 'bin', 'vagga-node.cjs'), word], {
+      spawnSync(node, [join(installed, 'bin', 'vagga-node.cjs'), word], {
         cwd: project,
         env: { PATH: process.env.PATH, HOME: folder, ...env },
         stdio: 'ignore',

@@ -1,5 +1,38 @@
-/** For skipIf(): true where `possible` is not, and then the reason is printed, so that no run passes for a whole one. */
+import { spawnSync } from 'node:child_process';
+import { appendFileSync } from 'node:fs';
+
+/**
+ * For skipIf(): returns true if `possible` is false. Prints the reason; `npm test` repeats it at its end, so that a partial
+ * run is recognisable.
+ */
 export function skipped(possible: boolean, what: string, reason: string): boolean {
-  if (!possible) process.stdout.write(`SKIPPED ${what}: ${reason}\n`);
-  return !possible;
+  if (possible) return false;
+  process.stdout.write(`SKIPPED ${what}: ${reason}\n`);
+  const list = process.env.STELLWERK_SKIPPED;
+  if (list !== undefined) appendFileSync(list, `${what}: ${reason}\n`);
+  return true;
+}
+
+/** Programs that neither a build nor Debian's essential packages bring, and their packages. */
+const packages = {
+  curl: 'curl',
+  debootstrap: 'debootstrap',
+  git: 'git',
+  ip: 'iproute2',
+  nft: 'nftables',
+  nsenter: 'util-linux',
+  pgrep: 'procps',
+  pivot_root: 'util-linux',
+  ps: 'procps',
+  setpriv: 'util-linux',
+  slirp4netns: 'slirp4netns',
+  unshare: 'util-linux',
+} as const;
+
+/** Which of the programs are missing, and how to install them; null: none. */
+export function missingPrograms(...programs: readonly (keyof typeof packages)[]): string | null {
+  const missing = programs.filter((program) => spawnSync('sh', ['-c', `command -v ${program}`]).status !== 0);
+  if (missing.length === 0) return null;
+  const wanted = new Set(missing.map((program) => packages[program]));
+  return `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} missing (apt-get install ${[...wanted].join(' ')})`;
 }

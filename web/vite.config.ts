@@ -18,7 +18,7 @@ function precompress(): Plugin {
         if (!entry.isFile() || !/\.(js|css|html|svg)$/.test(entry.name)) continue;
         const path = join(entry.parentPath, entry.name);
         const plain = readFileSync(path);
-        writeFileSync(`${path}.gz`, gzipSync(plain, { level: 9 }));
+        writeFileSync(`${path}.gz`, gzipSync(plain, { level: 9, memLevel: 9 }));
         const quality = { [constants.BROTLI_PARAM_QUALITY]: constants.BROTLI_MAX_QUALITY };
         writeFileSync(`${path}.br`, brotliCompressSync(plain, { params: quality }));
       }
@@ -39,6 +39,7 @@ export default defineConfig({
     target: 'es2022',
     // The page's policy is default-src 'self': no asset may become a data: address.
     assetsInlineLimit: 0,
-    modulePreload: { polyfill: false },
+    // The names of all chunks would be a notable part of the first load, and agents are near.
+    modulePreload: { polyfill: false, resolveDependencies: () => [] },
   },
 });

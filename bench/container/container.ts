@@ -13,13 +13,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ContainerSpec } from '../../src/native/container.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { type BenchRow, benchRow, median } from '../row.ts';
+import { itself, Peers } from '../peers.ts';
+import { messageOf, must, need } from '../programs.ts';
+import { type BenchRow, benchRow, failedRow, median } from '../row.ts';
 import {
   bubblewrapOnce,
   emptyMs,
   knotProgram,
   makeBundle,
-  must,
   type Runtime,
   runtimeOnce,
   spawnMs,
@@ -28,12 +29,15 @@ import {
 } from './starts.ts';
 import { supervisorMemory } from './supervisors.ts';
 
-// Each round interleaves all starters, so that a noisy minute hits all of them alike.
+// Each round runs all programs in turns, so that other load affects all of them equally.
 const rounds = 20;
 const startsPerRound = 5;
 const atOnce = 100;
 
-/** Start to exit of a static `true`, through the addon beside plain C and the runtimes of Debian. Needs root. */
+/**
+ * The time from start to exit of a static `true`, through the addon, a plain C program and Debian's container runtimes.
+ * Needs root.
+ */
 export async function measure(): Promise<readonly BenchRow[]> {
   if (process.getuid?.() !== 0) throw new Error('needs root: the bare C program uses no user namespace');
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-bench-'));
@@ -42,46 +46,55 @@ export async function measure(): Promise<readonly BenchRow[]> {
     const source = join(packageRoot(), 'bench/yardsticks/container/bare.c');
     must(spawnSync('cc', ['-O2', '-o', bare, source], { encoding: 'utf8' }), 'cc bare.c');
     const root = makeRoot(join(folder, 'root'));
-    const rows: BenchRow[] = [];
-    for (const net of [false, true]) rows.push(...(await compare(folder, bare, root, net)));
-    rows.push(
-      ...throughKnot(folder, root),
-      ...(await parts(bare, root)),
-      ...(await burst(bare, root)),
-      ...(await memory(folder, root)),
-    );
-    return rows;
+    return [
+      ...(await part('start to exit, host network', () => compare(folder, bare, root, false))),
+      ...(await part('start to exit, with network namespace', () => compare(folder, bare, root, true))),
+      ...(await part('start to exit through knot', () => throughKnot(folder, root))),
+      ...(await part('parts of a start', () => parts(bare, root))),
+      ...(await part(`${atOnce} at once`, () => burst(bare, root))),
+      ...(await part('private memory per container', () => memory(folder, root))),
+    ];
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
+/** A part that fails does not affect the others. */
+async function part(figure: string, measured: () => Promise<readonly BenchRow[]>): Promise<readonly BenchRow[]> {
+  try {
+    return await measured();
+  } catch (error) {
+    return [failedRow('container', figure, messageOf(error))];
+  }
+}
+
 async function compare(folder: string, bare: string, root: string, net: boolean): Promise<readonly BenchRow[]> {
-  const name = `start to exit, ${net ? 'with network namespace' : 'host network'}`;
-  const runtimes = (['runc', 'crun'] as const).map((runtime): [Runtime, string | null] => {
-    const dir = join(folder, `${runtime}-${net}`);
-    mkdirSync(dir);
-    return [
-      runtime,
-      spawnSync(runtime, ['--version']).error === undefined ? makeBundle(runtime, dir, root, net) : null,
-    ];
-  });
-  const hasBubblewrap = spawnSync('bwrap', ['--version']).status === 0;
+  const runtime = (name: Runtime): (() => number) => {
+    const dir = join(folder, `${name}-${net}`);
+    let bundle: string | null = null;
+    return () => {
+      if (bundle === null) {
+        mkdirSync(dir);
+        bundle = makeBundle(name, dir, root, net);
+      }
+      return runtimeOnce(name, bundle, root);
+    };
+  };
+  const others: Readonly<Record<string, () => number>> = {
+    'bare C': () => bareMs(bare, root, net ? 'net' : 'nonet', startsPerRound),
+    bwrap: () => bubblewrapOnce(root, net),
+    runc: runtime('runc'),
+    crun: runtime('crun'),
+  };
   const own: number[] = [];
-  const peers = new Map<string, number[]>();
-  const note = (peer: string, ms: number): void => void peers.set(peer, [...(peers.get(peer) ?? []), ms]);
+  const peers = new Peers();
   for (let round = 0; round < rounds; round++) {
     for (let start = 0; start < startsPerRound; start++) own.push(await startOne(specOf(root, net)));
-    note('bare C', bareMs(bare, root, net ? 'net' : 'nonet', startsPerRound));
-    if (hasBubblewrap) note('bwrap', bubblewrapOnce(root, net));
-    for (const [runtime, bundle] of runtimes) if (bundle !== null) note(runtime, runtimeOnce(runtime, bundle, root));
+    for (const [name, once] of Object.entries(others)) await peers.measure(name, once);
   }
-  const row = { bench: 'container', figure: name, value: median(own), unit: 'ms' };
-  const rows = [...peers].map(([peer, times]) =>
-    benchRow({ ...row, peer, peerValue: median(times) }, { maxRatio: peer === 'bare C' ? 1.2 : 1 }),
-  );
-  const missing = runtimes.filter(([, bundle]) => bundle === null).map(([runtime]) => runtime);
-  return [...rows, ...missing.map((runtime) => benchRow({ ...row, figure: `${name}; ${runtime} does not run here` }))];
+  const figure = `start to exit, ${net ? 'with network namespace' : 'host network'}`;
+  const row = { bench: 'container', figure, value: median(own), unit: 'ms' };
+  return Object.keys(others).map((name) => peers.row(row, name, itself, { maxRatio: name === 'bare C' ? 1.2 : 1 }));
 }
 
 function bareMs(bare: string, root: string, net: 'net' | 'nonet', starts: number, ballastMiB = 0): number {
@@ -92,20 +105,20 @@ function bareMs(bare: string, root: string, net: 'net' | 'nonet', starts: number
   return Number(c.stdout) / 1e3;
 }
 
-/** What the tree does for each container: a knot is spawned, sets it up, runs it to its end and writes down how it went. */
-function throughKnot(folder: string, root: string): readonly BenchRow[] {
+/**
+ * Measures the tree's work for each container: it starts a knot, which sets up the container, waits for its end and
+ * records the result.
+ */
+async function throughKnot(folder: string, root: string): Promise<readonly BenchRow[]> {
   const plan = makePlan(folder, root);
   const own: number[] = [];
-  const bubblewrap: number[] = [];
-  const hasBubblewrap = spawnSync('bwrap', ['--version']).status === 0;
+  const peers = new Peers();
   for (let round = 0; round < rounds * startsPerRound; round++) {
     own.push(spawnMs(knotProgram, ['--plan', plan]) - emptyMs(root));
-    if (hasBubblewrap) bubblewrap.push(bubblewrapOnce(root, false));
+    await peers.measure('bwrap', () => bubblewrapOnce(root, false));
   }
   const row = { bench: 'container', figure: 'start to exit through knot', value: median(own), unit: 'ms' };
-  return [
-    hasBubblewrap ? benchRow({ ...row, peer: 'bwrap', peerValue: median(bubblewrap) }, { maxRatio: 1 }) : benchRow(row),
-  ];
+  return [peers.row(row, 'bwrap', itself, { maxRatio: 1 })];
 }
 
 function makePlan(folder: string, root: string): string {
@@ -131,7 +144,10 @@ function makePlan(folder: string, root: string): string {
   return plan;
 }
 
-/** What the distance to the bare program is made of: each part left out by itself, and what Node's size costs a fork. */
+/**
+ * Explains the difference from the plain program: omits each part of the set-up in turn, and measures the cost of a
+ * fork from a process of Node's size.
+ */
 async function parts(bare: string, root: string): Promise<readonly BenchRow[]> {
   const whole = specOf(root, false);
   const without: Readonly<Record<string, ContainerSpec>> = {
@@ -160,7 +176,7 @@ async function parts(bare: string, root: string): Promise<readonly BenchRow[]> {
   ];
 }
 
-/** All of them are started before the first is waited for. */
+/** Starts all of them before waiting for the first. */
 async function burst(bare: string, root: string): Promise<readonly BenchRow[]> {
   const own: number[] = [];
   const plain: number[] = [];
@@ -175,19 +191,17 @@ async function burst(bare: string, root: string): Promise<readonly BenchRow[]> {
 }
 
 async function memory(folder: string, root: string): Promise<readonly BenchRow[]> {
-  const { knot, tini, conmon } = await supervisorMemory(folder, root);
-  const row = { bench: 'container', figure: 'private memory per container, knot and init', value: knot, unit: 'KiB' };
-  return [
-    benchRow(tini === null ? row : { ...row, peer: 'tini', peerValue: tini }, { maxValue: 300 }),
-    ...(conmon === null ? [] : [benchRow({ ...row, peer: 'conmon', peerValue: conmon }, { maxRatio: 1 })]),
-  ];
+  const peers = new Peers();
+  const value = await supervisorMemory(folder, root, peers);
+  const row = { bench: 'container', figure: 'private memory per container, knot and init', value, unit: 'KiB' };
+  return [peers.row(row, 'tini', itself, { maxValue: 300 }), peers.row(row, 'conmon', itself, { maxRatio: 1 })];
 }
 
 function makeRoot(path: string): string {
   mkdirSync(path);
   chmodSync(path, 0o755);
   for (const name of ['bin', 'proc', 'tmp']) mkdirSync(join(path, name));
-  copyFileSync('/bin/busybox', join(path, 'bin', 'true'));
+  copyFileSync(need('busybox'), join(path, 'bin', 'true'));
   symlinkSync('true', join(path, 'bin', 'sleep'));
   return path;
 }

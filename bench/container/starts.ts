@@ -2,31 +2,34 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ContainerSpec, containerAddon, isFailure } from '../../src/native/container.ts';
-import { packageRoot } from '../../src/native/load.ts';
+import { nativeFile } from '../../src/native/load.ts';
+import { must } from '../programs.ts';
 
-/** What every starter here is to do: run a static `true` under a read-only root with /proc and a /tmp. */
-export const specOf = (root: string, net: boolean): ContainerSpec => ({
-  argv: ['/bin/true'],
-  env: {},
-  cwd: '/',
-  root,
-  namespaces: { user: false, mount: true, pid: true, ipc: true, uts: true, cgroup: false, net },
-  uidMap: [],
-  gidMap: [],
-  uid: 0,
-  gid: 0,
-  mounts: [
-    { kind: 'proc', target: '/proc' },
-    { kind: 'tmpfs', target: '/tmp', sizeBytes: 0, mode: 0o1777 },
-  ],
-  rlimits: {},
-  keepCapabilities: [],
-  noNewPrivileges: true,
-  seccomp: 'default',
-  cgroups: [],
-  stdio: [-1, -1, -1],
-  init: false,
-});
+/** The task of all programs: run a static `true` in a read-only root with /proc and /tmp. */
+export function specOf(root: string, net: boolean): ContainerSpec {
+  return {
+    argv: ['/bin/true'],
+    env: {},
+    cwd: '/',
+    root,
+    namespaces: { user: false, mount: true, pid: true, ipc: true, uts: true, cgroup: false, net },
+    uidMap: [],
+    gidMap: [],
+    uid: 0,
+    gid: 0,
+    mounts: [
+      { kind: 'proc', target: '/proc' },
+      { kind: 'tmpfs', target: '/tmp', sizeBytes: 0, mode: 0o1777 },
+    ],
+    rlimits: {},
+    keepCapabilities: [],
+    noNewPrivileges: true,
+    seccomp: 'default',
+    cgroups: [],
+    stdio: [-1, -1, -1],
+    init: false,
+  };
+}
 
 /** Milliseconds from start to exit, through the addon. */
 export async function startOne(spec: ContainerSpec): Promise<number> {
@@ -41,15 +44,17 @@ export async function startOne(spec: ContainerSpec): Promise<number> {
   return tookMs;
 }
 
-/** bwrap and the runtimes have to be spawned; the spawn of an empty program from here is taken off. */
+/** bwrap and the container runtimes run as separate processes, so the time to start an empty program is subtracted. */
 export function bubblewrapOnce(root: string, net: boolean): number {
   const args = ['--ro-bind', root, '/', '--proc', '/proc', '--tmpfs', '/tmp', '--unshare-pid', '--unshare-ipc'];
   return spawnMs('bwrap', [...args, '--unshare-uts', ...(net ? ['--unshare-net'] : []), '/bin/true']) - emptyMs(root);
 }
 
-export const emptyMs = (root: string): number => spawnMs(join(root, 'bin/true'), []);
+export function emptyMs(root: string): number {
+  return spawnMs(join(root, 'bin/true'), []);
+}
 
-export const knotProgram = join(packageRoot(), 'build', 'knot', 'knot');
+export const knotProgram = nativeFile('knot');
 
 let containers = 0;
 
@@ -61,9 +66,11 @@ export function runtimeOnce(runtime: Runtime, bundle: string, root: string): num
 
 export type Runtime = 'runc' | 'crun';
 
-/** A bundle of the OCI runtime-spec that asks for the same; null where the runtime is not there or refuses this host. */
-export function makeBundle(runtime: Runtime, dir: string, root: string, net: boolean): string | null {
-  if (spawnSync(runtime, ['spec', '-b', dir]).status !== 0) return null;
+/**
+ * Creates an OCI bundle with the same settings. Throws if the runtime is not installed or does not work on this host.
+ */
+export function makeBundle(runtime: Runtime, dir: string, root: string, net: boolean): string {
+  must(spawnSync(runtime, ['spec', '-b', dir]), `${runtime} spec`);
   const file = join(dir, 'config.json');
   const config = JSON.parse(readFileSync(file, 'utf8'));
   config.process.args = ['/bin/true'];
@@ -75,19 +82,12 @@ export function makeBundle(runtime: Runtime, dir: string, root: string, net: boo
   ];
   config.linux.namespaces = ['pid', 'ipc', 'uts', 'mount', ...(net ? ['network'] : [])].map((type) => ({ type }));
   writeFileSync(file, JSON.stringify(config));
-  const tried = spawnSync(runtime, ['--root', join(dir, runtime), 'run', '-b', dir, `try-${process.pid}`]);
-  return tried.status === 0 ? dir : null;
+  must(spawnSync(runtime, ['--root', join(dir, runtime), 'run', '-b', dir, `try-${process.pid}`]), `${runtime} run`);
+  return dir;
 }
 
 export function spawnMs(program: string, args: readonly string[]): number {
   const begin = process.hrtime.bigint();
   must(spawnSync(program, args, { stdio: 'ignore' }), program);
   return Number(process.hrtime.bigint() - begin) / 1e6;
-}
-
-export function must(
-  { status, stderr }: { readonly status: number | null; readonly stderr: unknown },
-  what: string,
-): void {
-  if (status !== 0) throw new Error(`${what} ended with ${status}: ${stderr ?? ''}`);
 }

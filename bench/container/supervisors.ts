@@ -2,7 +2,9 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { packageRoot } from '../../src/native/load.ts';
+import { nativeFile } from '../../src/native/load.ts';
+import type { Peers } from '../peers.ts';
+import { need } from '../programs.ts';
 
 /** Private memory of a process, proc_pid_smaps(5). */
 function privateKiB(pid: number): number {
@@ -10,17 +12,15 @@ function privateKiB(pid: number): number {
   return [...text.matchAll(/^Private_(?:Clean|Dirty):\s+(\d+) kB/gm)].reduce((sum, [, kib]) => sum + Number(kib), 0);
 }
 
-const childrenOf = (pid: number): readonly number[] =>
-  readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').filter(Boolean).map(Number);
+function childrenOf(pid: number): readonly number[] {
+  return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').filter(Boolean).map(Number);
+}
 
 /**
- * Private KiB of what stays beside a program that sleeps: our knot with its init, tini, conmon. Two of each run, so that
- * the text of neither counts as one's own. Null where a supervisor is not there.
+ * Private memory in KiB of the processes that stay while a program runs: our knot with its init, and as peers tini and
+ * conmon. Runs each twice, so that their shared program text is not counted as private.
  */
-export async function supervisorMemory(
-  dir: string,
-  root: string,
-): Promise<{ readonly knot: number; readonly tini: number | null; readonly conmon: number | null }> {
+export async function supervisorMemory(dir: string, root: string, peers: Peers): Promise<number> {
   const started: ChildProcess[] = [];
   const start = (program: string, args: readonly string[]): number => {
     const child = spawn(program, args, { stdio: 'ignore' });
@@ -34,16 +34,14 @@ export async function supervisorMemory(
     return pid;
   };
   try {
-    const knot = await twice(join(packageRoot(), 'build', 'knot', 'knot'), (index) => [
-      '--plan',
-      planOf(dir, root, index),
-    ]);
+    const knot = await twice(nativeFile('knot'), (index) => ['--plan', planOf(dir, root, index)]);
     const init = childrenOf(knot)[0] ?? -1;
     const own = privateKiB(knot) + privateKiB(init);
-    const tini = existsSync('/usr/bin/tini')
-      ? privateKiB(await twice('tini', () => ['-s', '--', '/usr/bin/sleep', '100']))
-      : null;
-    return { knot: own, tini, conmon: await conmonMemory(dir) };
+    await peers.measure('tini', async () =>
+      privateKiB(await twice(need('tini'), () => ['-s', '--', '/usr/bin/sleep', '100'])),
+    );
+    await peers.measure('conmon', () => conmonMemory(dir));
+    return own;
   } finally {
     for (const child of started) child.kill('SIGKILL');
   }
@@ -60,38 +58,36 @@ function planOf(dir: string, root: string, index: number): string {
   return plan;
 }
 
-/** conmon with a runtime that does nothing: only its own memory is asked for. */
-async function conmonMemory(dir: string): Promise<number | null> {
-  if (!existsSync('/usr/bin/conmon')) return null;
+/** Runs conmon with a fake runtime, because only conmon's own memory is measured. */
+async function conmonMemory(dir: string): Promise<number> {
   const pids: number[] = [];
-  for (const name of ['one', 'two']) {
-    const folder = join(dir, `conmon-${name}`);
-    mkdirSync(folder);
-    const pidFile = join(folder, 'pid');
-    const runtime = join(folder, 'runtime');
-    // As runtimes do: writes the pid of the container, which conmon then watches.
-    writeFileSync(
-      runtime,
-      `#!/bin/sh\nwhile [ $# -gt 0 ]; do [ "$1" = --pid-file ] && file=$2; shift; done\nsleep 100 >/dev/null 2>&1 &\necho $! > "$file"\n`,
-      { mode: 0o755 },
-    );
-    const conmonPid = join(folder, 'conmon-pid');
-    spawnSync('conmon', [
-      ...['-c', `bench${name}`, '-u', `bench${name}`, '-r', runtime, '-b', folder, '-p', pidFile, '-P', conmonPid],
-      ...['-l', `k8s-file:${join(folder, 'log')}`, '--socket-dir-path', folder, '--exit-dir', folder],
-    ]);
-    await sleep(300);
-    if (!existsSync(conmonPid)) return null;
-    pids.push(Number(readFileSync(conmonPid, 'utf8')));
-  }
   try {
+    for (const name of ['one', 'two']) pids.push(await startConmon(join(dir, `conmon-${name}`), `bench${name}`));
     return privateKiB(pids[1] ?? -1);
-  } catch {
-    return null;
   } finally {
     for (const pid of pids) {
       spawnSync('pkill', ['-P', `${pid}`]);
       spawnSync('kill', ['-9', `${pid}`]);
     }
   }
+}
+
+async function startConmon(folder: string, name: string): Promise<number> {
+  mkdirSync(folder);
+  const pidFile = join(folder, 'pid');
+  const runtime = join(folder, 'runtime');
+  // Like a real runtime, writes the pid of the container, which conmon then watches.
+  writeFileSync(
+    runtime,
+    `#!/bin/sh\nwhile [ $# -gt 0 ]; do [ "$1" = --pid-file ] && file=$2; shift; done\nsleep 100 >/dev/null 2>&1 &\necho $! > "$file"\n`,
+    { mode: 0o755 },
+  );
+  const conmonPid = join(folder, 'conmon-pid');
+  spawnSync(need('conmon'), [
+    ...['-c', name, '-u', name, '-r', runtime, '-b', folder, '-p', pidFile, '-P', conmonPid],
+    ...['-l', `k8s-file:${join(folder, 'log')}`, '--socket-dir-path', folder, '--exit-dir', folder],
+  ]);
+  await sleep(300);
+  if (!existsSync(conmonPid)) throw new Error('conmon has not written its pid');
+  return Number(readFileSync(conmonPid, 'utf8'));
 }

@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { packageRoot } from '../../src/native/load.ts';
+import { must } from '../programs.ts';
 
 export interface RecordedSeries {
   /** SeriesKind of src/native/scanner.ts. */
@@ -12,8 +13,9 @@ export interface RecordedSeries {
 }
 
 /** An hour of a real host (scripts/record-corpus.mjs), unpacked: bench/yardsticks/history/corpus.hpp has the form. */
-export const readCorpus = (): Buffer =>
-  brotliDecompressSync(readFileSync(join(packageRoot(), 'bench', 'corpus', 'host-hour.br')));
+export function readCorpus(): Buffer {
+  return brotliDecompressSync(readFileSync(join(packageRoot(), 'bench', 'corpus', 'host-hour.br')));
+}
 
 export function parseCorpus(bytes: Buffer): readonly RecordedSeries[] {
   const series = bytes.readUInt32LE(0);
@@ -70,7 +72,7 @@ export function buildReplay(folder: string): (...words: readonly string[]) => st
   const built = spawnSync('c++', [...options, '-o', program, ...sources.map((path) => join(packageRoot(), path))], {
     encoding: 'utf8',
   });
-  if (built.status !== 0) throw new Error(`c++ replay.cc: ${built.error?.message ?? built.stderr}`);
+  must(built, 'c++ replay.cc');
   return (...words) => {
     const run = spawnSync(program, [corpus, ...words], { encoding: 'utf8' });
     if (run.status !== 0) throw new Error(`replay ${words.join(' ')}: ${run.stderr} (${run.status ?? run.signal})`);

@@ -1,27 +1,29 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { packageRoot } from '../../src/native/load.ts';
+import { nativeFile, packageRoot } from '../../src/native/load.ts';
+import { must, need } from '../programs.ts';
 import type { Caller, Place } from './place.ts';
 
-/** A way to start `/bin/now`. */
+/** A program that can start `/bin/now`. */
 export interface Contender {
   readonly name: string;
   readonly words: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
+  readonly prepare?: () => void;
 }
 
 export function ownContenders(): readonly Contender[] {
   return [
     { name: 'vagga', words: [join(packageRoot(), 'bin/vagga'), 'now'] },
-    { name: 'the program alone', words: [join(packageRoot(), 'build/vagga/vagga'), 'now'] },
+    { name: 'the program alone', words: [nativeFile('vagga'), 'now'] },
     { name: 'vagga through Node', words: [join(packageRoot(), 'bin/vagga'), 'now'], env: { VAGGA_NO_FAST_PATH: '1' } },
     { name: 'node -e 0', words: [process.execPath, '-e', '0'] },
   ];
 }
 
-/** Those of Debian that run here, asked for the same: a user namespace, mounts, pids, ipc, a root that is read-only. */
-export function peers(place: Place, caller: Caller): readonly Contender[] {
+/** Debian's programs with the same settings: a user namespace, mounts, pids, ipc and a read-only root. */
+export function peersOf(place: Place, caller: Caller): readonly Contender[] {
   const { root } = place;
   const bubblewrap = [
     ...['bwrap', '--unshare-user', '--unshare-pid', '--unshare-ipc', '--ro-bind', root, '/'],
@@ -43,22 +45,18 @@ export function peers(place: Place, caller: Caller): readonly Contender[] {
     '--log-driver=none',
   ];
   const podman = ['podman', ...store, 'run', ...plain];
-  const candidates: Contender[] = [
+  const bundle = join(dirname(caller.project), 'bundle');
+  const crun = ['crun', '--cgroup-manager=disabled', '--root', join(bundle, 'state'), 'run', '-b', bundle, 'bench'];
+  return [
     { name: 'bubblewrap', words: bubblewrap },
     { name: 'podman', words: [...podman, '--rootfs', root, '/bin/now'] },
+    { name: 'crun', words: crun, prepare: () => makeCrunBundle(bundle, root, caller) },
   ];
-  const bundle = crunBundle(root, caller);
-  if (bundle !== null) {
-    const words = ['crun', '--cgroup-manager=disabled', '--root', join(bundle, 'state'), 'run', '-b', bundle, 'bench'];
-    candidates.push({ name: 'crun', words });
-  }
-  return candidates.filter((each) => measureOnce(place, caller, each) !== null);
 }
 
-function crunBundle(root: string, { project, uid, gid }: Caller): string | null {
-  const bundle = join(dirname(project), 'bundle');
+function makeCrunBundle(bundle: string, root: string, { uid, gid }: Caller): void {
   mkdirSync(join(bundle, 'state'), { recursive: true });
-  if (spawnSync('crun', ['spec', '--rootless', '-b', bundle]).status !== 0) return null;
+  must(spawnSync('crun', ['spec', '--rootless', '-b', bundle]), 'crun spec');
   const file = join(bundle, 'config.json');
   const config = JSON.parse(readFileSync(file, 'utf8'));
   config.process.args = ['/bin/now'];
@@ -76,15 +74,16 @@ function crunBundle(root: string, { project, uid, gid }: Caller): string | null 
   config.linux.gidMappings = [{ containerID: 0, hostID: gid, size: 1 }];
   writeFileSync(file, JSON.stringify(config));
   if (process.getuid?.() === 0) spawnSync('chown', ['-R', `${uid}:${gid}`, bundle]);
-  return bundle;
 }
 
-/** Milliseconds to the first instruction; null where it does not run here. */
-export function measureOnce({ program }: Place, caller: Caller, { words, env }: Contender): number | null {
+/** Time in milliseconds until the first instruction. */
+export function measureOnce({ program }: Place, caller: Caller, { name, words, env }: Contender): number {
+  need(words[0] ?? name);
   const options = { cwd: caller.project, env: { ...caller.env, ...env }, encoding: 'utf8' } as const;
-  const { status, stdout } = spawnSync(program, [String(caller.uid), String(caller.gid), ...words], {
+  const result = spawnSync(program, [String(caller.uid), String(caller.gid), ...words], {
     ...options,
     stdio: ['ignore', 'pipe', 'ignore'],
   });
-  return status === 0 ? Number(stdout) / 1e6 : null;
+  must(result, `${name} as ${caller.name}`);
+  return Number(result.stdout) / 1e6;
 }

@@ -14,9 +14,9 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { packageRoot } from '../../src/native/load.ts';
-import { must } from '../container/starts.ts';
+import { must } from '../programs.ts';
 
-/** Who starts, and from where. */
+/** The user who starts the command, and the folder. */
 export interface Caller {
   readonly name: string;
   readonly uid: number;
@@ -27,9 +27,9 @@ export interface Caller {
 }
 
 export interface Place {
-  /** Prints the time of its first instruction inside; starts others outside. */
+  /** Inside, prints the time of its first instruction. Outside, starts other programs. */
   readonly program: string;
-  /** A root folder that holds `/bin/now`, the same as in the containers of the projects. */
+  /** A root folder with `/bin/now`, as in the containers of the projects. */
   readonly root: string;
   readonly callers: readonly Caller[];
   readonly remove: () => void;
@@ -40,7 +40,7 @@ containers: { c: { setup: [!Tar { url: ./root.tar } ] } }
 commands: { now: !Command { container: c, run: [/bin/now] } }
 `;
 
-/** Root has projects of its own and of an ordinary user who is made for it; anybody else has their own. */
+/** As root, creates projects for root and for a new ordinary user; otherwise only for the current user. */
 export function makePlace(): Place {
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-bench-'));
   chmodSync(folder, 0o755);
@@ -52,7 +52,7 @@ export function makePlace(): Place {
     mkdirSync(join(root, name), { recursive: true });
   }
   copyFileSync(program, join(root, 'bin/now'));
-  // podman makes them where they are not there.
+  // podman would create these files if they were missing.
   for (const name of ['resolv.conf', 'hosts', 'hostname']) writeFileSync(join(root, 'etc', name), '');
   symlinkSync('/proc/mounts', join(root, 'etc/mtab'));
   must(spawnSync('tar', ['-C', root, '-cf', join(folder, 'root.tar'), '.'], { encoding: 'utf8' }), 'tar');
@@ -82,10 +82,12 @@ export function makePlace(): Place {
     callers.push(caller('an ordinary user', id('-u'), id('-g')), caller('root', 0, 0));
   }
   return {
-    ...{ program, root, callers },
+    program,
+    root,
+    callers,
     remove() {
       for (const { project } of callers) endPause(join(dirname(project), 'run'));
-      // By force: podman's process may not have ended yet.
+      // Forced, because podman's process may still be running.
       for (const account of made) spawnSync('userdel', ['--force', account]);
       rmSync(folder, { recursive: true, force: true });
     },

@@ -1,21 +1,21 @@
-/** At least `metric` (its name), and best `group`; `state` for states. All values are texts. */
+/** Must contain `metric` (the name) or `state`, and should contain `group`. All values are strings. */
 export type Labels = Readonly<Record<string, string>>;
 
 interface Metric {
   readonly labels: Labels;
 }
 
-/** A count that only grows; wraps at 2^64. */
+/** A counter that only increases. It wraps at 2^64. */
 export declare class Counter implements Metric {
   constructor(labels: Labels);
   readonly labels: Labels;
   readonly value: bigint;
-  /** Throws RangeError below 0. Default: 1. */
+  /** Throws a RangeError for a negative number. Default: 1. */
   add(by?: number | bigint): void;
   set(value: number | bigint): void;
 }
 
-/** A whole number from -2^63 to 2^63 - 1; RangeError beyond. */
+/** An integer from -2^63 to 2^63 - 1. Other values throw a RangeError. */
 export declare class Integer implements Metric {
   constructor(labels: Labels);
   readonly labels: Labels;
@@ -24,7 +24,7 @@ export declare class Integer implements Metric {
   set(value: number | bigint): void;
 }
 
-/** A number of double precision; NaN is shown as missing. */
+/** A double-precision number. NaN is shown as missing. */
 export declare class Float implements Metric {
   constructor(labels: Labels);
   readonly labels: Labels;
@@ -34,19 +34,19 @@ export declare class Float implements Metric {
 }
 
 export interface StateOptions {
-  /** Bytes, 8 of them for the time; default 64. */
+  /** Size in bytes, of which 8 are for the time; default 64. */
   readonly size?: number;
-  /** Grows by 1 at each state that is entered. */
+  /** Increased by 1 each time a state is entered. */
   readonly count?: Counter;
-  /** Grows by the milliseconds of each state that is left. */
+  /** Increased by the duration of each state in milliseconds when it ends. */
   readonly duration?: Counter;
 }
 
-/** What the program does now, as text, and since when. */
+/** The current activity of the program as text, and its start time. */
 export declare class State implements Metric {
   constructor(labels: Labels, options?: StateOptions);
   readonly labels: Labels;
-  /** False where the text was cut. */
+  /** Returns false if the text was truncated. */
   enter(text: string, nowMs?: number): boolean;
   leave(nowMs?: number): void;
 }
@@ -54,11 +54,14 @@ export declare class State implements Metric {
 export interface Exported {
   /** Common path of the two files. */
   readonly path: string;
-  /** Removes them; so does the end of the process. */
+  /** Removes the files. This also happens when the process ends. */
   close(): void;
 }
 
-/** Throws TypeError for labels that are no texts or repeat, RangeError for more than cantal reads. */
+/**
+ * Writes the files and updates them with each change. Throws a TypeError for labels that are duplicates or not strings,
+ * and a RangeError for more metrics than cantal reads.
+ */
 export declare function exportMetrics(
   metrics: readonly (Counter | Integer | Float | State)[],
   options?: { readonly path?: string },

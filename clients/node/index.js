@@ -1,6 +1,6 @@
-// Exports numbers to cantal through a file that is read, not asked. Node cannot map files, so each change is a write(2) of
-// 8 bytes at its offset. On the file systems of Linux a write of an aligned word into one page is not seen in halves,
-// which is all that the reader relies on.
+// Exports metrics to cantal through a file that cantal reads. Node cannot map files into memory, so each change is a
+// write(2) of 8 bytes at its offset. On Linux file systems, readers see such a write of an aligned word either
+// completely or not at all, which is sufficient for cantal.
 import { closeSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { layout } from './layout.js';
@@ -9,7 +9,7 @@ const word = 8;
 const mostCounter = 2n ** 64n - 1n;
 const [leastLevel, mostLevel] = [-(2n ** 63n), 2n ** 63n - 1n];
 
-/** Common path of the two files: CANTAL_PATH, else below XDG_RUNTIME_DIR, else below /tmp. */
+/** Common path of the two files: CANTAL_PATH, or a file below XDG_RUNTIME_DIR, or a file below /tmp. */
 export function defaultPath(env = process.env) {
   if (env.CANTAL_PATH) return env.CANTAL_PATH.replace(/\/+$/, '');
   if (env.XDG_RUNTIME_DIR) return join(env.XDG_RUNTIME_DIR, `cantal.${process.pid}`);
@@ -32,7 +32,7 @@ class Metric {
     return this.bytes.length;
   }
 
-  /** Not for users: the collection that writes this metric now; null: none. */
+  /** Internal: sets the collection that writes this metric; null: none. */
   attach(collection, offset) {
     this.#collection = collection;
     this.#offset = offset;
@@ -43,7 +43,7 @@ class Metric {
   }
 }
 
-/** Only grows; wraps at 2^64. */
+/** A counter that only increases. It wraps at 2^64. */
 export class Counter extends Metric {
   constructor(labels) {
     super('counter', labels);
@@ -64,7 +64,7 @@ export class Counter extends Metric {
   }
 }
 
-/** A whole number from -2^63 to 2^63 - 1. */
+/** An integer from -2^63 to 2^63 - 1. */
 export class Integer extends Metric {
   constructor(labels) {
     super('signed', labels);
@@ -83,7 +83,7 @@ export class Integer extends Metric {
   }
 }
 
-/** A number of double precision; NaN: missing. */
+/** A double-precision number. NaN means missing. */
 export class Float extends Metric {
   constructor(labels) {
     super('float', labels);
@@ -100,7 +100,7 @@ export class Float extends Metric {
   }
 }
 
-/** What the program does now, and since when; and, where counted, how often and for how long it did so. */
+/** The current activity and its start time; optionally also how often it was entered and for how long. */
 export class State extends Metric {
   #since = 0;
   #count;
@@ -112,14 +112,14 @@ export class State extends Metric {
     this.#count = count;
     this.#duration = duration;
   }
-  /** Enters a state; a text that is too long is cut between characters. */
+  /** Enters a state. A text that is too long is truncated between two characters. */
   enter(text, nowMs = Date.now()) {
     this.leave(nowMs);
     this.#since = nowMs;
     this.#count?.add(1);
     const cut = new TextEncoder().encodeInto(text, this.bytes.subarray(word).fill(0)).read;
     this.bytes.writeBigUInt64LE(BigInt(nowMs));
-    // The text first: the reader takes a state whose time stays the same for whole.
+    // The text is written before the time, because the reader considers a state complete if its time has not changed.
     this.changed(word);
     this.changed(0, word);
     return cut === text.length;
@@ -133,7 +133,7 @@ export class State extends Metric {
 }
 
 /**
- * Makes the files, `PATH.values` before `PATH.meta`, and writes every change of the metrics from then on.
+ * Creates the files, `PATH.values` before `PATH.meta`, and then writes every change of the metrics.
  * @param {readonly Metric[]} metrics
  * @param {{ path?: string }} options
  * @returns {{ path: string, close(): void }}
@@ -145,7 +145,7 @@ export function exportMetrics(metrics, { path = defaultPath() } = {}) {
   mkdirSync(dirname(path), { recursive: true });
   rmSync(`${path}.meta`, { force: true });
   rmSync(`${path}.values`, { force: true });
-  // 0644: cantal may run as a user of its own, and the numbers are no secret.
+  // 0644, because cantal may run as another user, and the metrics are not secret.
   writeFileSync(`${path}.tmp`, bytes, { mode: 0o644 });
   const fd = openSync(`${path}.tmp`, 'r+');
   renameSync(`${path}.tmp`, `${path}.values`);

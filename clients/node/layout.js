@@ -1,9 +1,10 @@
-// Where each metric lies in the values file: pure, so that it can be checked against vectors.
+// Computes the position of each metric in the values file. A pure function, so that tests can compare it with known
+// results.
 
 /** @typedef {{ type: 'counter' | 'signed' | 'unsigned' | 'float' | 'state', size: number, labels: Record<string, string> }} Described */
 
 const heads = { counter: 'counter', signed: 'level', unsigned: 'level', float: 'level', state: 'state' };
-/** What the reader takes; beyond it the whole file would be refused. */
+/** The reader's limit. It refuses larger files. */
 const mostMetaBytes = 1024 * 1024;
 const mostEntries = 10_000;
 const cacheLine = 64;
@@ -11,8 +12,8 @@ const smallestState = 9;
 const largestState = 65_535;
 
 /**
- * The text of the `.meta` file and the offset of each metric, in the order given. Numbers lie on multiples of 8, states on
- * multiples of 64, so that none shares a cache line with a neighbour that another thread writes.
+ * The text of the `.meta` file and the offsets of the metrics, in the given order. Numbers are at multiples of 8. States
+ * are at multiples of 64, so that each has its own cache lines, even if different threads write neighbouring metrics.
  * @param {readonly Described[]} metrics
  * @returns {{ meta: string, offsets: number[], size: number }}
  */

@@ -1,5 +1,5 @@
-// What went wrong, said where it happened: the step, the system call, its subject and errno.
-// Plain data of fixed size, so that the child of a clone can fill it and write it through a pipe.
+// An error with its context: the step, the system call, its subject and errno. Plain data of fixed size, so that a
+// cloned child can fill it in and write it to a pipe.
 #pragma once
 
 #include <cerrno>
@@ -15,7 +15,7 @@ struct Failure {
 
   char step[32] = {};              // what was being done: "mount", "pivot root", "write uid map"
   char call[32] = {};              // the system call: "mount", "openat2"
-  char subject[kSubjectSize] = {}; // the path, the name or the value it was about; may be empty
+  char subject[kSubjectSize] = {}; // the path, name or value that the call was about; may be empty
   int error = 0;                   // errno
 
   // Async-signal-safe: copies and truncates, nothing else.
@@ -36,7 +36,7 @@ private:
   }
 };
 
-// Either the value or the Failure. `Result<Done>` for what returns nothing.
+// Either a value or a Failure. Functions without a return value use `Result<Done>`.
 struct Done {};
 
 template <class T> class [[nodiscard]] Result {

@@ -1,4 +1,4 @@
-// A Failure as JavaScript sees it: `NativeFailure` of src/native/container.ts.
+// Converts a Failure to the JavaScript object `NativeFailure` of src/native/container.ts.
 #pragma once
 
 #include "base/failure_text.hpp"

@@ -1,4 +1,4 @@
-// The one place that words a Failure.
+// Formats a Failure as text. All messages about failures are made here.
 #pragma once
 
 #include "base/failure.hpp"
@@ -9,7 +9,7 @@
 
 namespace stellwerk {
 
-// "bind: openat2: /x: No such file or directory"; a call that repeats the step and an empty subject are left out.
+// "bind: openat2: /x: No such file or directory". Leaves out an empty subject, and a call that repeats the step.
 inline std::string describe(const Failure& failure) {
   std::string text = failure.step;
   for (const char* part : {failure.call, failure.subject}) {

@@ -1,4 +1,4 @@
-// Numbers and words out of kernel text: no allocation, no locale, never past the end.
+// Parses numbers and words of kernel text. Does not allocate, ignores the locale and never reads past the end.
 #pragma once
 
 #include <charconv>
@@ -9,7 +9,7 @@
 
 namespace stellwerk {
 
-// A place in a text. Each read advances it only when it succeeds.
+// A position in a text. A read advances it only if it succeeds.
 struct Cursor {
   const char* at;
   const char* end;
@@ -32,7 +32,7 @@ struct Cursor {
     return true;
   }
 
-  // Up to the next blank or line end; may be empty.
+  // The text up to the next blank or line end; may be empty.
   std::string_view word() noexcept {
     skipSpaces();
     const char* start = at;
@@ -42,7 +42,7 @@ struct Cursor {
     return {start, static_cast<std::size_t>(at - start)};
   }
 
-  // Up to and without the next line end.
+  // The text up to the next line end, without it.
   std::string_view line() noexcept {
     const char* start = at;
     const void* stop = at == end ? nullptr : std::memchr(at, '\n', static_cast<std::size_t>(end - at));
@@ -58,7 +58,7 @@ struct Cursor {
       if (digit > 9) {
         break;
       }
-      // 2^64 has 20 digits: only the last of them can overflow.
+      // 2^64 has 20 digits, so only the last digit can overflow.
       if (here - at >= 19 && (here - at > 19 || sum > (std::numeric_limits<std::uint64_t>::max() - digit) / 10)) {
         return false;
       }
@@ -92,7 +92,7 @@ struct Cursor {
   }
 };
 
-// The whole text as one number.
+// Parses the whole text as one number.
 inline bool parseUnsigned(std::string_view text, std::uint64_t& value) noexcept {
   Cursor cursor(text);
   return cursor.readUnsigned(value) && cursor.done();

@@ -1,4 +1,4 @@
-// What the kernel knows of the calling thread.
+// The calling thread as the kernel sees it: its name and its processor time.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,8 @@
 
 namespace stellwerk {
 
-// PR_SET_NAME, prctl(2): seen in top, in gdb and in /proc/PID/task/TID/comm. The former name comes back.
+// Sets the thread's name (PR_SET_NAME, prctl(2)), which top, gdb and /proc/PID/task/TID/comm show. The destructor
+// restores the former name.
 class ThreadName {
 public:
   explicit ThreadName(const char* name) noexcept {

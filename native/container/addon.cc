@@ -1,6 +1,7 @@
-// Node-API face of the container core; src/native/container.ts is its contract.
+// Node-API bindings of the container library. src/native/container.ts documents the interface.
 #include "base/failure_object.hpp"
 #include "base/fd.hpp"
+#include "container/addon_descriptors.hpp"
 #include "container/addon_layers.hpp"
 #include "container/addon_namespaces.hpp"
 #include "container/addon_network.hpp"
@@ -28,14 +29,14 @@ Napi::Value wrapFailure(Napi::Env env, const Failure& failure) { return failureO
 
 namespace {
 
-// What belongs to a pidfd that we gave out: the init's status pipe, and the ending once it was reaped.
+// State of a pidfd that we have returned: the init's status pipe, and how the process ended once it was reaped.
 struct Known {
   Fd programStatus;
   std::optional<Reaped> reaped;
 };
 
 std::map<int, Known>& known() {
-  static std::map<int, Known> table; // only the thread of the event loop comes here
+  static std::map<int, Known> table; // only the event loop's thread uses the table
   return table;
 }
 
@@ -71,7 +72,8 @@ Napi::Value startContainer(const Napi::CallbackInfo& info) {
   return object;
 }
 
-// One waitPidfd: a poll handle on a copy of the pidfd, so that several may wait and the caller may close its own.
+// State of one call of waitPidfd: polls a copy of the pidfd, so that several callers can wait and each may close its
+// own.
 struct Waiter {
   Waiter(Napi::Env env, int original, Fd&& copy)
       : env(env), deferred(Napi::Promise::Deferred::New(env)), pidfd(original), copy(std::move(copy)),
@@ -92,7 +94,7 @@ Napi::Value wrap(Napi::Env env, const Ending& ending) {
   return object;
 }
 
-// Reaps once; later askers get the same answer.
+// Reaps the process once; later calls return the same result.
 std::optional<Reaped> endingOfPidfd(int pidfd, int copy) {
   const auto entry = known().find(pidfd);
   if (entry == known().end()) {
@@ -186,7 +188,8 @@ Napi::Value tryLock(const Napi::CallbackInfo& info) {
     return info.Env().Undefined();
   }
   const std::string path = info[0].As<Napi::String>().Utf8Value();
-  // Without O_CREAT first: a file of somebody else in a sticky folder is refused with it (fs.protected_regular).
+  // Opens without O_CREAT first, because with it the kernel refuses files of other users in a sticky folder
+  // (fs.protected_regular).
   Fd file(open(path.c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW));
   if (!file && errno == ENOENT) {
     file = Fd(open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));
@@ -220,7 +223,7 @@ Napi::Value peerCredentials(const Napi::CallbackInfo& info) {
   return object;
 }
 
-// lsetxattr(2): of a symbolic link itself, never of what it points to.
+// lsetxattr(2): changes a symbolic link itself, not its target.
 Napi::Value setXattr(const Napi::CallbackInfo& info) {
   if (info.Length() < 3 || !info[0].IsString() || !info[1].IsString() || !info[2].IsBuffer()) {
     Napi::TypeError::New(info.Env(), "container: setXattr: expected path, name, Buffer").ThrowAsJavaScriptException();
@@ -270,6 +273,7 @@ Napi::Object initialise(Napi::Env env, Napi::Object exports) {
   exports.Set("peerCredentials", Napi::Function::New(env, peerCredentials));
   exports.Set("makePipe", Napi::Function::New(env, makePipe));
   exports.Set("setXattr", Napi::Function::New(env, setXattr));
+  exportDescriptorCalls(env, exports);
   exportNetworkCalls(env, exports);
   exportTreeCalls(env, exports);
   exportLayerCalls(env, exports);

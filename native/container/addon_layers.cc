@@ -2,6 +2,7 @@
 
 #include "base/failure_object.hpp"
 #include "base/fd.hpp"
+#include "container/addon_arguments.hpp"
 #include "container/layers.hpp"
 #include "container/overlay.hpp"
 
@@ -13,25 +14,11 @@
 namespace stellwerk {
 namespace {
 
-Napi::Value refuse(Napi::Env env, const char* what) {
-  Napi::TypeError::New(env, std::string("container: ") + what).ThrowAsJavaScriptException();
-  return env.Undefined();
-}
-
 Napi::Value outcome(Napi::Env env, const Result<Done>& done) {
   return done ? Napi::Boolean::New(env, true) : Napi::Value(failureObject(env, done.failure()));
 }
 
-std::vector<std::string> textsOf(const Napi::Value& value) {
-  std::vector<std::string> texts;
-  const auto list = value.As<Napi::Array>();
-  for (std::uint32_t index = 0; index < list.Length(); index++) {
-    texts.push_back(list.Get(index).ToString().Utf8Value());
-  }
-  return texts;
-}
-
-// The working folder of the process is back where it was.
+// Restores the working folder of the process afterwards.
 Result<Done> mountAt(const OverlayFolders& folders, const std::string& target) {
   const Fd before(open(".", O_PATH | O_DIRECTORY | O_CLOEXEC));
   if (!before) {
@@ -49,7 +36,7 @@ Result<Done> mountAt(const OverlayFolders& folders, const std::string& target) {
 
 Napi::Value mountOverlay(const Napi::CallbackInfo& info) {
   if (info.Length() < 4 || !info[0].IsArray() || !info[1].IsString() || !info[2].IsString() || !info[3].IsString()) {
-    return refuse(info.Env(), "mountOverlay: expected lowers, upper, work, target");
+    return refuse(info, "mountOverlay: expected lowers, upper, work, target");
   }
   std::vector<Fd> opened;
   std::vector<int> lowers;
@@ -57,7 +44,7 @@ Napi::Value mountOverlay(const Napi::CallbackInfo& info) {
     opened.emplace_back(open(path.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
     return opened.back().get();
   };
-  for (const std::string& path : textsOf(info[0])) {
+  for (const std::string& path : stringsOf(info[0])) {
     lowers.push_back(take(path));
     if (lowers.back() < 0) {
       return failureObject(info.Env(), Failure::of("mount overlay", "open", path.c_str()));
@@ -77,7 +64,7 @@ Napi::Value mountOverlay(const Napi::CallbackInfo& info) {
 
 Napi::Value unmount(const Napi::CallbackInfo& info) {
   if (info.Length() < 1 || !info[0].IsString()) {
-    return refuse(info.Env(), "unmount: expected a path");
+    return refuse(info, "unmount: expected a path");
   }
   const std::string path = info[0].As<Napi::String>().Utf8Value();
   const int failed = umount2(path.c_str(), UMOUNT_NOFOLLOW);
@@ -86,14 +73,14 @@ Napi::Value unmount(const Napi::CallbackInfo& info) {
 
 Napi::Value merge(const Napi::CallbackInfo& info) {
   if (info.Length() < 2 || !info[0].IsArray() || !info[1].IsString()) {
-    return refuse(info.Env(), "mergeLayers: expected layers, target");
+    return refuse(info, "mergeLayers: expected layers, target");
   }
-  return outcome(info.Env(), mergeLayers(textsOf(info[0]), info[1].As<Napi::String>().Utf8Value()));
+  return outcome(info.Env(), mergeLayers(stringsOf(info[0]), info[1].As<Napi::String>().Utf8Value()));
 }
 
 Napi::Value measure(const Napi::CallbackInfo& info) {
   if (info.Length() < 1 || !info[0].IsString()) {
-    return refuse(info.Env(), "measureTree: expected a path");
+    return refuse(info, "measureTree: expected a path");
   }
   const auto size = measureTree(info[0].As<Napi::String>().Utf8Value());
   if (!size) {

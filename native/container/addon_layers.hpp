@@ -1,4 +1,4 @@
-// Layers of roots: what only a builder needs of the addon.
+// Functions of the addon for layered root file systems; only builds use them.
 #pragma once
 
 #include <napi.h>

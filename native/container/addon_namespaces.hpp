@@ -1,4 +1,4 @@
-// The addon's call for namespaces that several containers share.
+// Functions of the addon for namespaces that several containers share.
 #pragma once
 
 #include <napi.h>

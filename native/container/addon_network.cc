@@ -1,5 +1,6 @@
 #include "container/addon_network.hpp"
 
+#include "container/addon_arguments.hpp"
 #include "container/addon_tree.hpp"
 #include "container/bridge.hpp"
 #include "container/packet_filter.hpp"
@@ -10,14 +11,9 @@
 namespace stellwerk {
 namespace {
 
-Napi::Value refuse(Napi::Env env, const char* message) {
-  Napi::TypeError::New(env, message).ThrowAsJavaScriptException();
-  return env.Undefined();
-}
-
 Napi::Value makeBridge(const Napi::CallbackInfo& info) {
   if (info.Length() < 3 || !info[0].IsString() || !info[1].IsString() || !info[2].IsNumber()) {
-    return refuse(info.Env(), "container: createBridge: expected name, address, prefix");
+    return refuse(info, "createBridge: expected name, address, prefix");
   }
   const auto done = createBridge(info[0].As<Napi::String>().Utf8Value(), info[1].As<Napi::String>().Utf8Value(),
                                  info[2].As<Napi::Number>().Uint32Value());
@@ -27,17 +23,17 @@ Napi::Value makeBridge(const Napi::CallbackInfo& info) {
 Napi::Value plugGuest(const Napi::CallbackInfo& info) {
   constexpr const char* kText[] = {"bridge", "outer", "inner", "address", "gateway"};
   if (info.Length() < 2 || !info[0].IsNumber() || !info[1].IsObject()) {
-    return refuse(info.Env(), "container: plugGuest: expected a descriptor and an object");
+    return refuse(info, "plugGuest: expected a descriptor and an object");
   }
   const int net = info[0].As<Napi::Number>().Int32Value();
   const auto guest = info[1].As<Napi::Object>();
   for (const char* name : kText) {
     if (!guest.Get(name).IsString()) {
-      return refuse(info.Env(), "container: plugGuest: expected names and addresses as strings");
+      return refuse(info, "plugGuest: expected names and addresses as strings");
     }
   }
   if (!guest.Get("prefix").IsNumber()) {
-    return refuse(info.Env(), "container: plugGuest: prefix: expected a number");
+    return refuse(info, "plugGuest: prefix: expected a number");
   }
   const auto text = [&](const char* name) { return guest.Get(name).As<Napi::String>().Utf8Value(); };
   auto done = prepareGuest(net);
@@ -90,7 +86,7 @@ Napi::Value setFilter(const Napi::CallbackInfo& info) {
   if (info.Length() < 2 || !info[0].IsNumber() || !info[1].IsObject() ||
       !readChain(info[1].As<Napi::Object>().Get("input"), filter.input) ||
       !readChain(info[1].As<Napi::Object>().Get("forward"), filter.forward)) {
-    return refuse(info.Env(), "container: filterPackets: expected a descriptor and {input, forward}");
+    return refuse(info, "filterPackets: expected a descriptor and {input, forward}");
   }
   const auto done = filterPackets(filter, info[0].As<Napi::Number>().Int32Value());
   return done ? Napi::Boolean::New(info.Env(), true) : wrapFailure(info.Env(), done.failure());
@@ -98,7 +94,7 @@ Napi::Value setFilter(const Napi::CallbackInfo& info) {
 
 Napi::Value setMasquerade(const Napi::CallbackInfo& info) {
   if (info.Length() < 1 || !info[0].IsString()) {
-    return refuse(info.Env(), "container: masquerade: expected the name of an interface");
+    return refuse(info, "masquerade: expected the name of an interface");
   }
   const auto done = masquerade(info[0].As<Napi::String>().Utf8Value());
   return done ? Napi::Boolean::New(info.Env(), true) : wrapFailure(info.Env(), done.failure());

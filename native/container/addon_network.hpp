@@ -1,4 +1,4 @@
-// What only the supervisor of a test network needs of the addon: its bridge, its nodes and their filters.
+// Functions of the addon for test networks: the bridge, the nodes and their packet filters.
 #pragma once
 
 #include <napi.h>

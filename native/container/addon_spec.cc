@@ -6,14 +6,15 @@
 namespace stellwerk {
 namespace {
 
-// Reads fields and remembers the first that is wrong.
+// Reads fields and stores the first error.
 class Reader {
 public:
   explicit Reader(Napi::Env env) : env_(env) {}
 
   bool failed() const { return !problem_.empty(); }
 
-  // Thrown at the end: most of Node-API may not be called while an exception is pending.
+  // Throws the stored error. This happens last, because most of Node-API must not be called while an exception is
+  // pending.
   bool finish() {
     if (failed() && !env_.IsExceptionPending()) {
       Napi::TypeError::New(env_, problem_).ThrowAsJavaScriptException();
@@ -59,7 +60,7 @@ public:
     return value.As<Napi::Boolean>().Value();
   }
 
-  // A whole number in the range.
+  // Reads an integer between `least` and `most`.
   double number(const Napi::Value& value, const std::string& field, double least, double most) {
     const double found = value.IsNumber() ? value.As<Napi::Number>().DoubleValue() : NAN;
     if (!(found >= least && found <= most) || found != std::floor(found)) {
@@ -91,7 +92,7 @@ private:
   std::string problem_;
 };
 
-constexpr double kMostId = 4294967294; // 2^32 - 2: -1 means "no id" to the kernel
+constexpr double kMostId = 4294967294; // 2^32 - 2, because the kernel reads -1 as "no id"
 constexpr double kMostSafe = 9007199254740991;
 
 std::vector<IdMapping> idMap(Reader& reader, const Napi::Value& value, const std::string& field) {
@@ -213,7 +214,7 @@ void readJoined(Reader& reader, const Napi::Object& spec, Joined& join) {
   }
 }
 
-// Who is in which namespaces: the part of a spec that namespaces without a program have too.
+// Reads the namespaces, id maps and host name, which namespaces without a program have too.
 void readPlace(Reader& reader, const Napi::Object& object, Spec& spec) {
   readNamespaces(reader, object.Get("namespaces"), spec.namespaces);
   readJoined(reader, object, spec.join);
@@ -248,7 +249,7 @@ void readLimits(Reader& reader, const Napi::Value& value, std::vector<Limit>& li
   }
 }
 
-// What only a command at a terminal needs; all of it may be absent.
+// Reads optional fields that only commands at a terminal use.
 void readProgram(Reader& reader, const Napi::Object& object, Spec& spec) {
   if (const Napi::Value groups = object.Get("supplementaryGroups"); !groups.IsUndefined()) {
     reader.list(groups, "supplementaryGroups", [&](const Napi::Value& gid, const std::string& at) {

@@ -1,4 +1,4 @@
-// A ContainerSpec of JavaScript to a Spec.
+// Converts a ContainerSpec of JavaScript to a Spec.
 #pragma once
 
 #include "container/spec.hpp"
@@ -7,10 +7,10 @@
 
 namespace stellwerk {
 
-// False: a TypeError that names the field is pending.
+// If this returns false, a TypeError that names the field is pending.
 bool readSpec(const Napi::Value& value, Spec& spec);
 
-// Only what makeNamespaces heeds.
+// Reads only the fields that makeNamespaces uses.
 bool readNamespaceSpec(const Napi::Value& value, Spec& spec);
 
 } // namespace stellwerk

@@ -1,4 +1,4 @@
-// The addon's calls about terminals and process groups.
+// Functions of the addon for terminals and process groups.
 #pragma once
 
 #include <napi.h>

@@ -1,5 +1,6 @@
 #include "container/addon_tree.hpp"
 
+#include "container/addon_arguments.hpp"
 #include "container/folder.hpp"
 #include "container/listening.hpp"
 #include "container/replace.hpp"
@@ -12,24 +13,6 @@
 
 namespace stellwerk {
 namespace {
-
-bool expect(const Napi::CallbackInfo& info, bool right, const char* what) {
-  if (!right) {
-    Napi::TypeError::New(info.Env(), std::string("container: ") + what).ThrowAsJavaScriptException();
-  }
-  return right;
-}
-
-std::vector<std::string> stringsOf(const Napi::Value& value) {
-  std::vector<std::string> words;
-  if (value.IsArray()) {
-    const auto list = value.As<Napi::Array>();
-    for (std::uint32_t index = 0; index < list.Length(); index++) {
-      words.push_back(list.Get(index).ToString().Utf8Value());
-    }
-  }
-  return words;
-}
 
 Napi::Value socketsOf(Napi::Env env, std::vector<FoundSocket>&& found) {
   auto list = Napi::Array::New(env);
@@ -59,7 +42,7 @@ Napi::Value listenOn(const Napi::CallbackInfo& info) {
   if (!numbered) {
     return wrapFailure(info.Env(), numbered.failure());
   }
-  // The list points to the socket that it was made from.
+  // The entry points to a temporary copy of the socket, so it must be redirected.
   NumberedSocket entry = numbered.value()[0];
   entry.socket = &socket;
   auto fd = openListening(entry);
@@ -103,14 +86,15 @@ Napi::Value unblock(const Napi::CallbackInfo& info) {
 Napi::Value keepFd(const Napi::CallbackInfo& info) {
   if (expect(info, info.Length() > 1 && info[0].IsNumber() && info[1].IsBoolean(), "keepFd: expected fd, boolean")) {
     const int fd = info[0].As<Napi::Number>().Int32Value();
-    // Whatever kept it open over the last image; the programs that we start do not get it.
+    // The flag was cleared to keep the descriptor open across the execve; the programs that we start must not inherit
+    // it.
     fcntl(fd, F_SETFD, FD_CLOEXEC);
     keepOverImages(fd, info[1].As<Napi::Boolean>());
   }
   return info.Env().Undefined();
 }
 
-// waitpid(2) for one child: nobody else's ending is taken.
+// waitpid(2) for a single child, so that other children can still be waited for.
 Napi::Value reap(const Napi::CallbackInfo& info) {
   if (!expect(info, info.Length() > 0 && info[0].IsNumber(), "reap: expected a pid")) {
     return info.Env().Undefined();

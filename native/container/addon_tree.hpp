@@ -1,4 +1,5 @@
-// What only a supervisor needs of the addon: sockets that outlive it, its own replacement, orphans, syslog, folders.
+// Functions of the addon for supervisors: sockets that outlive the process, replacing its image, orphans, syslog,
+// folders.
 #pragma once
 
 #include "base/failure.hpp"

@@ -26,7 +26,8 @@ struct Address {
   unsigned bits() const noexcept { return static_cast<unsigned>(size) * 8; }
 };
 
-// Nothing for text that is no address, and for the unspecified one: as a gateway the kernel reads it as none.
+// Returns std::nullopt if the text is not an address, and for the unspecified address, which the kernel treats as "no
+// gateway".
 std::optional<Address> parseAddress(const std::string& text) noexcept {
   Address address;
   if (text.find('\0') != std::string::npos) {
@@ -45,7 +46,7 @@ std::optional<Address> parseAddress(const std::string& text) noexcept {
   return unspecified ? std::nullopt : std::optional(address);
 }
 
-// The kernel's rule for interface names (dev_valid_name), plus no zero byte.
+// The kernel's rule for interface names (dev_valid_name), and no NUL bytes.
 bool validName(std::string_view name) noexcept {
   constexpr std::string_view kForbidden("/: \t\n\v\f\r\0", 9);
   return !name.empty() && name.size() < IFNAMSIZ && name != "." && name != ".." &&
@@ -67,7 +68,7 @@ Result<Addresses> check(const BridgedNetwork& network) {
     }
   }
   if (network.outer == network.bridge) {
-    // The outer interface is deleted first: that would be the bridge.
+    // `outer` is deleted before it is created, which would delete the bridge here.
     return wrong("interface name is the bridge's", network.outer);
   }
   const auto own = parseAddress(network.address);
@@ -87,7 +88,7 @@ Result<Addresses> check(const BridgedNetwork& network) {
   return addresses;
 }
 
-// Asked through the netlink socket, which answers for its own namespace (netdevice(7): any socket will do).
+// Uses the netlink socket, because it belongs to the right namespace. The call works on any socket (netdevice(7)).
 Result<int> indexOf(const NetlinkSocket& socket, const std::string& name, const char* step) noexcept {
   ifreq request = {};
   memcpy(request.ifr_name, name.data(), name.size());
@@ -123,7 +124,7 @@ Result<Done> createPair(NetlinkSocket& host, const BridgedNetwork& network, int 
   return transact(host, request, "create interface", both.c_str());
 }
 
-Result<Done> raise(NetlinkSocket& socket, int index, const std::string& name) noexcept {
+Result<Done> bringUp(NetlinkSocket& socket, int index, const std::string& name) noexcept {
   NetlinkRequest request("RTM_NEWLINK", RTM_NEWLINK);
   request.header(ifinfomsg{.ifi_index = index, .ifi_flags = IFF_UP, .ifi_change = IFF_UP});
   return transact(socket, request, "bring up interface", name.c_str());
@@ -131,7 +132,7 @@ Result<Done> raise(NetlinkSocket& socket, int index, const std::string& name) no
 
 Result<Done> raiseByName(NetlinkSocket& socket, const std::string& name) noexcept {
   const auto index = indexOf(socket, name, "bring up interface");
-  return index ? raise(socket, index.value(), name) : Result<Done>(index.failure());
+  return index ? bringUp(socket, index.value(), name) : Result<Done>(index.failure());
 }
 
 Result<Done> isolate(NetlinkSocket& host, int outer, const std::string& name) noexcept {
@@ -141,7 +142,7 @@ Result<Done> isolate(NetlinkSocket& host, int outer, const std::string& name) no
   return transact(host, request, "isolate port", name.c_str());
 }
 
-// Isolated before it is up: no frame passes in between.
+// Isolates the port before it is up, so that no frame can pass in between.
 Result<Done> plugOuter(NetlinkSocket& host, const BridgedNetwork& network, int bridge) noexcept {
   const auto outer = indexOf(host, network.outer, "join bridge");
   if (!outer) {
@@ -158,12 +159,12 @@ Result<Done> plugOuter(NetlinkSocket& host, const BridgedNetwork& network, int b
       return done;
     }
   }
-  return raise(host, outer.value(), network.outer);
+  return bringUp(host, outer.value(), network.outer);
 }
 
 Result<Done> addAddress(NetlinkSocket& inside, const BridgedNetwork& network, const Address& own, int index) {
   NetlinkRequest request("RTM_NEWADDR", RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL);
-  // Without duplicate detection an IPv6 address can be bound at once, not a second or two after the start.
+  // Without duplicate address detection, an IPv6 address can be bound at once and not only after a second or two.
   request.header(ifaddrmsg{.ifa_family = own.family,
                            .ifa_prefixlen = static_cast<unsigned char>(network.prefix),
                            .ifa_flags = static_cast<unsigned char>(own.family == AF_INET6 ? IFA_F_NODAD : 0),
@@ -199,7 +200,7 @@ Result<Done> setUpInner(NetlinkSocket& inside, const BridgedNetwork& network, co
   if (auto done = addAddress(inside, network, addresses.own, index.value()); !done) {
     return done;
   }
-  if (auto done = raise(inside, index.value(), network.inner); !done) {
+  if (auto done = bringUp(inside, index.value(), network.inner); !done) {
     return done;
   }
   return addresses.gateway ? addDefaultRoute(inside, network, *addresses.gateway, index.value()) : Done{};
@@ -243,7 +244,7 @@ Result<Done> connectBridge(const BridgedNetwork& network, int netns) {
     done = setUpInner(inside.value(), network, addresses.value());
   }
   if (!done) {
-    // Takes the inner end along. The first failure is the one to tell.
+    // This also removes the inner end. The first failure is the one to report.
     (void)removeLink(host.value(), network.outer);
   }
   return done;

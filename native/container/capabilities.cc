@@ -9,7 +9,7 @@
 namespace stellwerk {
 namespace {
 
-// In the order of their numbers, include/uapi/linux/capability.h.
+// Ordered by number, as in include/uapi/linux/capability.h.
 constexpr const char* kNames[] = {
     "CHOWN",         "DAC_OVERRIDE", "DAC_READ_SEARCH", "FOWNER",          "FSETID",       "KILL",
     "SETGID",        "SETUID",       "SETPCAP",         "LINUX_IMMUTABLE", "NET_BIND_SERVICE", "NET_BROADCAST",
@@ -57,12 +57,12 @@ Result<Done> dropCapabilities(std::uint64_t keep) noexcept {
   for (unsigned number = 0; number < kMostCapabilities; number++) {
     if ((keep >> number & 1) == 0 && prctl(PR_CAPBSET_DROP, number, 0, 0, 0) != 0) {
       if (errno == EINVAL) {
-        break; // past the last one that this kernel knows
+        break; // the kernel does not know this and higher capabilities
       }
       return Failure::of("drop capabilities", "prctl", "PR_CAPBSET_DROP");
     }
   }
-  // Back to the usual rules for uid 0; needs CAP_SETPCAP, so before capset.
+  // Restores the usual rules for uid 0. This needs CAP_SETPCAP, so it must come before capset.
   if (prctl(PR_SET_SECUREBITS, 0) != 0) {
     return Failure::of("drop capabilities", "prctl", "PR_SET_SECUREBITS");
   }

@@ -1,4 +1,4 @@
-// Capability sets. Kernel document: capabilities(7).
+// Capability sets. Kernel documentation: capabilities(7).
 #pragma once
 
 #include "base/failure.hpp"
@@ -10,14 +10,13 @@
 
 namespace stellwerk {
 
-// "NET_BIND_SERVICE" (CAP_ in front and lower case are accepted) to its number.
+// Returns the number of "NET_BIND_SERVICE". Also accepts the prefix CAP_ and lower case.
 std::optional<unsigned> capabilityNumber(const std::string& name);
 
-// The bit mask; an unknown name is a Failure with EINVAL that names it.
+// Returns the bit mask. Fails with EINVAL and the name if a name is unknown.
 Result<std::uint64_t> capabilityMask(const std::vector<std::string>& names);
 
-// Leaves `keep` in the bounding, permitted, effective, inheritable and ambient sets and nothing else.
-// Async-signal-safe.
+// Reduces the bounding, permitted, effective, inheritable and ambient sets to `keep`. Async-signal-safe.
 Result<Done> dropCapabilities(std::uint64_t keep) noexcept;
 
 } // namespace stellwerk

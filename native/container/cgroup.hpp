@@ -1,4 +1,4 @@
-// Joining cgroups. Kernel document: cgroups(7).
+// Moves processes into cgroups. Kernel documentation: cgroups(7).
 #pragma once
 
 #include "base/failure.hpp"
@@ -9,10 +9,10 @@ namespace stellwerk {
 
 bool isUnified(int folder) noexcept;
 
-// The folder on the v2 hierarchy, for CLONE_INTO_CGROUP; empty where there is none in the list.
+// Opens the folder of the v2 hierarchy for CLONE_INTO_CGROUP. The descriptor is invalid if the list has none.
 Result<Fd> openUnified(const std::vector<std::string>& cgroups);
 
-// By the starter, before the child goes on. `joined`: the v2 one needs no writing.
+// Called by the starter before the child continues. If `joinedUnified`, the child is in its v2 group already.
 Result<Done> joinCgroups(pid_t child, const std::vector<std::string>& cgroups, bool joinedUnified);
 
 } // namespace stellwerk

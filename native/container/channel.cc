@@ -57,7 +57,7 @@ namespace {
 
 struct Word {
   ssize_t size = 0;
-  pid_t sender = -1; // as the receiver sees it; -1: none was told
+  pid_t sender = -1; // pid in the receiver's namespace; -1: not received
   Failure failure;
 };
 

@@ -11,6 +11,7 @@
 
 #include <sched.h>
 #include <signal.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 
@@ -19,7 +20,7 @@ namespace {
 
 constexpr int kFailedExit = 127;
 
-// Room was reserved before the clone.
+// The memory was reserved before the clone.
 void insertSorted(std::vector<int>& list, int number) noexcept {
   auto at = list.begin();
   while (at != list.end() && *at < number) {
@@ -32,13 +33,13 @@ void defaultDispositions() noexcept {
   struct sigaction action = {};
   action.sa_handler = SIG_DFL;
   for (int signal = 1; signal < NSIG; signal++) {
-    sigaction(signal, &action, nullptr); // fails for SIGKILL, SIGSTOP and the C library's two: nothing to reset there
+    sigaction(signal, &action, nullptr); // fails for SIGKILL, SIGSTOP and two signals of the C library; harmless
   }
 }
 
 Result<Done> setUpNamespaces(Prepared& prepared) noexcept {
   const Spec& spec = prepared.spec;
-  // After joining: the namespace's root is the cgroup at this moment.
+  // Must come after joining the cgroup, because the current cgroup becomes the root of the namespace.
   if (spec.namespaces.cgroup && unshare(CLONE_NEWCGROUP) != 0) {
     return Failure::of("create namespaces", "unshare", "cgroup");
   }
@@ -77,7 +78,7 @@ Result<Done> dropPrivileges(const Prepared& prepared) noexcept {
   if (spec.noNewPrivileges && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) {
     return Failure::of("set no_new_privs", "prctl", "PR_SET_NO_NEW_PRIVS");
   }
-  // Before the capabilities go: without no_new_privs the filter needs CAP_SYS_ADMIN.
+  // Must come before the capabilities are dropped, because without no_new_privs a filter needs CAP_SYS_ADMIN.
   if (!prepared.filter.empty()) {
     if (auto done = installFilter(prepared.filter); !done) {
       return done;
@@ -86,7 +87,7 @@ Result<Done> dropPrivileges(const Prepared& prepared) noexcept {
   return dropCapabilities(prepared.keepCapabilities);
 }
 
-// With the privileges of the set-up: a port below 1024 may be among them.
+// Runs with the privileges of the set-up, because a port may be below 1024.
 Result<Done> openSockets(Prepared& prepared) noexcept {
   for (std::size_t index = 0; index < prepared.sockets.size(); index++) {
     auto fd = openListening(prepared.sockets[index]);
@@ -103,8 +104,17 @@ Result<Done> openSockets(Prepared& prepared) noexcept {
   return Done{};
 }
 
-// SIGTTOU is blocked with all others: a background process may hand the terminal on.
+// SIGTTOU is blocked like all signals, so a background process can pass the terminal on.
 Result<Done> leadGroup(const Spec& spec) noexcept {
+  if (spec.ownSession) {
+    if (setsid() < 0) {
+      return Failure::of("lead session", "setsid");
+    }
+    if (spec.terminal >= 0 && ioctl(spec.terminal, TIOCSCTTY, 0) != 0) {
+      return Failure::of("take terminal", "ioctl", "TIOCSCTTY");
+    }
+    return Done{};
+  }
   if (!spec.ownGroup) {
     return Done{};
   }
@@ -117,7 +127,7 @@ Result<Done> leadGroup(const Spec& spec) noexcept {
   return Done{};
 }
 
-// As execvp(3) searches: what is not there or may not be executed is passed over, and the latter is told in the end.
+// Searches like execvp(3): skips programs that do not exist or may not be executed, and reports EACCES at the end.
 Result<Done> execute(const Prepared& prepared) noexcept {
   auto* argv = const_cast<char* const*>(prepared.argv.data());
   auto* env = const_cast<char* const*>(prepared.env.data());
@@ -152,13 +162,13 @@ Result<Done> becomeProgram(const Prepared& prepared, int& channel) noexcept {
     return done;
   }
   if (!prepared.passed.empty()) {
-    // A copy of the process is ours alone: the list may be changed on the way.
+    // The cast is safe, because this process has its own copy of the memory.
     auto& passed = const_cast<std::vector<PassedFd>&>(prepared.passed);
     if (auto done = takePassed(passed, channel); !done) {
       return done;
     }
   }
-  // After the descriptors: a low limit would be in the way of moving them.
+  // Must come after the descriptors are moved, because a low limit would prevent that.
   if (auto done = setLimits(prepared.limits); !done) {
     return done;
   }
@@ -168,7 +178,7 @@ Result<Done> becomeProgram(const Prepared& prepared, int& channel) noexcept {
   return execute(prepared);
 }
 
-// The first process; with an init it forks the program and stays.
+// Runs in the first process. With an init, that process forks the program and stays.
 Result<Done> become(Prepared& prepared, int& channel) noexcept {
   const Spec& spec = prepared.spec;
   if (spec.dieWithStarter) {
@@ -188,7 +198,7 @@ Result<Done> become(Prepared& prepared, int& channel) noexcept {
   if (auto done = dropPrivileges(prepared); !done) {
     return done;
   }
-  // The change of ids has cleared it (prctl(2)), and the starter may have died meanwhile.
+  // Changing ids has cleared the setting (prctl(2)), and the starter may have died in the meantime.
   if (spec.dieWithStarter) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (!starterLives(channel)) {

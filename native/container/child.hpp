@@ -1,4 +1,4 @@
-// The child's half of a start.
+// The part of a container start that runs in the child.
 #pragma once
 
 #include "container/limits.hpp"
@@ -10,7 +10,7 @@
 
 namespace stellwerk {
 
-// All that the child needs, made before the clone.
+// Everything that the child needs, prepared before the clone.
 struct Prepared {
   const Spec& spec;
   MountPlan mounts;
@@ -24,24 +24,27 @@ struct Prepared {
   Fd null;
   Fd statusRead;
   Fd statusWrite;
-  // Only where the init may start the program again.
+  // Only if the init may restart the program.
   Fd restartRead;
   Fd restartWrite;
   // Only with ownGroup.
   Fd stopsRead;
   Fd stopsWrite;
   std::vector<NumberedSocket> sockets;
-  // Those of the starter first, then room for those that the child opens.
+  // The starter's descriptors, followed by space for those that the child opens.
   std::vector<PassedFd> passed;
   std::vector<Fd> opened;
-  // What the init needs for itself and for a later start of the program, ascending; room for the sockets of the child.
+  // Descriptors that the init needs, also to restart the program, in ascending order; with space for the child's
+  // sockets.
   std::vector<int> keptByInit;
 };
 
-// Forks the program; its pid, or -1. `channel` gets its hello, and its failure where it cannot be executed.
+// Forks the program and returns its pid, or -1. The program reports its start, or why it could not be executed, on
+// `channel`.
 long startProgram(const Prepared& prepared, int channel) noexcept;
 
-// Becomes the container. Only async-signal-safe calls, no allocation; all signals are blocked.
+// Turns the process into the container. Uses only async-signal-safe calls and does not allocate; all signals are
+// blocked.
 [[noreturn]] void runChild(Prepared& prepared, int channel) noexcept;
 
 } // namespace stellwerk

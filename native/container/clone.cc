@@ -13,32 +13,38 @@
 namespace stellwerk {
 namespace {
 
-constexpr const char* kStep = "join namespaces";
+constexpr const char* kCloneStep = "join namespaces";
 
-// What the process in between says.
+// The message of the intermediate process.
 struct Report {
   pid_t child = -1;
   bool failed = false;
   Failure failure;
 };
 
-// Made before the fork: nothing may be allocated after it.
+// Prepared before the fork, because nothing may be allocated after it.
 struct Maps {
   std::string uid;
   std::string gid;
 };
 
 Result<Done> enter(const Joined& join) noexcept {
-  // The user namespace first: its capabilities are what opens the others.
+  // The user namespace must come first, because its capabilities are needed to enter the others.
   const struct {
     int fd;
     int kind;
     const char* name;
-  } table[] = {{join.user, CLONE_NEWUSER, "user"}, {join.net, CLONE_NEWNET, "net"}, {join.uts, CLONE_NEWUTS, "uts"}};
+  } table[] = {{join.user, CLONE_NEWUSER, "user"},       {join.net, CLONE_NEWNET, "net"},
+               {join.uts, CLONE_NEWUTS, "uts"},          {join.ipc, CLONE_NEWIPC, "ipc"},
+               {join.cgroup, CLONE_NEWCGROUP, "cgroup"}, {join.pid, CLONE_NEWPID, "pid"},
+               {join.mount, CLONE_NEWNS, "mount"}};
   for (const auto& each : table) {
     if (each.fd >= 0 && setns(each.fd, each.kind) != 0) {
-      return Failure::of(kStep, "setns", each.name);
+      return Failure::of(kCloneStep, "setns", each.name);
     }
+  }
+  if (join.root >= 0 && (fchdir(join.root) != 0 || chroot(".") != 0)) {
+    return Failure::of(kCloneStep, "chroot");
   }
   return Done{};
 }
@@ -102,7 +108,8 @@ Clone cloneChild(std::uint64_t namespaces, int cgroup) noexcept {
     arguments.cgroup = static_cast<std::uint64_t>(cgroup);
     clone.inCgroup = true;
     clone.pid = static_cast<pid_t>(kernel::clone3(arguments, sizeof arguments));
-    // A kernel before 5.7, or a place that may be written to but not cloned into.
+    // Tries again without the cgroup if the kernel is older than 5.7, or if the cgroup can be written to but not cloned
+    // into.
     if (clone.pid >= 0 || (errno != E2BIG && errno != EINVAL && errno != EACCES && errno != ENOSYS)) {
       return clone;
     }
@@ -112,7 +119,8 @@ Clone cloneChild(std::uint64_t namespaces, int cgroup) noexcept {
   }
   clone.pid = static_cast<pid_t>(kernel::clone3(arguments, kernel::kCloneArgumentsWithoutCgroup));
   if (clone.pid < 0 && (errno == ENOSYS || errno == EPERM)) {
-    // Seccomp filters of outer containers refuse clone3; the old call takes its arguments in the machine's own order.
+    // Outer containers may refuse clone3 by a seccomp filter. The order of clone's arguments depends on the
+    // architecture.
     const unsigned long flags = namespaces | kernel::kClonePidfd | SIGCHLD;
     clone.pid = static_cast<pid_t>(syscall(SYS_clone, flags, nullptr, &clone.pidfd, nullptr, nullptr));
   }
@@ -123,7 +131,7 @@ Result<Clone> cloneWithin(const Spec& spec, ChildTask task) {
   const Maps maps = {mapText(spec.uidMap), mapText(spec.gidMap)};
   int pipe[2];
   if (pipe2(pipe, O_CLOEXEC) != 0) {
-    return Failure::of(kStep, "pipe2");
+    return Failure::of(kCloneStep, "pipe2");
   }
   const Fd reading(pipe[0]);
   Fd writing(pipe[1]);
@@ -134,7 +142,7 @@ Result<Clone> cloneWithin(const Spec& spec, ChildTask task) {
     _exit(told == sizeof report ? 0 : 1);
   }
   if (between < 0) {
-    return Failure::of(kStep, "clone");
+    return Failure::of(kCloneStep, "clone");
   }
   writing.reset();
   int status = 0;
@@ -142,13 +150,13 @@ Result<Clone> cloneWithin(const Spec& spec, ChildTask task) {
   }
   Report report;
   if (status != 0 || read(reading.get(), &report, sizeof report) != sizeof report) {
-    return Failure::of(kStep, "read", "the process in between died", ECHILD);
+    return Failure::of(kCloneStep, "read", "the process in between died", ECHILD);
   }
   Clone clone = {.pid = report.child, .pidfd = -1, .inCgroup = false};
   if (clone.pid > 0) {
     clone.pidfd = kernel::pidfdOpen(clone.pid);
     if (clone.pidfd < 0) {
-      const auto failure = Failure::of(kStep, "pidfd_open");
+      const auto failure = Failure::of(kCloneStep, "pidfd_open");
       kill(clone.pid, SIGKILL);
       waitpid(clone.pid, &status, 0);
       return failure;

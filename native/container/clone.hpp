@@ -1,4 +1,4 @@
-// The clone itself: with the strongest call that the kernel has, or from within namespaces that are there already.
+// Clones the child, with the best system call that the kernel has, or within existing namespaces.
 #pragma once
 
 #include "base/failure.hpp"
@@ -14,20 +14,21 @@ struct Clone {
   bool inCgroup = false;
 };
 
-// CLONE_NEW… of all but the cgroup namespace: its root is to be the cgroup that is joined after the clone.
+// The CLONE_NEW… flags, without the cgroup namespace: its root must be the cgroup that the child joins after the clone.
 std::uint64_t cloneFlags(const Namespaces& namespaces) noexcept;
 
-// As clone3(2): pid 0 in the child, -1 with errno where it failed. `cgroup`: a folder of the unified hierarchy, or -1.
+// Like clone3(2): pid 0 in the child; -1 with errno on failure. `cgroup`: a folder of the v2 hierarchy, or -1.
 Clone cloneChild(std::uint64_t namespaces, int cgroup) noexcept;
 
-// What a child of cloneWithin does; it does not return.
+// What the child of cloneWithin runs; the function does not return.
 struct ChildTask {
   void (*run)(void* argument);
   void* argument = nullptr;
 };
 
-// A child of the calling thread, in spec.join and in new namespaces within them. A process in between enters, clones with
-// CLONE_PARENT, writes the child's id maps (only one who is inside may) and is gone when this returns.
+// Clones a child of the calling thread that is in spec.join and in new namespaces within it. An intermediate process
+// enters spec.join, clones with CLONE_PARENT and writes the child's id maps, which only a process inside may do. It has
+// ended when this returns.
 Result<Clone> cloneWithin(const Spec& spec, ChildTask task);
 
 void killAndReap(int pidfd) noexcept;

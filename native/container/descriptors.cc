@@ -9,7 +9,7 @@
 namespace stellwerk {
 namespace {
 
-// close_range is there from 5.9 on; before, as many as may be open.
+// For kernels before 5.9, which lack close_range: the limit of open descriptors.
 int highestPossible() noexcept {
   rlimit limit;
   return getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < INT_MAX ? static_cast<int>(limit.rlim_cur) : 65536;

@@ -1,4 +1,4 @@
-// File descriptors across the clone. Async-signal-safe.
+// Arranges file descriptors in the child. Async-signal-safe.
 #pragma once
 
 #include "base/failure.hpp"
@@ -9,14 +9,14 @@
 
 namespace stellwerk {
 
-// Puts the three at 0, 1 and 2, in whatever order they are now; marks all others close-on-exec.
+// Moves the three descriptors to 0, 1 and 2, whatever their current numbers are. Marks all others close-on-exec.
 Result<Done> takeStdio(const std::array<int, 3>& stdio, int null) noexcept;
 
-// Puts each `from` at its `to`, which execve leaves open; moves `channel` out of their way. After takeStdio. Changes the
-// list's `from` on the way.
+// Moves each `from` to its `to`, which stays open across execve. Moves `channel` if it is in the way. Must be called
+// after takeStdio. Modifies the `from` of the entries.
 Result<Done> takePassed(std::span<PassedFd> passed, int& channel) noexcept;
 
-// Closes all but those in `keep`, which are in ascending order.
+// Closes all descriptors except those in `keep`, which must be in ascending order.
 void closeAllBut(std::span<const int> keep) noexcept;
 
 } // namespace stellwerk

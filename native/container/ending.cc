@@ -20,7 +20,7 @@ std::optional<Reaped> tryReap(int pidfd, int programStatus) noexcept {
     if (errno == EINTR) {
       return std::nullopt;
     }
-    // Not our child: readable means ended (pidfd_open(2)).
+    // For a process that is not our child, a readable pidfd only means that it has ended (pidfd_open(2)).
     pollfd waiting = {.fd = pidfd, .events = POLLIN, .revents = 0};
     return poll(&waiting, 1, 0) == 0 ? std::nullopt : std::optional(Reaped{});
   }

@@ -1,4 +1,4 @@
-// How a container ended. Kernel documents: waitid(2), pidfd_open(2).
+// Reports how a container ended. Kernel documentation: waitid(2), pidfd_open(2).
 #pragma once
 
 #include <optional>
@@ -10,8 +10,9 @@ struct Ending {
   std::optional<int> signal;
 };
 
-// The ending of the process behind the pidfd, reaping it, if it is our child and has ended; nothing while it runs.
-// `known` false: it has ended or is no child of ours. `programStatus`: the init's pipe, or -1.
+// Reaps the process behind the pidfd if it is a child of this process that has ended. Returns std::nullopt while it
+// runs. `known` is false if the process has ended but its status is not available here. `programStatus`: the init's
+// status pipe, or -1.
 struct Reaped {
   bool known = false;
   Ending ending;

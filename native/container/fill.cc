@@ -12,16 +12,16 @@
 namespace stellwerk {
 namespace {
 
-constexpr const char* kFolder = "make folder";
+constexpr const char* kMakeFolder = "make folder";
 constexpr const char* kFile = "make file";
 constexpr const char* kCopy = "copy";
 
-// Deep enough for any image; each level holds two descriptors and a block of names.
+// Deeper than any image needs. Each level holds two descriptors and a block of names.
 constexpr int kDeepest = 200;
 constexpr std::size_t kNamesBytes = 2048;
-constexpr std::size_t kMostAtOnce = 1 << 30;
+constexpr std::size_t kMostFilledAtOnce = 1 << 30;
 
-// The parent of `path` in the root, and the name in it.
+// The parent folder of `path` within the root, and the last name of the path.
 struct Place {
   Fd parent;
   const char* name;
@@ -46,7 +46,7 @@ uid_t ownerOf(const Mount& mount, uid_t other) noexcept { return mount.owner ? *
 gid_t groupOf(const Mount& mount, gid_t other) noexcept { return mount.ownerGroup ? *mount.ownerGroup : other; }
 constexpr uid_t kAsItIs = static_cast<uid_t>(-1);
 
-// linux_dirent64, getdents64(2); the name follows.
+// The header of linux_dirent64 (getdents64(2)); the name follows it.
 struct NameHeader {
   std::uint64_t inode;
   std::int64_t offset;
@@ -55,12 +55,12 @@ struct NameHeader {
 };
 constexpr std::size_t kNameAt = offsetof(NameHeader, type) + 1;
 
-// The path as opened by O_PATH is no folder that can be read or changed.
+// Opens the folder again, because an O_PATH descriptor cannot be used to read or change it.
 Fd readable(int folder) noexcept { return Fd(openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)); }
 
 Result<Done> copyData(int from, int to, const char* name) noexcept {
   for (;;) {
-    const ssize_t sent = sendfile(to, from, nullptr, kMostAtOnce);
+    const ssize_t sent = sendfile(to, from, nullptr, kMostFilledAtOnce);
     if (sent == 0) {
       return Done{};
     }
@@ -102,7 +102,7 @@ public:
   }
 
   Result<Done> attributes(int to, const struct stat& status, const char* name) noexcept {
-    // The owner first: a change of it takes setuid bits away.
+    // The owner must be set first, because changing it clears the setuid bits.
     if (fchown(to, ownerOf(mount_, status.st_uid), groupOf(mount_, status.st_gid)) != 0) {
       return Failure::of(kCopy, "fchown", name);
     }
@@ -180,25 +180,25 @@ private:
 } // namespace
 
 Result<Done> makeFolderInRoot(int root, const Mount& mount) noexcept {
-  auto place = placeOf(root, mount.target, kFolder);
+  auto place = placeOf(root, mount.target, kMakeFolder);
   if (!place) {
     return place.failure();
   }
   const int parent = place.value().parent.get();
   const char* name = place.value().name;
   if (mkdirat(parent, name, mount.mode) != 0 && errno != EEXIST) {
-    return Failure::of(kFolder, "mkdirat", mount.target.c_str());
+    return Failure::of(kMakeFolder, "mkdirat", mount.target.c_str());
   }
   const Fd folder(openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
   if (!folder) {
-    return Failure::of(kFolder, "openat", mount.target.c_str());
+    return Failure::of(kMakeFolder, "openat", mount.target.c_str());
   }
   if ((mount.owner || mount.ownerGroup) &&
       fchown(folder.get(), ownerOf(mount, kAsItIs), groupOf(mount, static_cast<gid_t>(kAsItIs))) != 0) {
-    return Failure::of(kFolder, "fchown", mount.target.c_str());
+    return Failure::of(kMakeFolder, "fchown", mount.target.c_str());
   }
   if (fchmod(folder.get(), mount.mode) != 0) {
-    return Failure::of(kFolder, "fchmod", mount.target.c_str());
+    return Failure::of(kMakeFolder, "fchmod", mount.target.c_str());
   }
   return Done{};
 }

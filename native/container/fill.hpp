@@ -1,4 +1,4 @@
-// What fills a new tree before its program starts: folders, files, copies. Everything here is async-signal-safe.
+// Creates folders, files and copies in a new root before the program starts. Everything here is async-signal-safe.
 #pragma once
 
 #include "base/failure.hpp"
@@ -6,13 +6,14 @@
 
 namespace stellwerk {
 
-// Mount::Kind::folder. `root` is the descriptor of what `/` will be.
+// Mount::Kind::folder. `root` is a descriptor of the future `/`.
 Result<Done> makeFolderInRoot(int root, const Mount& mount) noexcept;
 
 // Mount::Kind::file.
 Result<Done> makeFileInRoot(int root, const Mount& mount) noexcept;
 
-// Mount::Kind::copy: what the folder `from` holds into the folder `to`, which gets mode, owner and times of `from`.
+// Mount::Kind::copy: copies the content of the folder `from` into the folder `to`, which gets the mode, owner and times
+// of `from`.
 Result<Done> copyTree(int from, int to, const Mount& mount) noexcept;
 
 } // namespace stellwerk

@@ -1,4 +1,4 @@
-// Folders on the host, below a place that containers may write to. Kernel documents: openat2(2), mkdir(2).
+// Creates folders on the host below a folder to which containers can write. Kernel documentation: openat2(2), mkdir(2).
 #pragma once
 
 #include "base/failure.hpp"
@@ -14,8 +14,8 @@ struct FolderOwner {
   gid_t gid = 0;
 };
 
-// Makes `path` below `base` and what leads to it, where it is absent; no symbolic link below `base` is followed. Only a
-// folder that is made here gets mode and owner; those that lead to it are 0755 and the caller's.
+// Creates `path` and its missing parent folders below `base`. Follows no symbolic link below `base`. A new folder gets
+// `owner`'s ids and mode; its new parents belong to the caller and have mode 0755.
 Result<Done> makeFolderBeneath(const std::string& base, const std::string& path, const FolderOwner& owner);
 
 } // namespace stellwerk

@@ -25,7 +25,8 @@ Result<Done> writeWhole(const char* step, const std::string& path, const std::st
   return Done{};
 }
 
-// newuidmap PID INSIDE OUTSIDE COUNT …: setuid, grants what /etc/subuid allows. Its pid.
+// Starts `newuidmap PID INSIDE OUTSIDE COUNT …` and returns its pid. The program is setuid and allows the ranges of
+// /etc/subuid.
 Result<pid_t> startMapper(const char* program, pid_t child, const std::vector<IdMapping>& map) {
   std::vector<std::string> words = {program, std::to_string(child)};
   for (const IdMapping& row : map) {
@@ -61,9 +62,10 @@ bool covers(const std::vector<IdMapping>& map, unsigned id) noexcept {
   return false;
 }
 
-// Raw system calls: the C library's wrappers would change every thread of the starter's copy.
+// Uses raw system calls, because the C library's wrappers try to change the ids of all threads, which do not exist in
+// the child.
 Result<Done> setIds(uid_t uid, gid_t gid, std::span<const gid_t> groups, bool setgroupsAllowed) noexcept {
-  // Without this a change from uid 0 would clear the capabilities that the set-up still needs.
+  // Otherwise a change from uid 0 would clear the capabilities that the set-up still needs.
   if (prctl(PR_SET_SECUREBITS, SECBIT_NO_SETUID_FIXUP) != 0) {
     return Failure::of("set ids", "prctl", "SECBIT_NO_SETUID_FIXUP");
   }
@@ -93,12 +95,21 @@ std::string mapText(const std::vector<IdMapping>& map) {
   return text;
 }
 
+std::uint32_t outsideId(const std::vector<IdMapping>& map, std::uint32_t inside) noexcept {
+  for (const IdMapping& row : map) {
+    if (inside >= row.inside && inside - row.inside < row.count) {
+      return row.outside + (inside - row.inside);
+    }
+  }
+  return inside;
+}
+
 Result<Done> writeIdMaps(pid_t child, const Spec& spec) {
   const std::string folder = "/proc/" + std::to_string(child);
   const bool privileged = geteuid() == 0;
   const bool ownUids = privileged || mapsOnlyItself(spec.uidMap, geteuid());
   const bool ownGids = privileged || mapsOnlyItself(spec.gidMap, getegid());
-  // Each takes longer than all else of a start: both at once.
+  // Runs both programs at the same time, because each takes longer than the rest of a start.
   auto uids = ownUids ? Result<pid_t>(-1) : startMapper("newuidmap", child, spec.uidMap);
   auto gids = ownGids || !uids ? Result<pid_t>(-1) : startMapper("newgidmap", child, spec.gidMap);
   Result<Done> uidsDone = uids ? Result<Done>(Done{}) : uids.failure();

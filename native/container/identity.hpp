@@ -1,6 +1,6 @@
-// Who the container is: id maps of the user namespace, user and group ids.
+// Sets the ids of a container: the id maps of its user namespace, and its user and group ids.
 //
-// Kernel document: user_namespaces(7).
+// Kernel documentation: user_namespaces(7).
 #pragma once
 
 #include "base/failure.hpp"
@@ -8,25 +8,32 @@
 
 namespace stellwerk {
 
-// An ordinary user may map only itself, and only after giving up setgroups; wider maps go through newuidmap(1).
+// Whether the map has only the id `own`. An ordinary user may write only such a map, and only after disabling
+// setgroups; other maps need newuidmap(1).
 bool mapsOnlyItself(const std::vector<IdMapping>& map, unsigned own) noexcept;
 
-// The lines of /proc/PID/uid_map.
+// The text for /proc/PID/uid_map.
 std::string mapText(const std::vector<IdMapping>& map);
 
-// By the starter, for the child that waits.
+// The id on the host of an id in the container. Without a map they are equal.
+std::uint32_t outsideId(const std::vector<IdMapping>& map, std::uint32_t inside) noexcept;
+
+// Called by the starter while the child waits.
 Result<Done> writeIdMaps(pid_t child, const Spec& spec);
 
-// Not in a user namespace in which it was given up for good, nor in any below it. Async-signal-safe.
+// Returns false in a user namespace in which setgroups(2) was disabled, and in all namespaces below it.
+// Async-signal-safe.
 bool setgroupsAllowedHere() noexcept;
 
-// Whether the child will be allowed setgroups(2). To be asked before the clone.
+// Whether the child will be allowed to call setgroups(2). Must be called before the clone.
 bool setgroupsAllowed(const Spec& spec) noexcept;
 
-// In the child: ids that may own files of its file systems; all capabilities stay. Only in a user namespace.
+// Called in the child: takes ids that may own files in the new file systems. Keeps all capabilities. Only for user
+// namespaces.
 Result<Done> takeSetUpIds(const Spec& spec, bool setgroupsAllowed) noexcept;
 
-// In the child: the program's ids and supplementary groups; capabilities stay until they are dropped explicitly.
+// Called in the child: takes the program's ids and supplementary groups. Keeps the capabilities until they are dropped
+// explicitly.
 Result<Done> takeProgramIds(const Spec& spec, bool setgroupsAllowed) noexcept;
 
 } // namespace stellwerk

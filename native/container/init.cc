@@ -1,5 +1,6 @@
 #include "container/init.hpp"
 
+#include "base/clock.hpp"
 #include "container/descriptors.hpp"
 
 #include <cerrno>
@@ -12,29 +13,20 @@
 namespace stellwerk {
 namespace {
 
-constexpr std::uint64_t kMsPerSecond = 1000;
-constexpr long kNsPerMs = 1'000'000;
-
-std::uint64_t nowMs() noexcept {
-  timespec now;
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return static_cast<std::uint64_t>(now.tv_sec) * kMsPerSecond + static_cast<std::uint64_t>(now.tv_nsec / kNsPerMs);
-}
-
 class Init {
 public:
   Init(const Prepared& prepared, int program) noexcept
-      : prepared_(prepared), program_(program), startedMs_(nowMs()) {}
+      : prepared_(prepared), program_(program), startedMs_(clockMs(CLOCK_MONOTONIC)) {}
 
   [[noreturn]] void run() noexcept {
-    reap(); // the program may have ended before its SIGCHLD could be waited for
+    reap(); // the program may have ended before this process could receive its SIGCHLD
     for (;;) {
       siginfo_t info;
       const int signal = wait(info);
       if (signal == SIGCHLD) {
         reap();
       } else if (signal > 0 && info.si_code != SI_KERNEL && !prepared_.spec.ownGroup) {
-        // The terminal's own signals (SI_KERNEL) reach the whole foreground group, the program included.
+        // Signals of the terminal (SI_KERNEL) already reach the whole foreground group, which includes the program.
         forward(signal);
       }
       startAgainWhenDue();
@@ -51,7 +43,7 @@ private:
     if (!waiting()) {
       return sigwaitinfo(&all, &info);
     }
-    const std::uint64_t now = nowMs();
+    const std::uint64_t now = clockMs(CLOCK_MONOTONIC);
     const std::uint64_t left = now < dueMs() ? dueMs() - now : 0;
     const timespec most = {.tv_sec = static_cast<time_t>(left / kMsPerSecond),
                            .tv_nsec = static_cast<long>(left % kMsPerSecond) * kNsPerMs};
@@ -59,7 +51,7 @@ private:
   }
 
   void forward(int signal) noexcept {
-    // Only these mean the end; any other is between the sender and the program.
+    // Only these signals stop the container; others only concern the program.
     stopping_ = stopping_ || signal == SIGTERM || signal == SIGINT;
     if (!waiting()) {
       kill(program_, signal);
@@ -78,14 +70,14 @@ private:
       if (!WIFSTOPPED(status)) {
         programEnded(status);
       } else if (write(prepared_.stopsWrite.get(), &status, sizeof status) < 0) {
-        // The starter is gone; nobody asks.
+        // The starter has ended, so nobody reads the status.
       }
     }
   }
 
   void programEnded(int status) noexcept {
     if (write(prepared_.statusWrite.get(), &status, sizeof status) < 0) {
-      // The starter is gone; nobody asks.
+      // The starter has ended, so nobody reads the status.
     }
     if (!prepared_.spec.restartAfterMs || stopping_) {
       endLike(status);
@@ -95,12 +87,12 @@ private:
   }
 
   void startAgainWhenDue() noexcept {
-    if (!waiting() || nowMs() < dueMs()) {
+    if (!waiting() || clockMs(CLOCK_MONOTONIC) < dueMs()) {
       return;
     }
-    startedMs_ = nowMs();
+    startedMs_ = clockMs(CLOCK_MONOTONIC);
     const long program = startProgram(prepared_, prepared_.restartWrite.get());
-    // No memory for a process: the next round tries again.
+    // If there was no memory for a process, the next round tries again.
     program_ = program > 0 ? static_cast<int>(program) : 0;
   }
 
@@ -118,12 +110,12 @@ private:
 } // namespace
 
 void runInit(const Prepared& prepared, int program) noexcept {
-  // A copy of the starter's memory: nobody inside may look into it.
+  // This process has a copy of the starter's memory, which no process in the container may read.
   prctl(PR_SET_DUMPABLE, 0);
   prctl(PR_SET_NAME, "init");
   closeAllBut(prepared.keptByInit);
   if (prepared.spec.ownGroup) {
-    setpgid(0, 0); // what stops the starter's group must not stop the one who tells of stops
+    setpgid(0, 0); // a signal that stops the starter's group must not stop the process that reports stops
   }
   Init(prepared, program).run();
 }

@@ -1,5 +1,5 @@
-// System calls that the C library of our oldest host does not wrap, under our own names.
-// Structures and numbers: Linux include/uapi; all architectures share these numbers.
+// System calls that the C library of the oldest supported host does not wrap, under our own names. Structures and
+// numbers are from include/uapi of Linux; all architectures share these numbers.
 #pragma once
 
 #include <cstddef>

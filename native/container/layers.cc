@@ -24,7 +24,7 @@ constexpr const char* kMerge = "merge layers";
 constexpr const char* kMeasure = "measure folder";
 constexpr const char* kOpaque = "user.overlay.opaque";
 constexpr std::string_view kMarks = "user.overlay.";
-constexpr std::size_t kMostAtOnce = 1 << 30;
+constexpr std::size_t kMostCopiedAtOnce = 1 << 30;
 
 Fd openFolder(int at, const char* name) noexcept {
   return Fd(openat(at, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
@@ -37,7 +37,7 @@ bool isOpaque(int folder) noexcept {
   return fgetxattr(folder, kOpaque, value, sizeof value) == 1 && value[0] == 'y';
 }
 
-// Calls `each` with every name but . and ..; `each` gives a Result<Done>.
+// Calls `each` with every name except . and .. ; `each` returns a Result<Done>.
 template <class Each> Result<Done> forEachName(int folder, const char* step, Each each) {
   const std::unique_ptr<DIR, int (*)(DIR*)> names(fdopendir(openFolder(folder, ".").release()), closedir);
   if (!names) {
@@ -58,7 +58,7 @@ template <class Each> Result<Done> forEachName(int folder, const char* step, Eac
   }
 }
 
-// Those of the file itself, not the overlay's marks.
+// Copies the file's own attributes, not those of the overlay.
 Result<Done> copyXattrs(int from, int to, const char* name) {
   const ssize_t size = flistxattr(from, nullptr, 0);
   if (size <= 0) {
@@ -74,7 +74,7 @@ Result<Done> copyXattrs(int from, int to, const char* name) {
     }
     const ssize_t length = fgetxattr(from, key, nullptr, 0);
     std::string value(length > 0 ? static_cast<std::size_t>(length) : 0, '\0');
-    // What the namespace may not set (security.selinux) the file system sets by itself.
+    // Ignores attributes that the namespace may not set, such as security.selinux: the file system sets them itself.
     if (length >= 0 && fgetxattr(from, key, value.data(), value.size()) == length &&
         fsetxattr(to, key, value.data(), value.size(), 0) != 0 && errno != EPERM && errno != ENOTSUP) {
       return Failure::of(kMerge, "fsetxattr", name);
@@ -88,7 +88,7 @@ Result<Done> copyAttributes(int from, int to, const char* name) {
   if (fstat(from, &status) != 0) {
     return Failure::of(kMerge, "fstat", name);
   }
-  // The owner first: a change of it takes setuid bits away.
+  // The owner must be set first, because changing it clears the setuid bits.
   if (fchown(to, status.st_uid, status.st_gid) != 0) {
     return Failure::of(kMerge, "fchown", name);
   }
@@ -110,7 +110,7 @@ Result<Done> copyFile(int from, int to, const char* name) {
   }
   if (ioctl(made.get(), FICLONE, source.get()) != 0) {
     for (;;) {
-      const ssize_t sent = sendfile(made.get(), source.get(), nullptr, kMostAtOnce);
+      const ssize_t sent = sendfile(made.get(), source.get(), nullptr, kMostCopiedAtOnce);
       if (sent == 0) {
         break;
       }
@@ -140,7 +140,7 @@ Result<Done> copyLink(int from, int to, const char* name, const struct stat& sta
   return Done{};
 }
 
-// A mark of where the file was copied up from: it means nothing outside of the mount.
+// Removes the attribute that records the origin of a copied file: it has no meaning outside the mount.
 void dropOrigin(int folder, const char* name) noexcept {
   char path[PATH_MAX + 32];
   snprintf(path, sizeof path, "/proc/self/fd/%d/%s", folder, name);
@@ -162,12 +162,12 @@ Result<Done> takeEntry(int from, int to, const char* name, const struct stat& st
     if (S_ISLNK(status.st_mode)) {
       return copyLink(from, to, name, status);
     }
-    return Done{}; // sockets, pipes and devices are no content
+    return Done{}; // sockets, pipes and devices are skipped
   }
   return Failure::of(kMerge, "linkat", name, error);
 }
 
-// `sources`: the same folder in each layer that shows through, the uppermost first.
+// `sources`: the same folder in each visible layer, uppermost first.
 Result<Done> mergeFolder(const std::vector<Fd>& sources, int to, const char* name) {
   std::unordered_set<std::string> seen;
   for (std::size_t index = 0; index < sources.size(); index++) {
@@ -196,7 +196,7 @@ Result<Done> mergeFolder(const std::vector<Fd>& sources, int to, const char* nam
           if (at == index) {
             return Failure::of(kMerge, "openat", entry);
           }
-          break; // a file or a whiteout: what is below it does not show
+          break; // a file or a whiteout hides everything below it
         }
         inner.push_back(std::move(folder));
         if (isOpaque(inner.back().get())) {
@@ -216,7 +216,7 @@ Result<Done> mergeFolder(const std::vector<Fd>& sources, int to, const char* nam
   return copyAttributes(sources.front().get(), to, name);
 }
 
-// FNV-1a, 64 bits: against mistakes, not against malice.
+// FNV-1a with 64 bits. It detects accidental changes, not deliberate ones.
 class Print {
 public:
   explicit Print(std::uint64_t start) noexcept : value_(start) {}
@@ -244,7 +244,7 @@ std::uint64_t printOf(std::uint64_t folder, const char* name, const struct stat&
   return print.value();
 }
 
-// `print`: of the folder, so that those of what it holds depend on where it is.
+// `print`: fingerprint of the folder, so that those of its entries depend on their location.
 Result<Done> measureFolder(int folder, std::uint64_t print, TreeSize& size) {
   return forEachName(folder, kMeasure, [&](const char* name) -> Result<Done> {
     struct stat status;
@@ -254,7 +254,7 @@ Result<Done> measureFolder(int folder, std::uint64_t print, TreeSize& size) {
     size.entries++;
     size.bytes += static_cast<std::uint64_t>(status.st_blocks) * 512;
     const std::uint64_t own = printOf(print, name, status);
-    size.fingerprint += own; // a sum: names come in any order
+    size.fingerprint += own; // a sum, because names come in any order
     if (!S_ISDIR(status.st_mode)) {
       return Done{};
     }

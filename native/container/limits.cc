@@ -26,7 +26,7 @@ constexpr Known kKnown[] = {{"as", RLIMIT_AS},
                             {"sigpending", RLIMIT_SIGPENDING},
                             {"stack", RLIMIT_STACK}};
 
-constexpr const char* kStep = "set resource limit";
+constexpr const char* kLimitsStep = "set resource limit";
 
 } // namespace
 
@@ -56,12 +56,12 @@ Result<Done> raiseLimits(pid_t child, const std::vector<NumberedLimit>& limits) 
     const auto resource = static_cast<__rlimit_resource>(limit.resource);
     rlimit now;
     if (prlimit(child, resource, nullptr, &now) != 0) {
-      return Failure::of(kStep, "prlimit", limit.name);
+      return Failure::of(kLimitsStep, "prlimit", limit.name);
     }
     if (limit.value > now.rlim_max) {
       const rlimit wanted = {.rlim_cur = now.rlim_cur, .rlim_max = limit.value};
       if (prlimit(child, resource, &wanted, nullptr) != 0) {
-        return Failure::of(kStep, "prlimit", limit.name);
+        return Failure::of(kLimitsStep, "prlimit", limit.name);
       }
     }
   }
@@ -72,7 +72,7 @@ Result<Done> setLimits(const std::vector<NumberedLimit>& limits) noexcept {
   for (const NumberedLimit& limit : limits) {
     const rlimit wanted = {.rlim_cur = limit.value, .rlim_max = limit.value};
     if (setrlimit(static_cast<__rlimit_resource>(limit.resource), &wanted) != 0) {
-      return Failure::of(kStep, "setrlimit", limit.name);
+      return Failure::of(kLimitsStep, "setrlimit", limit.name);
     }
   }
   return Done{};

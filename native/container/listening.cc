@@ -6,7 +6,7 @@
 namespace stellwerk {
 namespace {
 
-constexpr const char* kStep = "open sockets";
+constexpr const char* kListeningStep = "open sockets";
 
 } // namespace
 
@@ -37,19 +37,19 @@ Result<Fd> openListening(const NumberedSocket& wanted) noexcept {
   const char* host = how.host.c_str();
   Fd fd(socket(wanted.address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | (how.nonBlocking ? SOCK_NONBLOCK : 0), 0));
   if (!fd) {
-    return Failure::of(kStep, "socket", host);
+    return Failure::of(kListeningStep, "socket", host);
   }
   const int on = 1;
   const auto set = [&](int level, int option) { return setsockopt(fd.get(), level, option, &on, sizeof on) == 0; };
   if ((how.reuseAddress && !set(SOL_SOCKET, SO_REUSEADDR)) || (how.reusePort && !set(SOL_SOCKET, SO_REUSEPORT)) ||
       (wanted.address.ss_family == AF_INET6 && !set(IPPROTO_IPV6, IPV6_V6ONLY))) {
-    return Failure::of(kStep, "setsockopt", host);
+    return Failure::of(kListeningStep, "setsockopt", host);
   }
   if (bind(fd.get(), reinterpret_cast<const sockaddr*>(&wanted.address), wanted.size) != 0) {
-    return Failure::of(kStep, "bind", host);
+    return Failure::of(kListeningStep, "bind", host);
   }
   if (listen(fd.get(), how.backlog) != 0) {
-    return Failure::of(kStep, "listen", host);
+    return Failure::of(kListeningStep, "listen", host);
   }
   return fd;
 }

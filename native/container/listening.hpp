@@ -1,4 +1,4 @@
-// Listening TCP sockets of a container's own network. Kernel documents: socket(7), tcp(7), ip(7), ipv6(7).
+// Listening TCP sockets in a container's own network. Kernel documentation: socket(7), tcp(7), ip(7), ipv6(7).
 #pragma once
 
 #include "base/failure.hpp"
@@ -10,7 +10,7 @@
 
 namespace stellwerk {
 
-// Parsed before the clone: the child may not parse.
+// A socket with its address parsed, which must happen before the clone.
 struct NumberedSocket {
   sockaddr_storage address;
   socklen_t size = 0;
@@ -19,7 +19,7 @@ struct NumberedSocket {
 
 Result<std::vector<NumberedSocket>> numberSockets(const std::vector<ListeningSocket>& sockets);
 
-// Async-signal-safe. IPv6 sockets take IPv6 only, so that `::` and `0.0.0.0` may both have a port.
+// Async-signal-safe. IPv6 sockets accept only IPv6, so that `::` and `0.0.0.0` can both use a port.
 Result<Fd> openListening(const NumberedSocket& wanted) noexcept;
 
 } // namespace stellwerk

@@ -67,7 +67,8 @@ MountPlan::MountPlan(const Spec& spec, MountApi api) : spec_(spec), api_(api) {
       entry.flags = {.readonly = true};
       break;
     case Mount::Kind::proc:
-      // A new proc shows the mounter's pid namespace and needs to own it; the host's can only be bound.
+      // Mounting a new proc needs a pid namespace that belongs to the container's user namespace; otherwise the host's
+      // /proc is bound.
       if (!spec.namespaces.pid) {
         entry.source = "/proc";
       }
@@ -104,7 +105,7 @@ Result<Tree> MountPlan::take(const Entry& entry) const noexcept {
 }
 
 Result<Done> MountPlan::takeAsStarter() noexcept {
-  // The classic API binds only what the child's own mount namespace holds.
+  // The classic API can bind only mounts of the child's own mount namespace.
   if (api_ == MountApi::classic || !spec_.namespaces.mount) {
     return Done{};
   }
@@ -151,7 +152,8 @@ Result<Done> MountPlan::takeAsChild() noexcept {
   }
   for (Entry& entry : entries_) {
     if (entry.mount->overlay) {
-      // A tree that the starter took belongs to its mount namespace: overlays are made of folders of ours.
+      // Overlays need folders of the child's own mount namespace, and a tree that the starter took belongs to the
+      // starter's.
       entry.folder.reset(open(entry.source, O_PATH | O_DIRECTORY | O_CLOEXEC));
     }
     if (entry.source == nullptr || entry.tree.fd) {
@@ -176,7 +178,7 @@ Result<Done> MountPlan::takeAsChild() noexcept {
       }
       rootTree_ = std::move(tree).value();
     }
-    // pivot_root wants a mount point: the new root covers its own folder.
+    // pivot_root needs a mount point, so the new root is mounted over its own folder.
     const Fd place(open(root, O_PATH | O_DIRECTORY | O_CLOEXEC));
     if (!place) {
       return Failure::of("bind root", "open", root);
@@ -192,7 +194,7 @@ Result<Done> MountPlan::takeAsChild() noexcept {
   return Done{};
 }
 
-// The working folder is left at the root: the program's own is entered later.
+// Leaves the working folder at the new root; the program's working folder is entered later.
 Result<Done> MountPlan::overlayRoot() const noexcept {
   const char* root = spec_.root.c_str();
   const auto folder = [](const char* path) noexcept { return Fd(open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)); };
@@ -238,7 +240,7 @@ Result<Done> MountPlan::mountOne(Entry& entry) noexcept {
     }
     return maskProc(api_, root_.get(), mount.target.c_str());
   }
-  // Mounting over "." needs no path and no /proc.
+  // Mounts over "." need neither a path nor /proc.
   if (fchdir(target.value().get()) != 0) {
     return Failure::of(step, "fchdir", mount.target.c_str());
   }
@@ -263,7 +265,7 @@ Result<Done> MountPlan::mountOne(Entry& entry) noexcept {
   case Mount::Kind::folder:
   case Mount::Kind::file:
   case Mount::Kind::copy:
-    break; // done above
+    break; // mounted above
   }
   return Done{};
 }
@@ -286,7 +288,8 @@ Result<Done> MountPlan::enterRoot() noexcept {
   if (fchdir(root_.get()) != 0) {
     return Failure::of("enter root", "fchdir", root);
   }
-  // Old root and new root may be the same place: the old one is then stacked above and detached (pivot_root(2), NOTES).
+  // The old and the new root may be the same folder. The old root then lies on top and is detached (pivot_root(2),
+  // NOTES).
   if (syscall(SYS_pivot_root, ".", ".") != 0) {
     return Failure::of("enter root", "pivot_root", root);
   }

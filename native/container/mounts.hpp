@@ -1,4 +1,4 @@
-// The mount plan: what is taken from the host, and how the container's tree is made of it.
+// The mounts of a container: which trees are taken from the host, and how the container's file tree is built from them.
 #pragma once
 
 #include "container/spec.hpp"
@@ -9,35 +9,38 @@
 
 namespace stellwerk {
 
-// Made before the clone; from then on only file descriptors are filled in.
+// Prepared before the clone. After that, only file descriptors are set.
 class MountPlan {
 public:
   explicit MountPlan(const Spec& spec, MountApi api = availableMountApi());
 
-  // Takes the trees that the caller may take. Where it may not (an ordinary user outside the new namespaces) they are
-  // left to the child. A privileged caller must do it: a child in a user namespace cannot pass others' private folders.
+  // Takes the trees that the caller may clone. If it may clone none, because it is an ordinary user outside the new
+  // namespaces, the child takes them. A privileged caller must take them itself, because a child in a user namespace
+  // cannot enter private folders of other users.
   Result<Done> takeAsStarter() noexcept;
 
-  // As the starter, once the child's maps are written and before it goes on: mounts whose ids are those inside.
+  // Called by the starter after the child's id maps are written and before the child continues: sets up the id-mapped
+  // mounts.
   Result<Done> mapIds(int userNamespace) noexcept;
 
-  // In the child, still with the starter's ids: cuts propagation, takes what is left, attaches the root.
+  // Called in the child while it has the starter's ids: stops mount propagation, takes the remaining trees and attaches
+  // the root.
   Result<Done> takeAsChild() noexcept;
 
-  // In the child, with ids that may own files of a tmpfs.
+  // Called in the child with ids that may own files of a tmpfs.
   Result<Done> mountAll() noexcept;
 
-  // pivot_root(2) into the new root and detach the old one.
+  // Enters the new root with pivot_root(2) and detaches the old one.
   Result<Done> enterRoot() noexcept;
 
 private:
   struct Entry {
     const Mount* mount;
-    const char* source; // nullptr: nothing to take
+    const char* source; // nullptr: nothing is taken from the host
     TreeFlags flags;
     Tree tree;
-    Fd folder;           // of a copy that an overlay may do: what is copied, before the root covers it
-    std::string options; // of a tmpfs
+    Fd folder;           // for a copy that may become an overlay: the source, opened before the root hides it
+    std::string options; // for a tmpfs
   };
 
   Result<Tree> take(const Entry& entry) const noexcept;
@@ -47,7 +50,7 @@ private:
   const Spec& spec_;
   MountApi api_;
   Tree rootTree_;
-  Fd root_; // what `/` will be
+  Fd root_; // the future `/`
   std::vector<Entry> entries_;
 };
 

@@ -15,7 +15,7 @@
 namespace stellwerk {
 namespace {
 
-constexpr const char* kStep = "create namespaces";
+constexpr const char* kNamespacesStep = "create namespaces";
 
 struct Inside {
   const Spec& spec;
@@ -34,7 +34,7 @@ Result<Done> furnish(const Spec& spec) noexcept {
   return Done{};
 }
 
-// Waits, all signals blocked, to be killed once the starter has opened its namespaces.
+// Keeps the namespaces alive with all signals blocked, until the starter has opened them and kills this process.
 void live(void* argument) {
   const Inside& inside = *static_cast<Inside*>(argument);
   const int channel = inside.channel.child.get();
@@ -62,13 +62,13 @@ Result<Clone> cloneKeeper(const Spec& spec, Inside& inside) {
   if (clone.pid == 0) {
     live(&inside);
   }
-  return clone.pid < 0 ? Result<Clone>(Failure::of(kStep, "clone3")) : Result<Clone>(clone);
+  return clone.pid < 0 ? Result<Clone>(Failure::of(kNamespacesStep, "clone3")) : Result<Clone>(clone);
 }
 
 Result<Done> keep(pid_t pid, const char* name, Fd& to) {
   const std::string path = "/proc/" + std::to_string(pid) + "/ns/" + name;
   to.reset(open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  return to ? Result<Done>(Done{}) : Failure::of(kStep, "open", path.c_str());
+  return to ? Result<Done>(Done{}) : Failure::of(kNamespacesStep, "open", path.c_str());
 }
 
 bool isSame(const Fd& one, const Fd& other) noexcept {
@@ -85,7 +85,7 @@ Result<KeptNamespaces> openOf(const Spec& spec, pid_t pid, int channel) {
     }
   }
   if (!sendGo(channel)) {
-    return Failure::of(kStep, "send");
+    return Failure::of(kNamespacesStep, "send");
   }
   if (auto alive = awaitProgram(channel); !alive) {
     return alive.failure();
@@ -147,7 +147,7 @@ Result<KeptNamespaces> openNamespaces(pid_t pid) {
   }
   const Fd utsOwner(ioctl(opened.uts.get(), NS_GET_USERNS));
   if (!utsOwner || !isSame(utsOwner, opened.user)) {
-    opened.uts.reset(); // it is not of that network: who enters its owner may not enter it
+    opened.uts.reset(); // another user namespace owns it, so containers in this network cannot enter it
   }
   return opened;
 }

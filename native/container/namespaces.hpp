@@ -1,5 +1,5 @@
-// Namespaces that nobody is in: several containers are started in them (Spec::join). They last as long as a descriptor of
-// them or a process in them.
+// Namespaces without a process, which several containers join (Spec::join). They exist as long as a process is in them
+// or a descriptor of them is open.
 #pragma once
 
 #include "base/failure.hpp"
@@ -14,11 +14,12 @@ struct KeptNamespaces {
   Fd uts;
 };
 
-// Those of user, net and uts that spec.namespaces has, within spec.join; heeds the id maps and the host name, nothing
-// else. lo is up.
+// Creates the user, net and uts namespaces that spec.namespaces selects, within spec.join. Uses only the id maps and
+// the host name of the spec. `lo` is up.
 Result<KeptNamespaces> makeNamespaces(const Spec& spec);
 
-// The network that a process is in, the user namespace that owns it (ioctl_ns(2)), and its host name's, if that owns it too.
+// Opens the network namespace of a process and the user namespace that owns it (ioctl_ns(2)). Also opens the uts
+// namespace if it has the same owner.
 Result<KeptNamespaces> openNamespaces(pid_t pid);
 
 } // namespace stellwerk

@@ -9,7 +9,7 @@ namespace {
 
 constexpr const char* kEnterStep = "enter network";
 
-// The kernel's own address: port 0.
+// The kernel has port 0.
 constexpr sockaddr_nl kKernel = {.nl_family = AF_NETLINK};
 
 Result<Done> send(const NetlinkSocket& socket, const nlmsghdr* message, const char* step,
@@ -22,7 +22,7 @@ Result<Done> send(const NetlinkSocket& socket, const nlmsghdr* message, const ch
   return sent < 0 ? Result<Done>(Failure::of(step, "sendto", subject)) : Done{};
 }
 
-// The kernel's verdict on one sequence number: 0 or a positive errno. Nothing when the datagram has none.
+// The kernel's answer to one sequence number: 0 or a positive errno. std::nullopt if the datagram does not contain it.
 struct Verdict {
   bool found = false;
   int error = 0;
@@ -66,7 +66,7 @@ void NetlinkRequest::append(const void* data, std::size_t size) noexcept {
     return;
   }
   memcpy(buffer_ + used_, data, size);
-  // The gap up to the next boundary is already zero.
+  // The padding up to the next boundary is already zero.
   used_ += NLMSG_ALIGN(size);
 }
 
@@ -87,7 +87,7 @@ void NetlinkRequest::text(std::uint16_t type, std::string_view value) noexcept {
   }
   const nlattr start = {.nla_len = static_cast<std::uint16_t>(NLA_HDRLEN + value.size() + 1), .nla_type = type};
   append(&start, sizeof start);
-  // One copy of text and zero: two appends would be aligned one by one.
+  // The text and its NUL are appended together, because each append is aligned.
   char closed[kSize] = {};
   memcpy(closed, value.data(), value.size());
   append(closed, value.size() + 1);
@@ -95,7 +95,7 @@ void NetlinkRequest::text(std::uint16_t type, std::string_view value) noexcept {
 
 std::size_t NetlinkRequest::open(std::uint16_t type) noexcept {
   const std::size_t start = used_;
-  // The bridge's port options are read as a bare state byte without this flag.
+  // Without this flag, the kernel reads the bridge's port options as a single state byte.
   const nlattr empty = {.nla_len = NLA_HDRLEN, .nla_type = static_cast<std::uint16_t>(type | NLA_F_NESTED)};
   append(&empty, sizeof empty);
   return start;
@@ -120,7 +120,7 @@ Result<NetlinkSocket> openNetlink() noexcept {
   if (!fd) {
     return Failure::of("open netlink", "socket", "NETLINK_ROUTE");
   }
-  // A refusal then repeats only the request's header, so that every answer fits a small buffer.
+  // An error answer then contains only the header of the request, so every answer fits into a small buffer.
   const int on = 1;
   if (setsockopt(fd.get(), SOL_NETLINK, NETLINK_CAP_ACK, &on, sizeof on) != 0) {
     return Failure::of("open netlink", "setsockopt", "NETLINK_CAP_ACK");
@@ -164,7 +164,7 @@ Result<Done> transact(NetlinkSocket& socket, NetlinkRequest& request, const char
     if (size < 0) {
       return Failure::of(step, "recvfrom", subject);
     }
-    // Any process may write to this socket's port; only the kernel's answers count.
+    // Any process can send to this socket's port; only answers of the kernel are valid.
     if (sender.nl_pid != 0) {
       continue;
     }

@@ -1,4 +1,4 @@
-// Requests to the kernel's routing tables and interfaces. Kernel documents: netlink(7), rtnetlink(7).
+// Sends requests about interfaces, addresses and routes to the kernel. Kernel documentation: netlink(7), rtnetlink(7).
 #pragma once
 
 #include "base/failure.hpp"
@@ -11,27 +11,29 @@
 
 namespace stellwerk {
 
-// One request of fixed size. What does not fit is remembered, and `transact` refuses to send a cut request.
+// A request of fixed size. If it becomes too large, `transact` refuses to send it.
 class NetlinkRequest {
 public:
-  // `name` is the message's own name (RTM_NEWLINK), for the Failure. `flags` beside NLM_F_REQUEST and NLM_F_ACK.
+  // `name` is the name of the message type (RTM_NEWLINK), for error messages. `flags` are added to NLM_F_REQUEST and
+  // NLM_F_ACK.
   NetlinkRequest(const char* name, std::uint16_t type, std::uint16_t flags = 0) noexcept;
 
-  // A fixed header: ifinfomsg, ifaddrmsg, rtmsg. Before the attributes, of the message or of a nest.
+  // Appends a fixed header (ifinfomsg, ifaddrmsg, rtmsg). It must come before the attributes of the message or of a
+  // nested attribute.
   template <class Header> void header(const Header& header) noexcept {
     static_assert(std::is_trivially_copyable_v<Header>);
     append(&header, sizeof header);
   }
 
   void bytes(std::uint16_t type, const void* data, std::size_t size) noexcept;
-  // With its closing zero, as the kernel's NLA_NUL_STRING wants it.
+  // Appends the text with a terminating NUL, as the kernel expects for NLA_NUL_STRING.
   void text(std::uint16_t type, std::string_view value) noexcept;
   template <class Number> void number(std::uint16_t type, Number value) noexcept {
     static_assert(std::is_integral_v<Number>);
     bytes(type, &value, sizeof value);
   }
 
-  // An attribute that holds what `fill()` adds.
+  // Appends an attribute with the nested attributes that `fill()` adds.
   template <class Fill> void nested(std::uint16_t type, Fill fill) noexcept {
     const std::size_t start = open(type);
     fill();
@@ -40,7 +42,7 @@ public:
 
   bool fits() const noexcept { return fits_; }
   const char* name() const noexcept { return name_; }
-  // The finished message. Its length counts every byte added so far.
+  // The finished message, with its length set.
   nlmsghdr* message(std::uint32_t sequence) noexcept;
 
 private:
@@ -56,21 +58,21 @@ private:
   const char* name_;
 };
 
-// A socket belongs for good to the network namespace of the thread that opened it.
+// A socket stays in the network namespace in which it was opened.
 struct NetlinkSocket {
   Fd fd;
   std::uint32_t sequence = 0;
 };
 
-// In the calling thread's network namespace.
+// Opens a socket in the calling thread's network namespace.
 Result<NetlinkSocket> openNetlink() noexcept;
 
-// In another network namespace. The calling thread enters it for the length of one call and returns; no other
-// thread moves. Needs CAP_SYS_ADMIN there and here (setns(2)).
+// Opens a socket in another network namespace. The calling thread enters it for one system call and returns; other
+// threads are not affected. Needs CAP_SYS_ADMIN in both namespaces (setns(2)).
 Result<NetlinkSocket> openNetlinkIn(int netns) noexcept;
 
-// Sends the request and waits for the kernel's answer. A refusal is a Failure with the kernel's errno, the message's
-// name as its call, and the given step and subject. EMSGSIZE: the request was larger than its buffer.
+// Sends the request and waits for the kernel's answer. If the kernel refuses, returns a Failure with its errno, the
+// message name as the call, and the given step and subject. EMSGSIZE means that the request was too large.
 Result<Done> transact(NetlinkSocket& socket, NetlinkRequest& request, const char* step, const char* subject) noexcept;
 
 } // namespace stellwerk

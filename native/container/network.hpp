@@ -1,4 +1,4 @@
-// What a fresh network namespace needs.
+// Sets up a new network namespace.
 #pragma once
 
 #include "base/failure.hpp"

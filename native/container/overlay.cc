@@ -12,10 +12,10 @@
 namespace stellwerk {
 namespace {
 
-constexpr const char* kStep = "mount overlay";
-constexpr std::size_t kOptionsBytes = 4096; // mount(2): at most a page
+constexpr const char* kOverlayStep = "mount overlay";
+constexpr std::size_t kOptionsBytes = 4096; // limit of mount(2): one page
 
-// Appends; remembers whether all of it had room.
+// Builds the option text and records whether it became too long.
 class Options {
 public:
   void add(const char* text) noexcept {
@@ -42,11 +42,12 @@ private:
   bool full_ = false;
 };
 
-// Without them a removed and remade folder cannot be told from one that was changed.
+// Checks that the file system stores extended attributes. Without them, a folder that was removed and created again
+// looks like a changed one.
 Result<Done> keepsMarks(int folder, const char* subject) noexcept {
   constexpr const char* kMark = "user.overlay.probe";
   if (fsetxattr(folder, kMark, "y", 1, 0) != 0 || fremovexattr(folder, kMark) != 0) {
-    return Failure::of(kStep, "fsetxattr", subject);
+    return Failure::of(kOverlayStep, "fsetxattr", subject);
   }
   return Done{};
 }
@@ -64,10 +65,10 @@ Result<Done> mountOverlayHere(const OverlayFolders& folders, const char* subject
     options.folder(",workdir=", folders.work);
   }
   if (folders.lowerCount == 0 || options.full()) {
-    return Failure::of(kStep, "mount", subject, E2BIG);
+    return Failure::of(kOverlayStep, "mount", subject, E2BIG);
   }
   if (mount("overlay", ".", "overlay", MS_NOSUID | MS_NODEV, options.text()) != 0) {
-    return Failure::of(kStep, "mount", subject);
+    return Failure::of(kOverlayStep, "mount", subject);
   }
   return Done{};
 }
@@ -75,19 +76,19 @@ Result<Done> mountOverlayHere(const OverlayFolders& folders, const char* subject
 Result<Done> mountOverlayOver(int lower, int upper, int work, int target, const char* subject) noexcept {
   struct stat status;
   if (fstat(lower, &status) != 0) {
-    return Failure::of(kStep, "fstat", subject);
+    return Failure::of(kOverlayStep, "fstat", subject);
   }
   if (fchown(upper, status.st_uid, status.st_gid) != 0) {
-    return Failure::of(kStep, "fchown", subject);
+    return Failure::of(kOverlayStep, "fchown", subject);
   }
   if (fchmod(upper, status.st_mode & 07777) != 0) {
-    return Failure::of(kStep, "fchmod", subject);
+    return Failure::of(kOverlayStep, "fchmod", subject);
   }
   if (auto done = keepsMarks(upper, subject); !done) {
     return done;
   }
   if (fchdir(target) != 0) {
-    return Failure::of(kStep, "fchdir", subject);
+    return Failure::of(kOverlayStep, "fchdir", subject);
   }
   return mountOverlayHere({.lowers = &lower, .lowerCount = 1, .upper = upper, .work = work}, subject);
 }
@@ -101,12 +102,12 @@ Result<Done> mountOverlayWithin(int lower, int folder, const char* subject) noex
   };
   const Fd upper = make(kUpper);
   const Fd work = make(kWork);
-  Result<Done> done = Failure::of(kStep, "mkdirat", subject);
+  Result<Done> done = Failure::of(kOverlayStep, "mkdirat", subject);
   if (upper && work) {
     done = mountOverlayOver(lower, upper.get(), work.get(), folder, subject);
   }
   if (!done) {
-    // The kernel may have made a folder of its own in it.
+    // The kernel may have created a folder in it.
     unlinkat(work.get(), "work", AT_REMOVEDIR);
     unlinkat(folder, kWork, AT_REMOVEDIR);
     unlinkat(folder, kUpper, AT_REMOVEDIR);

@@ -14,20 +14,20 @@
 namespace stellwerk {
 namespace {
 
-constexpr const char* kStep = "filter packets";
+constexpr const char* kPacketFilterStep = "filter packets";
 constexpr std::string_view kFilterTable = "vagga";
 constexpr std::string_view kAddressTable = "vagga-outside";
 constexpr std::int32_t kSourceAddressPriority = 100; // NF_IP_PRI_NAT_SRC
 constexpr std::uint32_t kPercent = 100;
-// nf_tables.h has them as enumerators of several types.
+// Constants of nf_tables.h, which are enumerators of several types.
 constexpr std::uint32_t kRegister = NFT_REG_1;
-constexpr std::uint32_t kSourceOffset = 12; // in the IPv4 header (RFC 791)
+constexpr std::uint32_t kSourceOffset = 12; // offset in the IPv4 header (RFC 791)
 
 constexpr std::uint16_t ofTables(int message) noexcept {
   return static_cast<std::uint16_t>((NFNL_SUBSYS_NFTABLES << 8) | message);
 }
 
-// Messages that the kernel takes all or none of.
+// A transaction: the kernel applies all messages or none.
 class Batch {
 public:
   Batch() { boundary("NFNL_MSG_BATCH_BEGIN", NFNL_MSG_BATCH_BEGIN); }
@@ -39,7 +39,8 @@ public:
     append(request);
   }
 
-  // Of the last message alone: a refusal of any is told in any case, and hundreds of answers would not fit the socket.
+  // Requests an answer to the last message only. The kernel always reports errors, and hundreds of answers would not
+  // fit into the socket's buffer.
   void acknowledge() noexcept {
     nlmsghdr header;
     memcpy(&header, bytes_.data() + last_, sizeof header);
@@ -68,7 +69,7 @@ private:
   }
 
   std::vector<char> bytes_;
-  std::size_t last_ = 0; // where the last message begins
+  std::size_t last_ = 0; // offset of the last message
   std::uint32_t sequence_ = 0;
   bool fits_ = true;
 };
@@ -121,7 +122,8 @@ void matchSource(NetlinkRequest& request, in_addr address) noexcept {
   compare(request, NFT_CMP_EQ, &address, sizeof address);
 }
 
-// Random numbers below 100 in the machine's order, made big-endian for the comparison.
+// Compares a random number below 100 with the percentage. The number is converted to big-endian, because comparisons
+// are by bytes.
 void matchShare(NetlinkRequest& request, std::uint32_t percent) noexcept {
   expression(request, "numgen", [&] {
     number(request, NFTA_NG_DREG, kRegister);
@@ -140,12 +142,12 @@ void matchShare(NetlinkRequest& request, std::uint32_t percent) noexcept {
   compare(request, NFT_CMP_LT, &limit, sizeof limit);
 }
 
-// A new table of this name, instead of what there was.
+// Replaces the table of this name by an empty one.
 void table(Batch& batch, std::string_view table) {
   const auto add = [&](const char* name, int type, std::uint16_t flags) {
     batch.add(name, type, flags, [&](NetlinkRequest& request) { request.text(NFTA_TABLE_NAME, table); });
   };
-  // There must be one to be deleted.
+  // Creates the table first, because deleting a missing table is an error.
   add("NFT_MSG_NEWTABLE", NFT_MSG_NEWTABLE, NLM_F_CREATE);
   add("NFT_MSG_DELTABLE", NFT_MSG_DELTABLE, 0);
   add("NFT_MSG_NEWTABLE", NFT_MSG_NEWTABLE, NLM_F_CREATE);
@@ -219,7 +221,7 @@ Batch batchOf(const PacketFilter& filter) {
   return batch;
 }
 
-// The first refusal among the answers of one datagram, a positive errno; 0: none. Counts the answers.
+// Returns the first error among the answers in one datagram as a positive errno, or 0. Also counts the answers.
 int firstRefusal(const char* data, std::size_t size, unsigned& answers) noexcept {
   std::size_t at = 0;
   while (size - at >= NLMSG_LENGTH(sizeof(nlmsgerr))) {
@@ -245,7 +247,7 @@ int firstRefusal(const char* data, std::size_t size, unsigned& answers) noexcept
   return 0;
 }
 
-// The kernel works while it is written to: its answers are all there afterwards.
+// The kernel handles the messages during the write, so all answers are available afterwards.
 Result<Done> readAnswers(int socket) noexcept {
   unsigned answers = 0;
   for (;;) {
@@ -258,23 +260,23 @@ Result<Done> readAnswers(int socket) noexcept {
       continue;
     }
     if (size < 0 && errno == EAGAIN) {
-      return answers > 0 ? Result<Done>(Done{}) : Failure::of(kStep, "recvfrom", "no answer", EPROTO);
+      return answers > 0 ? Result<Done>(Done{}) : Failure::of(kPacketFilterStep, "recvfrom", "no answer", EPROTO);
     }
     if (size < 0) {
-      return Failure::of(kStep, "recvfrom");
+      return Failure::of(kPacketFilterStep, "recvfrom");
     }
     if (sender.nl_pid != 0) {
       continue;
     }
     if (const int error = firstRefusal(answer, static_cast<std::size_t>(size), answers); error != 0) {
-      return Failure::of(kStep, "nf_tables", "", error);
+      return Failure::of(kPacketFilterStep, "nf_tables", "", error);
     }
   }
 }
 
 Result<Fd> openNetfilter() noexcept {
   Fd fd(socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER));
-  return fd ? Result<Fd>(std::move(fd)) : Failure::of(kStep, "socket", "NETLINK_NETFILTER");
+  return fd ? Result<Fd>(std::move(fd)) : Failure::of(kPacketFilterStep, "socket", "NETLINK_NETFILTER");
 }
 
 Result<Fd> openNetfilterIn(int netns) noexcept {
@@ -291,14 +293,14 @@ Result<Fd> openNetfilterIn(int netns) noexcept {
 
 Result<Done> transactBatch(const Batch& batch, int fd) {
   if (!batch.fits()) {
-    return Failure::of(kStep, "batch", "", EMSGSIZE);
+    return Failure::of(kPacketFilterStep, "batch", "", EMSGSIZE);
   }
-  // A refusal repeats no more than its header, so that it fits a small buffer.
+  // An error answer then contains only the header of the request, so it fits into a small buffer.
   const int on = 1;
   const int room = 1 << 20;
   if (setsockopt(fd, SOL_NETLINK, NETLINK_CAP_ACK, &on, sizeof on) != 0 ||
       setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &room, sizeof room) != 0) {
-    return Failure::of(kStep, "setsockopt");
+    return Failure::of(kPacketFilterStep, "setsockopt");
   }
   const sockaddr_nl kernel = {.nl_family = AF_NETLINK};
   ssize_t sent = -1;
@@ -306,7 +308,7 @@ Result<Done> transactBatch(const Batch& batch, int fd) {
     sent = sendto(fd, batch.bytes().data(), batch.bytes().size(), 0, reinterpret_cast<const sockaddr*>(&kernel),
                   sizeof kernel);
   } while (sent < 0 && errno == EINTR);
-  return sent < 0 ? Result<Done>(Failure::of(kStep, "sendto")) : readAnswers(fd);
+  return sent < 0 ? Result<Done>(Failure::of(kPacketFilterStep, "sendto")) : readAnswers(fd);
 }
 
 } // namespace

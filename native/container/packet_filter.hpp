@@ -1,5 +1,5 @@
-// Which packets a node of a test network lets in and out: one nftables table, written as a whole.
-// Kernel documents: nft(8), include/uapi/linux/netfilter/nf_tables.h, nfnetlink.h.
+// Selects the packets that a node of a test network may send and receive, with one nftables table that is replaced as a
+// whole. Kernel documentation: nft(8), include/uapi/linux/netfilter/nf_tables.h, nfnetlink.h.
 #pragma once
 
 #include "base/failure.hpp"
@@ -11,26 +11,27 @@
 
 namespace stellwerk {
 
-// In this order: what is to be accepted, what is to be dropped, a share that is lost, and the rest.
+// The rules apply in this order: accept, drop, random loss, everything else.
 struct PacketChain {
-  std::vector<in_addr> accept; // where it comes from
+  std::vector<in_addr> accept; // source addresses
   std::vector<in_addr> drop;
   unsigned lossPercent = 0; // 0 to 100
-  bool pass = true;         // the rest
+  bool pass = true;         // whether other packets pass
 };
 
-// Nothing is dropped where it leaves: the sender would be told (EPERM), which a network that is cut does not do.
+// Packets are dropped only when they arrive. Dropping them at the sender would report EPERM to the program, which a
+// broken network does not do.
 struct PacketFilter {
   PacketChain input;
   PacketChain forward;
 };
 
-// The filter of the network namespace `netns` (an fd) is this one alone, from one packet to the next; `lo` is always
-// open. A failure leaves the filter that there was. EOPNOTSUPP or EPROTONOSUPPORT: the kernel has no nf_tables.
+// Replaces the whole filter of the network namespace `netns` (a descriptor) in one step; `lo` is always open. After a
+// failure the old filter stays. EOPNOTSUPP or EPROTONOSUPPORT means that the kernel has no nf_tables.
 Result<Done> filterPackets(const PacketFilter& filter, int netns);
 
-// What the calling thread's network forwards out of the interface has the interface's own address as its source: one
-// nftables table, written as a whole.
+// Packets that the calling thread's network forwards to the interface get the interface's address as their source. Uses
+// one nftables table that is replaced as a whole.
 Result<Done> masquerade(const std::string& interface);
 
 } // namespace stellwerk

@@ -53,7 +53,7 @@ Result<Fd> openBeneath(const char* base, const char* path, const char* step) noe
                                .resolve = kernel::kResolveBeneath | kernel::kResolveNoSymlinks};
   struct stat status;
   Fd fd;
-  // A file may be a base of its own.
+  // `base` may be a file.
   if (strcmp(rest, ".") == 0 && fstat(folder.get(), &status) == 0 && !S_ISDIR(status.st_mode)) {
     fd.reset(fcntl(folder.get(), F_DUPFD_CLOEXEC, 3));
   } else {

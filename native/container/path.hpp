@@ -1,4 +1,4 @@
-// Paths inside a root that somebody else has filled.
+// Opens paths in folders that untrusted programs can change.
 #pragma once
 
 #include "base/failure.hpp"
@@ -6,20 +6,17 @@
 
 namespace stellwerk {
 
-// Opens (O_PATH) `path`, which lies at or below `base`: openat2(2) with RESOLVE_BENEATH and RESOLVE_NO_SYMLINKS, so that
-// nobody who may write beneath `base` can lead elsewhere. `base` itself may be reached through links: it is the operator's.
+// Opens (O_PATH) `path`, which must be `base` or lie below it. Uses openat2(2) with RESOLVE_BENEATH and
+// RESOLVE_NO_SYMLINKS, so that users who may write below `base` cannot redirect the path. `base` itself may contain
+// symbolic links, because the operator has set it.
 Result<Fd> openBeneath(const char* base, const char* path, const char* step) noexcept;
 
-// Opens (O_PATH) what `path` names when `root` is `/`: a symlink or `..` in it cannot lead outside (openat2(2)
-// RESOLVE_IN_ROOT). Kernels before 5.6 lack openat2: there symlinks in the path are refused with ELOOP.
+// Opens (O_PATH) `path` as if `root` were `/`, so that symbolic links and `..` cannot lead outside (openat2(2) with
+// RESOLVE_IN_ROOT). Kernels before 5.6 lack openat2; there a symbolic link in the path fails with ELOOP.
 // Async-signal-safe.
-// Opens `path` (O_PATH), which lies at or below `base`, as openat2(2) with RESOLVE_BENEATH and RESOLVE_NO_SYMLINKS: what
-// others may write to beneath `base` cannot lead elsewhere.
-Result<Fd> openBeneath(const char* base, const char* path, const char* step) noexcept;
-
 Result<Fd> openInRoot(int root, const char* path, const char* step) noexcept;
 
-// The fallback, apart so that it is tested on every kernel.
+// The fallback without openat2. It is declared here so that tests can run it on every kernel.
 int openWithoutSymlinks(int root, const char* path) noexcept;
 
 } // namespace stellwerk

@@ -20,10 +20,11 @@ Feature feature(const char* name, bool available, const char* use, const char* w
   return {name, available, available ? use : std::string(strerror(error)) + "; " + without};
 }
 
-// A call with arguments that cannot succeed: ENOSYS (or a filter's EPERM) tells that the call itself is not there.
+// The calls have invalid arguments and always fail. ENOSYS, or EPERM of a seccomp filter, means that the call is not
+// available.
 bool there(long result) noexcept { return result >= 0 || (errno != ENOSYS && errno != EPERM); }
 
-// Whether a child of ours may make a user namespace: quotas, sysctls and filters all have a say.
+// Tries to create a user namespace in a child, because quotas, sysctls and filters can all forbid it.
 int tryUserNamespace() noexcept {
   int status = 0;
   const long child = syscall(SYS_clone, CLONE_NEWUSER | SIGCHLD, nullptr, nullptr, nullptr, nullptr);
@@ -62,7 +63,7 @@ std::vector<Feature> probeFeatures() {
   const kernel::CloneArguments bad = {.exitSignal = 0xffff};
   const bool clone3 = there(kernel::clone3(bad, sizeof bad));
   list.push_back(feature("clone3", clone3, "starts containers", "clone(2) is used", errno));
-  // Size 88 is refused with E2BIG where the kernel does not know the last field and it is not zero.
+  // If the kernel does not know the last field, it refuses size 88 with E2BIG, because the field is not zero.
   const kernel::CloneArguments into = {.flags = kernel::kCloneIntoCgroup, .exitSignal = SIGCHLD, .cgroup = 0x7fffffff};
   const bool intoCgroup = kernel::clone3(into, sizeof into) < 0 && errno == EBADF;
   list.push_back(feature("cloneIntoCgroup", intoCgroup, "containers are born in their cgroup",

@@ -1,4 +1,4 @@
-// Which kernel features are there, by trying them.
+// Detects kernel features by trying them.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@ namespace stellwerk {
 struct Feature {
   std::string name;
   bool available = false;
-  std::string detail; // what it is for; where it is missing, why and what follows
+  std::string detail; // what uses the feature; if it is missing, also the reason and the consequence
 };
 
 std::vector<Feature> probeFeatures();

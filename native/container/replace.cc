@@ -11,9 +11,9 @@
 namespace stellwerk {
 namespace {
 
-// As many as a tree has listening sockets, and a few of its own. What is above is opened anew by the next image.
+// Enough for the listening sockets of a tree and a few other descriptors. The next image opens any further ones again.
 constexpr std::size_t kMostKept = 1024;
-// 0: a free place. Standard input is kept anyway.
+// 0 marks a free entry. Standard input stays open anyway.
 std::array<std::atomic<int>, kMostKept> kept;
 
 void openKept() noexcept {
@@ -32,7 +32,7 @@ void closeKept() noexcept {
   }
 }
 
-// What somebody may send at any moment, also between two images.
+// Signals that can arrive at any time, also between two images.
 sigset_t controlSignals() noexcept {
   sigset_t set;
   sigemptyset(&set);
@@ -62,7 +62,7 @@ Crash* crash = nullptr;
 constexpr int kCrashes[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT};
 constexpr long kNsPerSecond = 1'000'000'000;
 
-// Only async-signal-safe calls: nothing of this process may be trusted any more.
+// Uses only async-signal-safe calls, because the state of the process may be damaged.
 void onCrash(int signal) noexcept {
   timespec now;
   clock_gettime(CLOCK_MONOTONIC, &now);
@@ -74,14 +74,14 @@ void onCrash(int signal) noexcept {
   }
   constexpr char text[] = "Fatal error: the process crashed and starts again in place\n";
   if (write(STDERR_FILENO, text, sizeof text - 1) < 0) {
-    // Nobody is left to tell.
+    // There is no other place to report this.
   }
   openKept();
   const sigset_t blocked = controlSignals();
   sigprocmask(SIG_SETMASK, &blocked, nullptr);
   execve(crash->image.program.c_str(), crash->argv.data(), crash->env.data());
   ::signal(signal, SIG_DFL);
-  raise(signal);
+  ::raise(signal);
 }
 
 } // namespace
@@ -121,8 +121,8 @@ Result<Done> replaceOnCrash(Image image) {
   next->argv = pointers(next->image.argv);
   next->env = pointers(next->image.env);
   clock_gettime(CLOCK_MONOTONIC, &next->installed);
-  crash = next; // for ever: a handler may read it at any moment
-  // A stack of its own: the usual one may be what overflowed.
+  crash = next; // never freed, because the handler may read it at any time
+  // The handler has its own stack, because the usual one may have overflowed.
   static std::array<char, 65536> stack;
   const stack_t alternate = {.ss_sp = stack.data(), .ss_flags = 0, .ss_size = stack.size()};
   if (sigaltstack(&alternate, nullptr) != 0) {

@@ -1,4 +1,4 @@
-// One process image after another, in the same process. Kernel documents: execve(2), sigaction(2).
+// Replaces the program of this process by a new image (execve). Kernel documentation: execve(2), sigaction(2).
 #pragma once
 
 #include "base/failure.hpp"
@@ -14,18 +14,18 @@ struct Image {
   std::vector<std::string> env;
 };
 
-// Marks what a later image is to find open, in replaceImage and after a crash.
+// Sets whether the descriptor stays open in the next image, also after a crash.
 void keepOverImages(int fd, bool keep) noexcept;
 
-// Returns only what went wrong. Children stay children: the pid is the same. Signals that would end an image which has
-// no handler yet are blocked over the change, until unblockSignals().
+// Returns only on failure. The process keeps its pid and its children. Signals that would end a new image without
+// handlers stay blocked until it calls unblockSignals().
 Failure replaceImage(const Image& image) noexcept;
 
-// Once the handlers of this image are there.
+// Must be called once this image has installed its signal handlers.
 void unblockSignals() noexcept;
 
-// SIGSEGV, SIGBUS, SIGILL, SIGFPE and SIGABRT replace the image by this one instead of ending the process; a second
-// later at the earliest after the process's last start, so that a crash at every start keeps no core busy.
+// After SIGSEGV, SIGBUS, SIGILL, SIGFPE or SIGABRT, starts this image instead of ending the process. Waits until one
+// second after the last start, so that repeated crashes do not use a whole core.
 Result<Done> replaceOnCrash(Image image);
 
 } // namespace stellwerk

@@ -35,7 +35,7 @@ constexpr DeniedCall kDenied[] = {
     {"setns", SYS_setns},
     {"unshare", SYS_unshare},
     {"open_by_handle_at", SYS_open_by_handle_at},
-    // Code and state of the kernel.
+    // Kernel code and kernel state.
     {"init_module", SYS_init_module},
     {"finit_module", SYS_finit_module},
     {"delete_module", SYS_delete_module},
@@ -51,7 +51,7 @@ constexpr DeniedCall kDenied[] = {
     {"vhangup", SYS_vhangup},
     {"settimeofday", SYS_settimeofday},
     {"clock_settime", SYS_clock_settime},
-    // Wide attack surface that services do not need.
+    // Calls with a large attack surface that services do not need.
     {"bpf", SYS_bpf},
     {"perf_event_open", SYS_perf_event_open},
     {"userfaultfd", SYS_userfaultfd},
@@ -60,7 +60,7 @@ constexpr DeniedCall kDenied[] = {
     {"io_uring_setup", 425},
     {"io_uring_enter", 426},
     {"io_uring_register", 427},
-    // Keys are not namespaced.
+    // Keys have no namespace.
     {"add_key", SYS_add_key},
     {"request_key", SYS_request_key},
     {"keyctl", SYS_keyctl},
@@ -80,7 +80,7 @@ constexpr DeniedCall kDenied[] = {
 constexpr std::uint32_t kClone3 = 435;
 constexpr const char* kClone3Name = "clone3";
 constexpr const char* kNewUserName = "clone_newuser";
-// Terminal ioctls that put words into another session's mouth.
+// Terminal ioctls that insert input into another session.
 constexpr std::uint32_t kTiocsti = 0x5412;
 constexpr std::uint32_t kTioclinux = 0x541C;
 
@@ -94,7 +94,7 @@ sock_filter jump(std::uint16_t test, std::uint32_t value, std::uint8_t yes, std:
   return BPF_JUMP(static_cast<std::uint16_t>(BPF_JMP | test | BPF_K), value, yes, no);
 }
 
-// Both machines are little-endian: the low half of an argument stands first.
+// Both architectures are little-endian, so the low half of an argument comes first.
 constexpr std::size_t argument(int index) { return offsetof(seccomp_data, args) + 8 * static_cast<std::size_t>(index); }
 
 } // namespace
@@ -114,13 +114,13 @@ std::vector<sock_filter> defaultFilter(std::span<const std::string> allowed) {
       answer(SECCOMP_RET_KILL_PROCESS),
       load(offsetof(seccomp_data, nr)),
 #if defined(__x86_64__)
-      // The x32 numbers are a second door to the same calls.
+      // The x32 ABI reaches the same calls by other numbers.
       jump(BPF_JGE, 0x40000000, 0, 1),
       answer(errorReturn(ENOSYS)),
 #endif
   };
   const auto add = [&](std::initializer_list<sock_filter> more) { filter.insert(filter.end(), more); };
-  // Its flags lie in memory, where a filter cannot look: the C library then falls back to clone.
+  // The flags of clone3 are in memory, which a filter cannot read. After ENOSYS the C library uses clone.
   if (denied(kClone3Name)) {
     add({jump(BPF_JEQ, kClone3, 0, 1), answer(errorReturn(ENOSYS))});
   }
@@ -132,7 +132,7 @@ std::vector<sock_filter> defaultFilter(std::span<const std::string> allowed) {
     filter.push_back(answer(errorReturn(EPERM)));
   }
   if (denied(kNewUserName)) {
-    // args[0] is the flags on both machines.
+    // args[0] holds the flags on both architectures.
     add({jump(BPF_JEQ, SYS_clone, 0, 4), load(argument(0)), jump(BPF_JSET, CLONE_NEWUSER, 0, 1),
          answer(errorReturn(EPERM)), answer(SECCOMP_RET_ALLOW)});
   }

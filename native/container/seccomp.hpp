@@ -1,4 +1,5 @@
-// The default system call filter. What it denies and why: docs/seccomp.md. Kernel document: seccomp(2).
+// The default system call filter. docs/seccomp.md lists the denied calls and the reasons. Kernel documentation:
+// seccomp(2).
 #pragma once
 
 #include "base/failure.hpp"
@@ -14,13 +15,13 @@ namespace stellwerk {
 
 struct DeniedCall {
   const char* name;
-  std::uint32_t number; // on the machine that this was compiled for
+  std::uint32_t number; // on the architecture for which this is compiled
 };
 
-// Denied with EPERM, whatever the arguments.
+// The calls that fail with EPERM whatever their arguments are.
 std::span<const DeniedCall> deniedCalls() noexcept;
 
-// What may be taken off the list: the names above, and `clone3` and `clone_newuser`.
+// Whether a container may allow this call: the names above, and `clone3` and `clone_newuser`.
 bool isDeniedCall(std::string_view name) noexcept;
 
 std::vector<sock_filter> defaultFilter(std::span<const std::string> allowed = {});

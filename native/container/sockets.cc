@@ -15,7 +15,7 @@ namespace {
 
 constexpr int kFirst = 3;
 
-// The numbers of a /proc/PID/fd folder.
+// The descriptors listed in a /proc/PID/fd folder.
 std::vector<int> descriptorsOf(const std::string& folder) {
   std::vector<int> numbers;
   const auto close = [](DIR* open) { closedir(open); };
@@ -77,7 +77,7 @@ Result<std::vector<FoundSocket>> takeListening(pid_t pid, int pidfd) {
     Fd copy(kernel::pidfdGetFd(pidfd, number));
     if (!copy) {
       if (errno == EBADF) {
-        continue; // closed meanwhile
+        continue; // closed in the meantime
       }
       return Failure::of("take sockets", "pidfd_getfd", std::to_string(pid).c_str());
     }

@@ -1,5 +1,5 @@
-// Listening sockets that outlive the process which opened them: found among its own descriptors after an execve, or taken
-// from another process that has them. Kernel documents: pidfd_getfd(2), socket(7), proc_pid_fd(5).
+// Finds listening sockets that stay open when their process is replaced or ends: among the process's own descriptors
+// after an execve, or in another process. Kernel documentation: pidfd_getfd(2), socket(7), proc_pid_fd(5).
 #pragma once
 
 #include "base/failure.hpp"
@@ -14,7 +14,7 @@
 namespace stellwerk {
 
 struct BoundAddress {
-  std::string host; // as inet_ntop(3) words it
+  std::string host; // in the format of inet_ntop(3)
   std::uint16_t port = 0;
 };
 
@@ -23,13 +23,13 @@ struct FoundSocket {
   BoundAddress address;
 };
 
-// Of a TCP socket that listens; nothing for any other descriptor.
+// The address of a listening TCP socket; std::nullopt for any other descriptor.
 std::optional<BoundAddress> listeningAddress(int fd) noexcept;
 
-// This process's own, from 3 on. They are returned as they are, not as copies.
+// The listening sockets of this process from descriptor 3 on. The descriptors are not duplicated.
 std::vector<FoundSocket> ownListening();
 
-// Copies of another process's, from 3 on.
+// Duplicates the listening sockets of another process from descriptor 3 on.
 Result<std::vector<FoundSocket>> takeListening(pid_t pid, int pidfd);
 
 } // namespace stellwerk

@@ -1,4 +1,4 @@
-// What a container is, as plain data. The TypeScript face (src/native/container.ts) documents every field.
+// Describes a container as plain data. src/native/container.ts documents every field.
 #pragma once
 
 #include "base/fd.hpp"
@@ -20,43 +20,43 @@ struct IdMapping {
 };
 
 struct Mount {
-  // The last three are no mounts: they fill what was mounted before them.
+  // The last three are not mounts: they create files in what was mounted before.
   enum class Kind { bind, tmpfs, proc, dev, pts, sys, folder, file, copy };
 
   Kind kind = Kind::bind;
   std::string source; // bind, copy: a host path
-  std::string base;   // bind: not empty: `source` lies at or below it, and no symbolic link between the two is followed
+  std::string base;   // bind: if set, `source` must be `base` or lie below it, without symbolic links in between
   std::string target; // absolute, inside the new root
   bool readonly = true;
   bool exec = false;
-  bool devices = false; // bind: device files work
+  bool devices = false; // bind: device files can be used
   bool idMapped = false; // bind: ids on disk are ids inside the user namespace
-  std::uint64_t sizeBytes = 0; // tmpfs; 0 is the kernel's own default, half of the memory
+  std::uint64_t sizeBytes = 0; // tmpfs: 0 uses the kernel's default, half of the memory
   unsigned mode = 01777;       // tmpfs, folder, file
   bool sealed = false;         // tmpfs: read-only
-  bool unmasked = false;       // proc: all of it, as outside
-  bool overlay = false;        // copy: over a file system of its own, an overlay does where the kernel lets it
-  std::optional<std::string> text;        // file: what it holds; nothing: only that it is there
-  std::optional<std::uint32_t> owner;     // folder, copy: instead of the ids as they are
+  bool unmasked = false;       // proc: without the masks that hide information about the host
+  bool overlay = false;        // copy: onto a separate file system, use an overlay instead if the kernel allows it
+  std::optional<std::string> text;        // file: its content; std::nullopt keeps an existing file as it is
+  std::optional<std::uint32_t> owner;     // folder, copy: if not set, ids are kept
   std::optional<std::uint32_t> ownerGroup;
 };
 
 struct Limit {
-  std::string name; // as in getrlimit(2), without RLIMIT_, lower case
+  std::string name; // as in getrlimit(2), in lower case without RLIMIT_
   std::uint64_t value = 0;
 };
 
-// A descriptor of the starter that the program gets under a number of its own.
+// Passes a descriptor of the starter to the program under a given number.
 struct PassedFd {
   int from = -1;
   int to = -1;
 };
 
-// A listening TCP socket that the child opens in the container's network, before it gives up its privileges.
+// A listening TCP socket that the child opens in the container's network before it drops its privileges.
 struct ListeningSocket {
-  std::string host; // a literal IPv4 or IPv6 address
+  std::string host; // an IPv4 or IPv6 address, not a name
   std::uint16_t port = 0;
-  int fd = 3; // its number in the program
+  int fd = 3; // the descriptor's number in the program
   int backlog = 128;
   bool reuseAddress = true;
   bool reusePort = false;
@@ -73,30 +73,37 @@ struct Namespaces {
   bool net = false;
 };
 
-// Namespaces that are there already, by descriptors of them: others are made within them. -1: none.
+// Descriptors of existing namespaces to join; new namespaces are created within them. -1: none.
 struct Joined {
   int user = -1;
   int net = -1;
   int uts = -1;
+  int ipc = -1;
+  int cgroup = -1;
+  int pid = -1;
+  int mount = -1;
+  int root = -1; // with mount: the folder in it that becomes `/`
 
-  bool any() const noexcept { return user >= 0 || net >= 0 || uts >= 0; }
+  bool any() const noexcept {
+    return user >= 0 || net >= 0 || uts >= 0 || ipc >= 0 || cgroup >= 0 || pid >= 0 || mount >= 0;
+  }
 };
 
 struct Spec {
   std::vector<std::string> argv;
-  // What may be executed, the first that is there; empty: argv[0].
+  // Candidates for the program; the first one that exists is executed. Empty: argv[0].
   std::vector<std::string> programs;
   std::vector<std::string> env; // NAME=VALUE
   std::string cwd = "/";
-  std::string root; // empty: the host's own root, no pivot_root
+  std::string root; // empty: the host's root, without pivot_root
   bool writableRoot = false;
-  bool idMappedRoot = false; // as Mount::idMapped
-  // Not empty: the root can be written to, and what is written goes to the one folder, whose file system has the other.
+  bool idMappedRoot = false; // see Mount::idMapped
+  // If set, the root is writable. Changes go to this folder, which must be on the same file system as the work folder.
   std::string overlayUpper;
   std::string overlayWork;
   Namespaces namespaces;
   Joined join;
-  std::vector<IdMapping> uidMap; // outside: in join.user, where there is one
+  std::vector<IdMapping> uidMap; // outside ids are those of join.user if it is set
   std::vector<IdMapping> gidMap;
   uid_t uid = 0;
   gid_t gid = 0;
@@ -108,30 +115,33 @@ struct Spec {
   std::vector<std::string> keepCapabilities;
   bool noNewPrivileges = true;
   bool seccomp = true;
-  std::vector<std::string> allowedCalls; // taken off the filter's list, see docs/seccomp.md
+  std::vector<std::string> allowedCalls; // removed from the filter's list, see docs/seccomp.md
   std::vector<std::string> cgroups;
-  std::optional<BridgedNetwork> network; // with a network namespace; nothing: only lo
-  // Run by the starter in the container's network, before the program: argv, on the host's files, as the host's root.
+  std::optional<BridgedNetwork> network; // needs a network namespace; std::nullopt: only `lo`
+  // A command that the starter runs in the container's network before the program starts, with the host's files and as
+  // the host's root.
   std::vector<std::string> afterSetup;
   std::array<int, 3> stdio = {-1, -1, -1};
   std::vector<PassedFd> passedFds;
   std::vector<ListeningSocket> listen;
-  bool init = false;           // heeded only with a pid namespace
-  bool dieWithStarter = false; // SIGKILL for the first process when the thread that started it ends
-  // The program leads a process group of its own; the starter alone signals it. With an init it is told of stops.
+  bool init = false;           // used only with a pid namespace
+  bool dieWithStarter = false; // sends SIGKILL to the first process when the thread that started it ends
+  // The program leads its own process group, and only the starter sends it signals. With an init, stops are reported.
   bool ownGroup = false;
-  int terminal = -1; // with ownGroup: a controlling terminal whose foreground group the program's becomes
-  // With an init: it starts the program again in the same container, so long after the last start at the earliest.
+  int terminal = -1; // with ownGroup: the controlling terminal, whose foreground group becomes the program's group
+  // The program leads its own session, with `terminal`, if set, as its controlling terminal.
+  bool ownSession = false;
+  // With an init: restarts the program in the same container, at the earliest this long after its last start.
   std::optional<std::uint64_t> restartAfterMs;
 };
 
 struct Started {
-  pid_t pid = -1;        // host pid of the first process
-  pid_t programPid = -1; // host pid of the program
+  pid_t pid = -1;        // pid of the first process on the host
+  pid_t programPid = -1; // pid of the program on the host
   Fd pidfd;
-  Fd programStatus; // with an init: where it leaves the program's wait status, see init.hpp
-  Fd restarts;      // with restartAfterMs: where each later program says who it is, see channel.hpp
-  Fd stops;         // with ownGroup and an init: a wait status (int) for each stop of the program
+  Fd programStatus; // with an init: receives the program's wait status, see init.hpp
+  Fd restarts;      // with restartAfterMs: receives a message of each restarted program, see channel.hpp
+  Fd stops;         // with ownGroup and an init: receives a wait status (int) for each stop of the program
 };
 
 } // namespace stellwerk

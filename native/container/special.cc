@@ -38,16 +38,16 @@ constexpr Link kLinks[] = {{"fd", "/proc/self/fd"},
                            {"ptmx", "pts/ptmx"}};
 
 constexpr unsigned long kDevFlags = MS_NOSUID | MS_NOEXEC | MS_NODEV;
-// Enough for the folders, links and empty files; it is read-only in the end anyway.
+// Enough for folders, links and empty files; the mount becomes read-only at the end.
 constexpr const char* kDevOptions = "mode=755,size=64k";
-// What Docker gives too; programs that want more mount a tmpfs of their own there.
+// The same size as in Docker. Programs that need more mount a tmpfs there.
 constexpr const char* kShmOptions = "mode=1777,size=64m";
 constexpr const char* kPtsOptions = "newinstance,ptmxmode=0666,mode=0620";
 
-// Kernel secrets and the view of the host's devices.
+// Files with kernel secrets or information about the host's devices.
 constexpr const char* kMasked[] = {"kcore",   "keys",        "timer_list",  "sched_debug", "latency_stats", "acpi",
                                    "asound",  "scsi",        "interrupts"};
-// Writing here steers the whole machine.
+// Folders through which a write changes the whole machine.
 constexpr const char* kReadonly[] = {"bus", "fs", "irq", "sys", "sysrq-trigger"};
 
 Result<Done> subfolder(int folder, const char* name, const char* type, unsigned long flags,
@@ -55,7 +55,7 @@ Result<Done> subfolder(int folder, const char* name, const char* type, unsigned 
   if (mkdirat(folder, name, 0755) != 0) {
     return Failure::of(kDev, "mkdir", name);
   }
-  // The current folder is `folder`.
+  // The working folder is `folder`.
   if (mount(type, name, type, flags, options) != 0) {
     return Failure::of(kDev, "mount", name);
   }
@@ -122,7 +122,7 @@ Result<Done> maskProc(MountApi api, int root, const char* target) noexcept {
   for (const char* name : kMasked) {
     const Fd place(openat(proc, name, O_PATH | O_NOFOLLOW | O_CLOEXEC));
     if (!place) {
-      continue; // this kernel has no such entry
+      continue; // the kernel does not have this file
     }
     struct stat status;
     if (fstat(place.get(), &status) != 0) {

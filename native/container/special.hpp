@@ -1,4 +1,4 @@
-// The two folders that every container gets made anew: /dev and /proc. Async-signal-safe.
+// Sets up /dev and /proc, which every container gets new. Async-signal-safe.
 #pragma once
 
 #include "base/failure.hpp"
@@ -6,14 +6,14 @@
 
 namespace stellwerk {
 
-// A tmpfs with the harmless device nodes of the host, an own devpts, shm and the usual links; read-only in the end.
-// The current folder is the mount point.
+// Mounts a tmpfs with harmless device nodes of the host, a new devpts, shm and the usual links. It becomes read-only at
+// the end. The working folder is the mount point.
 Result<Done> fillDev(MountApi api, int root, const char* target) noexcept;
 
-// A devpts of the container's own. The current folder is the mount point.
+// Mounts a new devpts. The working folder is the mount point.
 Result<Done> mountTerminals(const char* target) noexcept;
 
-// Hides what tells about the host or its keys, and makes read-only what steers the kernel.
+// Hides files with information about the host or its keys, and makes files that control the kernel read-only.
 Result<Done> maskProc(MountApi api, int root, const char* target) noexcept;
 
 } // namespace stellwerk

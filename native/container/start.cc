@@ -27,7 +27,8 @@ Result<Done> check(const Spec& spec, MountApi api) {
   if (!spec.namespaces.mount && (!spec.root.empty() || !spec.mounts.empty())) {
     return invalid("root and mounts need a mount namespace");
   }
-  // A path names what lies beneath a mount over `/`, never the mount: the classic API could not make it read-only.
+  // The classic API finds a mount by its path, and the path `/` leads below a mount over `/`. Such a mount could not be
+  // made read-only.
   if (api == MountApi::classic && spec.root == "/") {
     return invalid("root / needs a kernel with open_tree and mount_setattr (5.12)");
   }
@@ -135,7 +136,7 @@ Result<Prepared> prepare(const Spec& spec, MountApi api) {
   return prepared;
 }
 
-// Mounts that show the ids of the container's own user namespace, which exists only now.
+// Sets up the mounts that map ids by the container's user namespace, which did not exist before.
 Result<Done> mapMountIds(pid_t child, MountPlan& mounts) {
   const std::string path = "/proc/" + std::to_string(child) + "/ns/user";
   const Fd space(open(path.c_str(), O_RDONLY | O_CLOEXEC));
@@ -145,7 +146,7 @@ Result<Done> mapMountIds(pid_t child, MountPlan& mounts) {
   return mounts.mapIds(space.get());
 }
 
-// argv in the network namespace: an ordinary child of the starter, with nearly no environment.
+// Runs a command in the network namespace. It is an ordinary child of the starter with a minimal environment.
 Result<Done> runInNetwork(const std::vector<std::string>& words, int space) {
   constexpr const char* step = "after-setup-command";
   const auto argv = pointers(words);
@@ -177,7 +178,8 @@ Result<Done> runInNetwork(const std::vector<std::string>& words, int space) {
   return Done{};
 }
 
-// The child waits meanwhile: its program finds the network complete. Interfaces end with the namespace.
+// The child waits, so that its program finds a complete network. The kernel removes the interfaces together with the
+// namespace.
 Result<Done> setUpNetwork(pid_t child, const Spec& spec) {
   if (!spec.network && spec.afterSetup.empty()) {
     return Done{};
@@ -195,7 +197,7 @@ Result<Done> setUpNetwork(pid_t child, const Spec& spec) {
   return spec.afterSetup.empty() ? Result<Done>(Done{}) : runInNetwork(spec.afterSetup, space.get());
 }
 
-// All that only the starter can do for the child, then lets it go on.
+// Does everything that needs the starter's privileges, then lets the child continue.
 Result<Done> admit(const Clone& clone, const Spec& spec, Prepared& prepared, int channel) {
   if (auto done = joinCgroups(clone.pid, spec.cgroups, clone.inCgroup); !done) {
     return done;
@@ -204,7 +206,7 @@ Result<Done> admit(const Clone& clone, const Spec& spec, Prepared& prepared, int
     return done;
   }
   if (spec.namespaces.user) {
-    // In namespaces that were joined they are written: only one who is inside may.
+    // In joined namespaces the intermediate process has written the id maps, because only a process inside may do so.
     if (auto done = spec.join.any() ? Result<Done>(Done{}) : writeIdMaps(clone.pid, spec); !done) {
       return done;
     }
@@ -231,7 +233,7 @@ struct Childhood {
 void runWithin(void* argument) {
   Childhood& childhood = *static_cast<Childhood*>(argument);
   close(childhood.channel.starter.release());
-  // Now it is known: the namespace that was joined decides.
+  // Known only here, because it depends on the joined namespace.
   childhood.prepared.setgroupsAllowed = setgroupsAllowedHere();
   runChild(childhood.prepared, childhood.channel.child.get());
 }
@@ -267,7 +269,7 @@ Result<Started> start(const Spec& spec, MountApi api) {
   }
   Channel channel = std::move(line).value();
 
-  // No handler of the starter may run in the child.
+  // Blocks all signals, so that no signal handler of the starter runs in the child.
   sigset_t all;
   sigset_t before;
   sigfillset(&all);

@@ -7,8 +7,8 @@
 
 namespace stellwerk {
 
-// Returns once the program's execve has succeeded, or what failed; nothing is left behind then.
-// Call it from the thread whose end is to take a `dieWithStarter` container along (prctl(2), PR_SET_PDEATHSIG).
+// Returns after the program's execve has succeeded. On failure nothing is left behind. With `dieWithStarter`, the
+// container is killed when the calling thread ends (prctl(2), PR_SET_PDEATHSIG).
 Result<Started> start(const Spec& spec, MountApi api = availableMountApi());
 
 } // namespace stellwerk

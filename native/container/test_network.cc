@@ -16,7 +16,8 @@ namespace {
 
 constexpr const char* kOwn = "/proc/thread-self/ns/net";
 
-// Of the thread's network. A kernel without the key, or a /proc/sys that is read-only: the network is then as any other.
+// Sets a key of the thread's network. Ignores errors: on a kernel without the key, or with a read-only /proc/sys, the
+// network keeps the default.
 void setKey(const char* path, std::string_view value) noexcept {
   const Fd file(open(path, O_WRONLY | O_CLOEXEC));
   if (file && write(file.get(), value.data(), value.size()) < 0) {
@@ -81,11 +82,11 @@ Result<Done> prepareGuest(int net) noexcept {
   if (!visit) {
     return visit.failure();
   }
-  // The rules of a partition are of IPv4: by link-local addresses nodes would reach each other around them.
+  // The partition rules cover only IPv4, and nodes could otherwise reach each other by link-local IPv6 addresses.
   setKey("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1");
-  // A new network takes it over from the host.
+  // A new network may inherit the host's value.
   setKey("/proc/sys/net/ipv4/ip_forward", "0");
-  // The network belongs to the user namespace of the run, not to those of the containers.
+  // The network belongs to the user namespace of the test run and not to those of the containers.
   setKey("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
   setKey("/proc/sys/net/ipv4/ping_group_range", "0 2147483647");
   return visit.value().leave();
@@ -111,7 +112,7 @@ Result<Done> createBridge(const std::string& name, const std::string& address, u
     NetlinkRequest remove("RTM_DELLINK", RTM_DELLINK);
     remove.header(ifinfomsg{});
     remove.text(IFLA_IFNAME, name);
-    // The first failure is the one to tell.
+    // The first failure is the one to report.
     (void)transact(socket.value(), remove, "delete interface", name.c_str());
   }
   return done;

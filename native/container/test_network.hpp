@@ -1,5 +1,5 @@
-// The bridge and the nodes of a test network.
-// Kernel documents: network_namespaces(7), setns(2), networking/ip-sysctl.rst.
+// Creates the bridge and the nodes of a test network. Kernel documentation: network_namespaces(7), setns(2),
+// networking/ip-sysctl.rst.
 #pragma once
 
 #include "base/failure.hpp"
@@ -9,16 +9,16 @@
 
 namespace stellwerk {
 
-// The calling thread is in another network namespace for as long as this lives; no other thread moves.
+// Keeps the calling thread in another network namespace for its lifetime. Other threads are not affected.
 class Visit {
 public:
-  // Needs CAP_SYS_ADMIN there and here.
+  // Needs CAP_SYS_ADMIN in both namespaces.
   static Result<Visit> enter(int net) noexcept;
   Visit(Visit&&) noexcept = default;
   Visit& operator=(Visit&&) = delete;
   ~Visit() { (void)leave(); }
 
-  // After a failure the thread must not go on: what it does next would be done to the wrong network.
+  // After a failure the thread must not continue, because it would act on the wrong network.
   Result<Done> leave() noexcept;
 
 private:
@@ -26,11 +26,12 @@ private:
   Fd own_;
 };
 
-// A bridge that is up, with an IPv4 address, in the calling thread's network. A later failure leaves nothing.
+// Creates a bridge with an IPv4 address in the calling thread's network and brings it up. A failure leaves nothing
+// behind.
 Result<Done> createBridge(const std::string& name, const std::string& address, unsigned prefix);
 
-// Before the network `net` has an interface beside lo: it will have IPv4 alone, route nothing, and let every user use
-// every port and send pings.
+// Must be called before the network `net` has an interface other than `lo`. Disables IPv6 and forwarding, and lets
+// every user bind every port and send pings.
 Result<Done> prepareGuest(int net) noexcept;
 
 } // namespace stellwerk

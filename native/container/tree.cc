@@ -17,7 +17,7 @@ struct FdPath {
   char text[32];
 };
 
-// /proc/self/fd/N, without snprintf, which is not async-signal-safe.
+// Formats /proc/self/fd/N without snprintf, which is not async-signal-safe.
 FdPath pathOf(int fd) noexcept {
   FdPath path = {"/proc/self/fd/"};
   char digits[12];
@@ -42,7 +42,7 @@ unsigned long classicFlags(TreeFlags flags) noexcept {
   return set;
 }
 
-// A bind remount sets the whole set of flags, and in a user namespace none that was set may be cleared.
+// Keeps the current flags, because a bind remount replaces all flags, and a user namespace may not clear any.
 bool remount(const char* path, TreeFlags flags) noexcept {
   struct statfs status;
   if (statfs(path, &status) != 0) {
@@ -63,7 +63,7 @@ bool remount(const char* path, TreeFlags flags) noexcept {
   return mount(nullptr, path, nullptr, MS_REMOUNT | MS_BIND | keep | classicFlags(flags), nullptr) == 0;
 }
 
-// Undoes the octal escapes of proc_pid_mountinfo(5) in place.
+// Decodes the octal escapes of proc_pid_mountinfo(5) in place.
 void unescape(char* text) noexcept {
   char* to = text;
   for (const char* from = text; *from != '\0';) {
@@ -82,7 +82,7 @@ bool isBeneath(const char* path, const char* top) noexcept {
   return strncmp(path, top, length) == 0 && (path[length] == '/' || path[length] == '\0');
 }
 
-// Every mount at or beneath `top` gets the flags: the classic API knows no recursive remount, so mountinfo is walked.
+// Sets the flags of every mount at or below `top`. The classic API has no recursive remount, so this reads mountinfo.
 bool remountAll(const char* top, TreeFlags flags) noexcept {
   const Fd file(open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC));
   if (!file) {
@@ -103,7 +103,7 @@ bool remountAll(const char* top, TreeFlags flags) noexcept {
       }
       line[length] = '\0';
       length = 0;
-      // Field 5, after four spaces, is the mount point.
+      // Field 5, after four blanks, is the mount point.
       char* field = line;
       for (int spaces = 0; spaces < 4 && field != nullptr; spaces++) {
         field = strchr(field, ' ');
@@ -148,7 +148,7 @@ Result<Tree> takeTree(MountApi api, int folder, const char* path, TreeFlags flag
   if (!tree) {
     return Failure::of(step, "open_tree", path);
   }
-  // Private: nothing mounted later on the host appears inside, and nothing from inside on the host.
+  // With private propagation, later mounts on the host do not appear in the container, and vice versa.
   const kernel::MountAttributes attributes = {
       .set = kernel::kMountNosuid | (flags.devices ? 0 : kernel::kMountNodev) |
              (flags.readonly ? kernel::kMountReadonly : 0) | (flags.exec ? 0 : kernel::kMountNoexec),

@@ -1,8 +1,8 @@
-// A mount tree on its way from the host into the container.
+// A mount tree that moves from the host into the container.
 //
-// Kernel documents: open_tree(2), mount_setattr(2), move_mount(2); mount(2) for kernels before 5.12.
-// A tree is cloned detached with all its submounts, gets its flags while nobody can reach it, and is then attached by
-// file descriptor: no path is looked up twice. Everything here is async-signal-safe.
+// Kernel documentation: open_tree(2), mount_setattr(2), move_mount(2); mount(2) for kernels before 5.12. A tree with
+// all its submounts is cloned detached, gets its flags while no process can reach it, and is then attached by its file
+// descriptor. So no path is resolved twice. Everything here is async-signal-safe.
 #pragma once
 
 #include "base/failure.hpp"
@@ -13,26 +13,28 @@ namespace stellwerk {
 struct TreeFlags {
   bool readonly = false;
   bool exec = false;
-  bool devices = false; // only for the bound device nodes; nosuid always holds
+  bool devices = false; // only for bound device nodes; nosuid is always set
 };
 
 enum class MountApi { detached, classic };
 
-// By probe: detached where open_tree and mount_setattr are there.
+// Detected by probing: detached if the kernel has open_tree and mount_setattr.
 MountApi availableMountApi() noexcept;
 
 struct Tree {
   Fd fd;
-  bool detached = false; // false: `fd` is only the place (O_PATH) that the classic bind takes
+  bool detached = false; // false: `fd` is only the location (O_PATH) for a classic bind mount
 };
 
-// The detached tree of `folder`/`path` (of `folder` itself where `path` is empty) with all submounts. EPERM: the caller may not clone in this mount namespace.
+// Takes the tree of `folder`/`path` (of `folder` itself if `path` is empty) with all submounts. EPERM means that the
+// caller may not clone trees in this mount namespace.
 Result<Tree> takeTree(MountApi api, int folder, const char* path, TreeFlags flags, const char* step) noexcept;
 
-// mount_setattr(2) MOUNT_ATTR_IDMAP: what the disk says is id N is id N inside `userNamespace`. Before it is placed.
+// mount_setattr(2) with MOUNT_ATTR_IDMAP: id N on disk appears as id N inside `userNamespace`. Must be called before
+// placeTree.
 Result<Done> mapTreeIds(const Tree& tree, int userNamespace, const char* step, const char* subject) noexcept;
 
-// Puts the tree over `target`. `subject` is what a Failure names.
+// Attaches the tree over `target`. `subject` is the path for error messages.
 Result<Done> placeTree(const Tree& tree, int target, TreeFlags flags, const char* step, const char* subject) noexcept;
 
 } // namespace stellwerk

@@ -1,4 +1,4 @@
-// Node-API face of the hash of files; src/native/hash.ts is its contract.
+// Node-API bindings of the file hash. src/native/hash.ts documents the interface.
 #include "base/failure_object.hpp"
 #include "hash/folder_names.hpp"
 #include "hash/read_ahead.hpp"
@@ -44,7 +44,8 @@ std::vector<std::string> split(const Bytes& buffer) {
   return parts;
 }
 
-// A promise for what is made outside the event loop: the value that `done` makes of it, or the failure.
+// Runs `make` on a thread of the pool. The promise resolves to the value as converted by `wrap`, or rejects with the
+// failure.
 template <class T> class Work final : public Napi::AsyncWorker {
 public:
   using Make = std::function<Result<T>()>;

@@ -1,4 +1,4 @@
-// Opening what lies below a folder, without ever leaving it or following a symbolic link on the way.
+// Opens files and folders below a folder without leaving it and without following symbolic links on the way.
 #pragma once
 
 #include "base/fd.hpp"
@@ -8,12 +8,12 @@
 
 namespace stellwerk {
 
-// The folder `below` (relative; empty for `root` itself), to open others from. Symbolic links on the way to it are
-// followed as long as they stay within `root`: a project may have such.
+// Opens the folder `below`, from which other files are then opened. `below` is relative; empty means `root` itself.
+// Follows symbolic links on the way as long as they stay within `root`, because projects may contain such links.
 Result<Fd> openFolderWithin(const std::string& root, const std::string& below, const char* step);
 
-// openat2(2) with RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS; -1 with errno. Where the kernel has no openat2 (or a filter
-// refuses it) openat with O_NOFOLLOW, which guards the last name only.
+// openat2(2) with RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS. Returns -1 and sets errno on failure. If the kernel lacks
+// openat2 or a filter refuses it, falls back to openat with O_NOFOLLOW, which checks the last name only.
 int openBeneathFolder(int folder, const char* path, int flags) noexcept;
 
 } // namespace stellwerk

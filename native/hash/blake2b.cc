@@ -120,7 +120,7 @@ Blake2b::Blake2b(std::size_t digestSize) noexcept : chain_(blake2b::kStart), dig
 
 void Blake2b::update(std::span<const std::uint8_t> bytes) noexcept {
   const blake2b::Compress compress = blake2b::chosen();
-  // A full block waits until more is known to follow: only finish may compress the last one.
+  // Keeps a full block until more bytes follow, because only finish() may compress the last block.
   if (filled_ > 0 || bytes.size() <= kBlock) {
     const std::size_t taken = std::min(bytes.size(), kBlock - filled_);
     if (taken > 0) {
@@ -155,7 +155,7 @@ Blake2b::State Blake2b::state() const noexcept {
   std::memcpy(state.data() + 64, &count_, 8);
   state[72] = static_cast<std::uint8_t>(filled_);
   state[73] = static_cast<std::uint8_t>(digestSize_);
-  std::memcpy(state.data() + 74, block_.data(), filled_); // what lies behind is 0: equal states have equal bytes
+  std::memcpy(state.data() + 74, block_.data(), filled_); // zeroes the rest, so that equal states have equal bytes
   return state;
 }
 

@@ -1,4 +1,5 @@
-// BLAKE2b without a key: RFC 7693. A state can be taken out and put back, so that a known stretch of a stream is skipped.
+// BLAKE2b without a key (RFC 7693). The state can be saved and restored, so that a known part of a stream is not hashed
+// again.
 #pragma once
 
 #include <array>
@@ -12,7 +13,7 @@ class Blake2b {
 public:
   static constexpr std::size_t kBlock = 128;
   static constexpr std::size_t kLongest = 64;
-  // 8 words of the chain, the count of bytes, how much of the block is filled, the length of the digest, the block.
+  // The chain (8 words), the byte count, the fill level of the block, the digest length, and the block.
   static constexpr std::size_t kStateSize = 64 + 8 + 1 + 1 + kBlock;
   using State = std::array<std::uint8_t, kStateSize>;
 
@@ -20,15 +21,15 @@ public:
   explicit Blake2b(std::size_t digestSize = kLongest) noexcept;
 
   void update(std::span<const std::uint8_t> bytes) noexcept;
-  // Fills as many bytes as the digest has. The object is used up.
+  // Writes the digest. The object must not be used afterwards.
   void finish(std::uint8_t* digest) noexcept;
   std::size_t digestSize() const noexcept { return digestSize_; }
 
   State state() const noexcept;
-  // False where the bytes are no state.
+  // Returns false if the bytes are not a valid state.
   static bool restore(std::span<const std::uint8_t> bytes, Blake2b& into) noexcept;
 
-  // What the processor is used for: "avx512", "avx2" or "portable". Tests run every one that is there.
+  // The instruction set in use: "avx512", "avx2" or "portable". Tests run all that the processor supports.
   enum class Kernel { portable, avx2, avx512 };
   static bool available(Kernel kernel) noexcept;
   static void use(Kernel kernel) noexcept;
@@ -36,8 +37,8 @@ public:
 
 private:
   std::array<std::uint64_t, 8> chain_;
-  std::uint64_t count_ = 0; // bytes compressed so far; 2^64 are never reached, so the upper word of RFC 7693 is 0
-  std::size_t filled_ = 0;  // bytes that wait in block_; the last block is only compressed by finish
+  std::uint64_t count_ = 0; // bytes compressed so far; stays below 2^64, so the upper word of RFC 7693 is always 0
+  std::size_t filled_ = 0;  // bytes waiting in block_; only finish() compresses the last block
   std::size_t digestSize_;
   std::array<std::uint8_t, kBlock> block_ = {};
 };

@@ -1,4 +1,4 @@
-// The tables and the compression functions of BLAKE2b: RFC 7693, 2.6, 2.7 and 3.2.
+// Tables and compression functions of BLAKE2b (RFC 7693, sections 2.6, 2.7 and 3.2).
 #pragma once
 
 #include <array>
@@ -21,8 +21,8 @@ constexpr std::uint8_t kSigma[10][16] = {
     {6, 15, 14, 9, 11, 3, 0, 8, 12, 2, 13, 7, 1, 4, 10, 5}, {10, 2, 8, 4, 7, 6, 1, 5, 15, 11, 9, 14, 3, 12, 13, 0},
 };
 
-// `blocks` of 128 bytes each; `count` is the count of bytes before the first; `last` marks the only one as the last,
-// `lastBytes` of which count.
+// Compresses `blocks` blocks of 128 bytes. `count` is the number of bytes before the first one. `last` marks the only
+// block as the last one, of which `lastBytes` bytes are used.
 using Compress = void (*)(std::uint64_t* chain, const std::uint8_t* bytes, std::size_t blocks, std::uint64_t count,
                           bool last, std::size_t lastBytes) noexcept;
 

@@ -1,4 +1,5 @@
-// A row of BLAKE2b's 4 × 4 words in one register: the four columns, then the four diagonals, are mixed at once.
+// Holds each row of BLAKE2b's 4 × 4 words in one register, so that four columns, then four diagonals, are mixed at
+// once.
 #include "hash/blake2b_rounds.hpp"
 
 #if defined(__x86_64__)
@@ -34,7 +35,7 @@ struct Avx512 {
 
 } // namespace
 
-// The same text for each instruction set: a template cannot carry a target attribute by its argument.
+// A macro generates one function for each instruction set, because a template argument cannot set a target attribute.
 #define STELLWERK_BLAKE2B(Name, Rotations, Target)                                                                     \
   namespace {                                                                                                          \
   struct Name##Rows {                                                                                                  \

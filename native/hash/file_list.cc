@@ -12,8 +12,8 @@
 namespace stellwerk {
 namespace {
 
-constexpr const char* kStep = "look at file";
-// What ids outside of every map are seen as: /proc/sys/kernel/overflowuid.
+constexpr const char* kFileListStep = "look at file";
+// The id that replaces unmapped ids: /proc/sys/kernel/overflowuid.
 constexpr std::uint32_t kOverflowId = 65534;
 
 std::uint32_t inside(const std::vector<IdSpan>& map, std::uint32_t id) noexcept {
@@ -38,7 +38,7 @@ void field(std::string& text, std::string_view key, std::uint64_t value) {
   field(text, key, std::string_view(digits, static_cast<std::size_t>(end - digits)));
 }
 
-// Fixed-size numbers in a row: no two lists give the same bytes.
+// Writes numbers of fixed size, so that different lists never produce the same bytes.
 class Print {
 public:
   void number(std::uint64_t value) noexcept {
@@ -69,7 +69,7 @@ void printEntry(Print& print, const FileEntry& entry) noexcept {
   print.number(entry.uid);
   print.number(entry.gid);
   if (S_ISDIR(entry.mode)) {
-    return; // its times move with files that were not taken
+    return; // its times also change with files that the list does not include
   }
   print.number(entry.device);
   print.number(entry.inode);
@@ -83,7 +83,7 @@ void printEntry(Print& print, const FileEntry& entry) noexcept {
 void printAll(FileList& list) {
   const FileRequest& request = list.request;
   Print print;
-  print.number(1); // the format of what follows
+  print.number(1); // version of the format below
   print.text(request.root);
   print.text(request.below);
   print.text(request.prefix);
@@ -110,10 +110,10 @@ bool equal(const timespec& a, const timespec& b) noexcept { return a.tv_sec == b
 Result<Done> look(int folder, FileEntry& entry) {
   struct stat status;
   if (fstatat(folder, entry.path.c_str(), &status, AT_SYMLINK_NOFOLLOW) != 0) {
-    return Failure::of(kStep, "fstatat", entry.path.c_str());
+    return Failure::of(kFileListStep, "fstatat", entry.path.c_str());
   }
   if (!S_ISREG(status.st_mode) && !S_ISDIR(status.st_mode) && !S_ISLNK(status.st_mode)) {
-    return Failure::of(kStep, "neither file, folder nor symbolic link", entry.path.c_str(), EINVAL);
+    return Failure::of(kFileListStep, "neither file, folder nor symbolic link", entry.path.c_str(), EINVAL);
   }
   entry.device = status.st_dev;
   entry.inode = status.st_ino;
@@ -167,7 +167,7 @@ void FileList::head(const FileEntry& entry, std::string& into) const {
 
 Result<std::unique_ptr<FileList>> makeFileList(FileRequest request, unsigned threads) {
   auto list = std::make_unique<FileList>();
-  auto folder = openFolderWithin(request.root, request.below, kStep);
+  auto folder = openFolderWithin(request.root, request.below, kFileListStep);
   if (!folder) {
     return folder.failure();
   }

@@ -1,4 +1,5 @@
-// The files whose names, modes, owners and contents go into a version, in order, as they were when they were looked at.
+// The files whose names, modes, owners and contents are hashed into a version, in order, with their state when the list
+// was made.
 #pragma once
 
 #include "base/failure.hpp"
@@ -13,14 +14,14 @@
 
 namespace stellwerk {
 
-// What is told of each entry beside its name (vagga 4, File list).
+// Which attributes of an entry are hashed in addition to its name.
 enum class FileForm : std::uint8_t {
-  copy,    // the mode it is to have (not of symbolic links), uid, gid
-  depends, // is_executable of files
-  content, // mode & 07777, uid, gid: of what is in an image already
+  copy,    // the mode in the image (not for symbolic links), uid, gid
+  depends, // for files, whether they are executable
+  content, // mode & 07777, uid, gid; for files that are already in an image
 };
 
-// Ids outside, from `outside` on, are ids inside from `inside` on.
+// Maps the `count` ids from `outside` on to the ids from `inside` on.
 struct IdSpan {
   std::uint32_t inside = 0;
   std::uint32_t outside = 0;
@@ -30,14 +31,14 @@ struct IdSpan {
 struct FileRequest {
   std::string root;                 // absolute
   std::string below;                // a folder in root that `entries` are relative to; empty for root
-  std::vector<std::string> entries; // relative to that folder, in the order of the hash; "." is the folder itself
-  std::string prefix;               // stands before "/" and the entry in what is hashed; empty for entries of a root
+  std::vector<std::string> entries; // relative to `below`, in hashing order; "." is the folder itself
+  std::string prefix;               // hashed before "/" and the entry; empty for entries of a root
   FileForm form = FileForm::depends;
-  bool preserveModes = false; // of copy; else by umask
+  bool preserveModes = false; // only for `copy`; if false, `umask` decides
   unsigned umask = 0;
-  std::int64_t ownerUid = -1; // of copy; -1 for the file's own
+  std::int64_t ownerUid = -1; // only for `copy`; -1 keeps the file's owner
   std::int64_t ownerGid = -1;
-  std::vector<IdSpan> uidMap; // none: ids as they are
+  std::vector<IdSpan> uidMap; // empty: ids are not mapped
   std::vector<IdSpan> gidMap;
 };
 
@@ -54,7 +55,7 @@ struct FileEntry {
 
   bool isFile() const noexcept { return S_ISREG(mode); }
   bool isLink() const noexcept { return S_ISLNK(mode); }
-  // Whether a look at the same name finds the same file, unchanged.
+  // Whether `status` describes the same, unchanged file.
   bool same(const struct stat& status) const noexcept;
 };
 
@@ -62,18 +63,19 @@ struct FileList {
   FileRequest request; // without its entries
   Fd folder;
   std::vector<FileEntry> entries;
-  // BLAKE2b of all that the stream depends on: the form, and path, device, inode, mode, owner, size and times of each.
+  // BLAKE2b of everything that the stream depends on: the form, and the path, device, inode, mode, owner, size and
+  // times of each entry.
   std::array<std::uint8_t, 64> fingerprint = {};
-  // The latest change (ctime) of a file or symbolic link, in ns; how it is compared decides whether the fingerprint is
-  // to be trusted.
+  // The latest change time (ctime) of a file or symbolic link, in ns. The fingerprint is reliable only if this time is
+  // old enough, which the caller checks.
   std::int64_t newestChangeNs = 0;
   std::uint64_t bytes = 0;
 
-  // Name, mode and owner of an entry as they go into the stream, without its content.
+  // Appends the name, mode and owner of an entry as they are hashed, without its content.
   void head(const FileEntry& entry, std::string& into) const;
 };
 
-// lstat of each entry.
+// Calls lstat for each entry.
 Result<std::unique_ptr<FileList>> makeFileList(FileRequest request, unsigned threads);
 
 } // namespace stellwerk

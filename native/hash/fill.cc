@@ -10,10 +10,10 @@
 namespace stellwerk {
 namespace {
 
-constexpr const char* kStep = "read file";
+constexpr const char* kFillStep = "read file";
 
 Failure changed(const FileEntry& entry) {
-  return Failure::of(kStep, "changed while it was read", entry.path.c_str(), ESTALE);
+  return Failure::of(kFillStep, "changed while it was read", entry.path.c_str(), ESTALE);
 }
 
 void append(Piece& piece, const std::string& text) noexcept {
@@ -23,7 +23,7 @@ void append(Piece& piece, const std::string& text) noexcept {
 
 Result<Done> checkSame(const FileEntry& entry, int result, const struct stat& status) {
   if (result != 0) {
-    return Failure::of(kStep, "fstat", entry.path.c_str());
+    return Failure::of(kFillStep, "fstat", entry.path.c_str());
   }
   if (!entry.same(status)) {
     return changed(entry);
@@ -38,14 +38,14 @@ Result<Done> appendLink(const FileList& list, std::size_t index, Piece& piece) {
   auto* to = reinterpret_cast<char*>(piece.bytes.get() + piece.size);
   const ssize_t length = readlinkat(list.folder.get(), entry.path.c_str(), to, entry.size + 1);
   if (length < 0) {
-    return Failure::of(kStep, "readlinkat", entry.path.c_str());
+    return Failure::of(kFillStep, "readlinkat", entry.path.c_str());
   }
   if (static_cast<std::uint64_t>(length) != entry.size) {
     return changed(entry);
   }
   piece.contents.push_back({.entry = index, .from = piece.size, .size = entry.size, .ends = true});
   piece.size += entry.size;
-  piece.bytes[piece.size++] = 0; // in the place of the byte that a longer target would have taken
+  piece.bytes[piece.size++] = 0; // stands for the byte that a longer target would have filled
   struct stat status;
   return checkSame(entry, fstatat(list.folder.get(), entry.path.c_str(), &status, AT_SYMLINK_NOFOLLOW), status);
 }
@@ -56,10 +56,11 @@ Result<Done> appendContent(const FileList& list, const Job& job, std::size_t ind
   const std::uint64_t wanted = whole ? entry.size : job.length;
   const Fd file(openBeneathFolder(list.folder.get(), entry.path.c_str(), O_RDONLY | O_NONBLOCK | O_NOCTTY));
   if (!file) {
-    return Failure::of(kStep, "openat2", entry.path.c_str());
+    return Failure::of(kFillStep, "openat2", entry.path.c_str());
   }
   const std::size_t from = piece.size;
-  // With the last stretch one byte more: a file that has grown is seen, and a full answer says there is no more.
+  // Reads one byte beyond the last part. This detects a file that has grown, and a full result shows that the file has
+  // ended.
   const std::uint64_t asked = wanted + (job.ends ? 1 : 0);
   std::uint64_t got = 0;
   while (got < wanted || (got == 0 && wanted == 0)) {
@@ -69,7 +70,7 @@ Result<Done> appendContent(const FileList& list, const Job& job, std::size_t ind
       continue;
     }
     if (count < 0) {
-      return Failure::of(kStep, "read", entry.path.c_str());
+      return Failure::of(kFillStep, "read", entry.path.c_str());
     }
     if (count == 0) {
       break;
@@ -93,7 +94,7 @@ Result<Done> appendContent(const FileList& list, const Job& job, std::size_t ind
 
 Result<Done> fill(const FileList& list, const Job& job, Piece& piece) {
   if (piece.room < job.room) {
-    piece.bytes.reset(new std::uint8_t[job.room]); // not made zero: it is written before it is read
+    piece.bytes.reset(new std::uint8_t[job.room]); // not zeroed, because every byte is written before it is read
     piece.room = job.room;
   }
   piece.size = 0;

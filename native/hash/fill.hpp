@@ -1,4 +1,4 @@
-// One job done: its part of the stream, as bytes.
+// Reads the part of the stream that belongs to one job.
 #pragma once
 
 #include "hash/jobs.hpp"
@@ -8,8 +8,8 @@
 
 namespace stellwerk {
 
-// A piece of the stream that waits to be hashed. `contents` says where the contents of files
-// and the targets of symbolic links lie in it.
+// A part of the stream that waits to be hashed. `contents` tells where it holds file contents and targets of symbolic
+// links.
 struct Piece {
   struct Content {
     std::size_t entry;
@@ -24,7 +24,7 @@ struct Piece {
   std::vector<Content> contents;
 };
 
-// A file that is not what the list says any more is a failure with ESTALE.
+// Fails with ESTALE if a file differs from its entry in the list.
 Result<Done> fill(const FileList& list, const Job& job, Piece& piece);
 
 } // namespace stellwerk

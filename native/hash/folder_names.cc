@@ -13,7 +13,7 @@
 namespace stellwerk {
 namespace {
 
-constexpr const char* kStep = "list folder";
+constexpr const char* kFolderNamesStep = "list folder";
 
 struct CloseDir {
   void operator()(DIR* stream) const noexcept { closedir(stream); }
@@ -21,7 +21,7 @@ struct CloseDir {
 
 char kindOf(int folder, const dirent& entry, int& error) noexcept {
   mode_t type = DTTOIF(entry.d_type);
-  if (entry.d_type == DT_UNKNOWN) { // some file systems do not tell
+  if (entry.d_type == DT_UNKNOWN) { // some file systems do not report the type
     struct stat status;
     if (fstatat(folder, entry.d_name, &status, AT_SYMLINK_NOFOLLOW) != 0) {
       error = errno;
@@ -35,20 +35,20 @@ char kindOf(int folder, const dirent& entry, int& error) noexcept {
 Result<Done> listOne(int base, const std::string& folder, std::string& text) {
   Fd fd(openBeneathFolder(base, folder.c_str(), O_RDONLY | O_DIRECTORY));
   if (!fd) {
-    return Failure::of(kStep, "openat2", folder.c_str());
+    return Failure::of(kFolderNamesStep, "openat2", folder.c_str());
   }
   const std::unique_ptr<DIR, CloseDir> stream(fdopendir(fd.get()));
   if (!stream) {
-    return Failure::of(kStep, "fdopendir", folder.c_str());
+    return Failure::of(kFolderNamesStep, "fdopendir", folder.c_str());
   }
-  (void)fd.release(); // the stream's now
+  (void)fd.release(); // the directory stream owns it now
   std::vector<std::string> entries;
   while (true) {
     errno = 0;
     const dirent* entry = readdir(stream.get());
     if (entry == nullptr) {
       if (errno != 0) {
-        return Failure::of(kStep, "readdir", folder.c_str());
+        return Failure::of(kFolderNamesStep, "readdir", folder.c_str());
       }
       break;
     }
@@ -57,7 +57,7 @@ Result<Done> listOne(int base, const std::string& folder, std::string& text) {
       continue;
     }
     if (!isUtf8(name)) {
-      return Failure::of(kStep, "name is no UTF-8", (folder + "/" + entry->d_name).c_str(), EILSEQ);
+      return Failure::of(kFolderNamesStep, "name is no UTF-8", (folder + "/" + entry->d_name).c_str(), EILSEQ);
     }
     int error = 0;
     const char kind = kindOf(dirfd(stream.get()), *entry, error);
@@ -65,9 +65,9 @@ Result<Done> listOne(int base, const std::string& folder, std::string& text) {
       continue; // gone between the two calls
     }
     if (error != 0) {
-      return Failure::of(kStep, "fstatat", (folder + "/" + entry->d_name).c_str(), error);
+      return Failure::of(kFolderNamesStep, "fstatat", (folder + "/" + entry->d_name).c_str(), error);
     }
-    entries.emplace_back(std::string(name) + kind); // the kind behind the name, out of the order's way
+    entries.emplace_back(std::string(name) + kind); // the type follows the name, so that it does not affect the order
   }
   const auto nameOf = [](const std::string& entry) { return std::string_view(entry).substr(0, entry.size() - 1); };
   std::sort(entries.begin(), entries.end(),
@@ -115,7 +115,7 @@ bool isUtf8(std::string_view text) noexcept {
 
 Result<std::string> listFolders(const std::string& root, const std::string& below,
                                 const std::vector<std::string>& folders, unsigned threads) {
-  auto base = openFolderWithin(root, below, kStep);
+  auto base = openFolderWithin(root, below, kFolderNamesStep);
   if (!base) {
     return base.failure();
   }

@@ -1,4 +1,4 @@
-// What is in folders: names in the order of their bytes, and of which kind each is.
+// Lists folders: names in byte order, with their types.
 #pragma once
 
 #include "base/failure.hpp"
@@ -8,9 +8,9 @@
 
 namespace stellwerk {
 
-// For each folder in turn: per entry its kind (d folder, f file, l symbolic link, o anything else), its name and NUL;
-// then one more NUL. Names that are no UTF-8 are a failure with EILSEQ. `folders` are relative to `below` in `root`;
-// "." is that folder itself.
+// Returns, for each folder in turn, its entries: the type (d folder, f file, l symbolic link, o other), the name and
+// NUL. One more NUL ends the folder. Fails with EILSEQ if a name is not valid UTF-8. `folders` are relative to `below`
+// in `root`; "." is that folder itself.
 Result<std::string> listFolders(const std::string& root, const std::string& below,
                                 const std::vector<std::string>& folders, unsigned threads);
 

@@ -5,9 +5,9 @@
 namespace stellwerk {
 namespace {
 
-// Beside the path and the prefix, what FileList::head writes of one entry, rounded up.
+// Upper bound of what FileList::head writes for one entry, without the path and the prefix.
 constexpr std::size_t kHeadRoom = 128;
-// One byte more than a file has is asked for, to see that it has not grown.
+// One extra byte is read, to detect that a file has grown.
 constexpr std::size_t kProbe = 1;
 
 } // namespace

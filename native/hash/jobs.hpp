@@ -1,4 +1,4 @@
-// A list of files cut into pieces of work of about equal size: many small files, or a stretch of a large one.
+// Splits a list of files into jobs of about equal size: many small files, or a part of a large one.
 #pragma once
 
 #include "hash/file_list.hpp"
@@ -8,16 +8,16 @@
 namespace stellwerk {
 
 struct Job {
-  std::size_t first = 0; // entries from here
-  std::size_t count = 0; // this many, whole; or 1 with a stretch of its content
+  std::size_t first = 0; // first entry of the job
+  std::size_t count = 0; // number of whole entries; or 1 with a part of its content
   std::uint64_t offset = 0;
-  std::uint64_t length = 0; // of the content in this job
-  std::size_t room = 0;     // bytes that the job fills at most
-  bool ends = true;         // the content of its entry (entries) ends here
+  std::uint64_t length = 0; // bytes of content in this job
+  std::size_t room = 0;     // most bytes that the job can produce
+  bool ends = true;         // the job includes the end of its entry's content
 };
 
-// About this many bytes are read by one thread at a time: well within the cache of a core, far above what a hand-over
-// costs.
+// The approximate number of bytes that a thread reads at a time. It fits into a core's cache and is large enough that
+// the cost of handing over a job does not matter.
 inline constexpr std::size_t kJobBytes = 256 * 1024;
 
 std::vector<Job> cutIntoJobs(const FileList& list);

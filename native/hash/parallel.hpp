@@ -1,4 +1,4 @@
-// One loop over many equal things, shared out among threads; the calling one is among them.
+// Runs a loop on several threads, one of which is the calling thread.
 #pragma once
 
 #include "base/failure.hpp"
@@ -12,7 +12,8 @@
 
 namespace stellwerk {
 
-// `each(index)` gives a Result<Done>. The failure of the lowest index that was met; the others stop soon after one.
+// `each(index)` returns a Result<Done>. Returns the failure with the lowest index that was seen; after a failure the
+// other threads stop early.
 template <class Each>
 Result<Done> inParallel(std::size_t count, unsigned threads, std::size_t chunk, const Each& each) {
   std::atomic<std::size_t> next = 0;

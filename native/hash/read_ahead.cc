@@ -13,7 +13,8 @@ namespace {
 
 constexpr std::size_t kPiecesPerThread = 4;
 
-// Jobs are taken in their order; job N is filled into slot N % slots, once the hash has done with what was there.
+// Threads take the jobs in order. Job N fills slot N % slots as soon as the previous content of that slot has been
+// hashed.
 class ReadAhead {
 public:
   ReadAhead(const FileList& list, unsigned threads)
@@ -36,7 +37,8 @@ public:
 
   std::size_t jobs() const noexcept { return jobs_.size(); }
 
-  // The piece of job `number`, which is the next one that was not yet taken: filled here where nobody has begun it.
+  // Returns the piece of job `number`, which must be the next one in order. Fills it on this thread if no other thread
+  // has started it.
   Result<const Piece*> take(std::size_t number) {
     Slot& slot = slots_[number % slots_.size()];
     std::unique_lock lock(mutex_);
@@ -94,13 +96,13 @@ private:
   std::mutex mutex_;
   std::condition_variable filled_;
   std::condition_variable room_;
-  std::size_t next_ = 0;  // the first job that nobody has begun
-  std::size_t taken_ = 0; // the first job that was not hashed
+  std::size_t next_ = 0;  // the first job that no thread has started
+  std::size_t taken_ = 0; // the first job that has not been hashed
   bool stopped_ = false;
-  std::vector<Thread> threads_; // last: they use all of the above
+  std::vector<Thread> threads_; // declared last, because the threads use all members above
 };
 
-// Takes the pieces in their order.
+// Collects the details of each entry. Pieces must arrive in order.
 class Details {
 public:
   Details(const FileList& list, std::vector<Detail>& into) : list_(list), into_(into) {}
@@ -124,7 +126,7 @@ public:
 private:
   const FileList& list_;
   std::vector<Detail>& into_;
-  Blake2b file_ = Blake2b(sizeof(Detail::digest)); // of the file that is being read
+  Blake2b file_ = Blake2b(sizeof(Detail::digest)); // hash of the file that is being read
 };
 
 } // namespace

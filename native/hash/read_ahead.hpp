@@ -1,4 +1,4 @@
-// The stream of a list of files: read by several threads some pieces ahead of the one hash that takes them in order.
+// Hashes the stream of a list of files. Several threads read ahead, and one hash consumes the pieces in order.
 #pragma once
 
 #include "hash/blake2b.hpp"
@@ -10,19 +10,19 @@
 
 namespace stellwerk {
 
-// What an entry of a list has of its own.
+// Details of one entry of a list.
 struct Detail {
-  std::array<std::uint8_t, 32> digest = {}; // of a file's content: BLAKE2b-256, what `b2sum -l 256` prints
-  std::string target;                       // of a symbolic link
+  std::array<std::uint8_t, 32> digest = {}; // of the file content: BLAKE2b-256, as printed by `b2sum -l 256`
+  std::string target;                       // of the symbolic link
 };
 
 struct HashOptions {
   unsigned threads = 1;
-  // Filled with one for each entry of the list where it is wanted.
+  // If set, receives one element for each entry of the list.
   std::vector<Detail>* details = nullptr;
 };
 
-// Feeds the whole list to `hash`. Memory: some four pieces of 256 KiB for each thread, whatever the files' sizes.
+// Feeds the whole list to `hash`. Uses about four pieces of 256 KiB for each thread, whatever the size of the files.
 Result<Done> hashFiles(const FileList& list, Blake2b& hash, const HashOptions& options);
 
 } // namespace stellwerk

@@ -1,5 +1,5 @@
-// Blocks of three sizes that hold the coded samples, and the pool they come from.
-// A freed block fits every series, so a steady store neither allocates nor fragments.
+// Blocks of three sizes for the encoded samples, and the pool that allocates them. Any series can use a freed block, so
+// a store in steady state neither allocates nor fragments.
 #pragma once
 
 #include "history/codec.hpp"
@@ -16,17 +16,17 @@ namespace stellwerk {
 
 inline constexpr std::uint32_t kNoBlock = 0xffffffff;
 
-// The code follows the header: `used` bits in bytes().
+// The header of a block. The code follows it: `used` bits in bytes().
 struct Block {
-  // Three cache lines: a series that changes at each scan by some two bytes seals one every two or three minutes at 2 s,
-  // so a whole-block trim keeps at most 5 % more than the hour.
+  // Three cache lines. A series that changes by about two bytes at each scan fills such a block in two to three minutes
+  // at 2 s per scan. Whole blocks are freed, so at most 5 % more than the hour is kept.
   static constexpr std::size_t kLarge = 192;
-  // What a series begins with: most of them stay as they are, or end soon.
+  // The first block of a series, because most series never change or end soon.
   static constexpr std::size_t kSmall = 32;
-  // What comes then: few changes an hour fit in.
+  // The second block. It holds a few changes an hour.
   static constexpr std::size_t kMedium = 64;
   static constexpr std::size_t kHeader = 23;
-  // What a block may cover: a constant series has one each day and a half at 2 s.
+  // The most samples in a block. A constant series fills one in a day and a half at 2 s per scan.
   static constexpr std::uint32_t kMostSamples = 0xffff;
 
   std::uint64_t base() const noexcept {
@@ -38,19 +38,19 @@ struct Block {
   std::uint8_t* bytes() noexcept { return reinterpret_cast<std::uint8_t*>(this) + kHeader; }
   const std::uint8_t* bytes() const noexcept { return reinterpret_cast<const std::uint8_t*>(this) + kHeader; }
 
-  std::uint32_t next;      // kNoBlock in the newest
+  std::uint32_t next;      // kNoBlock in the newest block
   std::uint32_t firstScan; // scan index of the first operation
-  std::uint16_t samples;   // present samples held, those of a run still open included
+  std::uint16_t samples;   // present samples in the block, including those of a run that is still open
   std::uint16_t used;      // bits
   std::uint8_t mode;       // see codec.hpp
   std::uint8_t shift;      // residuals are multiples of 2^shift
-  std::uint8_t order;      // the residuals' code begins with
-  std::uint8_t tail[9];    // unaligned: the predicted value before the first sample, then the code
+  std::uint8_t order;      // initial order of the code for residuals
+  std::uint8_t tail[9];    // not aligned: the predicted value before the first sample, then the code
 };
 static_assert(offsetof(Block, tail) == Block::kHeader - sizeof(std::uint64_t));
 static_assert(sizeof(Block) <= Block::kSmall);
 
-// Memory for blocks of one size.
+// Allocates blocks of one size.
 class Slabs {
 public:
   explicit Slabs(std::size_t size) : size_(size) {}
@@ -77,7 +77,7 @@ public:
   std::size_t bytesHeld() const noexcept { return slabs_.size() * kPerSlab * size_; }
 
 private:
-  static constexpr std::uint32_t kPerSlab = 256; // 48 KiB at once: rare enough, and a small host stays small
+  static constexpr std::uint32_t kPerSlab = 256; // 48 KiB at a time: rare, yet small enough for a small host
 
   void grow() {
     const auto base = static_cast<std::uint32_t>(slabs_.size()) * kPerSlab;
@@ -108,11 +108,11 @@ public:
   void give(std::uint32_t index) noexcept { slabs_[index >> kSizeAt].give(index & kIndex); }
   Block& operator[](std::uint32_t index) noexcept { return slabs_[index >> kSizeAt][index & kIndex]; }
   const Block& operator[](std::uint32_t index) const noexcept { return slabs_[index >> kSizeAt][index & kIndex]; }
-  // Bits of code that it has room for.
+  // The number of bits of code that fit into the block.
   static unsigned capacity(std::uint32_t index) noexcept {
     return static_cast<unsigned>(kSizes[index >> kSizeAt] - Block::kHeader) * 8;
   }
-  // Of the block behind this one.
+  // The size of the block that follows this one.
   static Size sizeAfter(std::uint32_t index) noexcept {
     return index >> kSizeAt == static_cast<std::uint32_t>(Size::Small) ? Size::Medium : Size::Large;
   }
@@ -125,13 +125,13 @@ public:
   }
 
 private:
-  static constexpr unsigned kSizeAt = 30; // an index has its block's size in the two highest bits
+  static constexpr unsigned kSizeAt = 30; // the two highest bits of an index hold the size of its block
   static constexpr std::uint32_t kIndex = (1u << kSizeAt) - 1;
   static constexpr std::array<std::size_t, 3> kSizes = {Block::kLarge, Block::kMedium, Block::kSmall};
 
   std::array<Slabs, 3> slabs_{Slabs(kSizes[0]), Slabs(kSizes[1]), Slabs(kSizes[2])};
 };
-// The longest operation must find room in an empty small block.
+// The longest operation must fit into an empty small block.
 static_assert((Block::kSmall - Block::kHeader) * 8 >= codec::kLiteralBits);
 
 } // namespace stellwerk

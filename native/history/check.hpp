@@ -1,4 +1,4 @@
-// Whether a block is one that decode() may follow: a snapshot may come from a disk that failed, or from somebody else.
+// Checks whether decode() can process a block. A snapshot may be damaged or written by another program.
 #pragma once
 
 #include "history/walk.hpp"
@@ -8,7 +8,7 @@
 
 namespace stellwerk {
 
-// The number of scans that the block covers; nullopt where it is damaged.
+// The number of scans that the block covers; std::nullopt if it is damaged.
 inline std::optional<std::uint32_t> checkBlock(const Block& block) noexcept {
   using namespace codec;
   constexpr std::uint64_t kMostScans = 0x7fffffff;

@@ -1,18 +1,18 @@
-// The bit code of samples within a block. Lossless for every 64-bit word.
+// Encodes the samples of a block as bits. Lossless for every 64-bit word.
 //
-// A block starts with the predictor's state (value and step before its first sample), so it decodes by itself.
-// Then operations, each for one or more consecutive scans, the first bit in the lowest place:
+// A block starts with the predictor's state (the value and step before its first sample), so it can be decoded by
+// itself. Operations follow, each for one or more consecutive scans. The first bit is the lowest one:
 //
-//   0 + residual         one sample that is not as predicted
-//   10 + count           so many samples exactly as predicted
-//   110 + count          so many missing samples
+//   0 + residual         one sample that differs from the prediction
+//   10 + count           this many samples as predicted
+//   110 + count          this many missing samples
 //   111 + 64 bits        the word itself
 //
-// A residual is the zigzag of (word − prediction) >> shift in wrapping 64-bit arithmetic, less one, as an exponential
-// Golomb code (Teuhola 1978) whose order follows the residuals so far: both sides learn it as they go. In the XOR coder
-// it is instead, as in the Gorilla paper (Pelkonen et al., VLDB 2015, 4.1), 0 and the bits of word ^ last within the
-// last window, or 1, six bits of leading zeros, six of the window's length less one, and the bits.
-// A count is the exponential Golomb code of order 1 of itself less one.
+// A residual is the zigzag of (word − prediction) >> shift in wrapping 64-bit arithmetic, minus one, as an exponential
+// Golomb code (Teuhola 1978). The order of the code adapts to the previous residuals, which the decoder knows too. The
+// XOR coder uses the code of the Gorilla paper (Pelkonen et al., VLDB 2015, section 4.1) instead: 0 and the bits of
+// word ^ last within the last window, or 1, six bits for the leading zeros, six bits for the length of the window minus
+// one, and the bits. A count is the exponential Golomb code of order 1 of the count minus one.
 #pragma once
 
 #include <algorithm>
@@ -27,14 +27,14 @@ namespace stellwerk::codec {
 
 enum class Coder : std::uint8_t {
   Integer = 0,
-  Xor = 1,     // floats that are no short decimals
-  Decimal = 2, // floats that are an integer / 10^exponent, as the kernel prints them
+  Xor = 1,     // floats that are not short decimals
+  Decimal = 2, // floats of the form integer / 10^exponent, as the kernel prints them
 };
 
 enum class Predictor : std::uint8_t {
-  Last = 0,      // the value before
-  Line = 1,      // goes on as from the one before to the last
-  FixedStep = 2, // rises by the mean of the former block: half a bit better than Line where steps only scatter
+  Last = 0,      // the previous value
+  Line = 1,      // the previous value plus the last step
+  FixedStep = 2, // adds the mean step of the previous block; half a bit shorter than Line if steps vary randomly
 };
 
 struct Mode {
@@ -58,7 +58,7 @@ inline constexpr unsigned kMaxOrder = 27;
 inline constexpr unsigned kLiteralBits = 3 + 64;
 inline constexpr unsigned kCountOrder = 1;
 inline constexpr unsigned kStepOrder = 8;
-// What is not below it goes as the word itself.
+// Values from this limit on are stored as the word itself.
 inline constexpr std::uint64_t kMostResidual = std::uint64_t{1} << 40;
 
 inline std::uint64_t zigzag(std::uint64_t residual) noexcept {
@@ -92,7 +92,7 @@ struct Bits {
 inline void putGolomb(Bits& to, std::uint64_t value, unsigned order) noexcept {
   const std::uint64_t raised = value + (std::uint64_t{1} << order);
   const unsigned more = static_cast<unsigned>(std::bit_width(raised)) - 1 - order;
-  to.put(lowBits(~std::uint64_t{0}, more), more + 1); // so many ones, and a zero
+  to.put(lowBits(~std::uint64_t{0}, more), more + 1); // this many ones, then a zero
   to.put(raised, order + more);
 }
 
@@ -117,7 +117,8 @@ inline Bits codeWord(std::uint64_t word) noexcept {
   return op;
 }
 
-// In front of the operations where there is a step: 0 + its zigzag as a Golomb code, or 1 + 64 bits.
+// Written before the operations if the predictor has a step: 0 and the zigzag of the step as a Golomb code, or 1 and 64
+// bits.
 inline Bits codeStep(std::uint64_t step) noexcept {
   const std::uint64_t symbol = zigzag(step);
   Bits op;
@@ -130,7 +131,8 @@ inline Bits codeStep(std::uint64_t step) noexcept {
   return op;
 }
 
-// The order of the residuals' code: follows their mean, a bit below it as most are smaller.
+// Adapts the order of the code to the mean of the residuals. It stays slightly below the mean, because most residuals
+// are smaller.
 class Order {
 public:
   explicit Order(unsigned start = 0) noexcept : mean_(std::uint32_t{1} << (std::min(start, kMost) + kScale)) {}
@@ -147,7 +149,7 @@ public:
 private:
   static constexpr unsigned kScale = 4;
   static constexpr unsigned kMost = kMaxOrder;
-  std::uint32_t mean_; // 2^kScale times the mean, of about the last 2^kScale
+  std::uint32_t mean_; // 2^kScale times the mean of about the last 2^kScale residuals
 };
 
 inline Bits codeResidual(std::uint64_t residual, unsigned order) noexcept {
@@ -159,14 +161,14 @@ inline Bits codeResidual(std::uint64_t residual, unsigned order) noexcept {
 
 struct Window {
   std::uint8_t leading = 0;
-  std::uint8_t length = 0; // 0: none yet
+  std::uint8_t length = 0; // 0: no window yet
 };
 
 // difference != 0
 inline Bits codeXor(std::uint64_t difference, Window& window) noexcept {
   const auto leading = static_cast<unsigned>(std::countl_zero(difference));
   const unsigned length = 64 - leading - static_cast<unsigned>(std::countr_zero(difference));
-  constexpr unsigned kNewWindow = 12; // bits that a new one costs
+  constexpr unsigned kNewWindow = 12; // bits that a new window costs
   Bits op;
   op.put(0, 1);
   if (leading >= window.leading && leading + length <= 0u + window.leading + window.length &&
@@ -182,15 +184,15 @@ inline Bits codeXor(std::uint64_t difference, Window& window) noexcept {
   return op;
 }
 
-// The integer that, divided by 10^exponent, gives back exactly these bits.
+// Finds the integer that, divided by 10^exponent, gives exactly these bits.
 inline bool toDecimal(std::uint64_t bits, std::uint8_t exponent, std::uint64_t& scaled) noexcept {
   auto value = std::bit_cast<double>(bits);
   double product = value * kPowers[exponent];
-  if (!(std::fabs(product) < 9007199254740992.0)) { // 2^53; also refuses NaN and infinities
+  if (!(std::fabs(product) < 9007199254740992.0)) { // 2^53; this also excludes NaN and infinities
     return false;
   }
   auto rounded = static_cast<std::int64_t>(std::llrint(product));
-  if (std::bit_cast<std::uint64_t>(static_cast<double>(rounded) / kPowers[exponent]) != bits) { // also refuses −0.0
+  if (std::bit_cast<std::uint64_t>(static_cast<double>(rounded) / kPowers[exponent]) != bits) { // excludes −0.0
     return false;
   }
   scaled = static_cast<std::uint64_t>(rounded);
@@ -215,7 +217,7 @@ inline void writeBits(std::uint8_t* bytes, unsigned at, const Bits& op) noexcept
   }
 }
 
-// Of `count` bits, whoever wrote them: behind the end come zeros, and broken() tells of it.
+// Reads `count` bits of untrusted data. After the end it returns zeros, and broken() returns true.
 class BitReader {
 public:
   BitReader(const std::uint8_t* bytes, unsigned count) noexcept

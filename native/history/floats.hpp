@@ -1,4 +1,4 @@
-// One series as plain numbers, for sums and rates over many: no stamps, no copies, no 64-bit words.
+// Reads one series as plain numbers, for sums and rates over many series, without time stamps, copies or 64-bit words.
 #pragma once
 
 #include "history/history.hpp"
@@ -11,8 +11,9 @@
 
 namespace stellwerk {
 
-// The samples from the scan stamped `newest` back, newest first, into all of `into`; NaN: missing, or older than what is
-// kept. False, and `into` is not to be used: no scan has that stamp, or a whole number is beyond what a double holds exactly.
+// Fills `into` with the samples from the scan stamped `newest` backwards, newest first. NaN stands for samples that are
+// missing or no longer kept. Returns false, and leaves `into` undefined, if no scan has that stamp or a double cannot
+// represent an integer exactly.
 inline bool readFloats(const History& history, std::uint32_t id, Kind kind, double newest, std::span<double> into) {
   constexpr std::int64_t kMostExact = (std::int64_t{1} << 53) - 1;
   std::fill(into.begin(), into.end(), std::numeric_limits<double>::quiet_NaN());

@@ -1,4 +1,4 @@
-// The hour of all series. Not synchronised: its owner guards it (scanner/publication.hpp).
+// The samples of all series in the last hour. Not synchronised: its owner locks it (scanner/publication.hpp).
 #pragma once
 
 #include "history/series.hpp"
@@ -17,13 +17,15 @@ class History {
 public:
   explicit History(std::int64_t keepMs) : timeline_(keepMs) {}
 
-  // Starts a scan; the samples appended after it belong to it. `timestamp` must rise strictly.
-  std::uint32_t beginScan(std::int64_t timestamp) {
-    scan_ = timeline_.push(timestamp);
+  // Starts a scan, to which the samples appended next belong. `timestamp` must be at least timeline().leastNext().
+  std::uint32_t beginScan(std::int64_t timestamp, std::int64_t bootMs = 0) {
+    scan_ = timeline_.push(timestamp, bootMs);
     return scan_;
   }
+  void moveClock(std::int64_t ms) noexcept { timeline_.move(ms); }
+  void endFormerBoot() noexcept { timeline_.endFormer(); }
 
-  // Once per series and scan. NaN of a float series is a missing sample.
+  // Must be called once for each series and scan. NaN in a float series means a missing sample.
   void append(std::uint32_t id, Kind kind, std::uint64_t word) {
     if (kind == Kind::Float && std::isnan(std::bit_cast<double>(word))) {
       return;
@@ -44,14 +46,14 @@ public:
     }
   }
 
-  // sink(scan, word) for the samples of [from, to), oldest first.
+  // Calls sink(scan, word) for the samples of [from, to), oldest first.
   template <class Sink> void read(std::uint32_t id, std::uint32_t from, std::uint32_t to, Sink sink) const {
     if (id < size()) {
       at(id).decode(pool_, from, to, sink);
     }
   }
 
-  // Of a snapshot, in a history that is still empty: scans first, then the samples of each series, oldest first.
+  // Adds a sample of a snapshot to a new history. Scans come first, then the samples of each series, oldest first.
   void restore(std::uint32_t id, Kind kind, std::uint32_t scan, std::uint64_t word) {
     scan_ = scan;
     append(id, kind, word);
@@ -60,7 +62,7 @@ public:
 
   const Timeline& timeline() const noexcept { return timeline_; }
 
-  // What the samples cost: blocks in use, per-series state and the shared stamps.
+  // Memory use: blocks in use, the state of each series, and the shared time stamps.
   std::size_t bytes() const noexcept { return pool_.bytesInUse() + size() * sizeof(SeriesCode) + timeline_.bytes(); }
   std::size_t blockBytesHeld() const noexcept { return pool_.bytesHeld(); }
   std::uint64_t samples() const noexcept { return samples_; }
@@ -73,7 +75,7 @@ private:
 
   Timeline timeline_;
   BlockPool pool_;
-  std::vector<std::unique_ptr<SeriesCode[]>> series_; // by series id, kAtOnce together: growing moves none
+  std::vector<std::unique_ptr<SeriesCode[]>> series_; // by series id; growing moves no element
   std::uint64_t samples_ = 0;
   std::uint32_t scan_ = 0;
 };

@@ -17,7 +17,7 @@ namespace {
 
 using Samples = std::vector<std::optional<std::uint64_t>>;
 
-// Appends, reads the whole and some windows back, and compares every bit.
+// Appends the samples, reads all of them and some ranges back, and compares every bit.
 void expectRoundTrip(Kind kind, const Samples& samples) {
   History history(1'000'000'000);
   for (std::size_t i = 0; i < samples.size(); ++i) {
@@ -229,13 +229,13 @@ TEST(History, ReadsPlainNumbersFromTheAskedScanBack) {
     }
   }
   std::array<double, 6> numbers{};
-  // The newest scan has come since the question was asked.
+  // A new scan has started since the caller chose this time.
   ASSERT_TRUE(readFloats(history, 0, Kind::Integer, 6000, numbers));
   EXPECT_EQ(numbers[0], -3);
   EXPECT_TRUE(std::isnan(numbers[1]));
   EXPECT_EQ(numbers[2], -1);
   EXPECT_EQ(numbers[3], 0);
-  EXPECT_TRUE(std::isnan(numbers[4]) && std::isnan(numbers[5])); // before there were any
+  EXPECT_TRUE(std::isnan(numbers[4]) && std::isnan(numbers[5])); // before the first sample
   EXPECT_FALSE(readFloats(history, 0, Kind::Integer, 6001, numbers));
 }
 

@@ -11,12 +11,13 @@ using namespace codec;
 
 namespace {
 
-// The kernel prints two decimals nearly everywhere.
+// The kernel prints two decimals in nearly all files.
 constexpr std::uint8_t kUsualExponent = 2;
-// Of the samples, an eighth may be no short decimals: each is then a literal, which costs as much as ten others.
+// At most one eighth of the samples may be other values than short decimals. Each is stored as a literal, which costs
+// as much as ten other samples.
 constexpr std::size_t kOffScaleShare = 8;
 
-// The samples of a block, thinned out where they are as predicted: there are more of them than choosing needs.
+// The samples of a block. Long runs of predicted samples are shortened, because a few are enough to choose a plan.
 class Seen {
 public:
   explicit Seen(const Block& block) : mode_(Mode::unpack(block.mode)) {
@@ -77,7 +78,7 @@ private:
   std::uint32_t steps_ = 0;
 };
 
-// The smallest exponent with which nearly all are short decimals; kMaxExponent + 1: there is none.
+// The smallest exponent with which nearly all words are short decimals, or kMaxExponent + 1 if there is none.
 std::uint8_t decimalExponent(std::span<const std::uint64_t> words) noexcept {
   std::array<std::size_t, kMaxExponent + 2> needed{};
   for (const std::uint64_t word : words) {
@@ -97,7 +98,7 @@ std::uint8_t decimalExponent(std::span<const std::uint64_t> words) noexcept {
   return kMaxExponent + 1;
 }
 
-// About twice the bits that a residual takes.
+// About twice the number of bits that the residual takes.
 std::uint32_t cost(std::uint64_t difference, unsigned shift) noexcept {
   const std::uint64_t symbol = zigzag(static_cast<std::uint64_t>(static_cast<std::int64_t>(difference) >> shift));
   return symbol == 0 ? 1 : 2 + 2 * static_cast<std::uint32_t>(std::bit_width(symbol));
@@ -144,7 +145,7 @@ Plan planAfter(const Block& block, Kind kind) noexcept {
     bits |= next - value;
     value = next;
   }
-  // Decimal literals leave the predictor where it is, so there everything must be a multiple.
+  // A decimal literal does not move the predictor, so all differences would have to be multiples.
   plan.shift = static_cast<std::uint8_t>(bits == 0 || plan.mode.coder == Coder::Decimal ? 0 : std::countr_zero(bits));
 
   const auto rise = static_cast<std::int64_t>(plan.start.last - first);

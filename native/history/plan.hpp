@@ -1,4 +1,4 @@
-// How samples become code in a block: chosen when it begins, from what the block before it holds.
+// Chooses how a new block encodes its samples, based on the content of the previous block.
 #pragma once
 
 #include "history/block.hpp"
@@ -12,12 +12,12 @@ namespace stellwerk {
 struct Plan {
   codec::Mode mode;
   std::uint8_t shift = 0;
-  std::uint8_t order = 5; // of no consequence after some samples
+  std::uint8_t order = 5; // adapts after some samples
   Track start;
 };
 
 Plan firstPlan(Kind kind, std::uint64_t word) noexcept;
-// `before` is whole: no run of it is still open.
+// `before` must be complete, without an open run.
 Plan planAfter(const Block& before, Kind kind) noexcept;
 
 } // namespace stellwerk

@@ -22,7 +22,7 @@ void SeriesCode::append(BlockPool& pool, Kind kind, std::uint32_t scan, std::uin
     flushRun(pool);
     openBlock(pool, BlockPool::Size::Small, scan, planAfter(pool[open_], kind));
   }
-  // The second time is the same sample in a fresh block, which has room for every operation.
+  // If the block was full, the second call writes the sample to a new block, in which every operation fits.
   while (!encode(pool, word)) {
     openBlock(pool, BlockPool::sizeAfter(open_), scan, planAfter(pool[open_], kind));
   }
@@ -32,7 +32,7 @@ void SeriesCode::append(BlockPool& pool, Kind kind, std::uint32_t scan, std::uin
   trim(pool, oldest);
 }
 
-// False: there is no room for it in this block.
+// Returns false if the block is full.
 bool SeriesCode::encode(BlockPool& pool, std::uint64_t word) {
   const Mode mode = Mode::unpack(pool[open_].mode);
   std::uint64_t value = word;
@@ -74,7 +74,7 @@ bool SeriesCode::encode(BlockPool& pool, std::uint64_t word) {
       order_.learn(residual);
     }
   }
-  // A float that is no short decimal has no place on the predictor's scale (walk.hpp).
+  // A float that is not a short decimal does not fit the predictor's scale (walk.hpp).
   if (!literal || mode.coder != Coder::Decimal) {
     track_.follow(mode.predictor, value);
   }
@@ -107,7 +107,7 @@ void SeriesCode::flushRun(BlockPool& pool) {
   }
   const Bits op = codeRun(run_);
   if (!fits(pool, op)) {
-    // The run moves to a new block of the same mode, which starts where the run did.
+    // Moves the run to a new block of the same mode that starts where the run started.
     Block& full = pool[open_];
     full.samples = static_cast<std::uint16_t>(full.samples - run_);
     const Track end = track_;

@@ -1,4 +1,4 @@
-// One series' coded past: a chain of blocks and the encoder's state at its end.
+// The encoded samples of one series: a chain of blocks, and the state of the encoder at its end.
 #pragma once
 
 #include "history/block.hpp"
@@ -13,27 +13,27 @@ namespace stellwerk {
 
 class SeriesCode {
 public:
-  // Scans between the last append and `scan` are recorded as missing. O(1); takes at most two blocks from the pool.
-  // `oldest` is the first scan that anyone may still ask for: blocks that end before it are given back.
+  // Records the scans between the last append and `scan` as missing. O(1); takes at most two blocks from the pool.
+  // `oldest` is the first scan that can still be read; blocks that end before it are freed.
   void append(BlockPool& pool, Kind kind, std::uint32_t scan, std::uint64_t word, std::uint32_t oldest);
   void clear(BlockPool& pool) noexcept;
 
   bool empty() const noexcept { return open_ == kNoBlock; }
-  // The scan after the newest sample.
+  // The scan after the one of the newest sample.
   std::uint32_t end() const noexcept { return end_; }
   std::uint32_t samples() const noexcept { return samples_; }
 
   // Calls sink(scan, word) for each present sample of [from, to), oldest first.
   template <class Sink> void decode(const BlockPool& pool, std::uint32_t from, std::uint32_t to, Sink sink) const;
 
-  // For a snapshot: the blocks from the oldest, and the samples as predicted that stand in none of them yet.
+  // For a snapshot: the blocks, oldest first, and the number of predicted samples that are not in a block yet.
   template <class Sink> void eachBlock(const BlockPool& pool, Sink sink) const {
     for (std::uint32_t index = first_; index != kNoBlock; index = pool[index].next) {
       sink(pool[index]);
     }
   }
   std::uint32_t openRun() const noexcept { return run_; }
-  // Puts a checked block behind what is there: the caller fills it. Such a series can be decoded, not appended to.
+  // Appends a checked block, which the caller fills. The series can then be decoded, but not appended to.
   Block& adopt(BlockPool& pool, std::uint32_t openRun);
 
 private:
@@ -44,11 +44,11 @@ private:
   bool encode(BlockPool& pool, std::uint64_t word);
   void trim(BlockPool& pool, std::uint32_t oldest) noexcept;
 
-  Track track_; // at the newest sample, in the open block's own scale
+  Track track_; // state at the newest sample, in the scale of the open block
   std::uint32_t first_ = kNoBlock;
   std::uint32_t open_ = kNoBlock;
   std::uint32_t end_ = 0;
-  std::uint32_t run_ = 0; // samples as predicted that are not written yet
+  std::uint32_t run_ = 0; // predicted samples that are not written yet
   std::uint32_t samples_ = 0;
   codec::Order order_;
   codec::Window window_;
@@ -83,7 +83,7 @@ void SeriesCode::decode(const BlockPool& pool, std::uint32_t from, std::uint32_t
     bool one(std::uint64_t value) { return literal(asWord(value)); }
     bool gap(std::uint32_t count) { return (scan += count) < to; }
     bool run(Track track, std::uint32_t count) {
-      // What lies before the window at once: a constant series is one run of hours.
+      // Skips samples before the range in one step, because a run of a constant series can cover hours.
       const auto skipped = static_cast<std::uint32_t>(std::min<std::uint64_t>(count, scan < from ? from - scan : 0));
       const std::uint64_t end = std::min<std::uint64_t>(scan + count, to);
       const std::uint64_t all = scan + count;

@@ -1,5 +1,6 @@
 #include "history/snapshot.hpp"
 
+#include "history/bytes.hpp"
 #include "history/check.hpp"
 
 #include <array>
@@ -9,34 +10,12 @@ namespace stellwerk {
 
 namespace {
 
-constexpr std::string_view kMagic = "STWHIST2";
-constexpr std::size_t kSeriesAt = kMagic.size() + sizeof(std::uint32_t);
-// Far above what a scanner keeps (a week at 10 ms is not offered): a bound for what damage could ask for.
+constexpr std::string_view kSnapshotMagic = "STWHIST2";
+constexpr std::string_view kClockMagic = "STWCLOCK";
+constexpr std::size_t kSeriesAt = kSnapshotMagic.size() + sizeof(std::uint32_t);
+// Far more than a scanner keeps. Limits memory use when reading damaged data.
 constexpr std::uint32_t kMostStamps = 100'000'000;
 constexpr std::uint32_t kMostKey = 1 << 20;
-
-template <class Number> void put(std::vector<std::uint8_t>& bytes, Number value) {
-  const std::size_t at = bytes.size();
-  bytes.resize(at + sizeof value);
-  std::memcpy(bytes.data() + at, &value, sizeof value);
-}
-
-void putBytes(std::vector<std::uint8_t>& bytes, const void* from, std::size_t size) {
-  const std::size_t at = bytes.size();
-  bytes.resize(at + size);
-  if (size > 0) {
-    std::memcpy(bytes.data() + at, from, size);
-  }
-}
-
-template <class Number> bool get(std::span<const std::uint8_t>& bytes, Number& value) {
-  if (bytes.size() < sizeof value) {
-    return false;
-  }
-  std::memcpy(&value, bytes.data(), sizeof value);
-  bytes = bytes.subspan(sizeof value);
-  return true;
-}
 
 constexpr std::array<std::uint32_t, 256> crcTable() {
   std::array<std::uint32_t, 256> table{};
@@ -61,8 +40,10 @@ std::uint32_t crc32c(std::span<const std::uint8_t> bytes) noexcept {
   return ~crc;
 }
 
-SnapshotWriter::SnapshotWriter(const Timeline& timeline) {
-  putBytes(bytes_, kMagic.data(), kMagic.size());
+SnapshotWriter::SnapshotWriter(const Timeline& timeline, std::string_view bootId)
+    : clock_{std::string(bootId), timeline.bootMs(), 0, timeline.formerDisplaced()} {
+  clock_.formerScans = timeline.formerEnd() > timeline.first() ? timeline.formerEnd() - timeline.first() : 0;
+  putBytes(bytes_, kSnapshotMagic.data(), kSnapshotMagic.size());
   put(bytes_, timeline.end() - timeline.first());
   put(bytes_, series_);
   put(bytes_, timeline.first());
@@ -98,6 +79,13 @@ void SnapshotWriter::add(std::string_view key, Kind kind, const SeriesCode& seri
 
 std::vector<std::uint8_t> SnapshotWriter::finish() {
   std::memcpy(bytes_.data() + kSeriesAt, &series_, sizeof series_);
+  if (clock_.id.size() == BootClock::kIdSize) {
+    putBytes(bytes_, kClockMagic.data(), kClockMagic.size());
+    putBytes(bytes_, clock_.id.data(), clock_.id.size());
+    put(bytes_, clock_.ms);
+    put(bytes_, clock_.formerScans);
+    put(bytes_, clock_.formerDisplacedMs);
+  }
   put(bytes_, crc32c(bytes_));
   return std::move(bytes_);
 }
@@ -111,10 +99,10 @@ void History::save(std::uint32_t id, std::string_view key, Kind kind, SnapshotWr
 const char* SnapshotReader::open(std::span<const std::uint8_t> bytes) {
   std::uint32_t count = 0;
   std::uint32_t sum = 0;
-  if (bytes.size() < kMagic.size() || std::memcmp(bytes.data(), kMagic.data(), kMagic.size()) != 0) {
+  if (bytes.size() < kSnapshotMagic.size() || std::memcmp(bytes.data(), kSnapshotMagic.data(), kSnapshotMagic.size()) != 0) {
     return "it is no snapshot of this version";
   }
-  if (bytes.size() < kMagic.size() + sizeof sum) {
+  if (bytes.size() < kSnapshotMagic.size() + sizeof sum) {
     return "it is cut short";
   }
   auto tail = bytes.last(sizeof sum);
@@ -123,7 +111,7 @@ const char* SnapshotReader::open(std::span<const std::uint8_t> bytes) {
   if (crc32c(rest_) != sum) {
     return "its checksum is wrong: it is cut short or damaged";
   }
-  rest_ = rest_.subspan(kMagic.size());
+  rest_ = rest_.subspan(kSnapshotMagic.size());
   if (!get(rest_, count) || !get(rest_, series_) || !get(rest_, firstScan_) || count > kMostStamps ||
       rest_.size() / sizeof(std::int64_t) < count || firstScan_ > 0xffffffff - kMostStamps) {
     return "its header makes no sense";
@@ -136,6 +124,23 @@ const char* SnapshotReader::open(std::span<const std::uint8_t> bytes) {
     }
   }
   return nullptr;
+}
+
+std::optional<BootClock> SnapshotReader::clock() const {
+  auto rest = rest_;
+  if (rest.size() < kClockMagic.size() + BootClock::kIdSize ||
+      std::memcmp(rest.data(), kClockMagic.data(), kClockMagic.size()) != 0) {
+    return std::nullopt;
+  }
+  rest = rest.subspan(kClockMagic.size());
+  BootClock clock;
+  clock.id.assign(reinterpret_cast<const char*>(rest.data()), BootClock::kIdSize);
+  rest = rest.subspan(BootClock::kIdSize);
+  if (!get(rest, clock.ms) || !get(rest, clock.formerScans) || !get(rest, clock.formerDisplacedMs) ||
+      clock.formerScans > stamps_.size() || clock.formerDisplacedMs < 0) {
+    return std::nullopt;
+  }
+  return clock;
 }
 
 bool SnapshotReader::take(Series& series, SeriesCode& code) {

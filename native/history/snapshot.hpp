@@ -1,11 +1,13 @@
-// The hour as bytes, and back: what a restart keeps. The blocks are written as they are in memory, so a snapshot costs a
-// copy and no coding; what is read was perhaps written by a disk that failed, or by somebody else, so every byte of it is
-// checked before it is decoded.
+// Writes the history to bytes and reads it back, so that it survives a restart. Blocks are written as they are in
+// memory, so a snapshot needs a copy but no encoding. The input may be damaged or written by another program, so every
+// byte is checked before it is decoded.
 //
-//   magic "STWHIST2" · u32 stamps · u32 series · u32 first scan · i64 stamp …
-//   per series: u32 key length · key · u8 kind · u32 open run · u32 blocks
-//     per block: u32 first scan · u8 mode · u8 shift · u8 order · u16 used (bits) · u64 base · bytes
-//   u32 CRC-32C of all before it
+//   magic "STWHIST2" · u32 count of time stamps · u32 count of series · u32 first scan · i64 time stamp …
+//   for each series: u32 key length · key · u8 kind · u32 open run · u32 count of blocks
+//     for each block: u32 first scan · u8 mode · u8 shift · u8 order · u16 used (bits) · u64 base · bytes
+//   clock, missing in older snapshots: magic "STWCLOCK" · 36 bytes boot id · i64 ms since the boot at the newest time stamp
+//     · u32 count of time stamps of an earlier boot · i64 ms by which these are reported too early
+//   u32 CRC-32C of everything before it
 //
 // Numbers are little-endian.
 #pragma once
@@ -13,6 +15,7 @@
 #include "history/history.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -20,22 +23,34 @@
 
 namespace stellwerk {
 
+// Relates the time stamps to the boot clock, which nobody sets.
+struct BootClock {
+  static constexpr std::size_t kIdSize = 36;
+  std::string id; // /proc/sys/kernel/random/boot_id
+  std::int64_t ms = 0; // of the newest time stamp
+  std::uint32_t formerScans = 0;
+  std::int64_t formerDisplacedMs = 0;
+};
+
 class SnapshotWriter {
 public:
-  explicit SnapshotWriter(const Timeline& timeline);
-  // Series may be added under a lock of the history each: what they got since the writer was made is not read back.
+  // `bootId` identifies this boot; empty: not known.
+  explicit SnapshotWriter(const Timeline& timeline, std::string_view bootId = {});
+  // The history must be locked for each call only. Samples that a series gets after the writer was made are ignored by
+  // the reader.
   void add(std::string_view key, Kind kind, const SeriesCode& series, const BlockPool& pool);
-  // The snapshot; the writer is used up.
+  // Returns the snapshot. The writer must not be used afterwards.
   std::vector<std::uint8_t> finish();
 
 private:
   std::vector<std::uint8_t> bytes_;
   std::uint32_t series_ = 0;
+  BootClock clock_;
 };
 
 class SnapshotReader {
 public:
-  // What is wrong with the whole; null: nothing. `bytes` must outlive the reader.
+  // Returns what is wrong with the snapshot, or null. `bytes` must outlive the reader.
   const char* open(std::span<const std::uint8_t> bytes);
 
   const std::vector<std::int64_t>& stamps() const noexcept { return stamps_; }
@@ -45,8 +60,8 @@ public:
     std::string_view key;
     Kind kind{};
   };
-  // Calls sink(index into stamps(), word) for its samples, oldest first. False where it is damaged: then the rest of the
-  // snapshot cannot be read either.
+  // Calls sink(index into stamps(), word) for the samples of the next series, oldest first. Returns false if the series
+  // is damaged; the rest of the snapshot is then unreadable too.
   template <class Start, class Sink> bool next(Start start, Sink sink) {
     Series series;
     SeriesCode code;
@@ -62,6 +77,8 @@ public:
     code.clear(pool_);
     return true;
   }
+  // Must be called after the last series; std::nullopt if the snapshot has no clock.
+  std::optional<BootClock> clock() const;
 
 private:
   bool take(Series& series, SeriesCode& code);
@@ -70,10 +87,10 @@ private:
   std::vector<std::int64_t> stamps_;
   std::uint32_t series_ = 0;
   std::uint32_t firstScan_ = 0;
-  BlockPool pool_; // of one series at a time
+  BlockPool pool_; // holds one series at a time
 };
 
-// Castagnoli (RFC 3720, B.4).
+// CRC-32C (Castagnoli, RFC 3720, B.4).
 std::uint32_t crc32c(std::span<const std::uint8_t> bytes) noexcept;
 
 } // namespace stellwerk

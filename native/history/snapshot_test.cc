@@ -13,7 +13,7 @@ namespace {
 using Words = std::map<std::int64_t, std::uint64_t>; // by stamp
 using Contents = std::map<std::string, std::pair<Kind, Words>>;
 
-// A history of all kinds of series, with gaps, resets and extremes.
+// A history with series of all kinds, including gaps, resets and extreme values.
 struct Recorded {
   explicit Recorded(std::uint64_t seed, std::uint32_t scans) {
     std::mt19937_64 random(seed);
@@ -46,7 +46,7 @@ struct Recorded {
   Contents contents;
 };
 
-// Null: damaged.
+// Returns std::nullopt if the snapshot is damaged.
 std::optional<Contents> read(std::span<const std::uint8_t> bytes) {
   SnapshotReader reader;
   if (reader.open(bytes) != nullptr) {
@@ -120,14 +120,14 @@ TEST(Snapshot, SurvivesBytesOfAnyKindBehindARightChecksum) {
       damaged.resize(12 + random() % (damaged.size() - 12));
     }
     for (std::uint64_t left = 1 + random() % 8; left > 0; --left) {
-      // Behind the magic; half of them where the headers are.
+      // Skips the magic. Half of the changes hit the headers.
       const std::size_t range = random() % 2 == 0 ? std::min<std::size_t>(damaged.size(), 2000) : damaged.size();
       damaged[8 + random() % (range - 8)] = static_cast<std::uint8_t>(random());
     }
     fixChecksum(damaged);
     taken += read(damaged).has_value() ? 1 : 0;
   }
-  EXPECT_GT(taken, 0); // otherwise nothing behind the header was reached
+  EXPECT_GT(taken, 0); // otherwise the test never got past the header
 }
 
 } // namespace

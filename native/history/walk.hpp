@@ -1,4 +1,4 @@
-// Follows the operations of a block. Safe with any bytes: a snapshot may hold what no store has written.
+// Decodes the operations of a block. Accepts any bytes, because a snapshot may be damaged.
 #pragma once
 
 #include "history/block.hpp"
@@ -6,7 +6,7 @@
 
 namespace stellwerk {
 
-// Where a predictor stands.
+// The state of a predictor.
 struct Track {
   std::uint64_t last = 0;
   std::uint64_t step = 0;
@@ -20,7 +20,7 @@ struct Track {
   }
 };
 
-// The step before the first sample stands before the operations; Predictor::Last has none.
+// The step before the first sample is stored before the operations; Predictor::Last has none.
 inline Track startOf(const Block& block, codec::BitReader& in) noexcept {
   Track track{block.base(), 0};
   if (codec::Mode::unpack(block.mode).predictor != codec::Predictor::Last) {
@@ -31,11 +31,11 @@ inline Track startOf(const Block& block, codec::BitReader& in) noexcept {
 
 struct Walked {
   bool sound = false; // false: the block is damaged
-  Track end;          // behind the last operation
+  Track end;          // after the last operation
 };
 
-// Calls sink.run(track, count), sink.gap(count), sink.one(value) and sink.literal(word), each false to stop; all but the
-// literal are in the coder's own scale.
+// Calls sink.run(track, count), sink.gap(count), sink.one(value) and sink.literal(word). Each returns false to stop.
+// All values except literals are in the scale of the coder.
 template <class Sink> Walked walk(const Block& block, Sink&& sink) {
   using namespace codec;
   const Mode mode = Mode::unpack(block.mode);
@@ -94,7 +94,7 @@ template <class Sink> Walked walk(const Block& block, Sink&& sink) {
       if (in.broken()) {
         return {};
       }
-      // A float that is no short decimal has no place on the predictor's scale.
+      // A float that is not a short decimal does not fit the predictor's scale.
       if (mode.coder != Coder::Decimal) {
         track.follow(mode.predictor, word);
       }

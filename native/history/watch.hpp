@@ -1,11 +1,12 @@
-// Whether a series does what it did in its hour: a marker per series, kept with each sample.
+// Detects series that behave differently from their recent past. One marker for each series is updated with each
+// sample.
 //
-// What is watched is the value of a level and the rate of a counter. Mean and mean absolute deviation are kept as
-// exponentially weighted averages (Roberts 1959) over about kMemory samples, and a sample further off than kClip
-// deviations counts as one that is just so far off: a fault does not teach that faults are usual. The score is the
-// distance from the mean in standard deviations (of a normal distribution with that mean deviation); a series is
-// anomalous when it was beyond kBeyond, on the same side, for kInARow scans. A level that stays where it has gone is
-// usual again after some minutes.
+// It watches the value of a gauge and the rate of a counter. It keeps the mean and the mean absolute deviation as
+// exponentially weighted averages (Roberts 1959) over about kMemory samples. A sample further off than kClip deviations
+// is counted as if it were kClip deviations off, so that a fault does not quickly become normal. The score is the
+// distance from the mean in standard deviations (of a normal distribution with that mean deviation). A series is
+// anomalous if its score was beyond kBeyond, on the same side, for kInARow scans. A gauge that stays at a new level
+// counts as normal again after some minutes.
 #pragma once
 
 #include "history/kind.hpp"
@@ -25,19 +26,19 @@ public:
   static constexpr float kBeyond = 10;
   static constexpr std::uint8_t kInARow = 5;
 
-  // `seconds` since the sample before, of a counter.
+  // `seconds`: time since the previous sample; used for counters.
   void see(Kind kind, std::uint64_t word, double seconds, std::uint32_t scan) noexcept {
     double value = kind == Kind::Float     ? std::bit_cast<double>(word)
                    : kind == Kind::Counter ? static_cast<double>(word)
                                            : static_cast<double>(static_cast<std::int64_t>(word));
-    constexpr double kMost = 1e30; // nothing that is measured; its square is still a number
+    constexpr double kMost = 1e30; // beyond any real measurement, but its square is still finite
     if (!(std::abs(value) < kMost)) {
       return;
     }
     if (kind == Kind::Counter) {
       const double step = value - last_;
       last_ = value;
-      // The first one has no rate, nor has one that was reset.
+      // The first sample of a counter has no rate, and neither has a sample after a reset.
       if (!begun_ || step < 0 || seconds <= 0) {
         begun_ = true;
         return;
@@ -48,7 +49,7 @@ public:
       mean_ = value;
     }
     const double off = value - mean_;
-    // A step of one in what hardly moves is no news, nor are three hundredths of what is large.
+    // Ignores a change by one in a series that hardly changes, and a change of 3 % of a large value.
     const double least = std::max(std::abs(mean_) * 0.03, kind == Kind::Float ? 1e-9 : 1.0);
     const double deviation = std::max<double>(deviation_, least);
     constexpr double kOfNormal = 1.2533; // standard deviation / mean absolute deviation
@@ -68,13 +69,13 @@ public:
   }
 
   bool anomalous() const noexcept { return inARow_ >= kInARow; }
-  // Standard deviations from the mean; below 0: less than usual.
+  // Distance from the mean in standard deviations; negative if the value is lower than usual.
   float score() const noexcept { return score_; }
-  // The scan in which it began.
+  // The scan in which the anomaly began.
   std::uint32_t since() const noexcept { return since_; }
 
 private:
-  double last_ = 0; // of a counter
+  double last_ = 0; // last value of a counter
   double mean_ = 0;
   float deviation_ = 0;
   float score_ = 0;

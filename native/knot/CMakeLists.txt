@@ -1,18 +1,18 @@
-# knot: static, so that nothing of the host's libraries is needed or kept in memory per container.
-add_library(knot_core STATIC confine.cc log.cc memory_events.cc output.cc plan.cc secrets.cc status.cc supervise.cc)
+# knot is linked statically, so that it needs no libraries of the host and keeps none in memory for each container.
+add_library(knot_core STATIC confine.cc entrance.cc frames.cc instance_log.cc log.cc memory_copy.cc memory_events.cc output.cc
+            plan.cc rotation.cc secrets.cc session.cc status.cc supervise.cc terminal.cc)
 target_compile_options(knot_core PRIVATE -fno-rtti)
 target_link_libraries(knot_core PUBLIC container_core)
 
 add_executable(knot main.cc)
 target_compile_options(knot PRIVATE -fno-rtti)
 target_link_libraries(knot knot_core)
-# At the top of the build folder's own `knot` directory or, configured in build/knot, at build/knot/knot.
 set_target_properties(knot PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 if(NOT STELLWERK_SANITIZE)
   target_link_options(knot PRIVATE -static -Wl,--gc-sections)
 endif()
 
-# Beside knot, for the tree: see early_signals.cc.
+# Installed next to knot and used by the tree: see early_signals.cc.
 if(NOT STELLWERK_SANITIZE)
   add_library(early_signals MODULE early_signals.cc)
   set_target_properties(early_signals PROPERTIES PREFIX "" OUTPUT_NAME early-signals
@@ -21,10 +21,6 @@ if(NOT STELLWERK_SANITIZE)
 endif()
 
 if(STELLWERK_TESTS)
-  file(GLOB knot_tests CONFIGURE_DEPENDS test/*.cc)
-  if(knot_tests)
-    add_executable(knot_test ${knot_tests})
-    target_link_libraries(knot_test knot_core GTest::gtest_main)
-    gtest_discover_tests(knot_test)
-  endif()
+  add_unit_tests(knot_core)
 endif()
+add_fuzzers(knot_core)

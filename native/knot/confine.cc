@@ -9,7 +9,8 @@
 namespace stellwerk::knot {
 namespace {
 
-// include/uapi/linux/landlock.h, under our own names: the headers of the oldest host lack the later ones.
+// From include/uapi/linux/landlock.h, under our own names, because the headers of the oldest supported host lack the
+// newer fields.
 struct Ruleset {
   std::uint64_t files = 0;
   std::uint64_t network = 0; // from ABI 4 on
@@ -40,12 +41,12 @@ constexpr std::uint64_t rightsOf(long version) noexcept {
   return (std::uint64_t{1} << bits) - 1;
 }
 
-constexpr const char* kStep = "confine knot";
+constexpr const char* kConfineStep = "confine knot";
 
 Result<Done> allow(int ruleset, int folder, std::uint64_t rights, const char* subject) noexcept {
   const BeneathRule rule = {.allowed = rights, .folder = folder};
   if (syscall(kAddRule, ruleset, kPathBeneath, &rule, 0) != 0) {
-    return Failure::of(kStep, "landlock_add_rule", subject);
+    return Failure::of(kConfineStep, "landlock_add_rule", subject);
   }
   return Done{};
 }
@@ -54,7 +55,7 @@ Result<Done> allowAll(int ruleset, const std::vector<std::string>& folders, std:
   for (const std::string& path : folders) {
     const Fd folder(open(path.c_str(), O_PATH | O_CLOEXEC));
     if (!folder) {
-      return Failure::of(kStep, "open", path.c_str());
+      return Failure::of(kConfineStep, "open", path.c_str());
     }
     if (auto done = allow(ruleset, folder.get(), rights, path.c_str()); !done) {
       return done;
@@ -73,7 +74,7 @@ Result<bool> restrictFiles(const Confinement& confinement) noexcept {
   const std::size_t size = version >= 4 ? sizeof rules : sizeof rules.files;
   const Fd ruleset(static_cast<int>(syscall(kCreateRuleset, &rules, size, 0)));
   if (!ruleset) {
-    return Failure::of(kStep, "landlock_create_ruleset");
+    return Failure::of(kConfineStep, "landlock_create_ruleset");
   }
   if (auto done = allowAll(ruleset.get(), confinement.writable, kWriting & handled); !done) {
     return done.failure();
@@ -88,10 +89,10 @@ Result<bool> restrictFiles(const Confinement& confinement) noexcept {
     }
   }
   if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) {
-    return Failure::of(kStep, "prctl", "PR_SET_NO_NEW_PRIVS");
+    return Failure::of(kConfineStep, "prctl", "PR_SET_NO_NEW_PRIVS");
   }
   if (syscall(kRestrictSelf, ruleset.get(), 0) != 0) {
-    return Failure::of(kStep, "landlock_restrict_self");
+    return Failure::of(kConfineStep, "landlock_restrict_self");
   }
   return true;
 }
@@ -100,9 +101,9 @@ Result<Done> dropCapabilities(bool changesIds) noexcept {
   __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
   __user_cap_data_struct data[2] = {};
   if (syscall(SYS_capget, &header, data) != 0) {
-    return Failure::of(kStep, "capget");
+    return Failure::of(kConfineStep, "capget");
   }
-  // All of these are below 32.
+  // All these capabilities have numbers below 32.
   std::uint32_t wanted = 1u << CAP_KILL;
   if (changesIds) {
     wanted |= 1u << CAP_SETUID | 1u << CAP_SETGID;
@@ -112,7 +113,7 @@ Result<Done> dropCapabilities(bool changesIds) noexcept {
   data[0].inheritable = 0;
   data[1] = {};
   if (syscall(SYS_capset, &header, data) != 0) {
-    return Failure::of(kStep, "capset");
+    return Failure::of(kConfineStep, "capset");
   }
   return Done{};
 }

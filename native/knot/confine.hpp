@@ -1,4 +1,4 @@
-// What is left to a knot once its container runs. Kernel documents: landlock(7), capabilities(7).
+// Restricts a knot after its container has started. Kernel documentation: landlock(7), capabilities(7).
 #pragma once
 
 #include "base/failure.hpp"
@@ -10,15 +10,15 @@
 namespace stellwerk::knot {
 
 struct Confinement {
-  std::vector<std::string> writable; // folders: files in them are made, written, renamed
+  std::vector<std::string> writable; // folders in which files can be created, written and renamed
   std::vector<std::string> readable; // folders
-  Fd writableFolder;                 // the same as a descriptor (of the container's file tree); may be invalid
+  Fd writableFolder;                 // a writable folder as a descriptor (in the container's file tree); may be invalid
   bool changesIds = false;           // opens files with the program's ids
 };
 
-// Landlock: nothing but these is opened, nothing is executed, no TCP port bound or connected. Capabilities: those for
-// signals (and, with changesIds, for fsuid) stay. False where this kernel has no Landlock; the capabilities go all the
-// same.
+// Landlock: the process can open only the files below these folders, cannot execute programs, and cannot bind or
+// connect TCP ports. Capabilities: keeps only those for signals and, with changesIds, for fsuid. Returns false if the
+// kernel has no Landlock; the capabilities are dropped in that case too.
 Result<bool> confine(const Confinement& confinement) noexcept;
 
 } // namespace stellwerk::knot

@@ -1,6 +1,7 @@
-// A shared object that the tree preloads into its next image (ld.so(8), LD_PRELOAD): Node empties the signal mask when it
-// starts, a tenth of a second before any handler of ours is there, and a SIGHUP or SIGQUIT of that moment would end the
-// tree. The first mask that is set keeps the tree's signals blocked; the tree unblocks them once it has handlers.
+// A shared object that the tree preloads into its next process image (LD_PRELOAD, ld.so(8)). Node clears the signal
+// mask at its start, about 0.1 s before our handlers are installed, and a SIGHUP or SIGQUIT in between would end the
+// tree. This library keeps the tree's signals blocked when the mask is first set. The tree unblocks them once its
+// handlers are installed.
 #include <cerrno>
 #include <csignal>
 #include <cstdlib>
@@ -17,7 +18,7 @@ constexpr std::size_t kKernelMaskBytes = 8; // of rt_sigprocmask(2)
 
 } // namespace
 
-// Instead of the C library's (pthread_sigmask(3)).
+// Replaces the C library's pthread_sigmask(3).
 extern "C" [[gnu::visibility("default")]] int pthread_sigmask(int how, const sigset_t* set, sigset_t* before) noexcept {
   sigset_t wanted;
   if (set != nullptr) {
@@ -28,7 +29,7 @@ extern "C" [[gnu::visibility("default")]] int pthread_sigmask(int how, const sig
         sigaddset(&wanted, signal);
       }
     }
-    // The C library's own two (nptl(7)).
+    // The C library reserves these two signals (nptl(7)).
     sigdelset(&wanted, 32);
     sigdelset(&wanted, 33);
   }

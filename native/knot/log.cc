@@ -1,5 +1,7 @@
 #include "knot/log.hpp"
 
+#include "base/clock.hpp"
+
 #include <cstdarg>
 #include <cstdio>
 #include <cstring>
@@ -9,8 +11,6 @@
 namespace stellwerk::knot {
 namespace {
 
-constexpr long long kMsPerSecond = 1000;
-constexpr long kNsPerMs = 1'000'000;
 constexpr const char* kNames[] = {"ERROR", "WARN", "INFO", "DEBUG", "TRACE"};
 
 } // namespace
@@ -54,7 +54,7 @@ void Log::say(Level level, const char* format, ...) noexcept {
                                                                                : sizeof line - 2;
   line[length] = '\n';
   if (write(file_ ? file_.get() : STDERR_FILENO, line, length + 1) < 0) {
-    // Nobody is left to tell.
+    // There is no other place to report this.
   }
 }
 

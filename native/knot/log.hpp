@@ -1,4 +1,4 @@
-// The knot's messages: `[RFC 3339][LEVEL] text` lines, appended to the sandbox's log.
+// Log messages of the knot: lines of the form `[RFC 3339][LEVEL] text`, appended to the sandbox's log.
 #pragma once
 
 #include "base/fd.hpp"
@@ -7,10 +7,10 @@
 
 namespace stellwerk::knot {
 
-// In the order of lithos 2.1, log-level.
+// In ascending order of detail, as in the setting `log-level`.
 enum class Level { error, warn, info, debug, trace };
 
-// `2026-01-31T23:59:59.123Z`, for lines of logs.
+// `2026-01-31T23:59:59.123Z`, for log lines.
 struct TimeText {
   char text[32];
 };
@@ -18,11 +18,11 @@ TimeText timeText(long long msSince1970) noexcept;
 
 class Log {
 public:
-  // An empty path, like a file that cannot be opened: messages go to standard error.
+  // Writes to standard error if the path is empty or the file cannot be opened.
   void open(const std::string& path, Level most);
-  // After logrotate and the like.
+  // Opens the file again, for example after logrotate has moved it.
   void reopen();
-  // Long texts are cut. A full disk loses the message, nothing else.
+  // Truncates long texts. If the disk is full, only the message is lost.
   [[gnu::format(printf, 3, 4)]] void say(Level level, const char* format, ...) noexcept;
 
 private:

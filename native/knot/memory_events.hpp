@@ -1,5 +1,5 @@
-// Out-of-memory kills of a cgroup. Kernel documents: cgroup-v2.rst (memory.events, memory.pressure), cgroup-v1/memory.rst
-// (memory.oom_control), accounting/psi.rst.
+// Counts out-of-memory kills in a cgroup. Kernel documentation: cgroup-v2.rst (memory.events, memory.pressure),
+// cgroup-v1/memory.rst (memory.oom_control), accounting/psi.rst.
 #pragma once
 
 #include "base/fd.hpp"
@@ -11,16 +11,16 @@
 
 namespace stellwerk::knot {
 
-// The number after `oom_kill `; 0 where there is none (v1 before Linux 4.13).
+// The number after `oom_kill `, or 0 if it is missing (v1 before Linux 4.13).
 std::uint64_t parseOomKills(std::string_view text) noexcept;
 
 class MemoryEvents {
 public:
-  // The first of the cgroup folders that counts memory.
+  // Uses the first of the cgroup folders that has the memory controller.
   void open(const std::vector<std::string>& cgroups);
-  // Since open(): an instance keeps its cgroup over its restarts.
+  // Kills since open(), because an instance keeps its cgroup when it restarts.
   std::uint64_t oomKills() const noexcept;
-  // The `some` line of memory.pressure, without its end; empty where the kernel does not measure it.
+  // The `some` line of memory.pressure without its line end; empty if the kernel does not measure it.
   std::string_view pressure() noexcept;
 
 private:

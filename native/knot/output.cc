@@ -1,8 +1,13 @@
 #include "knot/output.hpp"
 
+#include "base/clock.hpp"
 #include "container/kernel.hpp"
+#include "knot/log.hpp"
+#include "knot/rotation.hpp"
 
-#include <cstdio>
+#include <algorithm>
+#include <cstring>
+#include <ctime>
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/fsuid.h>
@@ -12,11 +17,11 @@
 namespace stellwerk::knot {
 namespace {
 
-constexpr const char* kStep = "open output";
+constexpr const char* kOutputStep = "open output";
 constexpr int kAppend = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK;
 constexpr mode_t kMode = 0640;
 
-// The file system looks at these ids, and at no capability of ours, while it lives (setfsuid(2)).
+// Sets the ids that the file system checks (setfsuid(2)) for its lifetime, so that our capabilities do not apply.
 class AsOwner {
 public:
   explicit AsOwner(OutputOwner owner) noexcept {
@@ -39,7 +44,7 @@ void writeAll(int fd, std::string_view text) noexcept {
   while (!text.empty()) {
     const ssize_t written = write(fd, text.data(), text.size());
     if (written <= 0) {
-      return; // a full disk loses output; it must not stop the program
+      return; // a full disk loses output, but must not stop the program
     }
     text.remove_prefix(static_cast<std::size_t>(written));
   }
@@ -51,14 +56,14 @@ Result<Fd> Output::makePipe(OutputOwner owner) noexcept {
   owner_ = owner;
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) {
-    return Failure::of(kStep, "pipe2");
+    return Failure::of(kOutputStep, "pipe2");
   }
   pipe_.reset(ends[0]);
   Fd writing(ends[1]);
   fcntl(pipe_.get(), F_SETFL, O_NONBLOCK);
-  // Programs reopen it as /dev/stdout. An ordinary user's programs are of that user anyway.
+  // Programs may open it again as /dev/stdout. Without root, the program runs as this user and may open it anyway.
   if (geteuid() == 0 && fchown(writing.get(), owner.uid, owner.gid) != 0) {
-    return Failure::of(kStep, "fchown", "pipe");
+    return Failure::of(kOutputStep, "fchown", "pipe");
   }
   return writing;
 }
@@ -69,7 +74,7 @@ Result<Done> Output::openFile() noexcept {
   }
   Fd file(open(plan_.file.c_str(), kAppend | O_NOFOLLOW, kMode));
   if (!file) {
-    return Failure::of(kStep, "open", plan_.file.c_str());
+    return Failure::of(kOutputStep, "open", plan_.file.c_str());
   }
   file_ = std::move(file);
   return Done{};
@@ -83,7 +88,7 @@ Result<Done> Output::openInside(Fd root) noexcept {
   const AsOwner owner(owner_);
   Fd file(kernel::openat2(root_.get(), plan_.insideFile.c_str(), how));
   if (!file) {
-    return Failure::of(kStep, "openat2", plan_.insideFile.c_str());
+    return Failure::of(kOutputStep, "openat2", plan_.insideFile.c_str());
   }
   file_ = std::move(file);
   return Done{};
@@ -105,29 +110,52 @@ bool Output::take() noexcept {
   if (got <= 0) {
     return got < 0 && (errno == EAGAIN || errno == EINTR);
   }
+  remember({block, static_cast<std::size_t>(got)});
   append({block, static_cast<std::size_t>(got)});
   return true;
 }
 
 void Output::drain() noexcept {
-  // As much as a pipe holds; somebody who was handed the writing end could go on for ever.
+  // Reads at most what a pipe can hold, because another process may still have the writing end and never stop writing.
   for (int rounds = 0; pipe_ && rounds < 128; rounds++) {
     char block[8192];
     const ssize_t got = read(pipe_.get(), block, sizeof block);
     if (got <= 0) {
       return;
     }
+    remember({block, static_cast<std::size_t>(got)});
     append({block, static_cast<std::size_t>(got)});
   }
 }
 
+void Output::remember(std::string_view text) noexcept {
+  text = text.substr(text.size() - std::min(text.size(), tail_.size()));
+  const std::size_t kept = std::min(tailBytes_, tail_.size() - text.size());
+  memmove(tail_.data(), tail_.data() + tailBytes_ - kept, kept);
+  memcpy(tail_.data() + kept, text.data(), text.size());
+  tailBytes_ = kept + text.size();
+}
+
 void Output::append(std::string_view text) noexcept {
+  instance_.append(text);
+  store(text);
+}
+
+void Output::mark(const std::string& text) noexcept {
+  const std::string line = "----- " + text + " -----\n";
+  instance_.endLine();
+  instance_.append(line);
+  const TimeText time = timeText(static_cast<long long>(clockMs(CLOCK_REALTIME)));
+  store((midLine_ ? "\n" : "") + std::string(time.text) + ": " + line);
+}
+
+void Output::store(std::string_view text) noexcept {
   midLine_ = !text.ends_with('\n');
   if (plan_.copyToOwn) {
     writeAll(STDOUT_FILENO, text);
   }
   if (plan_.insideFile.empty() && !plan_.file.empty()) {
-    if (!file_ || wasReplaced()) {
+    if (!file_ || wasReplaced(file_.get(), plan_.file)) {
       reopen();
     }
     if (plan_.mostBytes > 0) {
@@ -140,7 +168,7 @@ void Output::append(std::string_view text) noexcept {
 }
 
 void Output::reopen() noexcept {
-  // The old file stays where the new one cannot be had.
+  // Keeps the old file if the new one cannot be opened.
   if (!plan_.insideFile.empty()) {
     if (root_) {
       (void)openInside(std::move(root_));
@@ -150,14 +178,8 @@ void Output::reopen() noexcept {
   (void)openFile();
 }
 
-bool Output::wasReplaced() const noexcept {
-  struct stat ours;
-  struct stat there;
-  return fstat(file_.get(), &ours) == 0 && (stat(plan_.file.c_str(), &there) != 0 || there.st_ino != ours.st_ino ||
-                                            there.st_dev != ours.st_dev);
-}
-
-// Several knots share a file: who holds its lock and still finds it in place renames it, the others follow.
+// Several knots may write to one file. The one that gets the lock and still finds the file in place renames it; the
+// others open the new one.
 void Output::rotate() noexcept {
   struct stat status;
   if (!file_ || fstat(file_.get(), &status) != 0 || !S_ISREG(status.st_mode) ||
@@ -167,17 +189,8 @@ void Output::rotate() noexcept {
   if (flock(file_.get(), LOCK_EX) != 0) {
     return;
   }
-  if (!wasReplaced()) {
-    char from[4128];
-    char to[4128];
-    for (unsigned number = plan_.files; number > 0; number--) {
-      snprintf(to, sizeof to, "%s.%u", plan_.file.c_str(), number);
-      snprintf(from, sizeof from, "%s.%u", plan_.file.c_str(), number - 1);
-      rename(number == 1 ? plan_.file.c_str() : from, to);
-    }
-    if (plan_.files == 0) {
-      unlink(plan_.file.c_str());
-    }
+  if (!wasReplaced(file_.get(), plan_.file)) {
+    moveAside(plan_.file, plan_.files);
   }
   reopen();
 }

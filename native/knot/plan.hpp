@@ -1,4 +1,4 @@
-// The plan that tree writes and a knot reads: words separated by NUL, in any order; repeated keys append.
+// The plan that tree writes and a knot reads: the words of container/spec_words.hpp and keys of its own.
 #pragma once
 
 #include "container/spec.hpp"
@@ -14,19 +14,19 @@ namespace stellwerk::knot {
 
 struct Plan {
   std::string name;     // SANDBOX/PROCESS.N, for messages
-  std::string stateDir; // where lock and status are
+  std::string stateDir; // folder of the lock and the status file
   std::string logFile; // empty: standard error
   Level logLevel = Level::warn;
   OutputPlan output;        // of the program, stdout and stderr together
   bool interactive = false; // the program gets the knot's own 0, 1 and 2 instead
   bool foreground = false;  // no session of its own, exit code as the program's
   std::string secretsFile;  // NAME=VALUE words, joined by NUL; removed once read
-  std::uint64_t killTimeoutMs = 5000; // lithos 2.4, kill-timeout
+  std::uint64_t killTimeoutMs = 5000; // between SIGTERM and SIGKILL
   std::vector<int> normalExitCodes;
   Spec spec;
 };
 
-// The plan, or what is wrong with it, naming the word.
+// The plan, or an error message that names the wrong word.
 std::variant<Plan, std::string> decodePlan(std::string_view bytes);
 
 } // namespace stellwerk::knot

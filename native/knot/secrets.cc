@@ -9,7 +9,7 @@
 namespace stellwerk::knot {
 namespace {
 
-constexpr const char* kStep = "read secrets";
+constexpr const char* kSecretsStep = "read secrets";
 
 } // namespace
 
@@ -17,15 +17,15 @@ Result<Done> takeSecrets(const std::string& path, std::vector<std::string>& env)
   const Fd file(open(path.c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW));
   struct stat status;
   if (!file || fstat(file.get(), &status) != 0) {
-    return Failure::of(kStep, "open", path.c_str());
+    return Failure::of(kSecretsStep, "open", path.c_str());
   }
   std::string text(static_cast<std::size_t>(status.st_size), '\0');
   if (pread(file.get(), text.data(), text.size(), 0) != status.st_size) {
-    return Failure::of(kStep, "read", path.c_str());
+    return Failure::of(kSecretsStep, "read", path.c_str());
   }
   const std::string nothing(text.size(), '\0');
   if (pwrite(file.get(), nothing.data(), nothing.size(), 0) < 0 || unlink(path.c_str()) != 0) {
-    return Failure::of(kStep, "unlink", path.c_str());
+    return Failure::of(kSecretsStep, "unlink", path.c_str());
   }
   std::string_view rest = text;
   while (!rest.empty()) {

@@ -1,4 +1,4 @@
-// Secrets on their way into the environment: a file that only this knot reads, and memory that is wiped.
+// Passes secrets to the program's environment through a file that only this knot reads, and wipes them from memory.
 #pragma once
 
 #include "base/failure.hpp"
@@ -8,7 +8,7 @@
 
 namespace stellwerk::knot {
 
-// Appends the NUL-separated assignments of the file to `env`; the file is overwritten and removed.
+// Appends the NUL-separated assignments of the file to `env`, then overwrites and removes the file.
 Result<Done> takeSecrets(const std::string& path, std::vector<std::string>& env);
 
 // Overwrites the last `count` entries.

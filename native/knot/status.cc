@@ -22,7 +22,7 @@ const char* nameOf(Phase phase) noexcept {
   return "";
 }
 
-// Length of the UTF-8 sequence at `text` (RFC 3629), 0 where it is none.
+// Length of the UTF-8 sequence at the start of `text` (RFC 3629); 0 if it is invalid.
 std::size_t sequenceAt(std::string_view text) noexcept {
   const auto byte = [&](std::size_t index) { return static_cast<unsigned char>(text[index]); };
   const unsigned first = byte(0);
@@ -130,7 +130,7 @@ std::uint64_t parseStartTime(std::string_view stat) noexcept {
   if (at == std::string_view::npos) {
     return 0;
   }
-  // Field 3 follows the first space; field 22 the twentieth.
+  // Field 3 follows the first space after the name, and field 22 the twentieth.
   for (int field = 2; field < 22; field++) {
     at = stat.find(' ', at + 1);
     if (at == std::string_view::npos) {
@@ -153,17 +153,31 @@ std::uint64_t startTimeOf(pid_t pid) noexcept {
   return got > 0 ? parseStartTime({text, static_cast<std::size_t>(got)}) : 0;
 }
 
-Result<Done> writeStatus(int stateDir, const Status& status) noexcept {
-  char buffer[kStatusBytes];
-  const std::string_view text = encodeStatus(status, buffer);
-  const Fd file(openat(stateDir, "status.tmp", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0644));
+namespace {
+
+// Writes NAME.tmp next to the file and renames it, so that a reader never sees a part.
+Result<Done> replaceFile(int dir, const char* name, std::string_view text, mode_t mode, const char* step) noexcept {
+  char temporary[64];
+  snprintf(temporary, sizeof temporary, "%s.tmp", name);
+  const Fd file(openat(dir, temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, mode));
   if (!file || write(file.get(), text.data(), text.size()) != static_cast<ssize_t>(text.size())) {
-    return Failure::of("write status", file ? "write" : "open", "status.tmp");
+    return Failure::of(step, file ? "write" : "open", temporary);
   }
-  if (renameat(stateDir, "status.tmp", stateDir, "status") != 0) {
-    return Failure::of("write status", "rename", "status");
+  if (renameat(dir, temporary, dir, name) != 0) {
+    return Failure::of(step, "rename", name);
   }
   return Done{};
+}
+
+} // namespace
+
+Result<Done> writeStatus(int stateDir, const Status& status) noexcept {
+  char buffer[kStatusBytes];
+  return replaceFile(stateDir, "status", encodeStatus(status, buffer), 0644, "write status");
+}
+
+Result<Done> writeLastOutput(int stateDir, std::string_view text) noexcept {
+  return replaceFile(stateDir, "last-output", text, 0600, "write last output");
 }
 
 } // namespace stellwerk::knot

@@ -1,8 +1,10 @@
 #include "knot/supervise.hpp"
 
+#include "base/clock.hpp"
 #include "base/failure_text.hpp"
 #include "container/channel.hpp"
 #include "container/ending.hpp"
+#include "container/identity.hpp"
 #include "container/kernel.hpp"
 #include "container/start.hpp"
 #include "knot/confine.hpp"
@@ -23,15 +25,6 @@
 namespace stellwerk::knot {
 namespace {
 
-constexpr std::uint64_t kMsPerSecond = 1000;
-constexpr long kNsPerMs = 1'000'000;
-
-std::uint64_t clockMs(clockid_t clock) noexcept {
-  timespec now;
-  clock_gettime(clock, &now);
-  return static_cast<std::uint64_t>(now.tv_sec) * kMsPerSecond + static_cast<std::uint64_t>(now.tv_nsec / kNsPerMs);
-}
-
 sigset_t watchedSignals() noexcept {
   sigset_t set;
   sigemptyset(&set);
@@ -42,15 +35,6 @@ sigset_t watchedSignals() noexcept {
 }
 
 std::string folderOf(const std::string& path) { return path.substr(0, path.rfind('/') + 1); }
-
-std::uint32_t outside(const std::vector<IdMapping>& map, std::uint32_t inside) noexcept {
-  for (const IdMapping& row : map) {
-    if (inside >= row.inside && inside - row.inside < row.count) {
-      return row.outside + (inside - row.inside);
-    }
-  }
-  return inside;
-}
 
 std::string describe(const Ending& ending) {
   return ending.signal ? "ended by signal " + std::to_string(*ending.signal)
@@ -114,6 +98,14 @@ private:
     }
   }
 
+  // Before save(): whoever reads of an end in the status finds the output of that run.
+  void saveOutput() {
+    if (auto done = writeLastOutput(stateDir_.get(), output_.tail()); !done) {
+      report(done.failure());
+    }
+    output_.forgetTail();
+  }
+
   int lock() {
     lock_.reset(openat(stateDir_.get(), "lock", O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));
     if (lock_ && flock(lock_.get(), LOCK_EX | LOCK_NB) == 0) {
@@ -125,13 +117,7 @@ private:
   }
 
   OutputOwner programOutside() const noexcept {
-    return {outside(plan_.spec.uidMap, plan_.spec.uid), outside(plan_.spec.gidMap, plan_.spec.gid)};
-  }
-
-  // A line between the program's own, so that a reader of the file knows where a run begins and ends.
-  void mark(const std::string& text) {
-    const TimeText time = timeText(static_cast<long long>(clockMs(CLOCK_REALTIME)));
-    output_.append(std::string(output_.midLine() ? "\n" : "") + time.text + ": ----- " + text + " -----\n");
+    return {outsideId(plan_.spec.uidMap, plan_.spec.uid), outsideId(plan_.spec.gidMap, plan_.spec.gid)};
   }
 
   Result<Started> startContainer() {
@@ -150,6 +136,9 @@ private:
       if (auto done = output_.openFile(); !done) {
         return done.failure();
       }
+      if (auto done = output_.openInstanceLog(); !done) {
+        report(done.failure()); // the output is stored in the file above as well
+      }
       auto pipe = output_.makePipe(programOutside());
       if (!pipe) {
         return pipe.failure();
@@ -157,7 +146,7 @@ private:
       writing = std::move(pipe).value();
       plan_.spec.stdio = {-1, writing.get(), writing.get()};
       if (!plan_.foreground) {
-        mark("Starting " + plan_.name);
+        output_.mark("Starting " + plan_.name);
       }
     }
     auto started = start(plan_.spec);
@@ -169,7 +158,7 @@ private:
     if (plan_.output.insideFile.empty() || plan_.interactive) {
       return Done{};
     }
-    // The init may be looked into by root only, the program by its own user.
+    // Only root may inspect the init; an ordinary user may inspect only the program.
     const pid_t pid = geteuid() == 0 ? container_.pid : container_.programPid;
     Fd root(open(("/proc/" + std::to_string(pid) + "/root").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
     if (!root) {
@@ -183,6 +172,7 @@ private:
                                .readable = {"/proc"},
                                .writableFolder = output_.insideFolder(),
                                .changesIds = !plan_.output.insideFile.empty()};
+    // The instance log is in a folder below that of the output file.
     for (const std::string& file : {plan_.logFile, plan_.output.file}) {
       if (!file.empty()) {
         confinement.writable.push_back(folderOf(file));
@@ -190,7 +180,7 @@ private:
     }
     const auto confined = confine(confinement);
     if (!confined) {
-      report(confined.failure()); // a second wall: the first one stands
+      report(confined.failure()); // only a second line of defence, so the container keeps running
     } else if (!confined.value()) {
       log_.say(Level::debug, "%s: this kernel has no Landlock", plan_.name.c_str());
     }
@@ -242,7 +232,7 @@ private:
         askToStop();
         break;
       case SIGINT:
-        // Of a terminal: the program got it as well. Its end is what was asked for.
+        // Sent by a terminal, so the program received it too. Its end is what the user asked for.
         stop_.interrupted = true;
         break;
       case SIGUSR1:
@@ -276,7 +266,7 @@ private:
     kernel::pidfdSendSignal(container_.pidfd.get(), SIGKILL);
   }
 
-  // What the init tells of the programs of one container.
+  // Handles the exits of the container's programs that the init reports.
   void takeEndings() {
     if (!inPlace()) {
       return;
@@ -304,7 +294,8 @@ private:
     }
     const std::string how = lastEnding_ ? describe(*lastEnding_) : "ended";
     log_.say(Level::error, "Process %s %s, started again in its container", plan_.name.c_str(), how.c_str());
-    mark("Process " + plan_.name + " " + how + ", started again");
+    output_.mark("Process " + plan_.name + " " + how + ", started again");
+    saveOutput();
     status_.restarts++;
     status_.pid = program.value();
     status_.startTime = startTimeOf(program.value());
@@ -317,6 +308,7 @@ private:
 
   int endUnstarted(const Failure& failure) {
     output_.drain();
+    saveOutput();
     report(failure);
     status_.phase = Phase::ended;
     status_.endedAtMs = clockMs(CLOCK_REALTIME);
@@ -327,6 +319,7 @@ private:
 
   int end(const Ending& ending) {
     output_.drain();
+    saveOutput();
     status_.phase = Phase::ended;
     status_.endedAtMs = clockMs(CLOCK_REALTIME);
     status_.exitCode = ending.exitCode;
@@ -351,7 +344,7 @@ private:
                              "s";
     log_.say(code == kStopped ? Level::info : Level::error, "%s", text.c_str());
     if (!plan_.foreground) {
-      mark(text);
+      output_.mark(text);
     }
   }
 

@@ -1,5 +1,5 @@
-// The life of one container: start it, keep its output, pass SIGTERM once, kill it when it takes too long, record how it
-// ended.
+// Supervises one container: starts it, stores its output, forwards SIGTERM once, kills it after a timeout, and records
+// how it ended.
 #pragma once
 
 #include "knot/plan.hpp"
@@ -7,14 +7,14 @@
 namespace stellwerk::knot {
 
 // Exit codes of the knot.
-inline constexpr int kStopped = 0; // ended by SIGTERM, or with a normal exit code
+inline constexpr int kStopped = 0; // ended by SIGTERM or with a normal exit code
 inline constexpr int kSetUpFailed = 1;
 inline constexpr int kAbnormal = 2;
 inline constexpr int kHadToBeKilled = 3;
 inline constexpr int kAlreadyRunning = 75;
 
-// With `foreground` the exit code is the program's own, 128 + N where signal N ended it, and 1 where it did not start.
-// Secrets are taken into the environment, and wiped from this process once the program has them.
+// With `foreground`, returns the program's exit code, 128 + N if signal N ended it, or 1 if it did not start. Adds the
+// secrets to the environment and wipes them from this process once the program has them.
 int supervise(Plan& plan);
 
 } // namespace stellwerk::knot

@@ -1,9 +1,13 @@
-// `vagga _network …` as a !BridgeCommand calls it. The supervisor of the test network decides and answers through an
-// abstract unix socket of the bridge's network (unix(7)); only `run` is done here, where the container's files are.
+// The program `vagga _network …` within a !BridgeCommand. It sends its arguments to the supervisor of the test network
+// through an abstract unix socket in the bridge's network (unix(7)). The supervisor decides and answers. Only `run` is
+// carried out here, because the container's files are visible only here.
 //
-// Request: the words, each closed by a zero byte; then the end of the stream. Answer: a line and, to its end, a text.
-//   exit CODE        the text is for stdout (code 0) or stderr
-//   enter IP SKIP    run what is left of the words after the first SKIP in the network and host name of that node
+// Request: the arguments, each followed by a NUL byte, until the end of the stream. Answer: one line, followed by a
+// text until the end of the stream.
+//
+// `exit CODE`: print the text to stdout (code 0) or stderr, and exit.
+//
+// `enter IP SKIP`: skip the first SKIP arguments, and run the rest with the network and host name of that node.
 #include "base/fd.hpp"
 
 #include <cerrno>
@@ -64,7 +68,7 @@ bool ask(int count, char** words, std::string& answer) {
   const Fd fd(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   sockaddr_un address = {.sun_family = AF_UNIX};
   memcpy(address.sun_path, kSocket.data(), kSocket.size());
-  // The name is as long as names can be, its zero bytes included.
+  // An abstract name has the full length of sun_path, including its NUL bytes.
   if (!fd || connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
     return false;
   }

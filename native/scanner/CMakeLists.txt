@@ -1,14 +1,15 @@
-# The scanner core: no Node-API here. addon.cc is built by node-gyp from the same sources (bindings.gyp).
+# The scanner library. It does not use Node-API; node-gyp builds addon*.cc from the same sources (bindings.gyp).
 file(GLOB scanner_sources CONFIGURE_DEPENDS *.cc)
-list(FILTER scanner_sources EXCLUDE REGEX "/addon(_objects)?\\.cc$")
+list(FILTER scanner_sources EXCLUDE REGEX "/addon[^/]*\\.cc$")
 add_library(scanner_core STATIC ${scanner_sources})
 target_link_libraries(scanner_core history)
 
 if(STELLWERK_TESTS)
-  file(GLOB scanner_tests CONFIGURE_DEPENDS test/*.cc)
-  if(scanner_tests)
-    add_executable(scanner_test ${scanner_tests})
-    target_link_libraries(scanner_test scanner_core GTest::gtest_main)
-    gtest_discover_tests(scanner_test)
-  endif()
+  add_unit_tests(scanner_core)
+endif()
+
+# Only the parsers: clang before 16 cannot compile lambdas that capture structured bindings, which other sources have.
+if(STELLWERK_FUZZ)
+  add_library(scanner_parsers STATIC cgroup_mounts.cc labels_json.cc meta.cc process_files.cc)
+  add_fuzzers(scanner_parsers)
 endif()

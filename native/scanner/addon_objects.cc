@@ -72,6 +72,8 @@ Napi::Object healthObject(Napi::Env env, Scan& scan) {
   set("filesRead", health.filesRead);
   set("clockAheadMs", health.clockAheadMs);
   set("scansAhead", health.scansAhead);
+  set("clockSteps", health.clockSteps);
+  set("clockMovedMs", health.clockMovedMs);
   auto rejected = Napi::Object::New(env);
   for (const auto& [reason, rejection] : scan.notes().rejected()) {
     auto entry = Napi::Object::New(env);
@@ -98,7 +100,7 @@ Napi::Object healthObject(Napi::Env env, Scan& scan) {
 
 namespace {
 
-// On a thread of the pool: of a large process it takes a while.
+// Runs on a thread of the pool, because it takes long for a large process.
 class ReadingPss final : public Napi::AsyncWorker {
 public:
   ReadingPss(Napi::Env env, std::string procRoot, std::uint32_t pid)

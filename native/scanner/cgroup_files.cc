@@ -37,7 +37,7 @@ constexpr F kPsiIo[] = {{"some", "psi.io.some.total", C}, {"full", "psi.io.full.
 constexpr F kPsiIrq[] = {{"some", "psi.irq.some.total", C}, {"full", "psi.irq.full.total", C}};
 
 constexpr CgroupFile kV2[] = {
-    // cpu.stat is there even where the controller is not enabled.
+    // cpu.stat exists even if the cpu controller is not enabled.
     {"", "cpu.stat", CgroupFormat::Pairs, kCpuStat},
     {"cpu", "cpu.max", CgroupFormat::CpuMax, kCpuMax},
     {"cpu", "cpu.weight", CgroupFormat::Number, kCpuWeight},
@@ -67,7 +67,7 @@ constexpr F kCpuStatV1[] = {{"nr_periods", "cgroup.cpu.periods", C},
                             {"throttled_time", "cgroup.cpu.throttled_time", C, 1, 1000}};
 constexpr F kQuotaV1[] = {{"", "cgroup.cpu.quota", I}};
 constexpr F kPeriodV1[] = {{"", "cgroup.cpu.period", I}};
-// Memory and swap together (memory.rst 2.4).
+// Memory plus swap (memory.rst 2.4).
 constexpr F kMemsw[] = {{"", "", I, 1, 1, CgroupPart::MemoryAndSwap}};
 constexpr F kMemswMax[] = {{"", "", I, 1, 1, CgroupPart::MemoryAndSwapMax}};
 constexpr F kFailures[] = {{"", "cgroup.memory.events.max", C}};

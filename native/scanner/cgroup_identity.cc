@@ -17,7 +17,7 @@ struct Container {
   std::string_view runtime;
 };
 
-// `RUNTIME-ID`, as the systemd drivers name their scopes; `libpod-conmon-ID` and `crio-conmon-ID` are the monitors.
+// `RUNTIME-ID`, the scope names of the systemd drivers; `libpod-conmon-ID` and `crio-conmon-ID` are monitor processes.
 Container ofPrefixed(std::string_view stem) noexcept {
   constexpr std::pair<std::string_view, std::string_view> kPrefixes[] = {
       {"docker-", "docker"},  {"cri-containerd-", "containerd"}, {"nerdctl-", "containerd"},
@@ -31,8 +31,8 @@ Container ofPrefixed(std::string_view stem) noexcept {
   return {};
 }
 
-// A bare id, as the cgroupfs drivers name their groups, tells its runtime by what is above it. Below a pod of Kubernetes it
-// is containerd's: cri-o puts its name before it there, and docker is no runtime of Kubernetes any more.
+// The cgroupfs drivers name groups by a bare id, so the runtime follows from the parent group. In a Kubernetes pod it
+// is containerd: cri-o adds its name as a prefix, and Kubernetes no longer supports docker.
 std::string_view runtimeAbove(std::string_view parent, bool inPod) noexcept {
   if (parent == "docker") {
     return "docker";
@@ -44,12 +44,12 @@ std::string_view runtimeAbove(std::string_view parent, bool inPod) noexcept {
   return inPod || parent == "k8s.io" || parent == "default" || parent == "moby" ? "containerd" : "";
 }
 
-// Groups of machines and sandboxes that have names, not ids.
+// Machines and sandboxes whose groups have names instead of ids.
 std::string_view runtimeOf(std::string_view component, std::string_view stem, std::string_view parent) noexcept {
   if (stem.starts_with("systemd-nspawn@")) {
     return "systemd-nspawn";
   }
-  // machined registers virtual machines as well, by the name of their driver.
+  // machined also registers virtual machines, whose names begin with the name of their driver.
   if (component.starts_with("machine-") && component.ends_with(".scope")) {
     if (component.starts_with("machine-qemu")) {
       return "libvirt";
@@ -72,7 +72,7 @@ CgroupIdentity cgroupIdentity(std::string_view path) {
   }
   std::string_view parent;
   bool inPod = false;
-  // The innermost container counts; groups that it makes itself are still it.
+  // The innermost container counts. Groups that it creates itself belong to it.
   while (!path.empty()) {
     const std::size_t slash = path.find('/');
     const std::string_view component = path.substr(0, slash);

@@ -1,4 +1,4 @@
-// What a cgroup is called in metrics, and which container of which runtime it is.
+// Derives from a cgroup's path its name in metrics, and its container and container runtime.
 #pragma once
 
 #include "scanner/series_table.hpp"
@@ -10,8 +10,8 @@
 namespace stellwerk {
 
 struct CgroupIdentity {
-  std::string name;      // cgroup_name.hpp; never empty
-  std::string container; // the first 12 digits of its id, as docker shows it; empty: none
+  std::string name;      // see cgroup_name.hpp; never empty
+  std::string container; // the first 12 digits of the container id, as docker shows it; empty: none
   std::string runtime;   // docker, containerd, cri-o, podman, systemd-nspawn, lxc, lithos; empty: not known
 
   bool operator==(const CgroupIdentity&) const = default;
@@ -27,7 +27,8 @@ struct CgroupIdentity {
   }
 };
 
-// Of a path below the hierarchy's root. Its name is empty for the root, skipped groups and those outside.
+// `path` is relative to the root of the hierarchy. The name is empty for the root, for skipped groups and for groups
+// outside.
 CgroupIdentity cgroupIdentity(std::string_view path);
 
 } // namespace stellwerk

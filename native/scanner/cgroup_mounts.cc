@@ -8,7 +8,7 @@ namespace stellwerk {
 
 namespace {
 
-// Mountinfo writes blanks and backslashes as three octal digits.
+// mountinfo encodes blanks and backslashes as three octal digits.
 std::string unescape(std::string_view text) {
   std::string plain;
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -33,11 +33,11 @@ bool isController(std::string_view option) noexcept {
   return option.starts_with("name=");
 }
 
-bool has(const CgroupMount& mount, std::string_view controller) noexcept {
-  return std::find(mount.controllers.begin(), mount.controllers.end(), controller) != mount.controllers.end();
-}
-
 } // namespace
+
+bool CgroupMount::has(std::string_view controller) const noexcept {
+  return std::find(controllers.begin(), controllers.end(), controller) != controllers.end();
+}
 
 std::vector<CgroupMount> parseCgroupMounts(std::string_view mountinfo, const std::string& sysRoot) {
   std::vector<CgroupMount> mounts;
@@ -74,7 +74,7 @@ std::vector<CgroupMount> parseCgroupMounts(std::string_view mountinfo, const std
         mount.controllers.emplace_back(option);
       }
     }
-    // Bind mounts show a hierarchy again: the first is it.
+    // Bind mounts list a hierarchy again; only the first entry is used.
     bool known = std::any_of(mounts.begin(), mounts.end(), [&](const CgroupMount& other) {
       return other.unified == mount.unified && (mount.unified || other.controllers == mount.controllers);
     });
@@ -89,11 +89,11 @@ const CgroupMount* namingHierarchy(const std::vector<CgroupMount>& mounts) noexc
   const CgroupMount* best = nullptr;
   int bestRank = -1;
   for (const CgroupMount& mount : mounts) {
-    // A v2 tree that has got only, say, hugetlb is not where services are put.
-    bool used = has(mount, "cpu") || has(mount, "memory") || has(mount, "pids");
+    // A v2 hierarchy with only, for example, hugetlb does not contain the services.
+    bool used = mount.has("cpu") || mount.has("memory") || mount.has("pids");
     int rank = mount.unified ? (used ? 4 : 0)
-               : has(mount, "name=systemd") ? 3
-               : has(mount, "pids")         ? 2
+               : mount.has("name=systemd") ? 3
+               : mount.has("pids")         ? 2
                                             : 1;
     if (rank > bestRank) {
       best = &mount;
@@ -106,7 +106,7 @@ const CgroupMount* namingHierarchy(const std::vector<CgroupMount>& mounts) noexc
 std::optional<std::string_view> cgroupPathOf(std::string_view text, const CgroupMount& mount) noexcept {
   Cursor cursor(text);
   while (!cursor.done()) {
-    // ID:CONTROLLERS:PATH; the path may have colons.
+    // ID:CONTROLLERS:PATH; the path may contain colons.
     std::string_view line = cursor.line();
     std::size_t first = line.find(':');
     std::size_t second = first == std::string_view::npos ? first : line.find(':', first + 1);
@@ -117,7 +117,7 @@ std::optional<std::string_view> cgroupPathOf(std::string_view text, const Cgroup
     bool match = mount.unified && controllers.empty() && line.starts_with("0:");
     while (!mount.unified && !match && !controllers.empty()) {
       std::size_t comma = controllers.find(',');
-      match = has(mount, controllers.substr(0, comma));
+      match = mount.has(controllers.substr(0, comma));
       controllers.remove_prefix(comma == std::string_view::npos ? controllers.size() : comma + 1);
     }
     if (!match) {
@@ -131,7 +131,7 @@ std::optional<std::string_view> cgroupPathOf(std::string_view text, const Cgroup
     if (mount.root == "/") {
       return path;
     }
-    // What is not below the visible root has no name here.
+    // Processes outside the visible root have no name here.
     const std::string_view root = mount.root;
     if (!path.starts_with(root) || (path.size() > root.size() && path[root.size()] != '/')) {
       return std::nullopt;

@@ -1,4 +1,4 @@
-// Where the cgroup hierarchies are: cgroups(7), proc_pid_mountinfo(5).
+// Finds the mounted cgroup hierarchies: cgroups(7), proc_pid_mountinfo(5).
 #pragma once
 
 #include <optional>
@@ -10,19 +10,21 @@ namespace stellwerk {
 
 struct CgroupMount {
   bool unified = false;                 // v2
-  std::vector<std::string> controllers; // v1: "memory", "cpuacct", "name=systemd"; v2: what cgroup.controllers lists
+  std::vector<std::string> controllers; // v1: "memory", "cpuacct", "name=systemd"; v2: from cgroup.controllers
   std::string path;                     // below sysRoot
-  std::string root;                     // the part of the hierarchy that is visible here, "/" outside of containers
+  std::string root;                     // the visible part of the hierarchy; "/" outside containers
+
+  bool has(std::string_view controller) const noexcept;
 };
 
-// Of v2 the controllers are left empty: they stand in its cgroup.controllers.
-// The text of mountinfo; a mount point below /sys is looked for below sysRoot. One entry per hierarchy.
+// Parses the text of mountinfo. Paths below /sys are changed to paths below sysRoot. Returns one entry for each
+// hierarchy. For v2 the controllers are empty, because they are listed in its cgroup.controllers.
 std::vector<CgroupMount> parseCgroupMounts(std::string_view mountinfo, const std::string& sysRoot);
 
-// The hierarchy that names processes: v2 if it has cpu, memory or pids, else v1 name=systemd, else what there is.
+// The hierarchy that names processes: v2 if it has cpu, memory or pids; else v1 name=systemd; else any other.
 const CgroupMount* namingHierarchy(const std::vector<CgroupMount>& mounts) noexcept;
 
-// The path of a process in that hierarchy, from the text of /proc/PID/cgroup, relative to the visible root.
+// The path of a process in that hierarchy, relative to the visible root, from the text of /proc/PID/cgroup.
 std::optional<std::string_view> cgroupPathOf(std::string_view text, const CgroupMount& mount) noexcept;
 
 } // namespace stellwerk

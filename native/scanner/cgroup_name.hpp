@@ -1,4 +1,4 @@
-// A cgroup's name in metrics: systemd.unit(5) suffixes cut, path components joined by dots.
+// The name of a cgroup in metrics: path components without the suffixes of systemd.unit(5), joined by dots.
 #pragma once
 
 #include <string>
@@ -15,14 +15,14 @@ inline std::string_view cgroupStem(std::string_view component) noexcept {
   return component;
 }
 
-// Groups that say nothing about a service: mount and swap units, and login sessions, which make endless new names.
-// `topLevel`: directly below the hierarchy's root.
+// Skips groups that do not describe a service: mount and swap units, and login sessions, whose names never repeat.
+// `topLevel`: the group is directly below the root of the hierarchy.
 inline bool cgroupSkipped(std::string_view component, bool topLevel) noexcept {
   return component.ends_with(".swap") || component.ends_with(".mount") ||
          (topLevel && (component == "user" || component == "user.slice"));
 }
 
-// `system.slice/nscd.service` → `system.nscd`; empty for the root, skipped groups and those outside.
+// `system.slice/nscd.service` → `system.nscd`; empty for the root, for skipped groups and for groups outside.
 inline std::string cgroupName(std::string_view path) {
   std::string name;
   bool topLevel = true;
@@ -33,7 +33,7 @@ inline std::string cgroupName(std::string_view path) {
     if (component.empty()) {
       continue;
     }
-    // `/../other`: outside of our cgroup namespace (cgroup_namespaces(7)).
+    // `/../other` is outside our cgroup namespace (cgroup_namespaces(7)).
     if (component == ".." || cgroupSkipped(component, topLevel)) {
       return {};
     }

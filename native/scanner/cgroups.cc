@@ -14,19 +14,15 @@
 namespace stellwerk {
 namespace {
 
-// Groups come with services, not with requests: looking for new ones at each scan would cost more than their numbers.
-constexpr std::uint64_t kScansBetweenLooks = 5;
-// Where the kernel counts them, a look is due when the count has changed; one that came as another went is met by this.
+// Services rarely start, so looking for new groups at each scan would cost more than reading their numbers.
+constexpr std::uint64_t kScansBetweenGroupLooks = 5;
+// If the kernel counts the groups, a search is needed only after the count has changed. This interval covers a group
+// that replaced another one.
 constexpr std::uint64_t kScansBetweenCountedLooks = 30;
 constexpr std::size_t kMostGroups = 10'000;
 constexpr unsigned kDeepest = 16;
-// v1 writes "no limit" as the largest multiple of the page size.
+// v1 reports "no limit" as the largest multiple of the page size.
 constexpr std::uint64_t kNoLimit = std::uint64_t{1} << 62;
-
-bool has(const CgroupMount& mount, std::string_view controller) {
-  return controller.empty() ||
-         std::find(mount.controllers.begin(), mount.controllers.end(), controller) != mount.controllers.end();
-}
 
 } // namespace
 
@@ -35,13 +31,13 @@ Cgroups::Cgroups(std::vector<CgroupMount> mounts, const std::string& procRoot, b
   const CgroupMount* naming = namingHierarchy(mounts);
   bool v1 = false;
   for (CgroupMount& mount : mounts) {
-    // Beside a v1 tree that names the processes, a v2 tree without controllers has nothing to add.
+    // A v2 hierarchy without controllers adds nothing if v1 names the processes.
     if (mount.unified && &mount != naming && mount.controllers.empty()) {
       continue;
     }
     Hierarchy hierarchy;
     for (const CgroupFile& file : mount.unified ? cgroupFilesV2() : cgroupFilesV1()) {
-      if (has(mount, file.controller)) {
+      if (file.controller.empty() || mount.has(file.controller)) {
         hierarchy.files.push_back(&file);
       }
     }
@@ -75,7 +71,7 @@ void Cgroups::collect(ScanContext& context) {
       refused = refused || file.absent == EACCES || file.absent == EPERM;
     }
     refused_ += refused ? 1 : 0;
-    // The two were read one after the other: the larger may be the older.
+    // The two files are read one after the other, so the part may exceed the whole.
     const auto difference = [&](CgroupPart whole, CgroupPart part, Slot& slot) {
       const auto& from = parts[static_cast<std::size_t>(whole)];
       const auto& less = parts[static_cast<std::size_t>(part)];
@@ -100,7 +96,7 @@ bool Cgroups::mayHaveChanged(ScanContext& context) {
       due_ = true;
     }
   }
-  return due_ || context.scan >= lookedAt_ + (counted ? kScansBetweenCountedLooks : kScansBetweenLooks);
+  return due_ || context.scan >= lookedAt_ + (counted ? kScansBetweenCountedLooks : kScansBetweenGroupLooks);
 }
 
 void Cgroups::look(ScanContext& context) {
@@ -119,7 +115,7 @@ void Cgroups::look(ScanContext& context) {
     names_.insert(entry->second.identity.name);
     ++entry;
   }
-  // Names of groups that are long gone need not be kept.
+  // Limits the set, because names of removed groups are not needed.
   constexpr std::size_t kMostMet = 1000;
   if (met_.size() > kMostMet) {
     met_.clear();
@@ -188,115 +184,140 @@ void Cgroups::read(ScanContext& context, Group& group, File& file, Parts& parts)
   std::string_view text;
   bool there = file.kept.read(context.reader, AT_FDCWD, file.path.c_str(), text);
   if (!there && errno == ENODEV) {
-    // The group is gone. One of the same name may have come.
+    // The group was removed. A new one may have the same name.
     due_ = true;
     there = file.kept.read(context.reader, AT_FDCWD, file.path.c_str(), text);
   }
   if (!there) {
-    file.absent = errno; // not enabled here, or not for us
+    file.absent = errno; // not enabled in this group, or not readable
     return;
   }
-  const CgroupFile& what = *file.what;
-  auto slotOf = [](const CgroupField& field) {
-    return Slot{std::string(field.metric), {}, field.kind, field.multiply, field.divide, field.part};
-  };
-  auto listed = [&](std::string_view name) -> Slot {
-    for (const CgroupField& field : what.fields) {
-      if (field.name == name) {
-        return slotOf(field);
-      }
-    }
-    return {};
-  };
   file.slots.restart();
-  Cursor cursor(text);
-  switch (what.format) {
+  const Reading reading{context, group, file, parts};
+  switch (file.what->format) {
   case CgroupFormat::Number:
   case CgroupFormat::CpuMax:
-    for (const CgroupField& field : what.fields) {
-      std::uint64_t value = 0;
-      if (!parseUnsigned(cursor.word(), value) && what.format == CgroupFormat::Number) {
-        return; // "max", or -1
-      }
-      if (value == 0 && what.format == CgroupFormat::CpuMax) {
-        continue;
-      }
-      if (value >= kNoLimit) {
-        return;
-      }
-      put(context, group, file.slots.next(field.metric, [&](std::string_view) { return slotOf(field); }), value);
-      parts[static_cast<std::size_t>(field.part)] = value;
-    }
-    return;
+    return readNumbers(reading, text);
   case CgroupFormat::Pairs:
   case CgroupFormat::MemoryStat:
   case CgroupFormat::MemoryStatV1:
-    while (!cursor.done()) {
-      Cursor line(cursor.line());
-      const std::string_view name = line.word();
-      std::uint64_t value = 0;
-      if (!parseUnsigned(line.word(), value)) {
-        continue;
-      }
-      Slot& slot = file.slots.next(name, [&](std::string_view word) -> Slot {
-        if (what.format == CgroupFormat::Pairs) {
-          return listed(word);
-        }
-        const MemoryField field = memoryField(word, what.format == CgroupFormat::MemoryStatV1);
-        const CgroupPart part = field.name == "inactive_file" ? CgroupPart::InactiveFile : CgroupPart::None;
-        return field.name.empty() ? Slot{}
-                                  : Slot{"cgroup.memory.stat." + std::string(field.name), {}, field.kind, 1, 1, part};
-      });
-      put(context, group, slot, value);
-      parts[static_cast<std::size_t>(slot.part)] = value;
-    }
-    return;
+    return readPairs(reading, text);
   case CgroupFormat::IoStat:
   case CgroupFormat::Blkio:
-    while (!cursor.done()) {
-      Cursor line(cursor.line());
-      const std::string_view device = line.word();
-      if (device.find(':') == std::string_view::npos) {
-        continue; // "Total 0"
-      }
-      for (std::string_view word = line.word(); !word.empty(); word = line.word()) {
-        const std::size_t equals = word.find('=');
-        std::string_view field = word.substr(0, equals);
-        std::uint64_t value = 0;
-        if (!parseUnsigned(equals == std::string_view::npos ? line.word() : word.substr(equals + 1), value)) {
-          continue;
-        }
-        scratch_.assign(device).append(" ").append(field);
-        Slot& slot = file.slots.next(scratch_, [&](std::string_view) {
-          Slot made = listed(field);
-          made.device = made.metric.empty() ? "" : deviceName(device, context.sysRoot);
-          return made;
-        });
-        put(context, group, slot, value);
-      }
-    }
-    return;
-  case CgroupFormat::Pressure: {
-    const PressureFile parsed = parsePressure(text, pressureAverages_);
-    for (const CgroupField& field : what.fields) {
-      const PressureLine& line = field.name == "some" ? parsed.some : parsed.full;
-      if (line.total) {
-        put(context, group, file.slots.next(field.name, [&](std::string_view) { return slotOf(field); }), *line.total);
-      }
-      for (std::size_t i = 0; i < 3; ++i) {
-        if (!line.averages[i]) {
-          continue;
-        }
-        scratch_.assign(field.name).append(" ").append(kPressureAverages[i]);
-        Slot& slot = file.slots.next(scratch_, [&](std::string_view) {
-          const std::string_view prefix = field.metric.substr(0, field.metric.rfind('.') + 1);
-          return Slot{std::string(prefix) + kPressureAverages[i], {}, Kind::Float};
-        });
-        put(context, group, slot, std::bit_cast<std::uint64_t>(*line.averages[i]));
-      }
-    }
-    return;
+    return readDevices(reading, text);
+  case CgroupFormat::Pressure:
+    return readPressure(reading, text);
   }
+}
+
+Cgroups::Slot Cgroups::slotOf(const CgroupField& field) {
+  return {std::string(field.metric), {}, field.kind, field.multiply, field.divide, field.part};
+}
+
+// Empty if the file's metrics do not include this name.
+Cgroups::Slot Cgroups::slotNamed(const CgroupFile& what, std::string_view name) {
+  for (const CgroupField& field : what.fields) {
+    if (field.name == name) {
+      return slotOf(field);
+    }
+  }
+  return {};
+}
+
+// One value per field, in a fixed order.
+void Cgroups::readNumbers(const Reading& reading, std::string_view text) {
+  const auto& [context, group, file, parts] = reading;
+  const CgroupFile& what = *file.what;
+  Cursor cursor(text);
+  for (const CgroupField& field : what.fields) {
+    std::uint64_t value = 0;
+    if (!parseUnsigned(cursor.word(), value) && what.format == CgroupFormat::Number) {
+      return; // "max", or -1
+    }
+    if (value == 0 && what.format == CgroupFormat::CpuMax) {
+      continue;
+    }
+    if (value >= kNoLimit) {
+      return;
+    }
+    put(context, group, file.slots.next(field.metric, [&](std::string_view) { return slotOf(field); }), value);
+    parts[static_cast<std::size_t>(field.part)] = value;
+  }
+}
+
+// Lines of a name and a value.
+void Cgroups::readPairs(const Reading& reading, std::string_view text) {
+  const auto& [context, group, file, parts] = reading;
+  const CgroupFile& what = *file.what;
+  Cursor cursor(text);
+  while (!cursor.done()) {
+    Cursor line(cursor.line());
+    const std::string_view name = line.word();
+    std::uint64_t value = 0;
+    if (!parseUnsigned(line.word(), value)) {
+      continue;
+    }
+    Slot& slot = file.slots.next(name, [&what](std::string_view word) -> Slot {
+      if (what.format == CgroupFormat::Pairs) {
+        return slotNamed(what, word);
+      }
+      const MemoryField field = memoryField(word, what.format == CgroupFormat::MemoryStatV1);
+      const CgroupPart part = field.name == "inactive_file" ? CgroupPart::InactiveFile : CgroupPart::None;
+      return field.name.empty() ? Slot{}
+                                : Slot{"cgroup.memory.stat." + std::string(field.name), {}, field.kind, 1, 1, part};
+    });
+    put(context, group, slot, value);
+    parts[static_cast<std::size_t>(slot.part)] = value;
+  }
+}
+
+// Lines of a device and its values: "8:0 rbytes=1 wbytes=2" (v2) or "8:0 Read 1" (v1).
+void Cgroups::readDevices(const Reading& reading, std::string_view text) {
+  const auto& [context, group, file, parts] = reading;
+  Cursor cursor(text);
+  while (!cursor.done()) {
+    Cursor line(cursor.line());
+    const std::string_view device = line.word();
+    if (device.find(':') == std::string_view::npos) {
+      continue; // "Total 0"
+    }
+    for (std::string_view word = line.word(); !word.empty(); word = line.word()) {
+      const std::size_t equals = word.find('=');
+      const std::string_view field = word.substr(0, equals);
+      std::uint64_t value = 0;
+      if (!parseUnsigned(equals == std::string_view::npos ? line.word() : word.substr(equals + 1), value)) {
+        continue;
+      }
+      scratch_.assign(device).append(" ").append(field);
+      Slot& slot = file.slots.next(scratch_, [&, &what = *file.what, &sysRoot = context.sysRoot](std::string_view) {
+        Slot made = slotNamed(what, field);
+        made.device = made.metric.empty() ? "" : deviceName(device, sysRoot);
+        return made;
+      });
+      put(context, group, slot, value);
+    }
+  }
+}
+
+void Cgroups::readPressure(const Reading& reading, std::string_view text) {
+  const auto& [context, group, file, parts] = reading;
+  const PressureFile parsed = parsePressure(text, pressureAverages_);
+  for (const CgroupField& field : file.what->fields) {
+    const PressureLine& line = field.name == "some" ? parsed.some : parsed.full;
+    if (line.total) {
+      put(context, group, file.slots.next(field.name, [&](std::string_view) { return slotOf(field); }), *line.total);
+    }
+    for (std::size_t i = 0; i < 3; ++i) {
+      if (!line.averages[i]) {
+        continue;
+      }
+      scratch_.assign(field.name).append(" ").append(kPressureAverages[i]);
+      Slot& slot = file.slots.next(scratch_, [&](std::string_view) {
+        const std::string_view prefix = field.metric.substr(0, field.metric.rfind('.') + 1);
+        return Slot{std::string(prefix) + kPressureAverages[i], {}, Kind::Float};
+      });
+      put(context, group, slot, std::bit_cast<std::uint64_t>(*line.averages[i]));
+    }
   }
 }
 

@@ -1,4 +1,4 @@
-// What every collector is: one kernel document, read once a scan into the series table.
+// The interface of all collectors. Each reads one kernel file per scan into the table of series.
 #pragma once
 
 #include "scanner/kept_file.hpp"
@@ -18,14 +18,13 @@ struct ScanContext {
   const std::string& procRoot;
   const std::string& sysRoot;
   std::uint64_t scan;      // counts from 1
-  std::int64_t timestamp;  // ms since the epoch
+  std::int64_t nowMs;      // on the boot clock, which nobody sets
 };
 
 class Collector {
 public:
   virtual ~Collector() = default;
-  virtual const char* name() const noexcept = 0;
-  // A missing file or field loses only its own numbers.
+  // If a file or field is missing, only its own metrics are missing.
   virtual void collect(ScanContext& context) = 0;
 };
 

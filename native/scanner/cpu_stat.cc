@@ -1,4 +1,4 @@
-// /proc/stat: proc_stat(5). Processor time in clock ticks, of all processors and of each.
+// /proc/stat: proc_stat(5). Processor time in clock ticks, in total and for each processor.
 #include "base/number.hpp"
 #include "scanner/collector.hpp"
 
@@ -8,11 +8,16 @@
 namespace stellwerk {
 namespace {
 
-constexpr std::array<const char*, 10> kFields = {"user", "nice",    "system", "idle",  "iowait",
+constexpr std::array<const char*, 10> kCpuFields = {"user", "nice",    "system", "idle",  "iowait",
                                                  "irq",  "softirq", "steal",  "guest", "guest_nice"};
-// Above it one series per field and processor would be most of a host's series: those who want them ask for them.
+// With more processors, the series for each processor would be most of a host's series, so they must be enabled
+// explicitly.
 constexpr std::size_t kMostUnasked = 64;
-// More than Linux runs on (NR_CPUS).
+// The kernel computes some of these times from several clocks, so that they may step back a little (proc_stat(5), iowait).
+// Readers would take that for a restart of the counter and see its whole value as growth. A larger step is one.
+constexpr std::uint64_t kMostStepBack = 3'000; // half a minute
+
+// More than Linux supports (NR_CPUS).
 constexpr std::uint64_t kMostProcessors = 16'384;
 
 std::size_t processorsIn(std::string_view text) noexcept {
@@ -26,7 +31,6 @@ std::size_t processorsIn(std::string_view text) noexcept {
 class CpuStat final : public Collector {
 public:
   CpuStat(const std::string& procRoot, bool each) : path_(procRoot + "/stat"), askedForEach_(each) {}
-  const char* name() const noexcept override { return "stat"; }
 
   void collect(ScanContext& context) override {
     std::string_view text;
@@ -61,32 +65,40 @@ public:
   }
 
 private:
-  using Refs = std::array<SeriesRef, kFields.size()>;
+  struct Times {
+    std::array<SeriesRef, kCpuFields.size()> refs;
+    std::array<std::uint64_t, kCpuFields.size()> highest{};
+  };
 
-  static void ticks(ScanContext& context, Cursor& line, std::string_view processor, Refs& refs) {
-    for (std::size_t i = 0; i < kFields.size(); ++i) {
+  static void ticks(ScanContext& context, Cursor& line, std::string_view processor, Times& times) {
+    for (std::size_t i = 0; i < kCpuFields.size(); ++i) {
       std::uint64_t value = 0;
       line.skipSpaces();
       if (!line.readUnsigned(value)) {
         return;
       }
-      if (!context.series.live(refs[i])) {
-        std::string metric = std::string("cpu.") + kFields[i];
+      std::uint64_t& highest = times.highest[i];
+      if (value >= highest || highest - value > kMostStepBack) {
+        highest = value;
+      }
+      SeriesRef& ref = times.refs[i];
+      if (!context.series.live(ref)) {
+        std::string metric = std::string("cpu.") + kCpuFields[i];
         std::vector<Label> labels{{"metric", metric}};
         if (!processor.empty()) {
           labels.emplace_back("cpu", processor);
         }
-        refs[i] = context.series.intern(labels, Kind::Counter);
+        ref = context.series.intern(labels, Kind::Counter);
       }
-      context.series.set(refs[i], value);
+      context.series.set(ref, highest);
     }
   }
 
   std::string path_;
   bool askedForEach_;
   KeptFile file_;
-  Refs all_;
-  std::vector<Refs> each_;
+  Times all_;
+  std::vector<Times> each_;
   std::pair<std::string_view, NamedSeries> totals_[5] = {
       {"ctxt", {"cpu.ctxt", Kind::Counter}},
       {"processes", {"cpu.forks", Kind::Counter}},

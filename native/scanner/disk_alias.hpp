@@ -1,4 +1,4 @@
-// A name by which people know a disk whose kernel name says nothing: /sys/class/block, Documentation/ABI/stable/sysfs-block.
+// Finds a readable name for a disk with a generic kernel name: /sys/class/block, Documentation/ABI/stable/sysfs-block.
 #pragma once
 
 #include "scanner/sysfs_attribute.hpp"
@@ -8,8 +8,8 @@
 
 namespace stellwerk {
 
-// Of a device-mapper device the name in /dev/mapper; of an NVMe disk MODEL_SERIAL, and of its partition -partN behind, as
-// udev names them in /dev/disk/by-id. Empty: none.
+// For a device-mapper device, its name in /dev/mapper. For an NVMe disk MODEL_SERIAL, and for its partitions with the
+// suffix -partN, as in /dev/disk/by-id. Empty if there is none.
 inline std::string diskAlias(Reader& reader, const std::string& sysRoot, std::string_view device) {
   const std::string folder = sysRoot + "/class/block/" + std::string(device);
   if (device.starts_with("dm-")) {

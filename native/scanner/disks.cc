@@ -1,4 +1,4 @@
-// /proc/diskstats: Documentation/admin-guide/iostats.rst. Sectors are of 512 bytes, times in ms.
+// /proc/diskstats: Documentation/admin-guide/iostats.rst. A sector has 512 bytes; times are in ms.
 #include "base/number.hpp"
 #include "scanner/collector.hpp"
 #include "scanner/disk_alias.hpp"
@@ -10,7 +10,7 @@
 namespace stellwerk {
 namespace {
 
-constexpr std::uint64_t kScansBetweenLooks = 30;
+constexpr std::uint64_t kScansBetweenDiskLooks = 30;
 
 struct Field {
   const char* metric;
@@ -18,7 +18,7 @@ struct Field {
   std::uint64_t times = 1;
 };
 
-constexpr std::array<Field, 17> kFields = {{
+constexpr std::array<Field, 17> kDiskFields = {{
     {"disk.read.ops"},      {"disk.read.merges"},     {"disk.read.bytes", Kind::Counter, 512},
     {"disk.read.time"},     {"disk.write.ops"},       {"disk.write.merges"},
     {"disk.write.bytes", Kind::Counter, 512},         {"disk.write.time"},
@@ -31,7 +31,6 @@ constexpr std::array<Field, 17> kFields = {{
 class Disks final : public Collector {
 public:
   explicit Disks(const std::string& procRoot) : path_(procRoot + "/diskstats") {}
-  const char* name() const noexcept override { return "diskstats"; }
 
   void collect(ScanContext& context) override {
     std::string_view text;
@@ -48,7 +47,7 @@ public:
         continue;
       }
       Disk& disk = diskOf(context, device);
-      for (std::size_t i = 0; i < kFields.size(); ++i) {
+      for (std::size_t i = 0; i < kDiskFields.size(); ++i) {
         std::uint64_t value = 0;
         line.skipSpaces();
         if (!line.readUnsigned(value)) {
@@ -56,13 +55,13 @@ public:
         }
         SeriesRef& ref = disk.refs[i];
         if (!context.series.live(ref)) {
-          std::vector<Label> labels{{"device", device}, {"metric", kFields[i].metric}};
+          std::vector<Label> labels{{"device", device}, {"metric", kDiskFields[i].metric}};
           if (!disk.alias.empty()) {
             labels.emplace_back("alias", disk.alias);
           }
-          ref = context.series.intern(labels, kFields[i].kind);
+          ref = context.series.intern(labels, kDiskFields[i].kind);
         }
-        context.series.set(ref, value * kFields[i].times);
+        context.series.set(ref, value * kDiskFields[i].times);
       }
     }
   }
@@ -70,19 +69,19 @@ public:
 private:
   struct Disk {
     std::string alias;
-    std::uint64_t seen = 0; // scan
-    std::array<SeriesRef, kFields.size()> refs = {};
+    std::uint64_t seen = 0; // last scan that has it
+    std::array<SeriesRef, kDiskFields.size()> refs = {};
   };
 
-  // A device-mapper number is soon given to another device, and a device can be renamed.
+  // Checks the alias again, because device-mapper numbers are reused and devices can be renamed.
   Disk& diskOf(ScanContext& context, std::string_view device) {
     auto found = devices_.find(device);
     if (found == devices_.end()) {
       found = devices_.emplace(std::string(device), Disk{}).first;
     }
     Disk& disk = found->second;
-    if (disk.seen == 0 || disk.seen + 1 != context.scan || context.scan % kScansBetweenLooks == 0) {
-      // The reader's buffer holds the text that is being read.
+    if (disk.seen == 0 || disk.seen + 1 != context.scan || context.scan % kScansBetweenDiskLooks == 0) {
+      // Uses another buffer, because the shared one holds the text that is being parsed.
       Reader reader{FdBudget(0), 4096};
       std::string alias = diskAlias(reader, context.sysRoot, device);
       if (alias != disk.alias) {

@@ -19,14 +19,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Space does not go faster than this; five scans are also how long a file system may take to answer.
+// Free space changes slowly. Five scans are also the time that a file system has to answer.
 constexpr std::uint64_t kScansBetweenRounds = 5;
-// So that a single scan has them too.
+// Ensures that a single scan has these metrics too.
 constexpr auto kFirstRound = 100ms;
-// Threads that hang; with more dead servers than that nothing is asked any more until one comes back.
+// Limit of hanging threads. Beyond it, no file system is queried until one of them returns.
 constexpr std::size_t kMostHung = 8;
 
-constexpr std::array<const char*, 5> kMetrics = {"fs.size", "fs.free", "fs.avail", "fs.files", "fs.files_free"};
+constexpr std::array<const char*, 5> kFileSystemMetrics = {"fs.size", "fs.free", "fs.avail", "fs.files", "fs.files_free"};
 
 bool inKernelOrMemory(std::string_view type) {
   static constexpr std::string_view kTypes[] = {
@@ -36,7 +36,7 @@ bool inKernelOrMemory(std::string_view type) {
   return std::find(std::begin(kTypes), std::end(kTypes), type) != std::end(kTypes);
 }
 
-// Blanks, tabs, line feeds and backslashes are written as three octal digits.
+// mountinfo encodes blanks, tabs, line feeds and backslashes as three octal digits.
 std::string decoded(std::string_view text) {
   std::string plain;
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -93,12 +93,12 @@ std::vector<std::string> keptFileSystems(std::string_view mountinfo) {
     paths.push_back(std::move(best.path));
   }
   std::sort(paths.begin(), paths.end());
-  // Stacked mounts of two devices have one mount point; the path reaches the upper one only.
+  // If two devices are mounted at the same path, only the upper one is reachable.
   paths.erase(std::unique(paths.begin(), paths.end()), paths.end());
   return paths;
 }
 
-// Shared with threads that may outlive the collector, because they hang.
+// Shared with threads that may hang and outlive the collector.
 struct FileSystems::Asking {
   explicit Asking(StatFileSystem stat) : stat(std::move(stat)) {}
 
@@ -106,8 +106,8 @@ struct FileSystems::Asking {
   std::mutex mutex;
   std::condition_variable changed;
   std::vector<std::string> todo;
-  std::string current;      // what the thread of this generation asks; empty: nothing
-  unsigned generation = 0;  // of the thread that counts; those before it hang
+  std::string current;      // the path that the current thread is querying; empty: none
+  unsigned generation = 0;  // identifies the current thread; threads of earlier generations hang
   bool running = false;
   std::set<std::string> hung;
   std::map<std::string, FileSystemUse> use;
@@ -123,7 +123,7 @@ struct FileSystems::Asking {
       const std::optional<FileSystemUse> use = asking->stat(path);
       lock.lock();
       if (asking->generation != generation) {
-        asking->hung.erase(path); // back after all; the next round asks it again
+        asking->hung.erase(path); // the call returned after all, so the next round may query this path again
         return;
       }
       asking->current.clear();
@@ -143,7 +143,7 @@ struct FileSystems::Asking {
 FileSystems::FileSystems(const std::string& procRoot, StatFileSystem stat)
     : path_(procRoot + "/self/mountinfo"), asking_(std::make_shared<Asking>(std::move(stat))) {}
 
-// A thread that answers soon is waited for; one that hangs is left behind with what it needs.
+// Waits for a thread that ends soon, and leaves a hanging one behind with its data.
 FileSystems::~FileSystems() {
   std::unique_lock lock(asking_->mutex);
   asking_->todo.clear();
@@ -158,14 +158,18 @@ void FileSystems::collect(ScanContext& context) {
   std::lock_guard lock(asking_->mutex);
   for (Mount& mount : mounts_) {
     const auto found = asking_->use.find(mount.path);
+    if (asking_->hung.contains(mount.path)) {
+      std::vector<Label> labels{{"metric", "fs.hung"}, {"mount", mount.path}};
+      context.series.set(context.series.intern(labels, Kind::Integer), 1);
+    }
     if (found == asking_->use.end()) {
       continue;
     }
     const FileSystemUse& use = found->second;
-    const std::array<std::uint64_t, kMetrics.size()> values = {use.size, use.free, use.available, use.files, use.freeFiles};
-    for (std::size_t i = 0; i < kMetrics.size(); ++i) {
+    const std::array<std::uint64_t, kFileSystemMetrics.size()> values = {use.size, use.free, use.available, use.files, use.freeFiles};
+    for (std::size_t i = 0; i < kFileSystemMetrics.size(); ++i) {
       if (!context.series.live(mount.refs[i])) {
-        std::vector<Label> labels{{"metric", kMetrics[i]}, {"mount", mount.path}};
+        std::vector<Label> labels{{"metric", kFileSystemMetrics[i]}, {"mount", mount.path}};
         mount.refs[i] = context.series.intern(labels, Kind::Integer);
       }
       context.series.set(mount.refs[i], values[i]);
@@ -181,7 +185,7 @@ void FileSystems::askAgain(ScanContext& context) {
   }
   std::unique_lock lock(asking_->mutex);
   if (asking_->running && !asking_->current.empty()) {
-    // It had a whole round of time.
+    // The thread has had a whole round to answer.
     asking_->hung.insert(asking_->current);
     context.notes.say("file system " + asking_->current + " does not answer; it is left out until it does");
     asking_->current.clear();

@@ -1,5 +1,5 @@
-// How full file systems are. statvfs(2) of a dead NFS server never returns, so it is called by a thread that may be left
-// behind: the scan only takes what there is.
+// Reports how full the file systems are. statvfs(2) can block for ever on a dead NFS server, so another thread calls
+// it, and the scan only reads the results.
 #pragma once
 
 #include "scanner/collector.hpp"
@@ -15,24 +15,23 @@
 namespace stellwerk {
 
 struct FileSystemUse {
-  std::uint64_t size = 0; // bytes, as are the next two
+  std::uint64_t size = 0; // in bytes, like the next two
   std::uint64_t free = 0;
-  std::uint64_t available = 0; // to users without privileges
+  std::uint64_t available = 0; // available to unprivileged users
   std::uint64_t files = 0;     // inodes
   std::uint64_t freeFiles = 0;
 };
 
 using StatFileSystem = std::function<std::optional<FileSystemUse>(const std::string&)>;
 
-// Mount points of proc_pid_mountinfo(5) on which something is kept: each device once, by its shortest mount point, and
-// nothing that lives in the kernel or in memory only, except as `/`.
+// The mount points in proc_pid_mountinfo(5) that store files: each device once, by its shortest mount point. Excludes
+// file systems that exist only in the kernel or in memory, except at `/`.
 std::vector<std::string> keptFileSystems(std::string_view mountinfo);
 
 class FileSystems final : public Collector {
 public:
   FileSystems(const std::string& procRoot, StatFileSystem stat);
   ~FileSystems() override;
-  const char* name() const noexcept override { return "file systems"; }
   void collect(ScanContext& context) override;
 
 private:

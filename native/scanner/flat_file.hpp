@@ -1,4 +1,4 @@
-// A file of `NAME VALUE` lines, some of which are series.
+// Reads a file of `NAME VALUE` lines, of which some are metrics.
 #pragma once
 
 #include "base/number.hpp"
@@ -12,13 +12,10 @@ namespace stellwerk {
 
 class FlatFile final : public Collector {
 public:
-  // The series of a name; none: the line is passed over.
+  // Returns the series for a name, or std::nullopt to skip the line.
   using SeriesOf = std::optional<NamedSeries> (*)(std::string_view name);
 
-  // `name` is of static storage.
-  FlatFile(const char* name, std::string path, SeriesOf seriesOf)
-      : name_(name), path_(std::move(path)), seriesOf_(seriesOf) {}
-  const char* name() const noexcept override { return name_; }
+  FlatFile(std::string path, SeriesOf seriesOf) : path_(std::move(path)), seriesOf_(seriesOf) {}
 
   void collect(ScanContext& context) override {
     std::string_view text;
@@ -38,7 +35,6 @@ public:
   }
 
 private:
-  const char* name_;
   std::string path_;
   SeriesOf seriesOf_;
   KeptFile file_;

@@ -1,5 +1,5 @@
-// "Which line is this" for files of `NAME VALUE` lines. The kernel writes the same lines in the same order each time,
-// so the name expected at a position is compared first, and looked up only when it differs.
+// Finds the entry for a line of a `NAME VALUE` file. The kernel writes the lines in the same order each time, so the
+// name expected at a position is compared first. A lookup happens only if it differs.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@ template <class Slot> class FlatNames {
 public:
   void restart() noexcept { position_ = 0; }
 
-  // make(name) → Slot, called once per name and position.
+  // make(name) returns a Slot. It is called once for each name and position.
   template <class Make> Slot& next(std::string_view name, Make make) {
     if (position_ < lines_.size()) {
       Line& line = lines_[position_];

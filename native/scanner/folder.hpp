@@ -1,5 +1,5 @@
-// What is in a folder: getdents64(2) with a large buffer. A listing of /proc costs the kernel a search from the start at each
-// call, and readdir(3) asks for no more than 32 KiB at a time.
+// Lists a folder by getdents64(2) with a large buffer. For each call on /proc the kernel searches from the start, and
+// readdir(3) requests at most 32 KiB at a time.
 #pragma once
 
 #include "base/fd.hpp"
@@ -15,7 +15,8 @@
 
 namespace stellwerk {
 
-// sink(name, type) of each entry, `.` and `..` too; type: DT_DIR and so on, readdir(3). False: it cannot be read (any more).
+// Calls sink(name, type) for each entry, including `.` and `..`. `type` is DT_DIR and so on, see readdir(3). Returns
+// false if the folder cannot be read.
 template <class Sink> bool listFolder(int directory, const char* path, std::vector<char>& buffer, Sink sink) {
   struct Entry { // linux_dirent64
     std::uint64_t inode;
@@ -42,7 +43,7 @@ template <class Sink> bool listFolder(int directory, const char* path, std::vect
   }
 }
 
-// Sorted, without those that begin with a dot; empty where it cannot be read.
+// The sorted names, except those that begin with a dot; empty if the folder cannot be read.
 inline std::vector<std::string> namesIn(const std::string& path) {
   std::vector<std::string> names;
   std::vector<char> buffer(16 * 1024);

@@ -1,5 +1,5 @@
-// /sys/class/hwmon: Documentation/hwmon/sysfs-interface.rst. tempN_input is in millidegrees Celsius, tempN_label names the
-// sensor, `name` the chip.
+// /sys/class/hwmon: Documentation/hwmon/sysfs-interface.rst. tempN_input is in millidegrees Celsius, tempN_label names
+// the sensor, `name` the chip.
 #include "base/number.hpp"
 #include "scanner/collector.hpp"
 #include "scanner/folder.hpp"
@@ -16,20 +16,19 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Heat comes slowly, and a sensor may sit behind a bus that takes milliseconds.
+// Temperatures change slowly, and reading a sensor on a slow bus takes milliseconds.
 constexpr std::uint64_t kScansBetweenReads = 5;
-// Some chips measure while they are read; those may not hold up each fifth scan.
+// Some chips measure during the read. Slower chips are read less often, so that they do not delay every fifth scan.
 constexpr auto kSlow = 20ms;
 constexpr std::uint64_t kScansBetweenSlowReads = 150;
-constexpr std::uint64_t kScansBetweenLooks = 150;
+constexpr std::uint64_t kScansBetweenSensorLooks = 150;
 
 class HardwareSensors final : public Collector {
 public:
   explicit HardwareSensors(const std::string& sysRoot) : folder_(sysRoot + "/class/hwmon") {}
-  const char* name() const noexcept override { return "hwmon"; }
 
   void collect(ScanContext& context) override {
-    if (context.scan % kScansBetweenLooks == 1) {
+    if (context.scan % kScansBetweenSensorLooks == 1) {
       look(context.reader);
     }
     for (Sensor& sensor : sensors_) {
@@ -62,7 +61,7 @@ private:
     const auto start = std::chrono::steady_clock::now();
     std::string_view text;
     std::int64_t millidegrees = 0;
-    // A sensor that is not connected says ENODATA or EIO.
+    // An unconnected sensor fails with ENODATA or EIO.
     if (sensor.file.read(context.reader, AT_FDCWD, sensor.path.c_str(), text) && Cursor(text).readSigned(millidegrees)) {
       sensor.celsius = static_cast<double>(millidegrees) / 1000;
     } else {
@@ -101,7 +100,7 @@ private:
     sensors_ = std::move(found);
   }
 
-  // `device` links to what the chip belongs to: nvme0, coretemp.0. hwmonN may change from boot to boot.
+  // `device` links to the device of the chip: nvme0, coretemp.0. The number in hwmonN may change at each boot.
   static std::string deviceOf(const std::string& path, const std::string& chip) {
     const std::string target = linkTarget(path + "/device");
     return target.empty() ? chip : target.substr(target.find_last_of('/') + 1);

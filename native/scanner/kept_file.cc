@@ -10,9 +10,9 @@ namespace stellwerk {
 
 namespace {
 
-// Left to Node, sockets and files of the rest of the process.
+// Reserved for Node, sockets and other files of the process.
 constexpr rlim_t kReserve = 1024;
-// 20 000 processes or 8 000 cgroups with all their files; the kernel keeps about 1 KiB for each.
+// Enough for all files of 20 000 processes or 8 000 cgroups. The kernel needs about 1 KiB for each open file.
 constexpr rlim_t kMost = 100'000;
 
 ssize_t readFrom(int fd, std::vector<char>& buffer, ReadWhole whole) {
@@ -43,7 +43,7 @@ FdBudget FdBudget::ofProcess() noexcept {
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) {
     return FdBudget(0);
   }
-  // Beyond the hard limit only with CAP_SYS_RESOURCE.
+  // Raising the hard limit needs CAP_SYS_RESOURCE.
   const rlim_t wanted = kMost + kReserve;
   for (const rlimit raised : {rlimit{std::max(limit.rlim_cur, wanted), std::max(limit.rlim_max, wanted)},
                               rlimit{std::max(limit.rlim_cur, std::min(limit.rlim_max, wanted)), limit.rlim_max}}) {

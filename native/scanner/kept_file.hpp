@@ -1,4 +1,4 @@
-// Kernel files that are read again each scan: the descriptor stays open and is read from 0, which halves the calls.
+// A kernel file that is read at each scan. Its descriptor stays open, which halves the number of system calls.
 #pragma once
 
 #include "base/fd.hpp"
@@ -11,10 +11,10 @@
 
 namespace stellwerk {
 
-// How many descriptors may stay open. Beyond it files are opened and closed at each read.
+// The number of descriptors that may stay open. Beyond it, files are opened and closed at each read.
 class FdBudget {
 public:
-  // Raises RLIMIT_NOFILE (getrlimit(2)) as far as the user may, and leaves a reserve to the rest of the process.
+  // Raises RLIMIT_NOFILE (getrlimit(2)) as far as allowed, and reserves part of it for the rest of the process.
   static FdBudget ofProcess() noexcept;
   explicit FdBudget(std::size_t limit) noexcept : limit_(limit) {}
 
@@ -34,18 +34,18 @@ private:
   std::size_t used_ = 0;
 };
 
-// The buffer and the counts that all reads of one scan share.
+// The buffer and the counters that all reads of a scan share.
 struct Reader {
   explicit Reader(FdBudget budget, std::size_t bytes = 64 * 1024) : budget(budget), buffer(bytes) {}
 
   FdBudget budget;
-  std::vector<char> buffer; // grows to the largest file met, never per read
+  std::vector<char> buffer; // grows to the size of the largest file
   std::uint64_t filesRead = 0;
 };
 
 enum class ReadWhole : std::uint8_t {
-  Once, // single-record seq_files (cgroup files, meminfo, stat): one pread has all of it
-  Loop, // multi-record ones (diskstats, net/dev) come page by page
+  Once, // for files with a single record (cgroup files, meminfo, stat): one pread returns all of it
+  Loop, // for files with several records (diskstats, net/dev), which the kernel returns page by page
 };
 
 class KeptFile {
@@ -63,15 +63,16 @@ public:
   }
   ~KeptFile() { close(); }
 
-  // The text, valid until the reader's next read. False with errno: nothing there (now). A file that has vanished
-  // (ENODEV of a removed cgroup, ESRCH of a dead process) is closed, and opened anew at the next read.
+  // Returns the text, which is valid until the next read of `reader`. On failure returns false and sets errno. If the
+  // file has vanished (ENODEV for a removed cgroup, ESRCH for a dead process), closes it and opens it again at the next
+  // read.
   bool read(Reader& reader, int directory, const char* path, std::string_view& text, ReadWhole whole = ReadWhole::Once);
   void close() noexcept;
   bool open() const noexcept { return static_cast<bool>(fd_); }
 
 private:
   Fd fd_;
-  FdBudget* budget_ = nullptr; // set while fd_ counts against it
+  FdBudget* budget_ = nullptr; // set while the descriptor counts against the budget
 };
 
 } // namespace stellwerk

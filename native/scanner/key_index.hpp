@@ -1,5 +1,6 @@
-// Key → id, as nothing but ids: the keys themselves are elsewhere. Open addressing with linear probing (Knuth, The Art of
-// Computer Programming 3, 6.4, algorithms L and R): 4 bytes a place, at most three quarters of them taken.
+// A hash table from keys to ids that stores only the ids; the keys are stored elsewhere. Open addressing with linear
+// probing (Knuth, The Art of Computer Programming 3, 6.4, algorithms L and R): 4 bytes for each slot, at most three
+// quarters of them in use.
 #pragma once
 
 #include <cstddef>
@@ -13,13 +14,13 @@ namespace stellwerk {
 
 class KeyIndex {
 public:
-  // keyOf(id) → std::string_view, of each id that is in here.
+  // keyOf(id) returns the key of each id in the table as a std::string_view.
   template <class KeyOf> std::optional<std::uint32_t> find(std::string_view key, KeyOf keyOf) const {
     const std::size_t place = placeOf(key, keyOf);
     return place < places_.size() && places_[place] != kFree ? std::optional(places_[place]) : std::nullopt;
   }
 
-  // The key must not be in here.
+  // The key must not be in the table yet.
   template <class KeyOf> void insert(std::uint32_t id, KeyOf keyOf) {
     if ((count_ + 1) * 4 > places_.size() * 3) {
       std::vector<std::uint32_t> former(places_.empty() ? kLeast : places_.size() * 2, kFree);
@@ -39,7 +40,7 @@ public:
     if (hole >= places_.size() || places_[hole] == kFree) {
       return;
     }
-    // Whoever would not be found over the hole moves into it.
+    // Moves entries into the gap that a lookup could otherwise no longer reach.
     const std::size_t mask = places_.size() - 1;
     for (std::size_t at = (hole + 1) & mask; places_[at] != kFree; at = (at + 1) & mask) {
       const std::size_t home = hash(keyOf(places_[at])) & mask;
@@ -54,11 +55,11 @@ public:
 
 private:
   static constexpr std::uint32_t kFree = 0xffffffff;
-  static constexpr std::size_t kLeast = 64; // a power of two, as all sizes
+  static constexpr std::size_t kLeast = 64; // a power of two, like all sizes
 
   static std::size_t hash(std::string_view key) noexcept { return std::hash<std::string_view>{}(key); }
 
-  // Where the key is, or would be put.
+  // The slot of the key, or the free slot where it would be inserted.
   template <class KeyOf> std::size_t placeOf(std::string_view key, KeyOf keyOf) const {
     if (places_.empty()) {
       return 0;

@@ -7,9 +7,9 @@ namespace stellwerk {
 
 namespace {
 
-constexpr int kMostDepth = 64; // recursion on a stranger's input
+constexpr int kMostDepth = 64; // limits recursion on untrusted input
 
-// Length of the valid sequence at the start of `text`, 0 if broken. The Unicode Standard, table 3-7.
+// Length of the valid UTF-8 sequence at the start of `text`; 0 if it is invalid. The Unicode Standard, table 3-7.
 std::size_t sequence(std::string_view text) noexcept {
   auto byte = [&](std::size_t i) { return i < text.size() ? static_cast<unsigned char>(text[i]) : 0u; };
   unsigned head = byte(0);
@@ -74,7 +74,7 @@ private:
     return true;
   }
 
-  // The outer object. `plain` becomes false when a value is nested, null or a fraction.
+  // Parses the outermost object. `plain` becomes false if a value is nested, null or a fraction.
   bool object(OwnedLabels& out, bool& plain) {
     take('{');
     blanks();
@@ -294,7 +294,7 @@ LabelsResult parseLabels(std::string_view text, OwnedLabels& labels) {
   if (result != LabelsResult::Labels) {
     return result;
   }
-  // Stable, so that of equal names the last stands last; then keep that.
+  // The sort is stable, so of equal names the last one stays last, and it is the one to keep.
   std::stable_sort(labels.begin(), labels.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
   std::size_t kept = 0;
   for (std::size_t i = 0; i < labels.size(); ++i) {

@@ -1,4 +1,4 @@
-// A JSON object of strings: RFC 8259. Integers and booleans become their text.
+// Parses a JSON object of strings (RFC 8259). Integers and booleans become text.
 #pragma once
 
 #include <string>
@@ -10,17 +10,17 @@ namespace stellwerk {
 
 enum class LabelsResult {
   Labels,
-  NotLabels, // valid JSON, but no object of plain values
-  Invalid,   // no JSON
+  NotLabels, // valid JSON, but not an object of plain values
+  Invalid,   // not valid JSON
 };
 
 using OwnedLabels = std::vector<std::pair<std::string, std::string>>;
 
-// On Labels: sorted by name, of a repeated name the last.
+// On success the labels are sorted by name. For a repeated name the last value counts.
 LabelsResult parseLabels(std::string_view text, OwnedLabels& labels);
 
 bool validUtf8(std::string_view text) noexcept;
-// Each broken sequence becomes U+FFFD.
+// Replaces each invalid sequence by U+FFFD.
 std::string lossyUtf8(std::string_view text);
 
 } // namespace stellwerk

@@ -10,7 +10,6 @@ namespace {
 class LoadAverage final : public Collector {
 public:
   explicit LoadAverage(const std::string& procRoot) : path_(procRoot + "/loadavg") {}
-  const char* name() const noexcept override { return "loadavg"; }
 
   void collect(ScanContext& context) override {
     std::string_view text;

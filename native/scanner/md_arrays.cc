@@ -1,5 +1,5 @@
-// /proc/mdstat: Documentation/admin-guide/md.rst. `md0 : active raid1 sdb1[1] sda1[0]`, and on the next line
-// `… [2/1] [U_]`: of 2 disks 1 works. Arrays without redundancy have no such pair.
+// /proc/mdstat: Documentation/admin-guide/md.rst. `md0 : active raid1 sdb1[1] sda1[0]` is followed by a line with
+// `[2/1] [U_]`: 1 of 2 disks works. Arrays without redundancy have no such pair.
 #include "base/number.hpp"
 #include "scanner/collector.hpp"
 
@@ -16,7 +16,7 @@ struct Array {
   std::uint64_t working = 0;
 };
 
-// `[2/1]` among the words of a line.
+// Finds `[2/1]` in a line.
 std::optional<Array> pairOf(Cursor line) {
   for (std::string_view word = line.word(); !word.empty(); word = line.word()) {
     const std::size_t slash = word.find('/');
@@ -33,7 +33,6 @@ std::optional<Array> pairOf(Cursor line) {
 class MdArrays final : public Collector {
 public:
   explicit MdArrays(const std::string& procRoot) : path_(procRoot + "/mdstat") {}
-  const char* name() const noexcept override { return "mdstat"; }
 
   void collect(ScanContext& context) override {
     std::string_view text;
@@ -61,7 +60,7 @@ public:
       const std::uint64_t missing = array->disks > array->working ? array->disks - array->working : 0;
       degraded += missing > 0 ? 1 : 0;
       put(context, device, {array->disks, missing});
-      device = {}; // a line about its recovery may follow
+      device = {}; // the next line may describe the recovery
     }
     degraded_.set(context.series, degraded);
   }

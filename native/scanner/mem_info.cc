@@ -1,4 +1,4 @@
-// /proc/meminfo: proc_meminfo(5). `NAME: VALUE [kB]` lines.
+// /proc/meminfo: proc_meminfo(5). `NAME: VALUE [kB]` lines. Also the cache of ZFS, which MemAvailable does not contain.
 #include "base/number.hpp"
 #include "scanner/collector.hpp"
 #include "scanner/flat_names.hpp"
@@ -10,8 +10,8 @@ namespace {
 
 class MemInfo final : public Collector {
 public:
-  explicit MemInfo(const std::string& procRoot) : path_(procRoot + "/meminfo") {}
-  const char* name() const noexcept override { return "meminfo"; }
+  explicit MemInfo(const std::string& procRoot)
+      : path_(procRoot + "/meminfo"), zfsPath_(procRoot + "/spl/kstat/zfs/arcstats") {}
 
   void collect(ScanContext& context) override {
     std::string_view text;
@@ -40,10 +40,36 @@ public:
                 [](std::string_view name) { return NamedSeries("memory." + std::string(name), Kind::Integer); })
           .set(context.series, value);
     }
+    collectZfs(context);
   }
 
 private:
+  // `NAME TYPE VALUE` lines. The cache gives memory back down to its least size.
+  void collectZfs(ScanContext& context) {
+    std::string_view text;
+    if (!zfsFile_.read(context.reader, AT_FDCWD, zfsPath_.c_str(), text)) {
+      return;
+    }
+    std::uint64_t size = 0;
+    std::uint64_t least = 0;
+    Cursor cursor(text);
+    while (!cursor.done()) {
+      Cursor line(cursor.line());
+      const std::string_view name = line.word();
+      line.word();
+      line.skipSpaces();
+      std::uint64_t value = 0;
+      if ((name == "size" || name == "c_min") && line.readUnsigned(value)) {
+        (name == "size" ? size : least) = value;
+      }
+    }
+    zfsReclaimable_.set(context.series, size > least ? size - least : 0);
+  }
+
   std::string path_;
+  std::string zfsPath_;
+  KeptFile zfsFile_;
+  NamedSeries zfsReclaimable_{"memory.ZfsReclaimable", Kind::Integer};
   KeptFile file_;
   FlatNames<NamedSeries> names_;
 };

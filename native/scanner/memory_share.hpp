@@ -1,5 +1,6 @@
-// How much memory is a process's own where pages are shared: /proc/PID/smaps_rollup, proc_pid_smaps(5). The kernel walks all
-// its page tables for it (milliseconds for gigabytes), so it is asked for one process when somebody wants to know.
+// Reports the memory of a process including its share of shared pages: /proc/PID/smaps_rollup, proc_pid_smaps(5). The
+// kernel walks all page tables for it, which takes milliseconds for gigabytes. So it is read for one process on request
+// only.
 #pragma once
 
 #include "base/failure.hpp"
@@ -10,7 +11,7 @@
 
 namespace stellwerk {
 
-// Bytes. Of a page that n processes map, each has one nth.
+// In bytes. A page that n processes map counts as one nth for each.
 struct MemoryShare {
   std::uint64_t pss = 0;
   std::uint64_t pssAnon = 0;

@@ -30,7 +30,7 @@ std::string_view field(std::string_view& head) noexcept {
   return word;
 }
 
-// nullptr, or what is wrong.
+// Returns nullptr, or an error message.
 const char* parseLine(std::string_view line, Meta& meta, std::map<OwnedLabels, std::size_t>& seen) {
   if (line.empty()) {
     return "empty line";
@@ -85,7 +85,7 @@ const char* parseLine(std::string_view line, Meta& meta, std::map<OwnedLabels, s
   if (isNew) {
     meta.entries.push_back(std::move(entry));
   } else {
-    meta.entries[found->second] = std::move(entry); // the later one wins
+    meta.entries[found->second] = std::move(entry); // the later entry counts
   }
   return nullptr;
 }

@@ -1,4 +1,5 @@
-// The .meta file of an application: spec/cantal.md 3.2. Written by untrusted programs.
+// Parses PATH.meta, in which an application describes the values in PATH.values, one per line: `TYPE SIZE: {LABELS}`.
+// It is untrusted input.
 #pragma once
 
 #include <cstdint>
@@ -19,12 +20,12 @@ struct MetaEntry {
 };
 
 struct Meta {
-  std::vector<MetaEntry> entries; // those that can be read
-  std::uint64_t totalSize = 0;    // that .values must have at least
+  std::vector<MetaEntry> entries; // entries of known types
+  std::uint64_t totalSize = 0;    // the least size of .values
   std::vector<std::string> unknownTypes;
-  // The whole file is refused when `error` is set.
+  // If `error` is set, the whole file is refused.
   const char* error = nullptr;
-  std::uint32_t errorLine = 0; // from 1
+  std::uint32_t errorLine = 0; // counts from 1
 };
 
 inline constexpr std::size_t kMostMetaEntries = 10'000;

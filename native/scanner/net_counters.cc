@@ -1,4 +1,5 @@
-// /proc/net/netstat and /proc/net/snmp: proc_pid_net(5). Pairs of lines: names, then values, both behind `PREFIX:`.
+// /proc/net/netstat and /proc/net/snmp: proc_pid_net(5). Pairs of lines with the same prefix: one with names, one with
+// values.
 #include "base/number.hpp"
 #include "scanner/collector.hpp"
 
@@ -7,7 +8,7 @@
 namespace stellwerk {
 namespace {
 
-// Of snmp (RFC 1213, RFC 2012) these are settings and one level, the rest counts.
+// These fields of snmp (RFC 1213, RFC 2012) are settings or a gauge; all others are counters.
 bool isLevel(std::string_view group, std::string_view field) noexcept {
   if (group == "Ip") {
     return field == "Forwarding" || field == "DefaultTTL";
@@ -22,7 +23,6 @@ public:
       files_.push_back({procRoot + "/net/" + file, {}, {}});
     }
   }
-  const char* name() const noexcept override { return "net/netstat"; }
 
   void collect(ScanContext& context) override {
     for (File& file : files_) {
@@ -41,7 +41,8 @@ public:
         }
         prefix.remove_suffix(1);
         for (std::string_view name = names.word(); !name.empty(); name = names.word()) {
-          // The same field name stands under several prefixes, but never twice at one place of the file.
+          // The same field name may appear under several prefixes, but only one is possible at each position of the
+          // file.
           NamedSeries& series = file.names.next(
               prefix, name,
               [](std::string_view group, std::string_view field) {
@@ -50,7 +51,7 @@ public:
               });
           std::string_view word = values.word();
           std::uint64_t value = 0;
-          if (parseUnsigned(word, value)) { // negative ones (Tcp MaxConn −1) are no counters
+          if (parseUnsigned(word, value)) { // negative values (Tcp MaxConn −1) are not counters
             series.set(context.series, value);
           }
         }
@@ -59,7 +60,7 @@ public:
   }
 
 private:
-  // By position, checked against the field name.
+  // Finds a name by its position and checks it against the field name.
   class Names {
   public:
     void restart() noexcept { position_ = 0; }

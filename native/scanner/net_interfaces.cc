@@ -11,7 +11,6 @@ namespace {
 class NetInterfaces final : public Collector {
 public:
   explicit NetInterfaces(const std::string& procRoot) : path_(procRoot + "/net/dev") {}
-  const char* name() const noexcept override { return "net/dev"; }
 
   void collect(ScanContext& context) override {
     std::string_view text;
@@ -30,7 +29,7 @@ public:
     }
     while (!cursor.done()) {
       std::string_view line = cursor.line();
-      // An alias such as eth0:1 has a colon of its own.
+      // The name may itself contain a colon, as in the alias eth0:1.
       std::size_t colon = line.rfind(':');
       if (colon == std::string_view::npos) {
         continue;
@@ -51,7 +50,7 @@ public:
         context.series.set(refs[i], value);
       }
     }
-    // Containers' veth names never come back: do not collect them for ever.
+    // Forgets old names, because the names of containers' veth interfaces never repeat.
     if (interfaces_.size() > kMostRemembered) {
       interfaces_.clear();
     }

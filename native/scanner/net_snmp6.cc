@@ -1,11 +1,11 @@
-// /proc/net/snmp6: proc_pid_net(5). `Ip6InReceives 12` lines; of a single interface they are left out.
+// /proc/net/snmp6: proc_pid_net(5). `Ip6InReceives 12` lines, without those of single interfaces.
 #include "scanner/flat_file.hpp"
 
 namespace stellwerk {
 namespace {
 
-// As those of IPv4 are named: `net.Ip6.InReceives` beside `net.Ip.InReceives`.
-std::optional<NamedSeries> seriesOf(std::string_view name) {
+// Names match those of IPv4: `net.Ip6.InReceives` and `net.Ip.InReceives`.
+std::optional<NamedSeries> seriesOfCounter(std::string_view name) {
   for (std::string_view prefix : {"Icmp6", "UdpLite6", "Udp6", "Ip6"}) {
     if (name.starts_with(prefix) && name.size() > prefix.size()) {
       return NamedSeries("net." + std::string(prefix) + "." + std::string(name.substr(prefix.size())), Kind::Counter);
@@ -16,6 +16,6 @@ std::optional<NamedSeries> seriesOf(std::string_view name) {
 
 } // namespace
 
-std::unique_ptr<Collector> makeNetSnmp6(const ScanOptions& options) { return std::make_unique<FlatFile>("net/snmp6", options.procRoot + "/net/snmp6", seriesOf); }
+std::unique_ptr<Collector> makeNetSnmp6(const ScanOptions& options) { return std::make_unique<FlatFile>(options.procRoot + "/net/snmp6", seriesOfCounter); }
 
 } // namespace stellwerk

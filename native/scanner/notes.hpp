@@ -1,4 +1,4 @@
-// What a scan has to tell people: refused values files by reason, and messages.
+// Collects the messages of a scan, and counts refused values files by reason.
 #pragma once
 
 #include <cstdint>
@@ -19,14 +19,15 @@ public:
 
   void say(std::string message) {
     std::lock_guard lock(mutex_);
-    // Nobody may be listening; the newest are the ones worth keeping.
+    // Drops the oldest message, because nobody may be reading them.
     if (messages_.size() == kMostMessages) {
       messages_.pop_front();
     }
     messages_.push_back(std::move(message));
   }
 
-  // Counted at each scan; said only when `first`, that is once per generation of the file.
+  // Counts the refusal at each scan. Adds the message only if `first` is set, which is once for each version of the
+  // file.
   void reject(const char* reason, const std::string& message, bool first) {
     {
       std::lock_guard lock(mutex_);

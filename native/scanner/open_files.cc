@@ -10,7 +10,6 @@ namespace {
 class OpenFiles final : public Collector {
 public:
   explicit OpenFiles(const std::string& procRoot) : path_(procRoot + "/sys/fs/file-nr") {}
-  const char* name() const noexcept override { return "file-nr"; }
 
   void collect(ScanContext& context) override {
     std::string_view text;

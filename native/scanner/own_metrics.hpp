@@ -1,5 +1,5 @@
-// The scanner's own numbers, and those of the program around it, among all others: {"group":"cantal","metric":…}, or of
-// another group that the program names.
+// Metrics of the scanner itself and of the program around it, in the same table as all others:
+// {"group":"cantal","metric":…}, or another group that the program chooses.
 #pragma once
 
 #include "scanner/collector.hpp"
@@ -11,7 +11,7 @@
 
 namespace stellwerk {
 
-// What others have to tell of themselves. Stays until it is told anew.
+// Metrics that the program around the scanner reports. They stay until it reports new values.
 class Reported {
 public:
   struct Value {
@@ -24,7 +24,7 @@ public:
     auto operator<=>(const Name&) const = default;
   };
 
-  // From any thread.
+  // Any thread may call this.
   void set(Name name, Value value) {
     std::lock_guard lock(mutex_);
     values_[std::move(name)] = value;
@@ -41,7 +41,7 @@ private:
 
 class OwnMetrics {
 public:
-  // `before`: of the last scan, because this one is not over. Times in µs.
+  // `before` describes the last scan, because the current one is not finished. Times are in µs.
   void put(ScanContext& context, const Health& before, const Reported& reported);
 
 private:

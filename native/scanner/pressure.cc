@@ -16,7 +16,6 @@ public:
                                                                  {std::string("psi.") + resource + ".full"}}});
     }
   }
-  const char* name() const noexcept override { return "pressure"; }
 
   void collect(ScanContext& context) override {
     for (File& file : files_) {

@@ -1,4 +1,4 @@
-// The lines of a pressure file, machine-wide or of a cgroup: Documentation/accounting/psi.rst.
+// Parses the lines of a pressure file of the machine or of a cgroup: Documentation/accounting/psi.rst.
 #pragma once
 
 #include "base/number.hpp"
@@ -9,7 +9,7 @@ namespace stellwerk {
 
 struct PressureLine {
   std::optional<std::uint64_t> total; // µs
-  std::optional<double> averages[3];  // % of the last 10 s, 60 s and 300 s
+  std::optional<double> averages[3];  // % over the last 10 s, 60 s and 300 s
 };
 
 struct PressureFile {
@@ -19,7 +19,7 @@ struct PressureFile {
 
 inline constexpr const char* kPressureAverages[3] = {"avg10", "avg60", "avg300"};
 
-// `some avg10=0.00 avg60=0.00 avg300=0.00 total=0`; the averages are parsed only where they are wanted.
+// `some avg10=0.00 avg60=0.00 avg300=0.00 total=0`. Parses the averages only on request.
 inline PressureFile parsePressure(std::string_view text, bool averages) noexcept {
   PressureFile file;
   Cursor cursor(text);

@@ -23,7 +23,7 @@ std::optional<ProcessStat> parseProcessStat(std::string_view text) noexcept {
     return std::nullopt;
   }
   stat.state = state.front();
-  // Field numbers as in the manual page, from 1; some are negative (tpgid, priority).
+  // Numbers count from 1, as in the manual page. Some fields are negative (tpgid, priority).
   for (int field = 4; field <= 28; ++field) {
     std::string_view word = rest.word();
     if (!parseUnsigned(word, value)) {
@@ -82,7 +82,7 @@ ProcessStatus parseProcessStatus(std::string_view text) noexcept {
   Cursor cursor(text);
   while (!cursor.done()) {
     const std::string_view whole = cursor.line();
-    // Of sixty lines five are wanted.
+    // Only five of about sixty lines are used, so the first letter excludes most of them quickly.
     if (whole.empty() || std::string_view("UGVvn").find(whole.front()) == std::string_view::npos) {
       continue;
     }

@@ -1,4 +1,4 @@
-// The files of /proc/PID: proc_pid_stat(5), proc_pid_status(5), proc_pid_io(5), proc_pid_environ(5); schedstat:
+// Parses files of /proc/PID: proc_pid_stat(5), proc_pid_status(5), proc_pid_io(5), proc_pid_environ(5); schedstat:
 // Documentation/scheduler/sched-stats.rst.
 #pragma once
 
@@ -22,17 +22,17 @@ struct ProcessStat {
   std::uint64_t startTime = 0; // clock ticks since boot
   std::uint64_t vsize = 0;     // bytes
   std::uint64_t rssPages = 0;
-  std::uint64_t startStack = 0; // changes at each exec; 0 where it may not be seen
+  std::uint64_t startStack = 0; // changes at each exec; 0 if this user may not see it
 
   static constexpr std::uint32_t kKernelThread = 0x00200000; // PF_KTHREAD
 };
 std::optional<ProcessStat> parseProcessStat(std::string_view text) noexcept;
 
 struct ProcessStatus {
-  std::uint32_t uid = 0; // real
+  std::uint32_t uid = 0; // real user id
   std::uint32_t gid = 0;
   std::uint64_t swap = 0; // bytes
-  // Of the main thread.
+  // Context switches of the main thread.
   std::optional<std::uint64_t> voluntarySwitches = {};
   std::optional<std::uint64_t> involuntarySwitches = {};
 };
@@ -44,7 +44,8 @@ struct ProcessIo {
 };
 ProcessIo parseProcessIo(std::string_view text) noexcept;
 
-// How long the main thread has run, ns, and how often it was given a processor. While both stay the same, it has not run.
+// How long the main thread has run, in ns, and how often it was scheduled. If neither has changed, the thread has not
+// run.
 struct RunStamp {
   std::uint64_t ran = 0;
   std::uint64_t turns = 0;

@@ -1,4 +1,4 @@
-// One line of the process table: proc(5), spec/cantal.md 4.2.
+// One row of the process table: proc(5).
 #pragma once
 
 #include "scanner/cgroup_identity.hpp"
@@ -11,14 +11,14 @@
 namespace stellwerk {
 
 struct ProcessRow {
-  ProcessStat stat; // its name is below
+  ProcessStat stat; // except the name, which is below
   ProcessStatus status;
   ProcessIo io;
   std::string name;
   std::shared_ptr<const std::string> cmdline;    // null: none
   std::shared_ptr<const CgroupIdentity> cgroup;  // null: none
-  std::optional<std::uint64_t> fds;              // open files, as of one of the last five scans
-  std::optional<std::uint64_t> oomScore;         // as of one of the last thirty
+  std::optional<std::uint64_t> fds;              // number of open files, at most five scans old
+  std::optional<std::uint64_t> oomScore;         // at most thirty scans old
   double startTimestamp = 0;                     // ms since the epoch
 };
 

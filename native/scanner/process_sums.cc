@@ -3,11 +3,11 @@
 namespace stellwerk {
 namespace {
 
-// An empty group that does not exist any more keeps its counters for so long, because a restarted service should go on
-// where it was.
+// How long an empty group that no longer exists keeps its counters. A service that restarts within this time continues
+// them.
 constexpr std::uint64_t kScansKeptEmpty = 30;
 
-constexpr std::array<std::pair<const char*, Kind>, 10> kMetrics = {{
+constexpr std::array<std::pair<const char*, Kind>, 10> kSums = {{
     {"processes.number", Kind::Integer},
     {"processes.num_threads", Kind::Integer},
     {"processes.num_fds", Kind::Integer},
@@ -34,7 +34,7 @@ std::array<std::optional<std::uint64_t>, ProcessCounters::kCount> grown(ProcessC
     if (last) {
       more[i] = *now[i] > *last ? *now[i] - *last : 0;
     } else {
-      // What could not be read until now is no growth of this scan.
+      // A counter that was not readable before has no known growth in this scan.
       more[i] = counters.met ? 0 : *now[i];
     }
     last = now[i];
@@ -65,19 +65,19 @@ void ProcessSum::publish(ScanContext& context) {
   if (seen_ != context.scan) {
     levels_ = {};
   }
-  for (std::size_t i = 0; i < kMetrics.size(); ++i) {
+  for (std::size_t i = 0; i < kSums.size(); ++i) {
     if (i >= kLevels && !counters_[i - kLevels]) {
-      continue; // of none of its processes may it be read
+      continue; // no process of the group has a readable value
     }
     if (!context.series.live(refs_[i])) {
-      std::vector<Label> labels{{"metric", kMetrics[i].first}};
+      std::vector<Label> labels{{"metric", kSums[i].first}};
       if (cgroup_) {
         cgroup_->appendTo(labels);
       }
       if (!process_.empty()) {
         labels.emplace_back("process", process_);
       }
-      refs_[i] = context.series.intern(labels, kMetrics[i].second);
+      refs_[i] = context.series.intern(labels, kSums[i].second);
     }
     context.series.set(refs_[i], i < kLevels ? levels_[i] : *counters_[i - kLevels]);
   }

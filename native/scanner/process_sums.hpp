@@ -1,4 +1,5 @@
-// What processes add up to, per cgroup, and per name within it: no new series for each new process.
+// Sums of process metrics for each cgroup, and for each process name within it. They need no new series for each new
+// process.
 #pragma once
 
 #include "scanner/collector.hpp"
@@ -13,20 +14,20 @@
 
 namespace stellwerk {
 
-// What a process has used since it began, and which of it is in a sum already.
+// What a process has used since its start, and which part is already included in a sum.
 struct ProcessCounters {
   static constexpr std::size_t kCount = 4; // user_time, system_time, read_bytes, write_bytes
   std::array<std::optional<std::uint64_t>, kCount> last;
   bool met = false;
 };
 
-// Levels are sums over the processes of this scan. Counters never run backwards: each scan adds what each process has used
-// since the scan before, so that what a process has used stays when it ends, and what it used elsewhere stays there when it
-// moves. Of a process that is new all of it is added. What a process uses between the last scan that saw it and its end is
-// not seen; where the kernel counts it itself (cgroup.cpu.usage, cgroup.io.rbytes), it is.
+// Gauges are sums over the processes of the current scan. Counters never decrease: each scan adds what each process has
+// used since the previous scan. So the usage of a process stays in the sum when it ends or moves to another group. All
+// earlier usage of a new process is added. Usage between the last scan of a process and its end is not included; the
+// kernel's own counters (cgroup.cpu.usage, cgroup.io.rbytes) include it.
 class ProcessSum {
 public:
-  // An empty `process`: all of the group.
+  // If `process` is empty, the sum covers the whole group.
   ProcessSum(std::shared_ptr<const CgroupIdentity> cgroup, std::string process)
       : cgroup_(std::move(cgroup)), process_(std::move(process)) {}
 
@@ -53,16 +54,17 @@ class ProcessSums {
 public:
   using Sum = std::shared_ptr<ProcessSum>;
 
-  // Found or made. `cgroup` may be null where `process` is not empty.
+  // Returns the sum for a group and process name, and creates it if needed. `cgroup` may be null if `process` is not
+  // empty.
   Sum of(const std::shared_ptr<const CgroupIdentity>& cgroup, const std::string& process);
-  // Of this scan. `exists(name)`: there is such a group, even if it has no process.
+  // Publishes the sums of this scan. `exists(name)` returns whether the group exists, even without processes.
   void publish(ScanContext& context, const std::function<bool(const std::string&)>& exists);
 
 private:
   std::map<std::string, Sum> sums_;
 };
 
-// What a process has used since the scan before, and notes it.
+// Returns what a process has used since the previous scan, and updates its counters.
 std::array<std::optional<std::uint64_t>, ProcessCounters::kCount> grown(ProcessCounters& counters, const ProcessRow& row);
 
 } // namespace stellwerk

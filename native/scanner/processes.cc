@@ -15,12 +15,14 @@
 namespace stellwerk {
 namespace {
 
-// What changes at exec or never is read then; what can change without one (the cgroup, the command line) once a minute.
-constexpr std::uint64_t kScansBetweenLooks = 30;
-// How many files are open; and of processes that have not run, what others can change: memory that the kernel takes away.
+// The cgroup and the command line can change without an exec, so they are read again after about a minute. Other data
+// of this kind changes only at an exec.
+constexpr std::uint64_t kScansBetweenProcessLooks = 30;
+// How often open files are counted, and how often processes that have not run are read. Others can change those too:
+// the kernel reclaims their memory.
 constexpr std::uint64_t kScansBetweenFullReads = 5;
 constexpr std::size_t kMostCommandLine = 4096;
-// A group that has too many series is told of once in this time.
+// How often a message about a group with too many series is repeated at most.
 constexpr std::int64_t kRefusalsSaidEveryMs = 60'000;
 // USER_HZ is 100 on x86_64 and arm64.
 constexpr double kMillisPerTick = 10;
@@ -56,7 +58,7 @@ double readBootTimeMs(const std::string& procRoot) {
   return 0;
 }
 
-// Below /proc.
+// A path below /proc.
 struct ProcPath {
   ProcPath(std::uint32_t pid, const char* file) { std::snprintf(text, sizeof text, "%u/%s", pid, file); }
   char text[64];
@@ -84,7 +86,7 @@ void Processes::collect(ScanContext& context) {
   std::size_t count = 0;
   auto next = known_.begin();
   for (std::uint32_t pid : pids_) {
-    // Both are sorted.
+    // Both lists are sorted.
     while (next != known_.end() && next->first < pid) {
       ++next;
     }
@@ -93,8 +95,8 @@ void Processes::collect(ScanContext& context) {
     }
     Process& process = next->second;
     if (read(context, pid, process)) {
-      // Of one that lives no longer than a scan, a dozen series would be kept for an hour, of one sample each. What is there
-      // at the first scan has lived before.
+      // Publishes a process from its second scan on. Otherwise each short-lived process would occupy a dozen series for
+      // an hour, with one sample each. Processes of the first scan existed before.
       const bool stays = process.seen != 0 || context.scan == 1;
       process.seen = context.scan;
       (*table)[count] = process.row;
@@ -117,8 +119,8 @@ void Processes::collect(ScanContext& context) {
   sums_.publish(context, [this](const std::string& group) { return cgroups_.knows(group); });
 }
 
-// The order of /proc can shift while it is read, and a process be missed. Where one of the last scan is not in the
-// listing, it has gone or was missed: a second listing tells. A new one that was missed is met by the next scan.
+// The listing of /proc can miss a process if others end at the same time. If a process of the last scan is not listed,
+// a second listing shows whether it has ended. The next scan finds a new process that was missed.
 void Processes::list(ScanContext& context) {
   auto read = [&] {
     listFolder(AT_FDCWD, procRoot_.c_str(), context.reader.buffer, [this](std::string_view name, std::uint8_t) {
@@ -157,7 +159,7 @@ bool Processes::read(ScanContext& context, std::uint32_t pid, Process& process) 
   if (!asBefore && !readFiles(context, pid, process)) {
     return false;
   }
-  // A zombie has no memory, no files and nothing to export; only its parent has not noticed yet.
+  // A zombie has no memory and no files, and exports nothing.
   if (isZombie(process.row)) {
     process.values.reset();
     process.valuesPath.clear();
@@ -169,19 +171,19 @@ bool Processes::read(ScanContext& context, std::uint32_t pid, Process& process) 
     process.readAllAt = context.scan + kScansBetweenFullReads - (process.seen == 0 ? pid % kScansBetweenFullReads : 0);
   }
   if (formerStack != process.row.stat.startStack || context.scan >= process.lookAt) {
-    // A new process is often moved to its group by others: it is looked at again by the next scan. Then spread, so that not
-    // all are looked at in the same one.
+    // A process manager often moves a new process to its cgroup, so the next scan reads these files again. Later reads
+    // are spread over the scans.
     process.lookAt = context.scan + (process.looks == 0   ? 1
-                                     : process.looks == 1 ? kScansBetweenLooks - pid % (kScansBetweenLooks - 1)
-                                                          : kScansBetweenLooks);
+                                     : process.looks == 1 ? kScansBetweenProcessLooks - pid % (kScansBetweenProcessLooks - 1)
+                                                          : kScansBetweenProcessLooks);
     process.looks = std::min(process.looks + 1, 2);
     look(context, pid, process);
   }
   return true;
 }
 
-// A process of one thread that was not given a processor since it was read has done nothing. The stamp is taken before
-// all else: what happens while the rest is read is met by the next scan.
+// A single-threaded process that was not scheduled since the last read has not changed. The time stamp is read first,
+// so the next scan notices changes that happen during this read.
 bool Processes::hasNotRun(ScanContext& context, std::uint32_t pid, Process& process) {
   if (process.ranUnknown) {
     return false;
@@ -189,7 +191,7 @@ bool Processes::hasNotRun(ScanContext& context, std::uint32_t pid, Process& proc
   std::string_view text;
   if (!readKept(context, process.schedstat, pid, "schedstat", text)) {
     process.ran.reset();
-    process.ranUnknown = errno == ENOENT; // not of this kernel
+    process.ranUnknown = errno == ENOENT; // the kernel does not have this file
     return false;
   }
   const auto ran = parseRunStamp(text);
@@ -201,7 +203,7 @@ bool Processes::hasNotRun(ScanContext& context, std::uint32_t pid, Process& proc
 bool Processes::readFiles(ScanContext& context, std::uint32_t pid, Process& process) {
   std::string_view text;
   const bool wasOpen = process.stat.open();
-  // What is open is of a process that is gone; there may be another under its number.
+  // The open descriptor belongs to a process that has ended. Another process may have the same pid.
   if (!readKept(context, process.stat, pid, "stat", text) && !(wasOpen && readKept(context, process.stat, pid, "stat", text))) {
     return false;
   }
@@ -210,7 +212,7 @@ bool Processes::readFiles(ScanContext& context, std::uint32_t pid, Process& proc
     return false;
   }
   if (process.seen != 0 && process.row.stat.startTime != stat->startTime) {
-    // Another process under an old number. The files that are open may be of either.
+    // Another process has this pid now. The open files may belong to either.
     KeptFile file = std::move(process.stat);
     retire(context, process);
     process = Process{};
@@ -249,8 +251,8 @@ bool Processes::readFiles(ScanContext& context, std::uint32_t pid, Process& proc
   return true;
 }
 
-// Since Linux 6.2 the size of /proc/PID/fd is the number of open files (proc_pid_fd(5)); before it was 0, and they are
-// counted.
+// Since Linux 6.2, the size of /proc/PID/fd is the number of open files (proc_pid_fd(5)). Before, it is 0, and the
+// entries must be counted.
 void Processes::countFiles(ScanContext& context, std::uint32_t pid, Process& process) {
   if (isKernelThread(process.row)) {
     return;
@@ -272,7 +274,7 @@ void Processes::countFiles(ScanContext& context, std::uint32_t pid, Process& pro
   }
 }
 
-// The counters of the next process under this number start anew: no rate may be made of both.
+// Ends the series, because the counters of the next process with this pid start again, and no rate may span both.
 void Processes::retire(ScanContext& context, const Process& process) {
   for (const SeriesRef& ref : process.refs) {
     context.series.retire(ref);
@@ -413,23 +415,23 @@ void Processes::sum(ScanContext& context, Process& process) {
 void Processes::collectValues(ScanContext& context, std::vector<StateRow>& states) {
   seenInodes_.clear();
   std::map<std::string_view, ValuesRoom> rooms;
-  // By pid, so that of a family the same member owns a file at each scan.
+  // Goes by pid, so that a file which several processes share always belongs to the same one.
   for (auto& [pid, process] : known_) {
     if (process.values) {
       const CgroupIdentity* group = process.row.cgroup.get();
-      // The entries of one .meta are bounded too: what is in no group is its own.
+      // A process without a group has its own limit.
       ValuesRoom alone;
       ValuesRoom& room = group == nullptr ? alone : rooms[group->name];
       process.values->collect(context, {pid, group, process.appname}, seenInodes_, states, room);
     }
   }
-  std::erase_if(refusalsSaid_, [&](const auto& said) { return said.second + kRefusalsSaidEveryMs <= context.timestamp; });
+  std::erase_if(refusalsSaid_, [&](const auto& said) { return said.second + kRefusalsSaidEveryMs <= context.nowMs; });
   for (const auto& [group, room] : rooms) {
     if (room.refused > 0) {
       context.notes.reject("too-many-series",
                            "refused " + std::to_string(room.refused) + " series of applications in the cgroup " +
                                std::string(group) + ": at most " + std::to_string(kMostSeriesOfGroup) + " of one group are kept",
-                           refusalsSaid_.emplace(group, context.timestamp).second);
+                           refusalsSaid_.emplace(group, context.nowMs).second);
     }
   }
 }

@@ -1,4 +1,4 @@
-// All processes, and what they export: proc(5), spec/cantal.md 4.2.
+// Collects all processes and the metrics that they export: proc(5).
 #pragma once
 
 #include "scanner/cgroup_mounts.hpp"
@@ -17,22 +17,21 @@
 
 namespace stellwerk {
 
-// What of how many processes may not be read by this user, in this scan.
+// Number of processes with a file that this user may not read in the current scan.
 struct Denied {
   std::uint64_t count = 0;
   int error = 0; // errno
 };
-using DeniedByFile = std::map<std::string, Denied>; // by name of the file in /proc/PID
+using DeniedByFile = std::map<std::string, Denied>; // by file name in /proc/PID
 
 class Processes final : public Collector {
 public:
-  // `naming`: the hierarchy whose groups name processes, null where there is none.
+  // `naming`: the hierarchy whose groups name the processes; std::nullopt if there is none.
   Processes(const std::string& procRoot, std::optional<CgroupMount> naming, ProcessMetrics metrics, Cgroups& cgroups);
-  const char* name() const noexcept override { return "processes"; }
   void collect(ScanContext& context) override;
-  // Reads the values files of the processes of this scan.
+  // Reads the values files of the processes found in this scan.
   void collectValues(ScanContext& context, std::vector<StateRow>& states);
-  // Of this scan, by pid. Who holds the table keeps it as it is.
+  // The process table of this scan, sorted by pid. It does not change while a caller holds it.
   std::shared_ptr<const std::vector<ProcessRow>> table() const noexcept { return table_; }
   const std::vector<ProcessRow>& rows() const noexcept { return *table_; }
   DeniedByFile denied() const;
@@ -40,18 +39,18 @@ public:
 private:
   static constexpr std::size_t kMetrics = 11;
   struct Process {
-    ProcessRow row;               // as it was read last
-    std::uint64_t seen = 0;       // scan
+    ProcessRow row;               // as last read
+    std::uint64_t seen = 0;       // last scan that found it
     int looks = 0;                // 2: two or more
-    std::uint64_t lookAt = 0;     // scan at which cgroup, command line and environment are read again
-    std::uint64_t readAllAt = 0;  // scan at which all is read, even if it has not run
+    std::uint64_t lookAt = 0;     // scan at which the cgroup, command line and environment are read again
+    std::uint64_t readAllAt = 0;  // scan at which all files are read, even if the process has not run
     std::optional<RunStamp> ran;  // null: not known
-    bool ranUnknown = false;      // no schedstat; until the next look
+    bool ranUnknown = false;      // schedstat is missing; valid until the next check
     KeptFile schedstat;
     KeptFile stat;
     KeptFile status;
     KeptFile io;
-    int ioError = 0; // errno of what may not be read; until the next look
+    int ioError = 0; // errno of an unreadable file; valid until the next check
     int environError = 0;
     std::string appname;
     bool appnameRefused = false;
@@ -86,11 +85,11 @@ private:
   std::map<std::uint32_t, Process> known_; // by pid
   std::vector<std::uint32_t> pids_;
   ProcessSums sums_;
-  // They take turns, so that the memory of their texts is used again.
+  // Used in turn, so that the memory of their strings is reused.
   std::array<std::shared_ptr<std::vector<ProcessRow>>, 3> tables_;
   std::shared_ptr<std::vector<ProcessRow>> table_ = std::make_shared<std::vector<ProcessRow>>();
   SeenInodes seenInodes_;
-  std::map<std::string, std::int64_t, std::less<>> refusalsSaid_; // by cgroup: when it was said that it has too many series
+  std::map<std::string, std::int64_t, std::less<>> refusalsSaid_; // by cgroup: last message about too many series
 };
 
 } // namespace stellwerk

@@ -1,11 +1,12 @@
-// What the scan thread hands to the event loop. Each hand-over is a pointer swap under a mutex; only the history of one
-// series is decoded under it.
+// Passes data from the scanning thread to the event loop. Each transfer swaps a pointer under a mutex. Only the history
+// of a single series is decoded while the mutex is held.
 #pragma once
 
 #include "history/history.hpp"
 #include "scanner/processes.hpp"
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -15,7 +16,7 @@
 
 namespace stellwerk {
 
-// The newest values, index = series id. The memory lives as long as a view of it.
+// The newest values, indexed by series id. The memory is not overwritten while a view of it exists.
 struct SnapshotMemory {
   explicit SnapshotMemory(std::size_t capacity)
       : capacity(capacity), values(std::make_unique<std::uint64_t[]>(capacity)),
@@ -25,20 +26,23 @@ struct SnapshotMemory {
   std::unique_ptr<std::uint64_t[]> values;
   std::unique_ptr<std::uint8_t[]> kinds;
   std::unique_ptr<std::uint8_t[]> fresh;
+  std::atomic<std::uint32_t> views = 0;
 };
 
 struct SnapshotView {
   std::shared_ptr<SnapshotMemory> memory;
   std::uint64_t generation = 0;
   std::int64_t timestamp = 0;
+  std::int64_t movedMs = 0; // how far the clock was set since the first scan; all time stamps were moved by it
   std::uint32_t count = 0;
+  std::shared_ptr<void> held = {}; // protects the memory from being overwritten
 };
 
-// A series that does not do what it did in its hour (history/watch.hpp).
+// A series that behaves differently from its recent past (history/watch.hpp).
 struct Anomaly {
   std::uint32_t id;
   float score;
-  std::int64_t since; // stamp of the scan in which it began
+  std::int64_t since; // time stamp of the scan in which the anomaly began
 };
 
 struct Health {
@@ -53,6 +57,8 @@ struct Health {
   DeniedByFile denied;
   std::int64_t clockAheadMs = 0;
   std::uint64_t scansAhead = 0;
+  std::uint64_t clockSteps = 0;
+  std::int64_t clockMovedMs = 0;
 };
 
 class Publication {
@@ -63,18 +69,18 @@ public:
 
   explicit Publication(std::int64_t keepHistoryMs) : history_(keepHistoryMs) {}
 
-  // Of the scan thread. Three memories take turns: one that was handed out is written again two scans later.
-  void publish(const SeriesTable& table, std::uint64_t generation, std::int64_t timestamp) {
+  // Called by the scanning thread. Uses three buffers in turn, and replaces a buffer that a view still uses.
+  void publish(const SeriesTable& table, std::uint64_t generation, std::int64_t timestamp, std::int64_t movedMs) {
     auto& memory = memories_[generation % memories_.size()];
     const std::uint32_t count = table.size();
-    if (!memory || memory->capacity < count) {
+    if (!memory || memory->capacity < count || memory->views.load(std::memory_order_acquire) > 0) {
       memory = std::make_shared<SnapshotMemory>(std::max<std::size_t>(1024, count + count / 2));
     }
     std::copy_n(table.values(), count, memory->values.get());
     std::copy_n(reinterpret_cast<const std::uint8_t*>(table.kinds()), count, memory->kinds.get());
     std::copy_n(table.freshness(), count, memory->fresh.get());
     std::lock_guard lock(mutex_);
-    newest_ = {memory, generation, timestamp, count};
+    newest_ = {memory, generation, timestamp, movedMs, count};
   }
   void publish(ProcessTable processes, States states, std::int64_t timestamp, Health health) {
     std::lock_guard lock(mutex_);
@@ -91,7 +97,14 @@ public:
 
   SnapshotView snapshot() const {
     std::lock_guard lock(mutex_);
-    return newest_;
+    SnapshotView view = newest_;
+    if (const auto& memory = view.memory) {
+      memory->views.fetch_add(1, std::memory_order_relaxed);
+      view.held = std::shared_ptr<void>(memory.get(), [memory](void*) {
+        memory->views.fetch_sub(1, std::memory_order_release);
+      });
+    }
+    return view;
   }
   ProcessTable processes() const {
     std::lock_guard lock(mutex_);
@@ -110,7 +123,7 @@ public:
     return health_;
   }
 
-  // work(history) under the history's own mutex.
+  // Calls work(history) with the history's mutex locked.
   template <class Work> auto withHistory(Work work) {
     std::lock_guard lock(historyMutex_);
     return work(history_);

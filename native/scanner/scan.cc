@@ -5,7 +5,10 @@
 #include "base/number.hpp"
 #include "base/thread.hpp"
 
+#include <algorithm>
 #include <chrono>
+#include <cstdlib>
+#include <utility>
 #include <fcntl.h>
 
 namespace stellwerk {
@@ -13,11 +16,19 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-// Series that have gone are forgotten within a minute after their hour (spec/cantal.md 5.4).
+// How often series without samples in the kept history are removed.
 constexpr std::int64_t kExpireEveryMs = 60'000;
 constexpr std::int64_t kSayRefusedEveryMs = 60'000;
-// What a clock may be stepped forward without a word: ntpd slews less.
-constexpr std::int64_t kLeastStepMs = 1'000;
+// The share of maxSeries that is kept free for new series. A busy host starts fewer within one scan.
+constexpr std::uint32_t kFreeShare = 16;
+// The two clocks may run at different speeds. A difference up to this share of the elapsed time, and up to this limit,
+// does not mean that the clock was set. NTP adjusts by a thousandth, chrony by a twelfth at most.
+constexpr std::int64_t kSlewedShare = 10;
+constexpr std::int64_t kMostSlewedMs = 1'000;
+// The clocks are read one after the other, in whole milliseconds, and the thread may pause between the two.
+constexpr std::int64_t kReadApartMs = 50;
+// The same limit for the time in which no agent ran.
+constexpr std::int64_t kMostSlewedAsideMs = 200;
 
 double microsSince(Clock::time_point start) {
   return std::chrono::duration<double, std::micro>(Clock::now() - start).count();
@@ -45,7 +56,16 @@ std::vector<CgroupMount> findCgroups(const ScanOptions& options) {
   return mounts;
 }
 
+// How far the clock was set between a scan and now, computed from both clocks.
+std::int64_t steppedAside(std::int64_t stamp, std::int64_t stampBootMs, std::int64_t wallMs, std::int64_t bootMs) {
+  const std::int64_t off = wallMs - stamp - (bootMs - stampBootMs);
+  return std::abs(off) > kMostSlewedAsideMs ? off : 0;
+}
+
 } // namespace
+
+// Defined here, so that other files need not compile the members' destructors.
+Scan::~Scan() = default;
 
 Scan::Scan(ScanOptions options)
     : options_(std::move(options)), series_(options_.maxSeries), reader_(FdBudget::ofProcess()),
@@ -64,14 +84,11 @@ Scan::Scan(ScanOptions options)
 
 double Scan::scan(std::int64_t wallMs, std::int64_t bootMs) {
   const Clock::time_point start = Clock::now();
-  const std::int64_t stamped = stamp(wallMs, bootMs);
-  followClock(wallMs, bootMs - bootMs_, stamped - timestamp_);
-  timestamp_ = stamped;
-  bootMs_ = bootMs;
+  const std::int64_t steppedMs = followClock(wallMs, bootMs);
   ++scans_;
   reader_.filesRead = 0;
   series_.beginScan();
-  ScanContext context{series_, reader_, notes_, options_.procRoot, options_.sysRoot, scans_, timestamp_};
+  ScanContext context{series_, reader_, notes_, options_.procRoot, options_.sysRoot, scans_, bootMs_};
   std::map<std::string, double> phases;
   auto timed = [&phases](const char* name, auto work) {
     const Clock::time_point begin = Clock::now();
@@ -87,11 +104,11 @@ double Scan::scan(std::int64_t wallMs, std::int64_t bootMs) {
   timed("processes", [&] { processes_->collect(context); });
   states_.clear();
   timed("values", [&] { processes_->collectValues(context, states_); });
-  sayRefused();
   own_.put(context, publication_.health(), reported_);
-  timed("history", [&] { remember(timestamp_); });
+  timed("history", [&] { remember(steppedMs); });
+  sayRefused();
 
-  publication_.publish(series_, scans_, timestamp_);
+  publication_.publish(series_, scans_, timestamp_, movedMs_);
   Health health;
   health.scans = scans_;
   health.missedScans = missed_;
@@ -104,13 +121,23 @@ double Scan::scan(std::int64_t wallMs, std::int64_t bootMs) {
   if (cgroups_->refused() > 0) {
     health.denied["cgroup"] = {cgroups_->refused(), EACCES};
   }
-  health.clockAheadMs = aheadMs_;
+  health.clockAheadMs = std::max<std::int64_t>(0, timestamp_ - wallMs_);
+  scansAhead_ += health.clockAheadMs > 0 ? 1 : 0;
   health.scansAhead = scansAhead_;
+  health.clockSteps = clockSteps_;
+  health.clockMovedMs = movedMs_;
   health.lastScanMs = microsSince(start) / 1000;
   const double lasted = health.lastScanMs;
   publication_.publish(processes_->table(),
                        std::make_shared<const std::vector<StateRow>>(states_), timestamp_, std::move(health));
+  begun_ = start;
   return lasted;
+}
+
+std::optional<std::chrono::duration<double, std::milli>> Scan::age() const noexcept {
+  const Clock::time_point begun = begun_;
+  return begun == Clock::time_point() ? std::nullopt
+                                      : std::optional<std::chrono::duration<double, std::milli>>(Clock::now() - begun);
 }
 
 std::vector<std::uint8_t> Scan::save() {
@@ -122,10 +149,13 @@ std::vector<std::uint8_t> Scan::save() {
     storageSystemUs_ += now.systemUs - before.systemUs;
   };
   constexpr std::uint32_t kSeriesAtOnce = 64;
-  SnapshotWriter writer = publication_.withHistory([](const History& history) { return SnapshotWriter(history.timeline()); });
+  SnapshotWriter writer = publication_.withHistory([this](const History& history) {
+    stretch_ = true;
+    return SnapshotWriter(history.timeline(), options_.bootId);
+  });
   for (std::uint32_t from = 0;; from += kSeriesAtOnce) {
     const bool more = publication_.withHistory([&](const History& history) {
-      // Both locks, so that no id is given to another key in between.
+      // Holds both locks, so that no id gets another key in the meantime.
       std::lock_guard lock(series_.keysMutex());
       const std::uint32_t end = std::min(from + kSeriesAtOnce, series_.keyCount());
       for (std::uint32_t id = from; id < end; ++id) {
@@ -144,9 +174,19 @@ std::vector<std::uint8_t> Scan::save() {
   return bytes;
 }
 
-Scan::Restored Scan::restore(std::span<const std::uint8_t> bytes, std::int64_t nowMs) {
-  // All of it is looked at before any of it is taken: a damaged snapshot leaves an empty history, not half of one.
+JournalWriter::Taken Scan::takeJournal() {
+  journaling_ = true;
+  return journal_.take();
+}
+
+bool Scan::ofThisBoot(const std::string& bootId, std::int64_t savedMs, std::int64_t bootMs) const noexcept {
+  return !options_.bootId.empty() && bootId == options_.bootId && savedMs <= bootMs;
+}
+
+Scan::Restored Scan::restore(std::span<const std::uint8_t> bytes, std::int64_t wallMs, std::int64_t bootMs) {
+  // Checks the whole snapshot before using any of it, so that a damaged one leaves an empty history.
   Restored restored;
+  std::optional<BootClock> clock;
   for (const bool taking : {false, true}) {
     SnapshotReader reader;
     restored.problem = reader.open(bytes);
@@ -154,12 +194,23 @@ Scan::Restored Scan::restore(std::span<const std::uint8_t> bytes, std::int64_t n
       return restored;
     }
     const auto& stamps = reader.stamps();
-    const auto scans = static_cast<std::uint32_t>(std::lower_bound(stamps.begin(), stamps.end(), nowMs) - stamps.begin());
-    restored.newerScans = static_cast<std::uint32_t>(stamps.size()) - scans;
+    const auto scans = static_cast<std::uint32_t>(stamps.size());
     publication_.withHistory([&](History& history) {
-      for (std::uint32_t scan = 0; taking && scan < scans; ++scan) {
-        history.beginScan(stamps[scan]);
-        timestamp_ = stamps[scan];
+      if (taking && scans > 0) {
+        // The boot clock shows how far the wall clock was set since then.
+        const bool sameBoot = clock && ofThisBoot(clock->id, clock->ms, bootMs);
+        const std::uint32_t former = sameBoot ? clock->formerScans : scans;
+        if (sameBoot) {
+          restored.movedMs = steppedAside(stamps.back(), clock->ms, wallMs, bootMs);
+        }
+        for (std::uint32_t scan = 0; scan < scans; ++scan) {
+          history.beginScan(stamps[scan] + (scan >= former ? restored.movedMs : sameBoot ? clock->formerDisplacedMs : 0));
+          if (scan + 1 == former) {
+            history.endFormerBoot();
+          }
+        }
+        restoredBoot_ = clock ? clock->id : std::string();
+        restoredBootMs_ = clock ? clock->ms : 0;
       }
       const std::uint32_t firstKept = taking ? history.timeline().first() : 0;
       SeriesRef ref;
@@ -174,7 +225,7 @@ Scan::Restored Scan::restore(std::span<const std::uint8_t> bytes, std::int64_t n
               ref = taking && wellFormed ? series_.intern(labels, kind) : SeriesRef{};
             },
             [&](std::uint32_t scan, std::uint64_t word) {
-              if (taking && ref.id < series_.size() && scan >= firstKept && scan < scans) {
+              if (taking && ref.id < series_.size() && scan >= firstKept) {
                 history.restore(ref.id, kind, scan, word);
                 lastSeen_.resize(series_.size());
                 watches_.resize(series_.size());
@@ -188,6 +239,7 @@ Scan::Restored Scan::restore(std::span<const std::uint8_t> bytes, std::int64_t n
         }
         restored.series += taking ? 1 : 0;
       }
+      clock = reader.clock();
     });
     if (restored.problem != nullptr) {
       return restored;
@@ -196,39 +248,91 @@ Scan::Restored Scan::restore(std::span<const std::uint8_t> bytes, std::int64_t n
   return restored;
 }
 
-// Behind a clock that was set back, time goes on from where it was, a tenth slower until the clock has caught up: stamps
-// rise, and rates are off by no more than that tenth.
-std::int64_t Scan::stamp(std::int64_t wallMs, std::int64_t bootMs) const noexcept {
-  const std::int64_t elapsed = bootMs - bootMs_;
-  return scans_ == 0 ? std::max(wallMs, timestamp_ + 1)
-                     : std::max(wallMs, timestamp_ + std::max<std::int64_t>(1, elapsed - elapsed / 10));
+Scan::RestoredJournal Scan::restoreJournal(std::span<const std::uint8_t> bytes, std::int64_t wallMs, std::int64_t bootMs) {
+  RestoredJournal restored;
+  JournalReader reader(bytes);
+  std::vector<SeriesRef> refs;
+  while (reader.next()) {
+    restored.bytes = reader.read();
+    if (reader.stretch()) {
+      refs.clear();
+    }
+    refs.resize(reader.series().size());
+    publication_.withHistory([&](History& history) {
+      const Timeline& timeline = history.timeline();
+      const bool any = timeline.first() != timeline.end();
+      const std::int64_t newest = any ? timeline.at(timeline.end() - 1) : Timeline::kAnyStamp;
+      const bool sameBoot = ofThisBoot(reader.bootId(), reader.bootMs(), bootMs);
+      const bool follows = reader.bootId() == restoredBoot_;
+      const bool known = follows ? reader.bootMs() <= restoredBootMs_ : !sameBoot && reader.timestamp() <= newest;
+      // Scans of an earlier boot cannot follow scans of this boot.
+      if (known || (!sameBoot && timeline.formerEnd() != timeline.end())) {
+        return;
+      }
+      std::int64_t stamp = reader.timestamp();
+      if (sameBoot) {
+        stamp = std::max(stamp + steppedAside(stamp, reader.bootMs(), wallMs, bootMs), timeline.leastNext());
+      } else if (stamp <= newest) {
+        stamp = newest + reader.bootMs() - restoredBootMs_; // the clock was set back at that time
+      }
+      restoredBoot_ = reader.bootId();
+      restoredBootMs_ = reader.bootMs();
+      const std::uint32_t scan = history.beginScan(stamp, reader.bootMs());
+      if (!sameBoot) {
+        history.endFormerBoot();
+      }
+      ++restored.scans;
+      for (std::size_t i = 0; i < refs.size(); ++i) {
+        const JournalReader::Series& series = reader.series()[i];
+        if (!series.present) {
+          continue;
+        }
+        std::vector<Label> labels;
+        if (refs[i].id == SeriesRef::kNone && checkKey(series.key, labels)) {
+          refs[i] = series_.intern(labels, series.kind);
+          lastSeen_.resize(series_.size());
+          watches_.resize(series_.size());
+        }
+        if (refs[i].id < series_.size()) {
+          history.append(refs[i].id, series.kind, series.word);
+          see(timeline, refs[i].id, series.kind, series.word, scan);
+          ++restored.samples;
+        }
+      }
+    });
+  }
+  return restored;
 }
 
-// What a stepped clock does to the stamps is said when it begins, and counted: such scans lie closer than they were.
-void Scan::followClock(std::int64_t wallMs, std::int64_t elapsedMs, std::int64_t stepMs) {
-  const std::int64_t before = aheadMs_;
-  aheadMs_ = scans_ == 0 ? 0 : timestamp_ + stepMs - wallMs;
-  scansAhead_ += aheadMs_ > 0 ? 1 : 0;
-  if (before == 0 && aheadMs_ > 0) {
-    notes_.say("the clock was set back: time stamps are " + std::to_string(aheadMs_) +
-               " ms ahead of it and go on, a tenth slower, until it has caught up");
+// Records the time of this scan. Returns how far the clock was set since the last one.
+std::int64_t Scan::followClock(std::int64_t wallMs, std::int64_t bootMs) {
+  std::int64_t steppedMs = 0;
+  if (scans_ > 0) {
+    const std::int64_t elapsed = bootMs - bootMs_;
+    const std::int64_t off = wallMs - wallMs_ - elapsed;
+    steppedMs = std::abs(off) > std::clamp(elapsed / kSlewedShare, kReadApartMs, kMostSlewedMs) ? off : 0;
   }
-  const std::int64_t forward = stepMs - elapsedMs;
-  if (scans_ > 0 && before == 0 && forward > std::max<std::int64_t>(options_.intervalMs, kLeastStepMs)) {
-    notes_.say("the clock was set forward by " + std::to_string(forward) + " ms: the history has a gap");
+  if (steppedMs != 0) {
+    ++clockSteps_;
+    movedMs_ += steppedMs;
+    notes_.say("the clock was set " + std::string(steppedMs > 0 ? "forward" : "back") + " by " +
+               std::to_string(std::abs(steppedMs)) + " ms: the history moves with it");
   }
+  wallMs_ = wallMs;
+  bootMs_ = bootMs;
+  return steppedMs;
 }
 
-// A table that is full refuses at each scan.
+// Limits the messages, because a full table refuses series at each scan.
 void Scan::sayRefused() {
-  const std::uint64_t more = series_.refused() - refusedSaid_;
-  if (more == 0 || (refusedSaid_ > 0 && timestamp_ - refusedSaidAt_ < kSayRefusedEveryMs)) {
+  if (turnedAway_ == 0 || (refusedSaid_ && bootMs_ - refusedSaidAt_ < kSayRefusedEveryMs)) {
     return;
   }
-  notes_.say("refused " + std::to_string(more) + " new series: there are " + std::to_string(options_.maxSeries) +
+  notes_.say("refused " + std::to_string(turnedAway_) + " new series: there are " + std::to_string(options_.maxSeries) +
              " already (--max-metrics)");
-  refusedSaid_ = series_.refused();
-  refusedSaidAt_ = timestamp_;
+  turnedAway_ = 0;
+  refusedSaid_ = true;
+  refusedSaidAt_ = bootMs_;
 }
 
 void Scan::see(const Timeline& timeline, std::uint32_t id, Kind kind, std::uint64_t word, std::uint32_t scan) {
@@ -238,13 +342,20 @@ void Scan::see(const Timeline& timeline, std::uint32_t id, Kind kind, std::uint6
   lastSeen_[id] = scan;
 }
 
-void Scan::remember(std::int64_t timestamp) {
+void Scan::remember(std::int64_t steppedMs) {
   lastSeen_.resize(series_.size());
   watches_.resize(series_.size());
   auto anomalies = std::make_shared<std::vector<Anomaly>>();
+  bool stretch = false;
+  std::int64_t earlierMs = 0;
+  std::uint32_t scan = 0;
   const std::uint32_t firstKept = publication_.withHistory([&](History& history) {
     const Timeline& timeline = history.timeline();
-    const std::uint32_t scan = history.beginScan(timestamp);
+    history.moveClock(steppedMs);
+    timestamp_ = std::max(wallMs_, timeline.leastNext());
+    scan = history.beginScan(timestamp_, bootMs_);
+    stretch = std::exchange(stretch_, false);
+    earlierMs = timeline.formerDisplaced();
     for (std::uint32_t id = 0; id < series_.size(); ++id) {
       if (series_.fresh(id)) {
         history.append(id, series_.kind(id), series_.value(id));
@@ -258,19 +369,73 @@ void Scan::remember(std::int64_t timestamp) {
     return timeline.first();
   });
   publication_.publish(std::move(anomalies));
-  if (timestamp - expiredAt_ >= kExpireEveryMs) {
-    expiredAt_ = timestamp;
+  if (scans_ == 1 && earlierMs > 0) {
+    notes_.say("the history of the boot before is newer than the clock: it is told " + std::to_string(earlierMs) +
+               " ms earlier");
+  }
+  if (journaling_) {
+    writeJournal(stretch);
+  }
+  if (bootMs_ - expiredAt_ >= kExpireEveryMs) {
+    expiredAt_ = bootMs_;
     expire(firstKept);
   }
+  makeRoom(scan);
+}
+
+void Scan::writeJournal(bool stretch) {
+  journal_.begin(timestamp_, bootMs_, options_.bootId, stretch);
+  for (std::uint32_t id = 0; id < series_.size(); ++id) {
+    if (series_.fresh(id)) {
+      if (!journal_.knows(id)) {
+        journal_.add(id, *series_.key(id), series_.kind(id));
+      }
+      journal_.see(id, series_.value(id));
+    }
+  }
+  journal_.end();
 }
 
 void Scan::expire(std::uint32_t firstKept) {
   for (std::uint32_t id = 0; id < series_.size(); ++id) {
     if (series_.used(id) && lastSeen_[id] < firstKept) {
-      publication_.withHistory([id](History& history) { history.erase(id); });
-      series_.expire(id);
-      watches_[id] = {};
+      forget(id);
     }
+  }
+}
+
+void Scan::forget(std::uint32_t id) {
+  publication_.withHistory([id](History& history) { history.erase(id); });
+  series_.expire(id);
+  journal_.forget(id);
+  watches_[id] = {};
+}
+
+// Short-lived processes leave series for an hour. If new series would not fit, removes these early, starting with the
+// oldest. Never removes a series that this scan has seen. Removes many at once, because readers must check all keys
+// again after each removal.
+void Scan::makeRoom(std::uint32_t scan) {
+  const auto refused = static_cast<std::uint32_t>(std::min<std::uint64_t>(series_.refused() - refusedBefore_, options_.maxSeries));
+  refusedBefore_ = series_.refused();
+  const std::uint32_t share = options_.maxSeries / kFreeShare;
+  const std::uint32_t wanted = std::max(share, refused);
+  const std::uint32_t room = options_.maxSeries - std::min(options_.maxSeries, series_.count());
+  if (room >= wanted || (refused == 0 && room >= share / 2)) {
+    return;
+  }
+  std::vector<std::uint32_t> ended;
+  for (std::uint32_t id = 0; id < series_.size(); ++id) {
+    if (series_.used(id) && lastSeen_[id] != scan) {
+      ended.push_back(id);
+    }
+  }
+  const std::size_t count = std::min<std::size_t>(ended.size(), wanted - room);
+  std::nth_element(ended.begin(), ended.begin() + static_cast<std::ptrdiff_t>(count), ended.end(),
+                   [this](std::uint32_t a, std::uint32_t b) { return lastSeen_[a] < lastSeen_[b]; });
+  ended.resize(count);
+  turnedAway_ += refused - std::min<std::uint64_t>(refused, room + count);
+  for (const std::uint32_t id : ended) {
+    forget(id);
   }
 }
 

@@ -1,6 +1,7 @@
-// One scanner: its collectors, its series and what it publishes. One thread at a time may call scan().
+// A scanner with its collectors, series and published data. Only one thread at a time may call scan().
 #pragma once
 
+#include "history/journal.hpp"
 #include "history/watch.hpp"
 #include "scanner/own_metrics.hpp"
 #include "scanner/processes.hpp"
@@ -8,7 +9,9 @@
 #include "scanner/scan_options.hpp"
 
 #include <atomic>
+#include <chrono>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -18,19 +21,34 @@ namespace stellwerk {
 class Scan {
 public:
   explicit Scan(ScanOptions options);
+  ~Scan();
 
-  // Returns its duration, ms. `wallMs`: since the epoch; `bootMs`: of a clock that nobody sets.
+  // Returns the duration in ms. `wallMs`: time since the epoch; `bootMs`: time on the boot clock, which nobody sets.
   double scan(std::int64_t wallMs, std::int64_t bootMs);
-  // The history as a snapshot (history/snapshot.hpp), from any thread: the scan waits for no more than a few series.
+  // Time since the newest scan began; std::nullopt if there was none. Any thread may call it.
+  std::optional<std::chrono::duration<double, std::milli>> age() const noexcept;
+  // Returns the history as a snapshot (history/snapshot.hpp). Any thread may call it; a scan waits for a few series at
+  // most. The journal starts again with the first scan that is not in the snapshot.
   std::vector<std::uint8_t> save();
+  // Returns the scans since the last call (history/journal.hpp); empty before the first call.
+  JournalWriter::Taken takeJournal();
+
   struct Restored {
-    const char* problem = nullptr; // and nothing was taken
+    const char* problem = nullptr; // if set, nothing was restored
     std::uint32_t series = 0;
     std::uint64_t samples = 0;
-    std::uint32_t newerScans = 0; // left out: of a clock that was set back since
+    std::int64_t movedMs = 0; // how far the clock was set since the snapshot was saved
   };
-  // Before the first scan. Samples whose keys find no room are left out.
-  Restored restore(std::span<const std::uint8_t> bytes, std::int64_t nowMs);
+  // Must be called before the first scan. Skips series for which the table has no room.
+  Restored restore(std::span<const std::uint8_t> bytes, std::int64_t wallMs, std::int64_t bootMs);
+  struct RestoredJournal {
+    std::size_t bytes = 0; // size of the valid records from the start
+    std::uint32_t scans = 0;
+    std::uint64_t samples = 0;
+  };
+  // Must be called after restore(), with the oldest journal first. Adds the scans that are newer than the restored
+  // ones.
+  RestoredJournal restoreJournal(std::span<const std::uint8_t> bytes, std::int64_t wallMs, std::int64_t bootMs);
   void missed() noexcept { ++missed_; }
 
   const ScanOptions& options() const noexcept { return options_; }
@@ -38,7 +56,7 @@ public:
   Publication& publication() noexcept { return publication_; }
   Notes& notes() noexcept { return notes_; }
   Reported& reported() noexcept { return reported_; }
-  // Processor time of save(), µs: it runs on threads that come and go.
+  // Processor time of save() in µs. It runs on short-lived threads.
   struct StorageTime {
     std::uint64_t user;
     std::uint64_t system;
@@ -46,12 +64,15 @@ public:
   StorageTime storageTime() const noexcept { return {storageUserUs_, storageSystemUs_}; }
 
 private:
-  std::int64_t stamp(std::int64_t wallMs, std::int64_t bootMs) const noexcept;
-  void remember(std::int64_t timestamp);
+  std::int64_t followClock(std::int64_t wallMs, std::int64_t bootMs);
+  bool ofThisBoot(const std::string& bootId, std::int64_t savedMs, std::int64_t bootMs) const noexcept;
+  void remember(std::int64_t steppedMs);
+  void writeJournal(bool stretch);
   void see(const Timeline& timeline, std::uint32_t id, Kind kind, std::uint64_t word, std::uint32_t scan);
   void expire(std::uint32_t firstKept);
+  void makeRoom(std::uint32_t scan);
+  void forget(std::uint32_t id);
   void sayRefused();
-  void followClock(std::int64_t wallMs, std::int64_t elapsedMs, std::int64_t stepMs);
 
   ScanOptions options_;
   SeriesTable series_;
@@ -61,22 +82,33 @@ private:
   std::vector<std::unique_ptr<Collector>> machine_;
   std::unique_ptr<Cgroups> cgroups_;
   std::unique_ptr<Processes> processes_;
-  std::vector<std::uint32_t> lastSeen_; // by series id: index of the last scan with a sample
+  std::vector<std::uint32_t> lastSeen_; // by series id: last scan with a sample
   std::vector<Watch> watches_;          // by series id
   std::vector<StateRow> states_;
   Reported reported_;
   OwnMetrics own_;
   std::atomic<std::uint64_t> storageUserUs_ = 0;
   std::atomic<std::uint64_t> storageSystemUs_ = 0;
+  std::atomic<std::chrono::steady_clock::time_point> begun_ = {};
   std::uint64_t scans_ = 0;
   std::uint64_t missed_ = 0;
-  std::uint64_t refusedSaid_ = 0;
+  std::uint64_t refusedBefore_ = 0; // value at the last makeRoom()
+  std::uint64_t turnedAway_ = 0;    // series that did not fit even after makeRoom(), and that are not reported yet
+  bool refusedSaid_ = false;
   std::int64_t refusedSaidAt_ = 0;
-  std::int64_t timestamp_ = 0;
-  std::int64_t bootMs_ = 0; // at timestamp_
-  std::int64_t expiredAt_ = 0;
-  std::int64_t aheadMs_ = 0; // the newest stamp of the clock
+  std::int64_t timestamp_ = 0; // time of the newest scan
+  std::int64_t wallMs_ = 0;    // wall clock at the newest scan
+  std::int64_t bootMs_ = 0;
+  std::int64_t expiredAt_ = 0; // ms since the boot
+  std::int64_t movedMs_ = 0;   // how far the clock was set since the first scan
+  std::uint64_t clockSteps_ = 0;
   std::uint64_t scansAhead_ = 0;
+  // The boot of the newest restored scan.
+  std::string restoredBoot_;
+  std::int64_t restoredBootMs_ = 0;
+  JournalWriter journal_;
+  std::atomic<bool> journaling_ = false;
+  bool stretch_ = false; // the journal must start again; protected by the history's lock
 };
 
 } // namespace stellwerk

@@ -1,4 +1,4 @@
-// What a scanner is asked to do; src/native/scanner.ts has the same with the defaults.
+// Options of a scanner. src/native/scanner.ts documents them and their defaults.
 #pragma once
 
 #include <cstdint>
@@ -6,11 +6,11 @@
 
 namespace stellwerk {
 
-// How the numbers of single processes become series.
+// Which series the metrics of single processes create.
 enum class ProcessMetrics : std::uint8_t {
-  None,   // only their table, and what they add up to in each cgroup
-  ByPid,  // each on its own
-  ByName, // those of one name and cgroup together: no new series for each new process
+  None,   // none; only the process table and the sums for each cgroup
+  ByPid,  // for each process
+  ByName, // for each name and cgroup, so that a new process needs no new series
 };
 
 struct ScanOptions {
@@ -20,8 +20,9 @@ struct ScanOptions {
   std::string sysRoot;
   std::uint32_t maxSeries;
   ProcessMetrics processMetrics = ProcessMetrics::ByPid;
-  bool perCpu = false;           // ticks of each processor also where there are more than 64
-  bool pressureAverages = false; // psi.….avg10, .avg60, .avg300 beside the totals
+  bool perCpu = false;           // processor time of each processor, even with more than 64
+  bool pressureAverages = false; // psi.….avg10, .avg60 and .avg300 in addition to the totals
+  std::string bootId;            // /proc/sys/kernel/random/boot_id (random(4)); empty: not known
 };
 
 } // namespace stellwerk

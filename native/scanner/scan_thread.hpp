@@ -1,6 +1,7 @@
-// The scan's own thread: a scan each interval, whatever the event loop does.
+// Runs a scan at each interval on its own thread, whatever the event loop does.
 #pragma once
 
+#include "base/clock.hpp"
 #include "base/thread.hpp"
 #include "scanner/scan.hpp"
 #include "scanner/scan_thread_end.hpp"
@@ -10,7 +11,6 @@
 #include <functional>
 #include <mutex>
 #include <thread>
-#include <time.h>
 
 namespace stellwerk {
 
@@ -19,11 +19,27 @@ inline std::int64_t wallMs() {
   return duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count();
 }
 
-// clock_gettime(2): goes on in suspend, and is never set.
+// A clock that continues during suspend and is never set (clock_gettime(2)).
 inline std::int64_t bootMs() {
-  timespec now{};
-  clock_gettime(CLOCK_BOOTTIME, &now);
-  return std::int64_t{now.tv_sec} * 1000 + now.tv_nsec / 1'000'000;
+  return static_cast<std::int64_t>(clockMs(CLOCK_BOOTTIME));
+}
+
+struct Clocks {
+  std::int64_t wallMs;
+  std::int64_t bootMs;
+};
+
+// Reads both clocks at the same moment. If the thread paused between the two reads, the clock would seem to have been
+// set.
+inline Clocks readClocks() {
+  constexpr int kAttempts = 20;
+  for (int attempt = 1;; ++attempt) {
+    const std::int64_t before = bootMs();
+    const Clocks clocks{wallMs(), before};
+    if (bootMs() - before <= 1 || attempt == kAttempts) {
+      return clocks;
+    }
+  }
 }
 
 class ScanThread {
@@ -33,7 +49,7 @@ public:
   }
   ScanThread(const ScanThread&) = delete;
   ScanThread& operator=(const ScanThread&) = delete;
-  // Waits for the scan that is under way.
+  // Waits for a running scan.
   ~ScanThread() {
     {
       std::lock_guard lock(mutex_);
@@ -52,10 +68,11 @@ private:
     std::unique_lock lock(mutex_);
     while (!stopping_) {
       lock.unlock();
-      scan_.scan(wallMs(), bootMs());
+      const Clocks now = readClocks();
+      scan_.scan(now.wallMs, now.bootMs);
       scanned_();
       next += interval;
-      // Behind by whole periods: they are counted, not caught up with.
+      // Skips missed periods and counts them.
       for (const auto now = std::chrono::steady_clock::now(); next <= now; next += interval) {
         scan_.missed();
       }
@@ -70,7 +87,7 @@ private:
   std::mutex mutex_;
   std::condition_variable wake_;
   bool stopping_ = false;
-  std::thread thread_; // last: it uses all of the above
+  std::thread thread_; // declared last, because it uses all members above
 };
 
 } // namespace stellwerk

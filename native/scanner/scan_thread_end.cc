@@ -10,7 +10,7 @@ namespace {
 [[noreturn]] void endProcess() noexcept {
   constexpr char kMessage[] = "stellwerk: the scan thread has ended; the process ends with it\n";
   [[maybe_unused]] const auto written = write(STDERR_FILENO, kMessage, sizeof kMessage - 1);
-  // Not exit(3): handlers of a process in an unknown state must not run.
+  // Uses _exit instead of exit(3), because exit handlers must not run in an unknown state.
   _exit(kScanThreadEnded);
 }
 

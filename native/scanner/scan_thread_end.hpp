@@ -1,14 +1,14 @@
-// A thread that must not end on its own: the process ends with it, so that the service manager starts it anew.
+// Ends the process if an essential thread ends, so that the service manager restarts it.
 #pragma once
 
 namespace stellwerk {
 
-// Spec cantal 9.
+// The exit code of the process in this case.
 inline constexpr int kScanThreadEnded = 82;
 
-// Of the calling thread, from now until release(): however it ends (its function returns, pthread_exit(3), std::terminate by
-// an exception that nobody takes, as std::bad_alloc), the process exits with kScanThreadEnded and says so on standard error.
-// A deadly signal, as SIGSEGV, ends the whole process anyway.
+// Applies to the calling thread until release(). If the thread ends in any way (its function returns, pthread_exit(3),
+// std::terminate after an uncaught exception such as std::bad_alloc), the process prints a message to standard error
+// and exits with kScanThreadEnded. A fatal signal such as SIGSEGV ends the whole process anyway.
 void endProcessWithThisThread() noexcept;
 void releaseProcessFromThisThread() noexcept;
 

@@ -63,14 +63,14 @@ SeriesRef SeriesTable::intern(std::string_view key, Kind kind) {
     free_.pop_back();
     kinds_[id] = kind;
     values_[id] = 0;
-    ++keyGeneration_; // followers who saw this id under its old key must look again
+    ++keyGeneration_; // readers that have seen this id under its old key must check it again
   }
   keys_[id] = HeldKey(key);
   ids_.insert(id, keyOf());
   return {id, generations_[id]};
 }
 
-// Where the key has not passed to a younger series.
+// Removes the key, unless a newer series has taken it.
 void SeriesTable::unlist(std::uint32_t id) {
   const std::string_view key = keys_[id].text();
   if (ids_.find(key, keyOf()) == id) {
@@ -83,7 +83,7 @@ void SeriesTable::retire(SeriesRef ref) {
     return;
   }
   unlist(ref.id);
-  ++generations_[ref.id]; // its holders ask again and get a new one
+  ++generations_[ref.id]; // holders of a reference look the series up again and get a new one
 }
 
 void SeriesTable::expire(std::uint32_t id) {
@@ -94,6 +94,11 @@ void SeriesTable::expire(std::uint32_t id) {
   ++room_;
   ++keyGeneration_;
   free_.push_back(id);
+}
+
+void NamedSeries::find(SeriesTable& table) {
+  std::vector<Label> labels{{"metric", name_}};
+  ref_ = table.intern(labels, kind_);
 }
 
 } // namespace stellwerk

@@ -1,6 +1,6 @@
-// All series by key: labels ↔ id, newest value, and whether this scan saw it.
-// One thread writes (the scan). Others may read the keys under keysMutex(), which is taken for writing only when a key
-// comes or goes, never for a value.
+// All series by key: labels and id, newest value, and whether the current scan has seen the series. Only the scanning
+// thread writes. Other threads may read the keys while they hold keysMutex(). The scanning thread locks it only to add
+// or remove a key, never to set a value.
 #pragma once
 
 #include "history/kind.hpp"
@@ -21,7 +21,8 @@ namespace stellwerk {
 
 using Label = std::pair<std::string_view, std::string_view>;
 
-// Remembered by collectors, so that a known series costs no lookup. Dead once the series has expired.
+// Collectors keep this reference, so that a known series needs no lookup. It becomes invalid when the series is
+// removed.
 struct SeriesRef {
   static constexpr std::uint32_t kNone = 0xffffffff;
   static constexpr std::uint32_t kRefused = 0xfffffffe;
@@ -29,7 +30,8 @@ struct SeriesRef {
   std::uint32_t generation = 0;
 };
 
-// A key's bytes behind their length: with a hundred thousand of them, the 40 bytes that a string takes count.
+// The bytes of a key, after their length. A std::string would need 40 bytes more, which matters with a hundred thousand
+// keys.
 class HeldKey {
 public:
   HeldKey() = default;
@@ -39,7 +41,7 @@ public:
     text.copy(bytes_.get() + sizeof length, length);
   }
   bool held() const noexcept { return bytes_ != nullptr; }
-  // Only where one is held.
+  // Must be called only if there is a key.
   std::string_view text() const noexcept {
     std::uint32_t length = 0;
     std::memcpy(&length, bytes_.get(), sizeof length);
@@ -63,10 +65,10 @@ public:
     return ref.id == SeriesRef::kRefused && ref.generation == room_;
   }
 
-  // Finds or makes. A key whose kind has changed starts a new series. Over the limit: a refused ref, which stays live
-  // until there is room, so that a flood of keys is not looked up again each scan.
+  // Finds or creates the series. A key with another kind starts a new series. If the table is full, returns a refused
+  // reference, which stays valid until there is room, so that the same keys are not looked up again at each scan.
   SeriesRef intern(std::vector<Label>& labels, Kind kind);
-  // `key`: as encodeKey() makes it.
+  // `key` must have the format of encodeKey().
   SeriesRef intern(std::string_view key, Kind kind);
 
   void set(SeriesRef ref, std::uint64_t word) noexcept {
@@ -76,9 +78,9 @@ public:
     }
   }
 
-  // The key is free for a new series; this one keeps its history until it expires.
+  // Frees the key for a new series. This series keeps its history until it expires.
   void retire(SeriesRef ref);
-  // Forgets the id altogether; it will be given to another key.
+  // Removes the series. Its id will be used for another key.
   void expire(std::uint32_t id);
 
   std::uint32_t size() const noexcept { return static_cast<std::uint32_t>(values_.size()); }
@@ -94,7 +96,7 @@ public:
   std::uint64_t refused() const noexcept { return refused_; }
 
   std::mutex& keysMutex() const noexcept { return mutex_; }
-  // With keysMutex() held, from any thread:
+  // Any thread may call these while it holds keysMutex():
   std::uint32_t keyGeneration() const noexcept { return keyGeneration_; }
   std::uint32_t keyCount() const noexcept { return static_cast<std::uint32_t>(keys_.size()); }
   std::optional<std::string_view> key(std::uint32_t id) const noexcept {
@@ -118,14 +120,15 @@ private:
   std::vector<std::uint32_t> free_;
   std::string scratch_;
   std::uint64_t refused_ = 0;
-  std::uint32_t room_ = 0; // rises when an id becomes free
+  std::uint32_t room_ = 0; // increases when an id is freed
   std::uint32_t keyGeneration_ = 0;
   mutable std::mutex mutex_;
 };
 
-// A key as bytes: each label's name and value, sorted by name, each behind its length: a byte, or 255 and 32 bits.
+// Encodes a key: the name and value of each label, sorted by name, each after its length (one byte, or 255 and 32
+// bits).
 void encodeKey(std::vector<Label>& labels, std::string& key);
-// The next text of a key; false: it is cut short.
+// Reads the next text of a key. Returns false if the key is truncated.
 inline bool takeKeyText(std::string_view& key, std::string_view& text) noexcept {
   if (key.empty()) {
     return false;
@@ -146,7 +149,7 @@ inline bool takeKeyText(std::string_view& key, std::string_view& text) noexcept 
   key.remove_prefix(length);
   return true;
 }
-// sink(name, value) for each label.
+// Calls sink(name, value) for each label.
 template <class Sink> void decodeKey(std::string_view key, Sink sink) {
   Label label;
   while (takeKeyText(key, label.first) && takeKeyText(key, label.second)) {
@@ -154,18 +157,17 @@ template <class Sink> void decodeKey(std::string_view key, Sink sink) {
   }
 }
 
-// The same for bytes that may be no key: false, and `labels` are not to be used.
+// Decodes untrusted bytes. Returns false if they are not a key; `labels` is then undefined.
 bool checkKey(std::string_view key, std::vector<Label>& labels);
 
-// A fixed key that remembers its series.
+// A fixed key with a cached reference to its series.
 class NamedSeries {
 public:
   NamedSeries(std::string name, Kind kind) : name_(std::move(name)), kind_(kind) {}
 
   void set(SeriesTable& table, std::uint64_t word) {
     if (!table.live(ref_)) {
-      std::vector<Label> labels{{"metric", name_}};
-      ref_ = table.intern(labels, kind_);
+      find(table);
     }
     table.set(ref_, word);
   }
@@ -173,6 +175,8 @@ public:
   const std::string& name() const noexcept { return name_; }
 
 private:
+  void find(SeriesTable& table);
+
   std::string name_;
   Kind kind_;
   SeriesRef ref_;

@@ -17,7 +17,6 @@ public:
       files_.push_back({procRoot + "/net/" + file, {}, {}});
     }
   }
-  const char* name() const noexcept override { return "net/sockstat"; }
 
   void collect(ScanContext& context) override {
     for (File& file : files_) {
@@ -40,7 +39,7 @@ public:
             continue;
           }
           scratch_.assign("net.").append(group).append(".").append(field);
-          // `mem` counts pages; the `memory` of fragments is in bytes already.
+          // `mem` counts pages, but the `memory` of fragments is in bytes.
           file.names
               .next(scratch_, [](std::string_view metric) { return NamedSeries(std::string(metric), Kind::Integer); })
               .set(context.series, field == "mem" ? value * pageSize_ : value);

@@ -17,8 +17,8 @@ namespace {
 
 constexpr const char* kStep = "socket table";
 constexpr std::size_t kBufferBytes = 128 * 1024;
-// TCP_ESTABLISHED to TCP_NEW_SYN_RECV. Not those that are only bound (Linux 6.8): for them the kernel searches all bound
-// sockets anew for each datagram, which takes seconds where there are many.
+// TCP_ESTABLISHED to TCP_NEW_SYN_RECV. Excludes sockets that are only bound (Linux 6.8), because the kernel searches
+// all of them for each datagram, which can take seconds.
 constexpr std::uint32_t kAllStates = (1U << 13) - 2;
 
 struct Question {
@@ -69,7 +69,7 @@ Result<Done> dump(const Fd& netlink, std::uint8_t family, std::uint8_t protocol,
     if (takeSocketMessages(buffer.data(), static_cast<std::size_t>(got), protocol, sockets, error)) {
       continue;
     }
-    // No such protocol or family in this kernel: then there are no such sockets.
+    // The kernel lacks this protocol or family, so there are no such sockets.
     if (error == 0 || error == ENOENT || error == EPROTONOSUPPORT || error == EAFNOSUPPORT) {
       return Done{};
     }

@@ -1,5 +1,5 @@
-// The TCP and UDP sockets of this network namespace, asked of the kernel by sock_diag(7): one dump instead of a text of
-// 150 bytes per socket. Taken when somebody looks, not at each scan.
+// Reads the TCP and UDP sockets of this network namespace through sock_diag(7), which is shorter than the text files
+// with 150 bytes for each socket. Happens on request, not at each scan.
 #pragma once
 
 #include "base/failure.hpp"
@@ -9,9 +9,9 @@
 
 namespace stellwerk {
 
-// As it crosses to TypeScript (src/native/scanner.ts, readSockets): 56 bytes in the host's byte order.
+// The format that TypeScript reads (readSockets in src/native/scanner.ts): 56 bytes in host byte order.
 struct SocketRecord {
-  std::uint8_t local[16] = {}; // network byte order; IPv4 in the first 4
+  std::uint8_t local[16] = {}; // network byte order; an IPv4 address uses the first 4 bytes
   std::uint8_t remote[16] = {};
   std::uint16_t localPort = 0; // host byte order
   std::uint16_t remotePort = 0;
@@ -19,18 +19,18 @@ struct SocketRecord {
   std::uint8_t protocol = 0; // IPPROTO_TCP, IPPROTO_UDP
   std::uint8_t state = 0;    // TCP_ESTABLISHED = 1 … TCP_CLOSING = 11, as in /proc/net/tcp
   std::uint8_t unused = 0;
-  std::uint32_t receiveQueue = 0; // bytes; of a listener: connections waiting
+  std::uint32_t receiveQueue = 0; // bytes; for a listening socket, the number of waiting connections
   std::uint32_t sendQueue = 0;
   std::uint32_t uid = 0;
   std::uint32_t inode = 0;
 };
 static_assert(sizeof(SocketRecord) == 56);
 
-// A kernel without udp_diag has no UDP sockets to tell of; without netlink at all it is a failure.
+// Omits UDP sockets if the kernel has no udp_diag. Fails if it has no netlink.
 Result<std::vector<SocketRecord>> readSocketTable();
 
-// What one datagram of a dump says. False when the dump is over; `error` is the kernel's errno, or EBADMSG for what is
-// no message. Apart, because it reads bytes from outside.
+// Parses one datagram of a dump. Returns false at the end of the dump; `error` is then the kernel's errno, or EBADMSG
+// for an invalid message. Declared here so that tests can pass it untrusted bytes.
 bool takeSocketMessages(const std::uint8_t* data, std::size_t size, std::uint8_t protocol,
                         std::vector<SocketRecord>& sockets, int& error);
 

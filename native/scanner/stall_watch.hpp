@@ -1,4 +1,4 @@
-// Ends the process when a thread that should give signs of life gives none: an event loop that is stuck would keep its
+// Ends the process if a thread stops reporting that it is alive. A blocked event loop would otherwise keep its
 // addresses and its place in the cluster for ever.
 #pragma once
 
@@ -13,7 +13,8 @@ namespace stellwerk {
 
 class StallWatch {
 public:
-  // Without beat() for `limit` the process says so on standard error and exits with `exitCode`, without any handlers.
+  // If beat() is not called for `limit`, prints a message to standard error and exits with `exitCode`, without running
+  // any handlers.
   StallWatch(std::chrono::milliseconds limit, int exitCode);
   StallWatch(const StallWatch&) = delete;
   StallWatch& operator=(const StallWatch&) = delete;
@@ -24,8 +25,8 @@ public:
 private:
   void run();
 
-  // Time is counted in ticks of this thread: while the whole process stands still (SIGSTOP, a suspended machine) nothing
-  // stalls, whatever the clock says afterwards.
+  // Time is counted in ticks of this thread. So a pause of the whole process (SIGSTOP, a suspended machine) does not
+  // count as a stall.
   static constexpr int kTicks = 60;
 
   std::chrono::milliseconds limit_;

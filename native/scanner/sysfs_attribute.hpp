@@ -1,4 +1,4 @@
-// What a file or link below /sys says: Documentation/filesystems/sysfs.rst. One value per file.
+// Reads files and links below /sys. Each file holds one value (Documentation/filesystems/sysfs.rst).
 #pragma once
 
 #include "scanner/kept_file.hpp"
@@ -9,7 +9,7 @@
 
 namespace stellwerk {
 
-// Without blanks at either end; empty: not there.
+// The value without surrounding blanks; empty if the file does not exist.
 inline std::string readAttribute(Reader& reader, const std::string& path) {
   KeptFile file;
   std::string_view text;
@@ -22,7 +22,7 @@ inline std::string readAttribute(Reader& reader, const std::string& path) {
                                         : std::string(text.substr(from, text.find_last_not_of(kBlank) + 1 - from));
 }
 
-// Empty: no link.
+// Empty if the path is not a symbolic link.
 inline std::string linkTarget(const std::string& path) {
   char target[512];
   const ssize_t length = readlink(path.c_str(), target, sizeof target);

@@ -1,4 +1,4 @@
-// /proc/uptime: proc_uptime(5). Seconds since boot, and idle seconds summed over the processors.
+// /proc/uptime: proc_uptime(5). Seconds since boot, and the idle seconds of all processors together.
 #include "base/number.hpp"
 #include "scanner/collector.hpp"
 
@@ -10,7 +10,6 @@ namespace {
 class Uptime final : public Collector {
 public:
   explicit Uptime(const std::string& procRoot) : path_(procRoot + "/uptime") {}
-  const char* name() const noexcept override { return "uptime"; }
 
   void collect(ScanContext& context) override {
     std::string_view text;

@@ -21,15 +21,15 @@ constexpr std::size_t kMostTypeShown = 64;
 constexpr off_t kMostValuesBytes = 16 << 20;
 constexpr int kAttempts = 3;
 constexpr unsigned kDescriptors = 2; // .meta and .values
-// What the scanner says of processes itself, with the same labels: an application cannot speak in its name.
+// Metrics that the scanner itself reports with the same labels. Applications may not use these names.
 constexpr std::array<std::string_view, 11> kOwnMetrics = {
     "vsize",     "rss",         "swap",       "num_threads", "num_fds",
     "user_time", "system_time", "read_bytes", "write_bytes", "voluntary_ctxt_switches",
     "nonvoluntary_ctxt_switches"};
-// Labels of the scanner's own.
+// Labels that the scanner sets.
 constexpr std::array<std::string_view, 5> kOwnLabels = {"pid", "cgroup", "appname", "container", "runtime"};
 
-// openat2(2): the path is the process's own, so it is resolved as in a chroot, never through a magic link.
+// openat2(2). The application chooses the path, so it is resolved as in a chroot and without magic links.
 Fd openBeneath(int root, const std::string& path) {
   open_how how{};
   how.flags = O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC;
@@ -37,7 +37,7 @@ Fd openBeneath(int root, const std::string& path) {
   return Fd(static_cast<int>(syscall(SYS_openat2, root, path.c_str(), &how, sizeof how)));
 }
 
-// Fills `size` bytes from `offset`, or as many as there are.
+// Reads `size` bytes from `offset`, or fewer at the end of the file.
 ssize_t readAt(int fd, char* to, std::size_t size, std::size_t offset) {
   std::size_t done = 0;
   while (done < size) {
@@ -57,6 +57,12 @@ ssize_t readAt(int fd, char* to, std::size_t size, std::size_t offset) {
 }
 
 bool sameTime(const timespec& a, const timespec& b) noexcept { return a.tv_sec == b.tv_sec && a.tv_nsec == b.tv_nsec; }
+
+// Also compares the change time, which nobody can set. It distinguishes a new file with the same inode number.
+bool sameGeneration(const struct stat& a, const struct stat& b) noexcept {
+  return a.st_dev == b.st_dev && a.st_ino == b.st_ino && a.st_size == b.st_size && sameTime(a.st_mtim, b.st_mtim) &&
+         sameTime(a.st_ctim, b.st_ctim);
+}
 
 std::uint64_t wordAt(const char* bytes) noexcept {
   std::uint64_t word = 0;
@@ -94,7 +100,8 @@ bool ValuesFile::keep(FdBudget& budget, unsigned descriptors) noexcept {
   return counted_ == descriptors;
 }
 
-// Deleted, renamed over, or changed in place; the last is against the protocol and still seen.
+// Whether the file was deleted, replaced, or changed in place. The protocol forbids the last case, but it is detected
+// too.
 bool ValuesFile::replaced() const noexcept {
   struct stat now{};
   if (fstat(meta_.get(), &now) != 0 || now.st_nlink == 0 || now.st_size != metaSeen_.st_size ||
@@ -124,7 +131,7 @@ void ValuesFile::collect(ScanContext& context, const ValuesOwner& owner, SeenIno
     ++context.reader.filesRead;
     const ssize_t count = readAt(values_.get(), buffer.data(), size_, 0);
     const bool whole = count >= 0 && static_cast<std::uint64_t>(count) == size_;
-    // The writer deletes .meta first: while it is there, these are the values that it describes.
+    // Writers delete .meta first, so while it exists, it describes these values.
     if (replaced()) {
       seen.erase(inode_);
       close();
@@ -149,7 +156,7 @@ ValuesFile::Opened ValuesFile::open(ScanContext& context, const ValuesOwner& own
   metaSeen_ = {};
   const Fd rootFd(::open(root.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   if (!rootFd) {
-    return Opened::Nothing; // gone, or of another user
+    return Opened::Nothing; // the process has ended, or belongs to another user
   }
   meta_ = openBeneath(rootFd.get(), path_ + ".meta");
   if (!meta_) {
@@ -159,8 +166,9 @@ ValuesFile::Opened ValuesFile::open(ScanContext& context, const ValuesOwner& own
   if (fstat(meta_.get(), &metaSeen_) != 0 || !S_ISREG(metaSeen_.st_mode)) {
     return refuse(context, owner, "no-file", ".meta is no regular file");
   }
-  if (metaSeen_.st_ino != before.st_ino || !sameTime(metaSeen_.st_mtim, before.st_mtim)) {
-    refusal_.clear(); // another generation, another message
+  if (!sameGeneration(metaSeen_, before)) {
+    refusal_.clear(); // a new version of the file gets its own message
+    contents_ = {};
   }
   if (metaSeen_.st_size > kMostMetaBytes) {
     return refuse(context, owner, "too-large", ".meta is larger than 1 MiB");
@@ -179,20 +187,36 @@ ValuesFile::Opened ValuesFile::open(ScanContext& context, const ValuesOwner& own
   }
   inode_ = {values.st_dev, values.st_ino};
 
+  // Without enough descriptors, the files are opened at each scan. This avoids parsing ten thousand lines each time.
+  if (!contents_.known) {
+    readMeta(context, owner);
+  }
+  if (contents_.refusedFor != nullptr) {
+    return refuse(context, owner, contents_.refusedFor, contents_.why);
+  }
+  refusal_.clear();
+  return Opened::Ready;
+}
+
+void ValuesFile::readMeta(ScanContext& context, const ValuesOwner& owner) {
   std::string text(static_cast<std::size_t>(metaSeen_.st_size), '\0');
+  ++context.reader.filesRead;
   const ssize_t count = readAt(meta_.get(), text.data(), text.size(), 0);
   if (count < 0) {
-    return refuse(context, owner, "unreadable", ".meta: " + std::string(strerrordesc_np(errno)));
+    contents_ = {false, "unreadable", ".meta: " + std::string(strerrordesc_np(errno))};
+    return;
   }
   text.resize(static_cast<std::size_t>(count));
   Meta meta = parseMeta(text);
   if (meta.error != nullptr) {
-    return refuse(context, owner, "bad-meta", ".meta line " + std::to_string(meta.errorLine) + ": " + meta.error);
+    contents_ = {true, "bad-meta", ".meta line " + std::to_string(meta.errorLine) + ": " + meta.error};
+    return;
   }
   if (meta.totalSize > static_cast<std::uint64_t>(kMostValuesBytes)) {
-    return refuse(context, owner, "too-large", ".meta describes more than 16 MiB");
+    contents_ = {true, "too-large", ".meta describes more than 16 MiB"};
+    return;
   }
-  // One message, whatever the file has: it must not push out those of others.
+  // At most one message for each file, so that it does not displace those of other files.
   if (!meta.unknownTypes.empty()) {
     const std::string others = meta.unknownTypes.size() == 1 ? "" : " and others";
     context.notes.say("pid " + std::to_string(owner.pid) + ": " + path_ + ".meta: type " +
@@ -200,8 +224,7 @@ ValuesFile::Opened ValuesFile::open(ScanContext& context, const ValuesOwner& own
   }
   size_ = meta.totalSize;
   label(context, owner, std::move(meta));
-  refusal_.clear();
-  return Opened::Ready;
+  contents_ = {true, nullptr, {}};
 }
 
 ValuesFile::Opened ValuesFile::refuse(ScanContext& context, const ValuesOwner& owner, const char* reason,
@@ -211,7 +234,7 @@ ValuesFile::Opened ValuesFile::refuse(ScanContext& context, const ValuesOwner& o
   refusal_ = std::move(message);
   context.notes.reject(reason, refusal_, first);
   values_.reset();
-  // A regular .meta stays open to see when it is replaced; of anything else we let go.
+  // Keeps a regular .meta open to detect when it is replaced, and closes anything else.
   if (meta_ && S_ISREG(metaSeen_.st_mode) && keep(context.reader.budget, 1)) {
     refusedFor_ = reason;
   } else {
@@ -225,7 +248,7 @@ void ValuesFile::label(ScanContext& context, const ValuesOwner& owner, Meta&& me
   states_.clear();
   std::set<std::string> taken;
   std::string key;
-  // From the end, because of a repeated label set the later entry counts.
+  // Goes backwards, because the later of two entries with equal labels counts.
   for (auto entry = meta.entries.rbegin(); entry != meta.entries.rend(); ++entry) {
     std::vector<OwnedLabel> labels;
     bool speaksForUs = true;
@@ -234,7 +257,7 @@ void ValuesFile::label(ScanContext& context, const ValuesOwner& owner, Meta&& me
       const bool own = std::find(kOwnMetrics.begin(), kOwnMetrics.end(), value) != kOwnMetrics.end();
       speaksForUs = speaksForUs && name == "metric" && own;
       const std::string label = ours ? "app_" + name : name;
-      // Sorted, an `app_pid` of its own stands before its `pid`, and stays.
+      // Labels are sorted, so the application's own `app_pid` comes before its renamed `pid`, and is kept.
       if (std::none_of(labels.begin(), labels.end(), [&](const OwnedLabel& other) { return other.first == label; })) {
         labels.emplace_back(label, value);
       }
@@ -271,7 +294,7 @@ void ValuesFile::publish(ScanContext& context, const char* bytes, ValuesRoom& ro
   const auto refused = static_cast<std::uint32_t>(slots_.size()) - taken;
   room.left -= taken;
   room.refused += refused;
-  // They are from the file's last entry to its first: the first ones stay.
+  // The slots are in reverse order of the file, so this keeps the file's first entries.
   for (Slot& slot : std::span(slots_).subspan(refused)) {
     if (!context.series.live(slot.ref)) {
       slot.ref = context.series.intern(slot.key.text(), kindOf(slot.type));
@@ -284,7 +307,7 @@ void ValuesFile::publish(ScanContext& context, const char* bytes, ValuesRoom& ro
   }
 }
 
-// A state is torn where its time differs before and after the text was read.
+// A state is inconsistent if its time changed while its text was read.
 bool ValuesFile::readStates(ScanContext& context, std::vector<StateRow>& states) {
   constexpr std::size_t kTime = sizeof(std::uint64_t);
   std::vector<char>& buffer = context.reader.buffer;

@@ -1,4 +1,4 @@
-// The pair PATH.meta and PATH.values of one process: spec/cantal.md 3. Both are written by untrusted programs.
+// The files PATH.meta and PATH.values, in which a process exports its metrics. Both are untrusted input.
 #pragma once
 
 #include "base/fd.hpp"
@@ -17,26 +17,27 @@ namespace stellwerk {
 
 using OwnedLabel = std::pair<std::string, std::string>;
 
-// The process that a file is read through, and what of it becomes labels.
+// The process whose root leads to the file, and its data for labels.
 struct ValuesOwner {
   std::uint32_t pid;
   const CgroupIdentity* cgroup; // null: none
-  const std::string& appname;   // used where there is no cgroup
+  const std::string& appname;   // used if there is no cgroup
 };
 
 struct StateRow {
   std::vector<OwnedLabel> labels;
-  std::uint64_t since; // ms since the epoch; 0: left
+  std::uint64_t since; // ms since the epoch; 0: the state has ended
   std::string text;
 };
 
-// (device, inode) of what was read in this scan: children inherit the variable, and a file counts once.
+// (device, inode) of the files read in this scan. Child processes inherit the variable with the path, and each file
+// counts once.
 using SeenInodes = std::set<std::pair<dev_t, ino_t>>;
 
-// Series that the applications of one cgroup may have at a time: one group must not fill the table for all.
+// Limit of the series that the applications of one cgroup may have, so that one group cannot fill the whole table.
 inline constexpr std::uint32_t kMostSeriesOfGroup = 20'000;
 
-// Of one cgroup in one scan.
+// The remaining limit of one cgroup in the current scan.
 struct ValuesRoom {
   std::uint32_t left = kMostSeriesOfGroup;
   std::uint32_t refused = 0;
@@ -51,11 +52,11 @@ public:
 
   void collect(ScanContext& context, const ValuesOwner& owner, SeenInodes& seen, std::vector<StateRow>& states,
                ValuesRoom& room);
-  // The labels of the owner have changed.
+  // Must also be called when the labels of the owner have changed.
   void close() noexcept;
 
 private:
-  // There may be tens of thousands: they hold their key as bytes, a quarter of what its labels take.
+  // There may be tens of thousands. Their encoded keys need a quarter of the memory of the labels.
   struct Slot {
     ValueType type;
     std::uint32_t offset;
@@ -70,6 +71,7 @@ private:
   enum class Opened { Ready, Nothing };
 
   Opened open(ScanContext& context, const ValuesOwner& owner);
+  void readMeta(ScanContext& context, const ValuesOwner& owner);
   void label(ScanContext& context, const ValuesOwner& owner, Meta&& meta);
   bool replaced() const noexcept;
   bool keep(FdBudget& budget, unsigned descriptors) noexcept;
@@ -80,16 +82,24 @@ private:
   std::string path_;
   Fd meta_;
   Fd values_;
-  FdBudget* budget_ = nullptr; // set while they count against it
+  FdBudget* budget_ = nullptr; // set while the descriptors count against the budget
   unsigned counted_ = 0;
   struct stat metaSeen_ = {};
+  // The parsed content of the .meta file `metaSeen_`. It is kept while the file is unchanged, even without an open
+  // descriptor.
+  struct Contents {
+    bool known = false;
+    const char* refusedFor = nullptr;
+    std::string why;
+  };
+  Contents contents_;
   std::pair<dev_t, ino_t> inode_;
   std::uint64_t size_ = 0;
   std::vector<Slot> slots_;
   std::vector<StateSlot> states_;
-  // Set while the file of this generation is refused.
+  // Set while this version of the file is refused.
   const char* refusedFor_ = nullptr;
-  std::string refusal_; // the last; also of one that is not kept open, so that it is said once
+  std::string refusal_; // the last message, kept also for closed files, so that it is printed only once
 };
 
 } // namespace stellwerk

@@ -1,4 +1,4 @@
-// /proc/vmstat: proc_vmstat(5). Of its two hundred counters those that tell of memory trouble.
+// /proc/vmstat: proc_vmstat(5). Uses only those of its two hundred counters that indicate memory problems.
 #include "scanner/flat_file.hpp"
 
 namespace stellwerk {
@@ -19,6 +19,6 @@ std::optional<NamedSeries> seriesOf(std::string_view name) {
 
 } // namespace
 
-std::unique_ptr<Collector> makeVmStat(const ScanOptions& options) { return std::make_unique<FlatFile>("vmstat", options.procRoot + "/vmstat", seriesOf); }
+std::unique_ptr<Collector> makeVmStat(const ScanOptions& options) { return std::make_unique<FlatFile>(options.procRoot + "/vmstat", seriesOf); }
 
 } // namespace stellwerk

@@ -5,11 +5,11 @@
 namespace stellwerk::vagga {
 namespace {
 
-constexpr std::uint64_t kGreatestId = 4294967294; // 2^32 - 2: -1 means "no id" to the kernel
+constexpr std::uint64_t kGreatestId = 4294967294; // 2^32 - 2, because the kernel reads -1 as "no id"
 constexpr std::size_t kMostDigits = 10;
 constexpr std::string_view kBlanks = " \t\r\v\f";
 
-// Up to the next colon, which is taken off as well.
+// Removes the text up to the next colon, and the colon, and returns the text.
 std::string_view field(std::string_view& rest) {
   const std::size_t colon = rest.find(':');
   const std::string_view text = rest.substr(0, colon);

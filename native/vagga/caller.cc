@@ -17,7 +17,7 @@ bool isWordLetter(char letter) noexcept {
   return isDigit(letter) || (letter >= 'a' && letter <= 'z') || (letter >= 'A' && letter <= 'Z') || letter == '_';
 }
 
-// As `name` of src/vagga/config/common.ts: it is a part of a file's name too.
+// The same rule as `name` in src/vagga/config/common.ts: the name is also part of a file name.
 bool isCommandName(std::string_view word) noexcept {
   constexpr std::size_t most = 128;
   return !word.empty() && word.size() <= most && isWordLetter(word[0]) &&
@@ -47,7 +47,7 @@ bool isUtf8(std::string_view text) noexcept {
         return false;
       }
     }
-    // Too long a form, half of a pair, beyond the last character.
+    // Rejects overlong sequences, surrogates, and code points beyond U+10FFFF.
     const unsigned second = more > 0 ? at(index + 1) : 0;
     if ((lead == 0xe0 && second < 0xa0) || (lead == 0xed && second > 0x9f) || (lead == 0xf0 && second < 0x90) ||
         (lead == 0xf4 && second > 0x8f)) {

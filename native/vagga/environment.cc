@@ -9,7 +9,7 @@ constexpr std::string_view kProxies[] = {"http_proxy", "https_proxy", "ftp_proxy
 constexpr std::string_view kPrefix = "VAGGAENV_";
 constexpr std::string_view kDefaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-// `*` stands for any letters, as many as there are. On a mismatch the last star takes one letter more.
+// `*` matches any number of characters. On a mismatch, the last `*` is extended by one character.
 bool matches(std::string_view pattern, std::string_view name) {
   std::size_t at = 0;
   std::size_t star = std::string_view::npos;
@@ -88,7 +88,7 @@ std::vector<std::string> commandEnvironment(const std::vector<EnvironmentLayer>&
       take([](std::string_view name) { return std::ranges::find(kProxies, name) != std::end(kProxies); });
       break;
     case EnvironmentLayer::Kind::propagate:
-      // All patterns at once: the order is that of the caller.
+      // Applies all patterns in one pass, to keep the caller's order.
       take([&](std::string_view name) {
         return std::ranges::any_of(layers, [&](const EnvironmentLayer& each) {
           return each.kind == EnvironmentLayer::Kind::propagate && matches(each.name, name);

@@ -1,4 +1,4 @@
-// The environment of a command, as commandEnvironment of src/vagga/run/environment.ts makes it.
+// Builds the environment of a command by the rules of commandEnvironment in src/vagga/run/environment.ts.
 #pragma once
 
 #include "vagga/caller.hpp"
@@ -6,11 +6,11 @@
 
 namespace stellwerk::vagga {
 
-// NAME=VALUE, in the order in which names came first.
+// Returns NAME=VALUE entries, in the order in which the names first appeared.
 std::vector<std::string> commandEnvironment(const std::vector<EnvironmentLayer>& layers, const Environment& caller,
                                             const CommandLine& line);
 
-// Where a program may be that is looked for in the PATH of such an environment.
+// The paths at which a program may be found, by the PATH of this environment.
 std::vector<std::string> programCandidates(const std::string& name, const std::vector<std::string>& environment);
 
 } // namespace stellwerk::vagga

@@ -24,7 +24,7 @@ sigset_t jobSignals() noexcept {
   return set;
 }
 
-// The first of 0 to 2 that is the terminal of this session; -1: none.
+// The first of descriptors 0 to 2 that is the controlling terminal of this session; -1 if none is.
 int controllingTerminal() noexcept {
   for (int fd = 0; fd < 3; ++fd) {
     if (isatty(fd) == 1 && tcgetpgrp(fd) >= 0) {
@@ -38,7 +38,7 @@ class Job {
 public:
   explicit Job(Spec& spec) : spec_(spec), terminal_(controllingTerminal()), own_(getpgrp()) {
     const sigset_t set = jobSignals();
-    // SIGTTOU among them: the terminal may be handed on from the background.
+    // This includes SIGTTOU, so that a background process can pass the terminal on.
     sigprocmask(SIG_BLOCK, &set, &before_);
   }
   Job(const Job&) = delete;
@@ -66,7 +66,7 @@ public:
 private:
   bool isForeground() const noexcept { return terminal_ >= 0 && tcgetpgrp(terminal_) == own_; }
 
-  // Where the command's group still has the terminal: a shell without job control would not take it back.
+  // Takes the terminal back if the command's group still has it, because a shell without job control would not.
   void takeBack(pid_t group) const noexcept {
     if (terminal_ < 0) {
       return;
@@ -165,7 +165,7 @@ std::vector<JobEffect> jobStep(const JobEvent& event, bool foreground) {
   case SIGTSTP:
   case SIGTTIN:
   case SIGTTOU:
-    return {{.kind = Kind::signalGroup, .signal = SIGTSTP}}; // its stop comes back as an event and stops the launcher
+    return {{.kind = Kind::signalGroup, .signal = SIGTSTP}}; // the stop is reported as an event and stops the launcher
   default:
     return {{.kind = Kind::signalGroup, .signal = event.signal}};
   }

@@ -1,5 +1,5 @@
-// A command as a job of the caller's shell: which signal goes where, who has the terminal (vagga 6, "Signals and tty").
-// The decisions are those of src/vagga/run/job-control.ts.
+// Runs a command as a job of the caller's shell: decides which process gets a signal, and which group has the terminal.
+// The rules are those of src/vagga/run/job-control.ts.
 #pragma once
 
 #include "base/failure.hpp"
@@ -25,11 +25,12 @@ struct JobEffect {
   bool operator==(const JobEffect&) const = default;
 };
 
-// `foreground`: whether the launcher's own group is in the terminal's foreground at this moment.
+// `foreground`: whether the launcher's process group is the terminal's foreground group.
 std::vector<JobEffect> jobStep(const JobEvent& event, bool foreground);
 
-// Starts it in a process group of its own, with the terminal if this process has it, and waits for its end. The exit
-// code as a shell tells it; a failure: nothing has been started, and all is as before.
+// Starts the program in its own process group, passes it the terminal if this process has it, and waits for it to end.
+// Returns the exit code in the form that shells use. After a failure nothing has been started, and the terminal is
+// unchanged.
 Result<int> runAsJob(Spec& spec);
 
 } // namespace stellwerk::vagga

@@ -1,5 +1,5 @@
-// vagga …: what bin/vagga starts first. Where a plan of the command is there and nothing has changed since it was
-// written, it is carried out at once; anything else is left to the Node program, with the same words.
+// The program that bin/vagga starts first. If a stored plan of the command exists and its inputs are unchanged, this
+// program carries it out at once. Otherwise it starts the Node program with the same arguments.
 #include "base/fd.hpp"
 #include "vagga/environment.hpp"
 #include "vagga/job.hpp"
@@ -24,7 +24,7 @@ namespace {
 
 constexpr int kNotFound = 127;
 
-// 0, 1 and 2 must be taken, or files of ours would land there.
+// Descriptors 0, 1 and 2 must be in use. Otherwise files that we open would get these numbers.
 void fillStandardStreams() {
   int fd = open("/dev/null", O_RDWR);
   while (fd >= 0 && fd < 3) {
@@ -46,12 +46,20 @@ void tell(const std::string& text) {
   }
 }
 
-// Of this program, which is PACKAGE/build/vagga/vagga; empty: it was moved elsewhere.
+#if defined(__x86_64__)
+#define STELLWERK_ARCH "x64"
+#elif defined(__aarch64__)
+#define STELLWERK_ARCH "arm64"
+#else
+#error "the folders of prebuilds/ have the names that Node.js gives to architectures: add this one"
+#endif
+
+// The folder PACKAGE, if this program is PACKAGE/prebuilds/linux-ARCH/vagga; empty if it was moved elsewhere.
 std::string ownPackage() {
   char path[PATH_MAX];
   const ssize_t size = readlink("/proc/self/exe", path, sizeof path);
   const std::string_view own(path, size > 0 ? static_cast<std::size_t>(size) : 0);
-  constexpr std::string_view place = "/build/vagga/vagga";
+  constexpr std::string_view place = "/prebuilds/linux-" STELLWERK_ARCH "/vagga";
   return own.ends_with(place) ? std::string(own.substr(0, own.size() - place.size())) : std::string();
 }
 
@@ -60,12 +68,15 @@ int runNode(const std::string& package, std::span<char* const> words) {
   std::vector<const char*> argv = {"node", script.c_str()};
   argv.insert(argv.end(), words.begin(), words.end());
   argv.push_back(nullptr);
+  // Packages that include Node.js install it here.
+  const std::string bundled = package + "/bin/node";
+  execv(bundled.c_str(), const_cast<char* const*>(argv.data()));
   execvp("node", const_cast<char* const*>(argv.data()));
   fprintf(stderr, "vagga: node: %s\n", strerror(errno));
   return kNotFound;
 }
 
-// Variables that steer vagga itself and that plans do not know.
+// Whether the environment has variables that configure vagga itself. Plans do not record these.
 bool isSteered(const Environment& environment) {
   constexpr std::string_view known[] = {"VAGGA_SETTINGS", "VAGGA_NO_FAST_PATH", "VAGGA_DEBUG_FAST_PATH"};
   for (const auto& [name, value] : environment) {
@@ -77,7 +88,8 @@ bool isSteered(const Environment& environment) {
   return false;
 }
 
-// As Node does when it starts, so that the command finds the same. False: it cannot be done.
+// Raises the limit of open files as Node does at its start, so that the command gets the same limit. Returns false on
+// failure.
 bool raiseOpenFiles() {
   rlimit limit;
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_max == RLIM_INFINITY) {
@@ -87,7 +99,7 @@ bool raiseOpenFiles() {
   return setrlimit(RLIMIT_NOFILE, &limit) == 0;
 }
 
-// Its time says when the build was last used.
+// The file's time records when the build was last used.
 bool touch(const std::string& path) {
   const Fd file(open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0666));
   return file && futimens(file.get(), nullptr) == 0;
@@ -102,7 +114,7 @@ std::string workFolder(const Plan& plan, const std::string& folder) {
   return inside;
 }
 
-// The exit code, or why the plan is not carried out.
+// Returns the exit code, or the reason why the plan was not carried out.
 std::variant<int, std::string> carryOut(const std::string& package, std::span<char* const> words) {
   const auto line = readCommandLine(words);
   if (!line) {
@@ -165,7 +177,7 @@ std::variant<int, std::string> carryOut(const std::string& package, std::span<ch
   tell("taken");
   const auto ended = runAsJob(spec);
   if (!ended) {
-    return std::string("the command does not start"); // Node tells why
+    return std::string("the command does not start"); // the Node program reports the reason
   }
   if (ended.value() == 0) {
     fputs(plan.epilog.c_str(), stdout);
@@ -180,10 +192,10 @@ std::variant<int, std::string> carryOut(const std::string& package, std::span<ch
 int main(int count, char** words) {
   using namespace stellwerk::vagga;
   fillStandardStreams();
-  signal(SIGCHLD, SIG_DFL); // where it is ignored nobody learns how a child ended
+  signal(SIGCHLD, SIG_DFL); // if SIGCHLD is ignored, wait calls do not report how a child ended
   const std::string package = ownPackage();
   if (package.empty()) {
-    fputs("vagga: this program works only from build/vagga of an installation\n", stderr);
+    fputs("vagga: this program works only from the folder prebuilds of an installation\n", stderr);
     return kNotFound;
   }
   const std::span<char* const> arguments(words + (count > 0 ? 1 : 0), static_cast<std::size_t>(count > 0 ? count - 1 : 0));

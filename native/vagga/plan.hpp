@@ -1,8 +1,7 @@
 // What a command of vagga comes to, as the Node program has found it out: the container to start and all that this
-// depends on. Written by src/vagga/plan, read here; bytes from outside, whoever wrote them.
+// depends on. src/vagga/fast-path writes it. It comes from outside: nothing in it is trusted.
 //
-// Words separated by NUL. The first is the format, the last is `end`; between them keys with their values, in any order;
-// repeated keys append.
+// Words, each ended by NUL: the format, keys with their values as in container/spec_words.hpp, and `end`.
 #pragma once
 
 #include "container/spec.hpp"
@@ -15,7 +14,7 @@
 
 namespace stellwerk::vagga {
 
-// A file as it was: what changes with its content, its mode or its owner. Times in ns since the epoch.
+// Identifies one state of a file. It changes with the file's content, mode or owner. Times are in ns since the epoch.
 struct Identity {
   std::uint64_t device = 0;
   std::uint64_t inode = 0;
@@ -27,16 +26,16 @@ struct Identity {
   bool operator==(const Identity&) const = default;
 };
 
-// Something on which the plan depends.
+// A file or account on which the plan depends.
 struct Input {
   enum class Kind {
     file,   // stat(2) gives this identity
     entry,  // lstat(2) gives this identity
-    folder, // lstat(2) gives this device, inode and mode: what is in it may have changed
+    folder, // lstat(2) gives this device, inode and mode; the content of the folder may differ
     absent, // stat(2) finds nothing
     exists, // stat(2) finds something
     link,   // a symbolic link with this text
-    grants, // of subuid(5): these ranges are granted to the account
+    grants, // subuid(5) grants these ranges to the account
   };
 
   Kind kind = Kind::file;
@@ -45,20 +44,20 @@ struct Input {
   std::string target;
 };
 
-// A variable of the caller that decided something; nothing: it was not there.
+// A variable of the caller that affected the plan; without a value if it was not set.
 struct Variable {
   std::string name;
   std::optional<std::string> value;
 };
 
-// One layer of the environment (src/vagga/run/environment.ts), each overrides those before it.
+// One layer of the environment (src/vagga/run/environment.ts). Later layers override earlier ones.
 struct EnvironmentLayer {
   enum class Kind {
     set,       // a name and its value
-    term,      // TERM of the caller, or dumb
-    proxies,   // http_proxy and its like, of the caller
-    propagate, // of the caller, by a pattern in which * stands for any letters
-    prefixed,  // VAGGAENV_NAME of the caller, as NAME
+    term,      // TERM of the caller, or `dumb`
+    proxies,   // the caller's http_proxy and similar variables
+    propagate, // the caller's variables that match a pattern, in which * stands for any characters
+    prefixed,  // the caller's VAGGAENV_NAME, set as NAME
   };
 
   Kind kind = Kind::set;
@@ -67,9 +66,9 @@ struct EnvironmentLayer {
 };
 
 struct Plan {
-  std::string package; // folder of the program that wrote it
+  std::string package; // package folder of the program that wrote the plan
   std::string project; // absolute
-  std::string command; // the word of the command line
+  std::string command; // name of the command
   std::uint32_t uid = 0;
   std::uint32_t gid = 0;
   std::string account; // name of the user in /etc/passwd
@@ -78,18 +77,18 @@ struct Plan {
   std::vector<Variable> variables;
   bool mappers = false; // newuidmap and newgidmap were found in PATH
   std::vector<Input> inputs;
-  std::vector<std::string> touched; // files whose time says that the build was used
+  std::vector<std::string> touched; // files whose modification time records the last use of the build
   bool acceptsArguments = false;
-  std::optional<std::string> workFolder; // nothing: the caller's own
+  std::optional<std::string> workFolder; // std::nullopt: the caller's working folder
   std::string epilog;
   std::vector<EnvironmentLayer> environment;
-  Spec spec; // without env, cwd, programs, umask and terminal, and without the arguments of the command line
+  Spec spec; // without env, cwd, programs, umask, terminal and the arguments of the command line
 };
 
-// A few thousand files; more are left to Node, which reads folders in parallel.
+// Enough for a few thousand files. The Node program handles larger plans, because it reads folders in parallel.
 constexpr std::size_t kMostPlanBytes = 8 << 20;
 
-// The plan, or what is wrong with it, naming the key.
+// The plan, or an error message that names the key.
 std::variant<Plan, std::string> decodePlan(std::string_view bytes);
 
 } // namespace stellwerk::vagga

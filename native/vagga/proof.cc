@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::int64_t kNsPerSecond = 1'000'000'000;
 constexpr std::size_t kMostAccountBytes = 4 << 20;
-constexpr std::size_t kMostMapBytes = 64 << 10; // 340 lines (user_namespaces(7))
+constexpr std::size_t kMostMapBytes = 64 << 10; // the kernel allows up to 340 lines (user_namespaces(7))
 
 std::int64_t nanoseconds(const timespec& time) noexcept { return time.tv_sec * kNsPerSecond + time.tv_nsec; }
 

@@ -1,60 +1,89 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { logToJournalOrJson } from '../base/log.ts';
+import { version } from '../base/version.ts';
 import type { ElectionConfig } from '../cluster/election/config.ts';
-import { logTo } from '../log.ts';
+import type { OpenReaders } from '../http/access.ts';
+import { ListenError } from '../http/listen-error.ts';
 import { packageRoot } from '../native/load.ts';
-import { version } from '../version.ts';
-import { auditRoute } from '../verwalter/audit-route.ts';
-import { backupRoutes } from '../verwalter/backup-routes.ts';
-import { explainRoutes } from '../verwalter/explain-routes.ts';
+import { incurable, mayPass } from '../native/service-exit.ts';
+import { auditRoute } from '../verwalter/api/audit-route.ts';
+import { backupRoutes } from '../verwalter/api/backup-routes.ts';
+import { explainRoutes } from '../verwalter/api/explain-routes.ts';
+import { verwalterRoutes } from '../verwalter/api/routes.ts';
+import { statusViewer } from '../verwalter/api/status-view.ts';
 import { graphqlOf } from '../verwalter/graphql/routes.ts';
 import { openAuditLog } from '../verwalter/log/audit-log.ts';
 import { logRoutes } from '../verwalter/log/log-routes.ts';
 import { recordingRoutes } from '../verwalter/recording/recording-routes.ts';
 import { currentLogDirs } from '../verwalter/render/sandbox.ts';
-import { verwalterRoutes } from '../verwalter/routes.ts';
+import { snapshotRendered, snapshotStore } from '../verwalter/schedule/snapshot-store.ts';
 import { startVerwalter } from '../verwalter/shell.ts';
-import { snapshotRendered, snapshotStore } from '../verwalter/snapshot-store.ts';
-import { statusViewer } from '../verwalter/status-view.ts';
-import { forwardToLeader } from './actions.ts';
+import type { AgentOptions } from './agent-options.ts';
 import type { NodeReport } from './api.ts';
 import { startCantalPart } from './cantal-part.ts';
-import type { AgentOptions } from './commands.ts';
+import { commonOptionsOf } from './common-options.ts';
 import { exitCodes, type Running, runDaemon, type Stops } from './daemon.ts';
+import { drainedNodes, drainRoutes } from './drain.ts';
+import { execStreams } from './exec/streams.ts';
+import { hasFirstScheduler } from './first-scheduler.ts';
 import { readIdentity } from './identity.ts';
+import { invitationRoutes } from './invitations/routes.ts';
+import { leaderAsker, passedOnRoute } from './leader.ts';
 import { liveStream } from './live.ts';
-import { isNodeReport, nodeReport } from './node-report.ts';
-import { collectOverview } from './overview.ts';
-import { renderEverywhere } from './render-everywhere.ts';
-import { agentRoutes, reportPath } from './routes.ts';
+import { clusterLogs } from './logs/cluster-logs.ts';
+import { ownLogs } from './logs/own-logs.ts';
+import { containerLogRoutes, containerLogStream } from './logs/routes.ts';
+import { askReport, nodeReport } from './node-report.ts';
+import { collectOverview, type LastAnswer } from './overview.ts';
+import { peopleRoutes } from './people.ts';
+import { watchProblems } from './problems/watch.ts';
+import { startRecords } from './records/start.ts';
+import { removalOf } from './removal/follow.ts';
+import { keepReports, lastWorkOf } from './removal/last-work.ts';
+import { removalRoutes } from './removal/remove.ts';
+import { renderEverywhere, renderPeerRoute } from './render-everywhere.ts';
+import { restartRoutes } from './restart-routes.ts';
+import { agentRoutes } from './routes.ts';
+import { peopleOf } from './token-holders.ts';
 import { treeOf } from './tree.ts';
 import { verwalterMetrics } from './verwalter-metrics.ts';
 
-const standardError = 2;
 /** Half of the page's period: a node that answers later is shown as not reachable. */
 const reportTimeoutMs = 1_000;
-/** Some hundred containers. */
-const mostReportBytes = 1024 * 1024;
 
-/** Runs the agent until SIGTERM or SIGINT. The exit code: 0, or 3 where it could not start (spec verwalter 7). */
+/** Runs the agent until SIGTERM or SIGINT. The exit code: 0, or 3 where it could not start. */
 export function runAgent(options: AgentOptions): Promise<number> {
   return runDaemon({
-    log: logTo(standardError, options.logLevel),
+    log: logToJournalOrJson(options.logLevel, process.env),
     intervalMs: options.interval,
     farewell: 'the agent stops; containers run on',
     stalledCode: exitCodes.stalled,
     start: (stops) => start(options, stops),
-    failed: () => exitCodes.noHttp,
+    failed: (error) => {
+      // Scripts of the original verwalter expect 3 for every failure to start.
+      if (error instanceof ListenError || mayPass(error)) return exitCodes.noHttp;
+      return incurable(exitCodes.noHttp);
+    },
   });
 }
 
-/** Options that name what verwalter's specification names. */
-const electionOf = (options: AgentOptions): Partial<ElectionConfig> => ({
-  neverLead: options.neverLeader,
-  minCluster: options.minCluster,
-  expectedPeers: options.expectedPeers ?? null,
-  forceLeader: options.debugForceLeader,
-});
+/** Maps the options that concern the election to its configuration. */
+function electionOf(options: AgentOptions): Partial<ElectionConfig> {
+  return {
+    neverLead: options.neverLeader,
+    minCluster: options.minCluster,
+    expectedPeers: options.expectedPeers ?? null,
+    forceLeader: options.debugForceLeader,
+  };
+}
+
+/** Agents without a key do not sign what they ask each other, so they could not read either. */
+function openTo({ readAccess, clusterKeyFile }: AgentOptions): OpenReaders {
+  if (readAccess === 'local') return 'local';
+  if (clusterKeyFile !== undefined) return 'nobody';
+  throw new Error('--read-access token: the agents need a cluster key to read from each other (--cluster-key-file)');
+}
 
 async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   const { stops, warn } = ends;
@@ -68,12 +97,13 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   const part = await startCantalPart(
     {
       ...options,
-      bindLocalhost: false,
+      openTo: openTo(options),
       historyDir: join(storageDir, 'history'),
       sinksDir: options.carbonDir,
       cluster: {
         name: clusterName,
         join: options.join,
+        network: options.network,
         storageDir,
         allowMinority: options.allowMinorityCluster,
         election: electionOf(options),
@@ -84,6 +114,8 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   );
   const { cantal, cluster, remote, http } = part;
   if (cluster === null || remote === null) throw new Error('verwalter needs a cluster');
+
+  const records = startRecords({ storageDir, keys: identity.keys, cluster, http }, ends);
 
   const verwalter = startVerwalter({
     peers: cluster,
@@ -98,6 +130,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     roundIntervalMs: options.roundInterval,
     version,
     maxShrink: options.maxShrink / 100,
+    drained: () => drainedNodes(records),
     recordKeep: options.recordKeep,
     strictSchedule: options.strictSchedule,
     strictScheduler: options.strictScheduler,
@@ -114,8 +147,26 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
 
   const audit = openAuditLog({ dir: options.logDir, keep: options.logKeep, nowMs: Date.now });
   const tree = treeOf(options.lithosMaster);
-  const report = (): Promise<NodeReport> => nodeReport({ id, hostname, version, cantal, verwalter, treeStatus: tree });
-  const lastReports = new Map<string, NodeReport>();
+  const problems = watchProblems({
+    hostname,
+    version,
+    cantal,
+    verwalter,
+    cluster,
+    receivers: part.receivers,
+    treeStatus: tree.status,
+    nowMs: Date.now,
+    log: warn,
+  });
+  stops.push(() => problems.stop());
+  const report = (): Promise<NodeReport> =>
+    nodeReport({
+      ...{ id, hostname, version, cantal, verwalter, treeStatus: tree.status, problems },
+      removed: () => removalOf(records, cluster),
+    });
+  const lastAnswers = new Map<string, LastAnswer>();
+  const reportOf = (addr: string): Promise<NodeReport> => askReport(http, addr, reportTimeoutMs);
+  stops.push(keepReports({ peers: cluster, reportOf, lastAnswers }));
   const overview = () =>
     collectOverview({
       clusterName,
@@ -123,27 +174,47 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       peers: cluster,
       schedule: () => verwalter.schedule(),
       ownReport: report,
-      lastReports,
-      async reportOf(addr) {
-        const reply = await http.getJson(addr, reportPath, reportTimeoutMs, mostReportBytes);
-        if (!isNodeReport(reply)) throw new Error(`${addr}: its report is not understood`);
-        return reply;
-      },
+      lastAnswers,
+      problems: problems.ofAll,
+      reportOf,
     });
+  const containerLogs = ownLogs(options.lithosMaster, tree.status);
+  const logs = clusterLogs({ peers: cluster, http, own: containerLogs });
   const election = () => cluster.electionView();
+  let isScanned = false;
+  cantal.onScan(() => {
+    isScanned = true;
+  });
   const notReady = (): string | null => {
-    if (cantal.status().scan_time === 0) return 'no scan has ended yet';
+    if (!isScanned) return 'no scan has ended yet';
     return cantal.healthy() ? null : 'scans have stopped';
   };
   const context = {
-    ...{ version, peers: cluster, election, notReady },
+    version,
+    peers: cluster,
+    election,
+    notReady,
     defaultFrontend: options.defaultFrontend,
     forcedLeader: options.debugForceLeader,
   };
   const viewer = statusViewer(verwalter, context);
   const graphql = graphqlOf({
-    ...{ verwalter, viewer, election },
+    verwalter,
+    viewer,
+    election,
     report: (what, error) => warn(`${what}: ${error instanceof Error ? error.stack : String(error)}`),
+  });
+  const scheduling = verwalterRoutes(verwalter, context, viewer, {
+    askLeader: leaderAsker({ peers: cluster, http }),
+    renderAll: () => renderEverywhere({ peers: cluster, http }),
+  });
+  const exec = execStreams({
+    peers: cluster,
+    keys: identity.keys,
+    connector: part.connector,
+    overview,
+    tree,
+    audit: (entry) => audit.note(entry),
   });
   await part.listen({
     routes: [
@@ -153,18 +224,49 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       }),
       ...backupRoutes(snapshots),
       ...logRoutes({ logDir: options.logDir, logDirs: currentLogDirs(join(options.configDir, 'sandbox')) }),
-      ...forwardToLeader({
-        routes: renderEverywhere({ routes: verwalterRoutes(verwalter, context, viewer), peers: cluster, http }),
+      ...scheduling,
+      passedOnRoute(scheduling),
+      renderPeerRoute(() => verwalter.forceRender()),
+      records.route,
+      ...invitationRoutes({
+        records,
+        keys: identity.keys,
         peers: cluster,
         http,
+        options: commonOptionsOf(options),
+        firstScheduler: () => hasFirstScheduler(options.configDir),
+        nowMs: Date.now,
       }),
+      ...peopleRoutes({ records, hasKey: identity.keys.length > 0, nowMs: Date.now }),
+      ...drainRoutes({ records, peers: cluster, nowMs: Date.now }),
+      ...removalRoutes({
+        records,
+        cluster,
+        lastWork: lastWorkOf({
+          lastAnswers,
+          scheduleData: () => verwalter.schedule()?.data ?? null,
+          lithosMaster: options.lithosMaster,
+        }),
+        nowMs: Date.now,
+      }),
+      ...containerLogRoutes(logs, containerLogs),
       ...graphql.routes,
       auditRoute(audit),
       ...recordingRoutes(verwalter),
-      ...agentRoutes({ overview, report, remote, nowMs: Date.now }),
+      ...restartRoutes({ peers: cluster, overview, tree, http, audit: (entry) => audit.note(entry) }),
+      ...agentRoutes({
+        overview,
+        report,
+        scheduleData: () => verwalter.schedule()?.data ?? null,
+        remote,
+        nowMs: Date.now,
+      }),
     ],
-    streams: [liveStream(overview), graphql.stream],
+    streams: [liveStream(overview), containerLogStream(logs), graphql.stream, exec.stream],
+    peerStreams: [exec.peerStream],
+    onChange: (listener) => verwalter.onChange(listener),
     metrics: verwalterMetrics({ verwalter, cluster, wallMs: Date.now }),
+    people: peopleOf(records, identity.keys),
     frontends: { folder: join(options.configDir, 'frontend'), defaultName: options.defaultFrontend },
     audit(entry) {
       const before = audit.problem();

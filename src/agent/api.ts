@@ -1,11 +1,13 @@
 import type { ContainerEnd, ContainerStatus } from '../lithos/status.ts';
+import type { DeclaredPlot } from '../verwalter/schedule/plots.ts';
+import type { Problem } from './problems/problem.ts';
 
 /** What the UI and scripts read of a cluster: GET /v1/overview, the stream /v1/live, GET /v1/plots. */
 
 export type LastEnd = ContainerEnd;
 
 /** As its tree supervises it, and what it uses. */
-export interface ContainerReport extends Omit<ContainerStatus, 'knotPid' | 'image' | 'cgroup'> {
+export interface ContainerReport extends Omit<ContainerStatus, 'knotPid' | 'image' | 'cgroup' | 'lastOutput'> {
   /** Of one core. */
   readonly cpuShare: number | null;
   readonly memoryBytes: number | null;
@@ -25,14 +27,18 @@ export interface NodeReport {
   readonly renderedHash: string | null;
   readonly scheduleTimestamp: number | null;
   readonly failedRoles: readonly string[];
+  /** By role: the sandboxes whose containers it defines. Absent: of an older agent. */
+  readonly sandboxes?: Readonly<Record<string, readonly string[]>>;
   readonly errors: readonly string[];
   readonly treeRunning: boolean;
   /** A schedule that the guard of this node, the leader, holds back; of an older agent it is not there. */
   readonly held?: { readonly hash: string; readonly before: number; readonly after: number } | null;
   readonly containers: readonly ContainerReport[];
+  /** Absent: of an older agent. */
+  readonly problems?: readonly Problem[];
 }
 
-export interface OverviewNode extends Omit<NodeReport, 'version' | 'treeRunning'> {
+export interface OverviewNode extends Omit<NodeReport, 'version' | 'treeRunning' | 'problems'> {
   readonly addr: string;
   readonly liveness: 'alive' | 'suspect' | 'dead';
   readonly leader: boolean;
@@ -50,6 +56,8 @@ export interface Overview {
   readonly leaderId: string | null;
   readonly epoch: number;
   readonly nodes: readonly OverviewNode[];
+  /** Of the whole cluster, most serious first. */
+  readonly problems: readonly Problem[];
   readonly schedule: {
     readonly hash: string;
     readonly timestamp: number;
@@ -66,4 +74,10 @@ export interface Plots {
     /** By process name. */
     readonly instances: Readonly<Record<string, readonly (number | null)[]>>;
   };
+  /** Those that the schedule declares, in its order. */
+  readonly plots: readonly PlotFigures[];
+}
+
+export interface PlotFigures extends Omit<DeclaredPlot, 'lines'> {
+  readonly lines: readonly { readonly title: string; readonly values: readonly (number | null)[] }[];
 }

@@ -1,16 +1,19 @@
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
+import { logAsAsked } from '../base/log.ts';
+import { version } from '../base/version.ts';
 import { printOnce } from '../cantal/print.ts';
 import { loadSinks } from '../cantal/sinks/config.ts';
 import { ListenError } from '../http/listen-error.ts';
-import { logAsAsked } from '../log.ts';
-import { version } from '../version.ts';
-import type { CantalAgentOptions } from './cantal-agent-command.ts';
+import type { Route } from '../http/route.ts';
+import { incurable, mayPass } from '../native/service-exit.ts';
+import type { CantalAgentOptions } from './cantal-agent-options.ts';
 import { startCantalPart } from './cantal-part.ts';
 import { exitCodes, type Running, runDaemon, type Stops } from './daemon.ts';
 import { type Identity, readIdentity } from './identity.ts';
+import { startRecords } from './records/start.ts';
 
-/** Monitoring without verwalter. Returns the exit code of spec cantal 9. */
+/** Runs the monitoring without verwalter. Returns the exit code (daemon.ts). */
 export async function runCantalAgent(options: CantalAgentOptions): Promise<number> {
   if (options.checkConfig) return checkConfig(options);
   if (options.once) return (await printOnce(true, scanOptions(options))) === 0 ? exitCodes.stopped : exitCodes.badStart;
@@ -22,7 +25,10 @@ export async function runCantalAgent(options: CantalAgentOptions): Promise<numbe
     farewell: 'the agent stops',
     stalledCode: exitCodes.eventLoop,
     start: (stops) => start(options, stops),
-    failed: (error) => (error instanceof ListenError ? exitCodes.noHttp : exitCodes.badStart),
+    failed: (error) => {
+      if (error instanceof ListenError) return exitCodes.noHttp;
+      return mayPass(error) ? exitCodes.storage : incurable(exitCodes.badStart);
+    },
   });
 }
 
@@ -33,17 +39,31 @@ async function start(options: CantalAgentOptions, ends: Stops): Promise<Running>
   const part = await startCantalPart(
     {
       ...options,
+      openTo: 'local',
       historyDir: storageDir,
       sinksDir: options.configDir,
       cluster:
         clusterName === undefined
           ? null
-          : { name: clusterName, join: options.join, storageDir, allowMinority: false, election: { neverLead: true } },
+          : {
+              name: clusterName,
+              join: options.join,
+              network: options.network,
+              storageDir,
+              allowMinority: false,
+              election: { neverLead: true },
+            },
     },
     identity,
     ends,
   );
-  await part.listen({ routes: [], streams: [] });
+  const { cluster, http } = part;
+  const routes: Route[] = [];
+  if (cluster !== null) {
+    // It votes, so it must know which nodes were removed.
+    routes.push(startRecords({ storageDir, keys: identity.keys, cluster, http }, ends).route);
+  }
+  await part.listen({ routes, streams: [] });
   return {
     greeting: `cantal-agent ${version}: ${identity.name} (${identity.id}) on ${host}:${port}`,
     onScan: (listener) => void part.cantal.onScan(listener),
@@ -58,25 +78,31 @@ function identityOf(options: CantalAgentOptions): Identity {
   }
   return readIdentity({
     host,
-    // Whole, with its dots: Graphite's names have it so (spec cantal 8). The short one is verwalter's.
+    // Whole, with its dots: Graphite's names have it so. The short one is verwalter's.
     hostname: hostname(),
     gossips: clusterName !== undefined,
     openCluster: options.openCluster,
-    ...(nodeName === undefined ? {} : { name: nodeName }),
-    ...(overrideMachineId === undefined ? {} : { machineId: overrideMachineId }),
-    ...(clusterKey === undefined ? {} : { clusterKeyFile: clusterKey }),
-    ...(httpTokenFile === undefined ? {} : { tokenFile: httpTokenFile }),
+    name: nodeName,
+    machineId: overrideMachineId,
+    clusterKeyFile: clusterKey,
+    tokenFile: httpTokenFile,
   });
 }
 
-const folderWarnings = ({ configDir }: CantalAgentOptions): readonly string[] =>
-  existsSync(configDir) ? [] : [`--config-dir ${configDir} does not exist: nothing is sent to anybody`];
+function folderWarnings({ configDir }: CantalAgentOptions): readonly string[] {
+  return existsSync(configDir) ? [] : [`--config-dir ${configDir} does not exist: nothing is sent to anybody`];
+}
 
-const scanOptions = (options: CantalAgentOptions) => ({
-  ...{ maxSeries: options.maxMetrics, procRoot: options.procRoot, sysRoot: options.sysRoot },
-  ...{ processMetrics: options.processMetrics, perCpu: options.perCpuMetrics },
-  pressureAverages: options.pressureAverages,
-});
+function scanOptions(options: CantalAgentOptions) {
+  return {
+    maxSeries: options.maxMetrics,
+    procRoot: options.procRoot,
+    sysRoot: options.sysRoot,
+    processMetrics: options.processMetrics,
+    perCpu: options.perCpuMetrics,
+    pressureAverages: options.pressureAverages,
+  };
+}
 
 /** All that a start would stumble over, or would warn of; what it would only warn of is no failure. */
 function checkConfig(options: CantalAgentOptions): number {

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { join } from 'node:path';
+import { version } from '../base/version.ts';
 import { exportRoutes } from '../cantal/export-routes.ts';
 import { graphqlRoutes, graphqlStream } from '../cantal/graphql/routes.ts';
 import { promqlRoutes } from '../cantal/promql/routes.ts';
@@ -9,26 +10,38 @@ import { type Remote, startRemote } from '../cantal/remote/remote.ts';
 import { cantalRoutes } from '../cantal/routes.ts';
 import { type Cantal, startCantal } from '../cantal/shell.ts';
 import { sinkRoutes } from '../cantal/sinks/routes.ts';
-import { startSinks } from '../cantal/sinks/sinks.ts';
+import { type SinkStatus, startSinks } from '../cantal/sinks/sinks.ts';
 import { type JoinTarget, startDiscovery } from '../cluster/discovery.ts';
 import type { ElectionConfig } from '../cluster/election/config.ts';
+import { type NetworkKind, timingOf } from '../cluster/network-timing.ts';
 import { clusterRoutes, noClusterRoutes } from '../cluster/routes.ts';
 import { type Cluster, startCluster } from '../cluster/shell.ts';
+import { type Front, startFront } from '../front/front.ts';
+import { frontMetrics } from '../front/metrics.ts';
+import { type ReaderFacts, readerPaths } from '../front/reader-facts.ts';
+import type { OpenReaders } from '../http/access.ts';
 import type { Audit } from '../http/audit.ts';
-import { type PeerClient, peerHttp } from '../http/peer-http.ts';
-import type { Route, Stream } from '../http/route.ts';
-import { type HttpServer, startHttp } from '../http/server.ts';
+import type { PeerConnector } from '../http/peer-connector.ts';
+import type { PeerClient } from '../http/peer-http.ts';
+import type { PeerStream } from '../http/peer-streams.ts';
+import type { PeerTlsMode } from '../http/peer-tls-mode.ts';
+import { json, type Route, type Stream } from '../http/route.ts';
+import type { HttpServer } from '../http/server.ts';
+import { shareScanner } from '../native/export.ts';
 import { packageRoot } from '../native/load.ts';
 import { createScanner, type OwnMetric } from '../native/scanner.ts';
-import { version } from '../version.ts';
+import { threadProgram } from '../native/thread-program.ts';
 import type { Stops } from './daemon.ts';
 import type { Identity } from './identity.ts';
 import type { HostLabels, ProcessMetrics } from './option-values.ts';
 import { agentMetrics, exportOwn, scannerMetrics } from './own-metrics.ts';
+import { type PeerLink, peerLink } from './peer-link.ts';
+import { type People, tokenHolders } from './token-holders.ts';
 
 export interface CantalPartOptions {
   readonly host: string;
   readonly port: number;
+  readonly peerTls: PeerTlsMode;
   /** HTTP on 127.0.0.1 too. */
   readonly bindLocalhost: boolean;
   /** ms */
@@ -47,6 +60,8 @@ export interface CantalPartOptions {
   readonly historyDir: string | null;
   /** Folder of the files that name receivers. */
   readonly sinksDir: string;
+  /** Who may read without a token. */
+  readonly openTo: OpenReaders;
   /** Null: this node is in no cluster, and has no UDP socket. */
   readonly cluster: ClusterPartOptions | null;
 }
@@ -54,6 +69,7 @@ export interface CantalPartOptions {
 export interface ClusterPartOptions {
   readonly name: string;
   readonly join: readonly JoinTarget[];
+  readonly network: NetworkKind;
   /** Where the peers of the last run are remembered; null: nowhere. */
   readonly storageDir: string | null;
   readonly allowMinority: boolean;
@@ -64,9 +80,14 @@ export interface ClusterPartOptions {
 export interface MoreToServe {
   readonly routes: readonly Route[];
   readonly streams: readonly Stream[];
+  readonly peerStreams?: readonly PeerStream[];
   /** What the parts around cantal tell of themselves; asked after each scan, the same names each time. */
   readonly metrics?: () => readonly OwnMetric[];
   readonly audit?: Audit;
+  /** Whose tokens are accepted besides those of the token file. */
+  readonly people?: People;
+  /** Tells of changes to what these routes show. Returns the way to unsubscribe. */
+  readonly onChange?: (listener: () => void) => () => void;
   readonly frontends?: { readonly folder: string; readonly defaultName: string };
 }
 
@@ -77,7 +98,10 @@ export interface CantalPart {
   readonly cluster: Cluster | null;
   readonly remote: Remote | null;
   readonly http: PeerClient;
-  /** Reads the receivers' files again. */
+  /** For streams to other agents; undefined: without TLS. */
+  readonly connector: PeerConnector | undefined;
+  receivers(): readonly SinkStatus[];
+  /** Reads the receivers' files and the token file again. */
   reload(): void;
   /** Last of all, when every route is known. */
   listen(more: MoreToServe): Promise<HttpServer>;
@@ -86,7 +110,7 @@ export interface CantalPart {
 /** Each that was started leaves its stop in `stops`, the last one first to be called. */
 export async function startCantalPart(
   options: CantalPartOptions,
-  { id, hostname, name, keys, tokens }: Identity,
+  { id, hostname, name, keys, tokenFile, tokens }: Identity,
   { stops, warn, fatal }: Stops,
 ): Promise<CantalPart> {
   const { host, port, interval, keepHistory, procRoot, sysRoot } = options;
@@ -114,6 +138,7 @@ export async function startCantalPart(
             ended: (error: Error) => fatal('storage', error),
           },
         }),
+    recordsConsumers: true,
     log: warn,
   });
   stops.push(() => cantal.stop());
@@ -127,7 +152,7 @@ export async function startCantalPart(
   const sinks = startSinks({
     folder: options.sinksDir,
     version,
-    bootTimeMs: cantal.status().boot_time,
+    bootTimeMs: cantal.bootTimeMs,
     moment: () => {
       const peers = cluster?.members() ?? [];
       return {
@@ -142,27 +167,46 @@ export async function startCantalPart(
   });
   stops.push(() => sinks.stop());
 
-  const http = peerHttp({ keys });
-  stops.push(() => http.stop());
+  const storageDir = options.cluster?.storageDir ?? null;
+  const link = peerLink({ mode: options.peerTls, keys, cluster, storageDir, log: warn });
+  const { http } = link;
+  stops.push(() => link.stop());
   const remote =
     cluster === null
       ? null
       : startRemote({
-          ...{ cantal, cluster, http, keys, intervalMs: interval, log: warn },
+          cantal,
+          cluster,
+          http,
+          connector: link.connector,
+          keys,
+          intervalMs: interval,
+          log: warn,
           host: {
-            ...{ id, hostname, name, version, labels: Object.fromEntries(options.label) },
-            ...{ addr: cluster.self.addr, clusterName: options.cluster?.name ?? '' },
+            id,
+            hostname,
+            name,
+            version,
+            labels: Object.fromEntries(options.label),
+            addr: cluster.self.addr,
+            clusterName: options.cluster?.name ?? '',
           },
         });
   if (remote !== null) stops.push(() => remote.stop());
   if (cluster !== null) stops.push(cantal.onScan(() => cluster.scanned(cantal.scanMs())));
 
+  let rereadTokens = (): void => {};
   return {
     cantal,
     cluster,
     remote,
     http,
-    reload: () => sinks.reload(),
+    connector: link.connector,
+    receivers: () => sinks.status(),
+    reload() {
+      sinks.reload();
+      rereadTokens();
+    },
     async listen(more) {
       const node = { id, hostname, name, cluster: clusterName };
       const cost = costLimit();
@@ -178,26 +222,73 @@ export async function startCantalPart(
         ...promqlRoutes(cantal, cost),
         ...(cluster === null ? noClusterRoutes() : clusterRoutes(cluster)),
       ];
+      let isScanned = false;
+      stops.push(
+        cantal.onScan(() => {
+          isScanned = true;
+        }),
+      );
+      const ready: Route = {
+        method: 'GET',
+        path: '/ready',
+        access: 'read',
+        summary: '200 after the first scan while scans run',
+        handle() {
+          if (!isScanned) return json({ ok: false, error: 'no scan has ended yet' }, 503);
+          return cantal.healthy() ? json({ ok: true }) : json({ ok: false, error: 'scans have stopped' }, 503);
+        },
+      };
       // What is added may stand in the place of what monitors alone: readiness is more there.
       const isSame = (a: Route, b: Route) => a.method === b.method && a.path === b.path;
-      const server = await startHttp({
+      const instead = [...more.routes, ...(more.routes.some((route) => isSame(route, ready)) ? [] : [ready])];
+      const all = [...own.filter((route) => !instead.some((other) => isSame(route, other))), ...instead];
+      const holders = tokenHolders(tokenFile, tokens, more.people, warn);
+      const server: Front = await startFront({
         host,
         port,
         alsoLocalhost: options.bindLocalhost,
-        routes: [...own.filter((route) => !more.routes.some((other) => isSame(route, other))), ...more.routes],
+        routes: all.map((route) => (route.path === '/status' ? withCounts(route, () => server, link) : route)),
         streams: [queryStream(cantal, cost), graphqlStream(graphql), ...more.streams],
-        peerStreams: remote === null ? [] : [remote.stream],
+        peerStreams: [...(remote === null ? [] : [remote.stream]), ...(more.peerStreams ?? [])],
         staticDir: join(packageRoot(), 'dist', 'web'),
-        tokens,
+        tokens: holders.now(),
+        openTo: options.openTo,
         clusterKeys: keys,
+        peerTls: cluster === null ? 'off' : options.peerTls,
         // Names of nodes resolve in many networks; an address always does.
         hostNames: isIP(hostname) === 0 ? [hostname] : [],
         software: `cantal/${version}`,
-        ...(more.audit === undefined ? {} : { audit: more.audit }),
-        ...(more.frontends === undefined ? {} : { frontends: more.frontends }),
+        audit: more.audit,
+        frontends: more.frontends,
         report,
+        exports: { scanner: shareScanner(scanner), hostname, cluster: clusterName },
+        reader: {
+          program: threadProgram(new URL('./reader-worker.cjs', import.meta.url)),
+          data: { scanner: shareScanner(scanner), intervalMs: interval, version, procRoot, node } satisfies ReaderFacts,
+          paths: readerPaths,
+        },
+        // Each operation is run for its client alone.
+        mostClients: { '/graphql': 50, '/v1/graphql': 50 },
+        // A cluster on one machine without a key signs nothing.
+        first: new Set(['/v1/schedule/:hash']),
+        health: ['/health', '/v1/health', '/ready', '/v1/ready'],
+        onChange(listener) {
+          const quiet = [
+            cantal.onScan(() => listener('scan')),
+            onPeers(() => listener('state')),
+            more.onChange?.(() => listener('state')) ?? (() => {}),
+          ];
+          return () => {
+            for (const each of quiet) each();
+          };
+        },
       });
       stops.push(() => server.stop());
+      rereadTokens = holders.reload;
+      const follow = () => server.setTokens(holders.now());
+      stops.push(holders.onChange(follow));
+      // They may have changed while the server started.
+      follow();
 
       const ownMetrics = (): readonly OwnMetric[] => [
         ...agentMetrics({
@@ -205,6 +296,7 @@ export async function startCantalPart(
           backlog: sinks.backlog(),
           packets: cluster?.packets() ?? null,
         }),
+        ...frontMetrics(server.counts()),
         ...(more.metrics?.() ?? []),
       ];
       const exported = exportOwn(process.env, [...ownMetrics(), ...scannerMetrics(scanner.health())], warn);
@@ -222,16 +314,40 @@ export async function startCantalPart(
   };
 }
 
+/** What the front does, in the agent's status. */
+function withCounts(route: Route, front: () => Front, link: PeerLink): Route {
+  return {
+    ...route,
+    async handle(request) {
+      const reply = await route.handle(request);
+      if (!('json' in reply)) return reply;
+      const peerTls = link.status(front().peerTls());
+      const added = { http: front().counts(), ...(peerTls === null ? {} : { peer_tls: peerTls }) };
+      return { ...reply, json: { ...(reply.json as object), ...added } };
+    },
+  };
+}
+
 async function startNode(
-  { name: clusterName, join: targets, storageDir, allowMinority, election }: ClusterPartOptions,
+  { name: clusterName, join: targets, network, storageDir, allowMinority, election }: ClusterPartOptions,
   own: Pick<Identity, 'id' | 'hostname' | 'name' | 'keys'> & { readonly host: string; readonly port: number },
   { stops, warn }: Pick<Stops, 'stops' | 'warn'>,
 ): Promise<Cluster> {
   const { id: machineId, host, port, hostname, name, keys } = own;
+  const timing = timingOf(network);
   const cluster = await startCluster({
-    ...{ host, port, machineId, hostname, name, keys, clusterName, storageDir, allowMinority },
+    host,
+    port,
+    machineId,
+    hostname,
+    name,
+    keys,
+    clusterName,
+    storageDir,
+    allowMinority,
     join: targets.flatMap((target) => (target.kind === 'address' ? [target.addr] : [])),
-    election,
+    gossip: timing.gossip,
+    election: { ...timing.election, ...election },
     log: warn,
   });
   stops.push(() => cluster.stop());

@@ -1,195 +1,207 @@
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
-import type { JoinTarget } from '../cluster/discovery.ts';
-import { version } from '../version.ts';
-import { defaultLogKeep, type LogKeep } from '../verwalter/log/retention.ts';
-import { defaultRecordKeep, type RecordKeep } from '../verwalter/recording/record-keep.ts';
+import { type CommandNotes, withNotes } from '../base/command-notes.ts';
+import { version } from '../base/version.ts';
+import { incurable } from '../native/service-exit.ts';
+import { defaultLogKeep } from '../verwalter/log/retention.ts';
+import { defaultRecordKeep } from '../verwalter/recording/record-keep.ts';
+import type { AgentOptions } from './agent-options.ts';
 import {
   collectLabels,
   collectTargets,
-  type HostLabels,
   keepHistory,
   logKeep,
   machineId,
+  networkOption,
   number,
-  type ProcessMetrics,
+  peerTlsOption,
   processMetricsOption,
   recordKeep,
   roundInterval,
 } from './option-values.ts';
 import { applyOptionsFile } from './options-file.ts';
 
-/** What `stellwerk agent` takes; names as in the specifications of cantal and verwalter. */
-export interface AgentOptions {
-  readonly host: string;
-  readonly port: number;
-  readonly hostname?: string;
-  readonly name?: string;
-  readonly machineId?: string;
-  readonly clusterName: string;
-  readonly label: HostLabels;
-  readonly clusterKeyFile?: string;
-  readonly openCluster: boolean;
-  readonly tokenFile?: string;
-  readonly join: readonly JoinTarget[];
-  readonly configDir: string;
-  readonly carbonDir: string;
-  readonly storageDir: string;
-  readonly logDir: string;
-  readonly logKeep: LogKeep;
-  readonly dryRun: boolean;
-  readonly useSudo: boolean;
-  readonly lithosMaster: string;
-  readonly interval: number;
-  /** ms */
-  readonly keepHistory: number;
-  readonly maxMetrics: number;
-  readonly processMetrics: ProcessMetrics;
-  readonly perCpuMetrics: boolean;
-  readonly pressureAverages: boolean;
-  readonly procRoot: string;
-  readonly sysRoot: string;
-  readonly minCluster: number;
-  readonly expectedPeers?: number;
-  readonly neverLeader: boolean;
-  readonly debugForceLeader: boolean;
-  readonly allowMinorityCluster: boolean;
-  /** ms */
-  readonly roundInterval: number;
-  /** Percent. */
-  readonly maxShrink: number;
-  readonly recordKeep: RecordKeep;
-  readonly strictSchedule: boolean;
-  readonly strictScheduler: boolean;
-  readonly defaultFrontend: string;
-  readonly logLevel: string;
-}
+const notes: CommandNotes = {
+  text: [
+    'Each option can also be set in verwalter.yaml of the config dir: the key is the long name without the dashes, such as "port: 8380". The command line takes precedence.',
+  ],
+  exitStatus: [
+    ['0', 'stopped by SIGTERM or SIGINT'],
+    ['2', 'wrong options on the command line'],
+    ['3', 'cannot start: options file, other files or addresses'],
+    ['78', 'started by systemd, and the options or files are wrong: a restart does not help'],
+    ['81', 'the storage failed'],
+    ['82', 'the scan of the host failed'],
+    ['83', 'the event loop ended'],
+    ['91', 'the event loop was blocked for a minute'],
+  ],
+  environment: [['VERWALTER_LOG', 'default of --log-level']],
+  examples: [
+    [
+      'stellwerk agent --config-dir ./config --storage-dir ./state --log-dir ./log',
+      'Run a node of one on 127.0.0.1:8379.',
+    ],
+    ['stellwerk agent --host 10.0.0.1 --cluster-key-file /etc/stellwerk/key --join 10.0.0.2:8379', 'Join a cluster.'],
+  ],
+  files: [
+    ['/etc/verwalter/verwalter.yaml', 'options'],
+    ['/etc/verwalter/', 'scheduler, templates, runtime metadata'],
+    ['/etc/cantal/', 'receivers of metrics'],
+    ['/var/lib/verwalter/', 'state that survives a restart'],
+    ['/var/log/verwalter/', 'render logs'],
+  ],
+  seeAlso: ['verwalter(1)', 'cantal(1)', 'lithos(1)'],
+};
 
 export function agentCommand(): Command {
-  return new Command('stellwerk agent')
-    .description('The daemon of a node: cantal and verwalter, gossip, HTTP, web UI')
+  const command = new Command('stellwerk agent')
+    .description('Run the daemon of a node: monitoring (cantal), scheduling (verwalter), gossip, HTTP API and web UI')
     .option(
       '-h, --host <ip>',
-      'address of HTTP (TCP) and of the cluster (UDP); 0.0.0.0 or ::: all of the host’s',
+      'address for HTTP (TCP) and for the cluster (UDP); 0.0.0.0 or :: for all addresses of the host',
       '127.0.0.1',
     )
-    .option('-p, --port <n>', 'port of both; the same on every node', number('port', 1, 65_535), 8379)
-    .option('--hostname <name>', 'short name: the key of this node in a schedule (default: the host’s)')
-    .option('--name <name>', 'name shown and used in links (default: hostname)')
+    .option('-p, --port <n>', 'port for both; the same on every node', number('port', 1, 65_535), 8379)
+    .option('--bind-localhost', 'HTTP also on 127.0.0.1, for programs and tunnels on this host', false)
+    .option('--hostname <name>', 'short name, the key of this node in schedules (default: host name)')
+    .option('--name <name>', 'name for display and links (default: the value of --hostname)')
     .option('--machine-id <hex>', '32 hex digits instead of /etc/machine-id', machineId)
-    .option('--cluster-name <name>', 'packets of other clusters are dropped', 'default')
+    .option('--cluster-name <name>', 'name of the cluster; packets of other clusters are dropped', 'default')
     .option(
       '--label <name=value>',
-      'what this host is, as role=web, for queries about some hosts; may be repeated',
+      'label of this host, such as role=web, for queries that select hosts; may be repeated',
       collectLabels,
       [],
     )
     .option(
       '--cluster-key-file <file>',
-      'secret of the cluster, a key in hex per line: the first signs, all are accepted',
+      'file with the cluster keys, one per line in hex; the first one signs, all are accepted',
     )
-    .option('--open-cluster', 'beyond loopback without a key: whoever reaches the port may join', false)
+    .option(
+      '--open-cluster',
+      'allow addresses other than loopback without a key: anyone who reaches the port can join',
+      false,
+    )
     .option(
       '--token-file <file>',
-      'who may do what: lines NAME view|act|act:ROLES|admin SECRET, or a SECRET alone; without it nothing can be changed',
+      'file with access tokens: lines NAME view|act|act:ROLES|admin SECRET, or a single SECRET; without it, the HTTP API is read-only; SIGHUP reloads it',
+    )
+    .addOption(
+      new Option(
+        '--read-access <needs>',
+        'what users of this host need to read: local: nothing, token: a token or a session, except for health checks',
+      )
+        .choices(['local', 'token'])
+        .default('local'),
     )
     .option(
       '--join <target>',
-      'nodes to join by: IP:PORT, NAME:PORT (all its addresses) or @FILE of such lines; may be repeated',
+      'nodes to contact first: IP:PORT, NAME:PORT (all addresses of the name) or @FILE with such lines; may be repeated',
       collectTargets,
       [],
     )
-    .option('--config-dir <dir>', 'scheduler, templates, runtime metadata', '/etc/verwalter')
+    .addOption(networkOption())
+    .addOption(peerTlsOption())
+    .option('--config-dir <dir>', 'folder of the scheduler, templates and runtime metadata', '/etc/verwalter')
     .option(
       '--carbon-dir <dir>',
-      'NAME.carbon.yaml, .remote-write.yaml, .otlp.yaml of each receiver; read again at SIGHUP',
+      'folder of the metric receivers: NAME.carbon.yaml, NAME.remote-write.yaml, NAME.otlp.yaml; SIGHUP reloads them',
       '/etc/cantal',
     )
-    .option('--storage-dir <dir>', 'what a restart must remember', '/var/lib/verwalter')
-    .option('--log-dir <dir>', 'render logs', '/var/log/verwalter')
+    .option('--storage-dir <dir>', 'folder of the state that survives a restart', '/var/lib/verwalter')
+    .option('--log-dir <dir>', 'folder of the render logs', '/var/log/verwalter')
     .addOption(
-      new Option('--log-keep <limits>', 'render logs that are older, or beyond this size in all, are removed')
+      new Option('--log-keep <limits>', 'maximum age and total size of the render logs')
         .argParser(logKeep)
         .default(defaultLogKeep, '30 days, 1 GiB'),
     )
-    .option('-n, --dry-run', 'render and log what would be written and run; do nothing of it', false)
-    .option('--use-sudo', 'start the programs of templates as root, through sudo -n', false)
-    .option('--lithos-master <file>', 'master config of this host’s tree', '/etc/lithos/master.yaml')
+    .option('-n, --dry-run', 'render templates and log the result, but write no files and run no commands', false)
+    .option('--use-sudo', 'run the commands of templates as root with sudo -n', false)
+    .option('--lithos-master <file>', 'master config of lithos on this host', '/etc/lithos/master.yaml')
     .option('-i, --interval <ms>', 'scan period', number('interval', 100, 60_000), 2000)
-    .option('--keep-history <duration>', 'how long samples are kept, as 90min, 1h or "2 days"', keepHistory, 3_600_000)
+    .option(
+      '--keep-history <duration>',
+      'how long samples are kept, such as 90min or "2 days" (default: "1 hour")',
+      keepHistory,
+      3_600_000,
+    )
     .option(
       '--max-metrics <n>',
-      'series beyond it are refused and counted',
+      'maximum number of time series; further ones are refused and counted',
       number('max-metrics', 1, 10_000_000),
       100_000,
     )
-    .option('--proc-root <dir>', 'where proc(5) is', '/proc')
-    .option('--sys-root <dir>', 'where sysfs(5) is', '/sys')
+    .option('--proc-root <dir>', 'mount point of proc(5)', '/proc')
+    .option('--sys-root <dir>', 'mount point of sysfs(5)', '/sys')
     .addOption(processMetricsOption())
-    .option('--no-process-metrics', 'no series of single processes; their table and the sums of cgroups stay')
-    .option('--per-cpu-metrics', 'ticks of each processor also where there are more than 64', false)
-    .option('--pressure-averages', 'pressure also as averages of 10 s, 60 s and 300 s', false)
+    .option(
+      '--no-process-metrics',
+      'do not keep time series of single processes; the process table and the sums of cgroups remain',
+    )
+    .option('--per-cpu-metrics', 'keep the time of each processor even if there are more than 64', false)
+    .option('--pressure-averages', 'also keep the pressure averages of 10 s, 60 s and 300 s', false)
     .option(
       '--min-cluster <n>',
-      'lead only while so many nodes are seen, this one included',
+      'lead only while at least this many nodes are visible, including this one',
       number('min-cluster', 0, 100_000),
       0,
     )
     .option(
       '--expected-peers <n>',
-      'nodes of the whole cluster, this one included: a majority is of them, not of those known',
+      'size of the whole cluster, including this node; a majority is counted from it instead of from the known nodes',
       number('expected-peers', 1, 100_000),
     )
-    .option('--never-leader', 'vote and follow, never lead', false)
+    .option('--never-leader', 'never become the leader', false)
     .addOption(
-      new Option('--debug-force-leader', 'lead at once, whatever others say: to look at one node alone')
+      new Option(
+        '--debug-force-leader',
+        'become the leader immediately, without an election; for debugging a single node',
+      )
         .default(false)
         .conflicts('neverLeader'),
     )
-    .option('--allow-minority-cluster', 'elect a leader among the reachable nodes even if they are few', false)
+    .option('--allow-minority-cluster', 'elect a leader even if only a minority of the nodes is reachable', false)
     .option(
       '--round-interval <duration>',
-      'pause between rounds of the scheduler (default: "5 s")',
+      'pause between two runs of the scheduler (default: "5 s")',
       roundInterval,
       5000,
     )
     .option(
       '--max-shrink <percent>',
-      'a schedule that stops more of all instances at once, unasked, is held until somebody decides',
+      'a schedule that would stop a larger share of all instances waits for a confirmation',
       number('max-shrink', 0, 100),
       50,
     )
     .addOption(
-      new Option('--record-keep <limits>', 'how many recorded rounds stay: a duration, a size or both')
+      new Option('--record-keep <limits>', 'maximum age and total size of the recorded scheduler runs')
         .argParser(recordKeep)
         .default(defaultRecordKeep, '24h,1GiB'),
     )
-    .option('--strict-schedule', 'refuse a schedule that has warnings', false)
-    .option('--strict-scheduler', 'make errors of the scheduler’s writes to globals', false)
-    .option('--default-frontend <name>', 'page at /: common, or a folder of frontend/ in the config dir', 'common')
+    .option('--strict-schedule', 'reject schedules with warnings', false)
+    .option('--strict-scheduler', 'treat writes to global variables in the scheduler as errors', false)
+    .option(
+      '--default-frontend <name>',
+      'page at /: common, or the name of a folder in frontend/ of the config dir',
+      'common',
+    )
     .addOption(
-      new Option('--log-level <level>', 'what is logged to standard error')
+      new Option('--log-level <level>', 'minimum level of the messages on standard error')
         .choices(['fatal', 'error', 'warn', 'info', 'debug'])
         .env('VERWALTER_LOG')
         .default('info'),
     )
-    .version(version, '--version', 'version of this program')
-    .helpOption('--help', 'this text')
-    .addHelpText(
-      'after',
-      `
-Each option may also stand in verwalter.yaml of the config dir: a key without the dashes, as "port: 8380"; the command
-line wins. Exit codes: 0 ended by SIGTERM or SIGINT; 2 wrong words; 3 cannot start (options, files, addresses);
-81 storage, 82 scan, 83 event loop ended; 91 event loop stalled for a minute.`,
-    )
+    .version(version, '--version', 'print the version')
+    .helpOption('--help', 'print this help')
     .action(async (options: AgentOptions, command: Command) => {
       const problems = applyOptionsFile(command, join(options.configDir, 'verwalter.yaml'));
       if (problems.length > 0) {
         for (const problem of problems) process.stderr.write(`stellwerk agent: ${problem}\n`);
-        process.exitCode = 3;
+        process.exitCode = incurable(3);
         return;
       }
       const { runAgent } = await import('./agent.ts');
       process.exitCode = await runAgent(command.opts<AgentOptions>());
     });
+  return withNotes(command, notes);
 }

@@ -1,18 +1,19 @@
-import type { Logger } from '../log.ts';
+import type { Logger } from '../base/log.ts';
 import { watchEventLoop } from '../native/scanner.ts';
+import { startProblem } from '../native/service-exit.ts';
 import { serviceManager } from '../native/systemd.ts';
 
-/** Spec cantal 9: what ended tells the service manager by the exit code, and is started again. */
+/** The exit code tells the service manager which part has failed. The manager then restarts the process. */
 export const exitCodes = {
   stopped: 0,
   badStart: 2,
-  /** Of cantal; also how verwalter says that it could not start (spec verwalter 7). */
+  /** Of cantal; also how verwalter says that it could not start. */
   noHttp: 3,
   storage: 81,
   /** Told by the scanner itself, whose thread cannot wait for ours (native/scanner). */
   scan: 82,
   eventLoop: 83,
-  /** Of verwalter: the event loop does not move (spec verwalter 7.1). Told by a thread of its own. */
+  /** Of verwalter: the event loop does not move. Told by a thread of its own. */
   stalled: 91,
 } as const;
 
@@ -81,7 +82,7 @@ export async function runDaemon({
   try {
     running = await start({ stops, warn, fatal });
   } catch (error) {
-    log.fatal(`cannot start: ${error instanceof Error ? error.message : String(error)}`);
+    log.fatal(`cannot start: ${startProblem(error)}`);
     await stopAll(stops);
     return failed(error);
   }
@@ -95,7 +96,7 @@ export async function runDaemon({
     manager.alive();
   });
   const reread = (): void => {
-    manager.reloading('reads the receivers again');
+    manager.reloading('reads the receivers and tokens again');
     running.reload();
     manager.ready(running.greeting);
   };

@@ -1,8 +1,15 @@
 import type { Cantal } from '../cantal/shell.ts';
 import { formatProblem } from '../config/problem.ts';
+import type { PeerClient } from '../http/peer-http.ts';
 import type { TreeStatus } from '../lithos/status.ts';
 import type { Verwalter } from '../verwalter/verwalter.ts';
 import type { ContainerReport, NodeReport } from './api.ts';
+import { type ProblemWatch, treeFacts } from './problems/watch.ts';
+
+/** Where agents ask each other for their reports. */
+export const reportPath = '/v1/peer/node';
+/** Some hundred containers. */
+const mostReportBytes = 1024 * 1024;
 
 export interface ReportSources {
   readonly id: string;
@@ -12,14 +19,19 @@ export interface ReportSources {
   readonly verwalter: Pick<Verwalter, 'status'>;
   /** Rejects where no tree answers. */
   readonly treeStatus: () => Promise<TreeStatus>;
+  /** What a node that was removed from the cluster says of that; null: it was not. */
+  readonly removed?: () => string | null;
+  readonly problems: Pick<ProblemWatch, 'ofNode'>;
 }
 
 /** What this node says of itself. A tree that does not answer makes the report shorter, not wrong. */
 export async function nodeReport(sources: ReportSources): Promise<NodeReport> {
   const { cantal, verwalter } = sources;
-  const tree = await sources.treeStatus().catch(() => null);
+  const facts = await treeFacts(sources.treeStatus);
+  const tree = facts.status;
   const status = verwalter.status();
   const usage = cantal.machineUsage();
+  const removed = sources.removed?.() ?? null;
   const problems = (tree?.problems ?? []).map((problem) => `lithos: ${formatProblem(problem)}`);
   return {
     id: sources.id,
@@ -31,24 +43,41 @@ export async function nodeReport(sources: ReportSources): Promise<NodeReport> {
     renderedHash: status.renderedHash,
     scheduleTimestamp: status.stamp?.timestamp ?? null,
     failedRoles: status.failedRoles,
-    errors: [...Object.entries(status.errors).map(([kind, text]) => `${kind}: ${text}`), ...problems],
+    sandboxes: Object.fromEntries(status.roles.map(({ role, sandboxes }) => [role, sandboxes])),
+    errors: [
+      ...(removed === null ? [] : [removed]),
+      ...Object.entries(status.errors).map(([kind, text]) => `${kind}: ${text}`),
+      ...problems,
+    ],
     treeRunning: tree !== null,
     held: status.held,
     containers: tree === null ? [] : containersOf(tree, cantal),
+    problems: sources.problems.ofNode(facts),
   };
 }
 
 function containersOf({ containers }: TreeStatus, cantal: ReportSources['cantal']): readonly ContainerReport[] {
   const used = new Map(cantal.usageOfContainers(containers).map((usage) => [usage.name, usage] as const));
-  return containers.map(({ knotPid: _knot, image: _image, cgroup: _cgroup, ...container }) => ({
+  return containers.map(({ knotPid: _knot, image: _image, cgroup: _cgroup, lastOutput: _output, ...container }) => ({
     ...container,
     cpuShare: used.get(container.name)?.cpuShare ?? null,
     memoryBytes: used.get(container.name)?.memoryBytes ?? null,
   }));
 }
 
+/** Asks the agent at this address for its report. */
+export async function askReport(
+  http: Pick<PeerClient, 'getJson'>,
+  addr: string,
+  timeoutMs: number,
+): Promise<NodeReport> {
+  const report = await http.getJson(addr, reportPath, timeoutMs, mostReportBytes);
+  if (!isNodeReport(report)) throw new Error(`${addr}: its report is not understood`);
+  return report;
+}
+
 /** As much of a peer's report as shows that it is one: peers have the key, but perhaps another version. */
-export function isNodeReport(value: unknown): value is NodeReport {
+function isNodeReport(value: unknown): value is NodeReport {
   if (typeof value !== 'object' || value === null) return false;
   const { id, hostname, containers, failedRoles, errors } = value as Readonly<Record<string, unknown>>;
   return (

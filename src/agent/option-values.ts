@@ -1,8 +1,10 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { mostLabels, parseLabel } from '../cantal/remote/select.ts';
 import { type JoinTarget, parseJoin } from '../cluster/discovery.ts';
+import { networks } from '../cluster/network-timing.ts';
 import { parseHumanDuration } from '../config/duration.ts';
 import { parseInteger } from '../config/number-text.ts';
+import { peerTlsModes } from '../http/peer-tls-mode.ts';
 import { defaultLogKeep, type LogKeep } from '../verwalter/log/retention.ts';
 import { parseRecordKeep, type RecordKeep } from '../verwalter/recording/record-keep.ts';
 
@@ -62,8 +64,8 @@ export function machineId(text: string): string {
 
 export type ProcessMetrics = boolean | 'by-name';
 
-export const processMetricsOption = (): Option =>
-  new Option('--process-metrics <how>', 'series of single processes, or of all of one name and cgroup together')
+export function processMetricsOption(): Option {
+  return new Option('--process-metrics <how>', 'keep time series per process, or summed up per process name and cgroup')
     .choices(['by-pid', 'by-name'])
     .argParser((how: string): ProcessMetrics => {
       if (how === 'by-pid') return true;
@@ -71,6 +73,25 @@ export const processMetricsOption = (): Option =>
       throw new InvalidArgumentError('Allowed choices are by-pid, by-name.');
     })
     .default(true, 'by-pid');
+}
+
+export function peerTlsOption(): Option {
+  return new Option(
+    '--peer-tls <mode>',
+    'encryption of requests between agents, at the port plus 2: auto uses it with every agent that offers it, required refuses everything else, off closes the port',
+  )
+    .choices(peerTlsModes)
+    .default('auto');
+}
+
+export function networkOption(): Option {
+  return new Option(
+    '--network <kind>',
+    'timing of gossip and elections for this kind of network; the same on every node',
+  )
+    .choices(networks)
+    .default('lan');
+}
 
 export type HostLabels = readonly (readonly [name: string, value: string])[];
 

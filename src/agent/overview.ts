@@ -1,5 +1,7 @@
 import type { Leadership, Peers } from '../verwalter/ports.ts';
 import type { NodeReport, Overview, OverviewNode } from './api.ts';
+import type { Problem } from './problems/problem.ts';
+import type { AskedNode } from './problems/reports.ts';
 
 export interface OverviewSources {
   readonly clusterName: string;
@@ -8,9 +10,21 @@ export interface OverviewSources {
   readonly schedule: () => Overview['schedule'];
   readonly ownReport: () => Promise<NodeReport>;
   readonly reportOf: (addr: string) => Promise<NodeReport>;
-  /** By id, kept from call to call: what nodes said when they last answered. */
-  readonly lastReports: Map<string, NodeReport>;
+  /** By id, kept from call to call. */
+  readonly lastAnswers: Map<string, LastAnswer>;
+  readonly problems: (nodes: readonly AskedNode[]) => readonly Problem[];
 }
+
+export interface LastAnswer {
+  /** Null: it has never answered. */
+  readonly report: NodeReport | null;
+  readonly atMs: number;
+  /** It did not answer the last question. */
+  readonly isSilent: boolean;
+}
+
+/** A node that was busy for a moment has the problems that it had before. */
+const recentMs = 10_000;
 
 /**
  * Asks every node that gossip does not call dead. One that does not answer is shown as it was when it last did: its
@@ -21,25 +35,27 @@ export async function collectOverview(sources: OverviewSources): Promise<Overvie
   const { self } = sources.peers;
   const leaderId = leaderOf(leadership, self.id);
   const own = sources.ownReport().then(
-    (report): OverviewNode => ({
-      ...report,
-      addr: self.addr,
-      liveness: 'alive',
-      leader: self.id === leaderId,
-      reachable: true,
+    (report): Collected => ({
+      asked: { hostname: self.hostname, liveness: 'alive', knownSince: 0, report },
+      node: { ...shown(report), addr: self.addr, liveness: 'alive', leader: self.id === leaderId, reachable: true },
     }),
   );
-  const others = sources.peers.members().map(async (member): Promise<OverviewNode> => {
-    const known = { addr: member.addr, liveness: member.liveness, leader: member.id === leaderId };
-    const report = member.liveness === 'dead' ? null : await sources.reportOf(member.addr).catch(() => null);
+  const others = sources.peers.members().map(async (member): Promise<Collected> => {
+    const { hostname, liveness, knownSince } = member;
+    const known = { addr: member.addr, liveness, leader: member.id === leaderId };
+    const last = sources.lastAnswers.get(member.id) ?? { report: null, atMs: 0, isSilent: false };
+    const report = liveness === 'dead' ? null : await ask(sources, member.addr, last.isSilent ? 1 : 2);
+    const asked = { hostname, liveness, knownSince, report };
     if (report !== null) {
-      sources.lastReports.set(member.id, report);
-      return { ...report, ...known, reachable: true };
+      sources.lastAnswers.set(member.id, { report, atMs: Date.now(), isSilent: false });
+      return { asked, node: { ...shown(report), ...known, reachable: true } };
     }
-    const last = sources.lastReports.get(member.id) ?? unknownReport(member.id, member.hostname);
-    return { ...last, ...known, reachable: false };
+    sources.lastAnswers.set(member.id, { ...last, isSilent: true });
+    const recent = Date.now() - last.atMs < recentMs ? last.report : null;
+    const node = last.report === null ? unknownReport(member.id, hostname) : shown(last.report);
+    return { asked: { ...asked, report: recent }, node: { ...node, ...known, reachable: false } };
   });
-  const nodes = await Promise.all([own, ...others]);
+  const collected = await Promise.all([own, ...others]);
   return {
     now: Date.now(),
     self: self.id,
@@ -47,9 +63,33 @@ export async function collectOverview(sources: OverviewSources): Promise<Overvie
     version: sources.version,
     leaderId,
     epoch: leadership.epoch,
-    nodes: nodes.sort((a, b) => (a.hostname < b.hostname ? -1 : 1)),
+    nodes: collected.map(({ node }) => node).sort((a, b) => (a.hostname < b.hostname ? -1 : 1)),
+    problems: sources.problems(collected.map(({ asked }) => asked)),
     schedule: sources.schedule(),
   };
+}
+
+/** Null: no answer. A busy node may miss one question. */
+async function ask(
+  sources: Pick<OverviewSources, 'reportOf'>,
+  addr: string,
+  tries: number,
+): Promise<NodeReport | null> {
+  try {
+    return await sources.reportOf(addr);
+  } catch {
+    return tries > 1 ? ask(sources, addr, tries - 1) : null;
+  }
+}
+
+interface Collected {
+  readonly asked: AskedNode;
+  readonly node: OverviewNode;
+}
+
+/** Problems are listed for all nodes together. */
+function shown({ problems: _, ...report }: NodeReport): Omit<NodeReport, 'problems'> {
+  return report;
 }
 
 function leaderOf(leadership: Leadership, selfId: string): string | null {

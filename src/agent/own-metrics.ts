@@ -10,7 +10,7 @@ export interface AgentNumbers {
   readonly packets: PacketCounts | null;
 }
 
-/** What the agent tells of itself beside what its scanner does: spec cantal 4.6. */
+/** The agent's own metrics, in addition to those of its scanner. */
 export function agentMetrics({ webSocketClients, backlog, packets }: AgentNumbers): readonly OwnMetric[] {
   const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0);
   return [
@@ -80,7 +80,9 @@ export function exportOwn(
   return { set, close: () => files.close() };
 }
 
-const keyOf = ({ group = 'cantal', name }: OwnMetric): string => `${group} ${name}`;
+function keyOf({ group = 'cantal', name }: OwnMetric): string {
+  return `${group} ${name}`;
+}
 
 function metricOf(kind: OwnMetric['kind']): (labels: Readonly<Record<string, string>>) => Counter | Integer | Float {
   switch (kind) {

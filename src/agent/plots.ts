@@ -1,97 +1,100 @@
 import type { ByHost } from '../cantal/remote/by-host.ts';
-import type { Plots } from './api.ts';
-import { gridMs, type Points, slots, sumOnGrid } from './grid.ts';
+import type { DeclaredLine, DeclaredPlot, PlotPeriod } from '../verwalter/schedule/plots.ts';
+import type { PlotFigures, Plots } from './api.ts';
+import { slots, sumOnGrid } from './grid.ts';
+import { type NodeSum, nodeSums, sumRules, type Wanted } from './node-sums.ts';
 
-/** What is kept, and so the longest plot (spec cantal 5.1). */
+/** What is kept, and so the longest plot. */
 export const longestPlotMs = 3_600_000;
-/** Hosts are asked for a little more, so that the first slot has its value everywhere. */
-const marginMs = 3 * gridMs;
-const msPerMinute = 60_000;
+const secondsPer: Readonly<Record<PlotPeriod, number>> = { second: 1, minute: 60, hour: 3600 };
+
+// `series` of GET /v1/plots, which scripts read whatever the schedule declares.
+const requests: Wanted = { condition: ['Eq', 'metric', 'requests'], growth: true, byMetric: false };
+const running: Wanted = {
+  condition: ['RegexLike', 'metric', '^processes\\..*\\.running$'],
+  growth: false,
+  byMetric: true,
+};
+/** A tree's number of running instances. */
 const runningMetric = /^processes\.[^.]+\.(?<process>.+)\.running$/;
 
-/** Counters `requests`, whoever exports them, and the trees' numbers of running instances. */
-export function plotRules(spanMs: number): Readonly<Record<string, unknown>> {
-  const extract = ['HistoryByTime', spanMs + marginMs];
-  return {
-    requests: {
-      series: { source: 'Fine', condition: ['And', ['Eq', 'metric', 'requests'], ['Has', 'node']] },
-      extract,
-      functions: [['NonNegativeDerivative'], ['SumBy', 'node', 'Ignore']],
-    },
-    running: {
-      series: {
-        source: 'Fine',
-        condition: ['And', ['RegexLike', 'metric', '^processes\\..*\\.running$'], ['Has', 'node']],
-      },
-      extract,
-      functions: [['SumBy', ['node', 'metric'], 'Ignore']],
-    },
-  };
+/** What all hosts are asked for GET /v1/plots. */
+export function plotRules(plots: readonly DeclaredPlot[], spanMs: number): Readonly<Record<string, unknown>> {
+  const declared = linesOf(plots).map(({ id, wanted }) => sumRules(id, wanted, spanMs));
+  return Object.assign({}, sumRules('requests', requests, spanMs), sumRules('running', running, spanMs), ...declared);
 }
 
-/**
- * Puts the answers of all hosts on one grid. On a host with several agents each of them sees the values files of all, so
- * of each node's series one counts: the longest, because an agent that was started again remembers less than the others.
- */
-export function assemblePlots(byHost: ByHost['byHost'], sinceMs: number, untilMs: number): Plots {
-  const answers = Object.values(byHost);
-  const requests = longest(
-    answers.flatMap(({ requests }) => seriesOf(requests)),
-    ({ node }) => node ?? null,
-  );
-  const running = longest(
-    answers.flatMap(({ running }) => seriesOf(running)),
-    ({ node, metric }) => (node === undefined || metric === undefined ? null : JSON.stringify([node, metric])),
-  );
-  const processes = new Map<string, Points[]>();
-  for (const { key, points } of running) {
-    const process = runningMetric.exec(key.metric ?? '')?.groups?.process;
-    if (process !== undefined) processes.set(process, [...(processes.get(process) ?? []), points]);
-  }
+/** Puts the answers of all hosts on one grid and adds them up. */
+export function assemblePlots(
+  plots: readonly DeclaredPlot[],
+  byHost: ByHost['byHost'],
+  sinceMs: number,
+  untilMs: number,
+): Plots {
   const grid = slots(sinceMs, untilMs);
-  const instances = [...processes]
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([process, series]) => [process, sumOnGrid(grid, series)] as const);
+  const column = (id: string, wanted: Wanted, factor: number): readonly (number | null)[] =>
+    total(grid, nodeSums(id, wanted, byHost)).map((value) => (value === null ? null : value * factor));
+  const lines = linesOf(plots);
   return {
     timestamps: grid,
     series: {
-      requestsPerMinute: sumOnGrid(
-        grid,
-        requests.map(({ points }) => points),
-      ).map((perSecond) => (perSecond === null ? null : (perSecond * msPerMinute) / 1000)),
-      instances: Object.fromEntries(instances),
+      requestsPerMinute: column('requests', requests, secondsPer.minute),
+      instances: instancesOf(byHost, grid),
     },
+    plots: plots.map(
+      (plot): PlotFigures => ({
+        title: plot.title,
+        per: plot.per,
+        threshold: plot.threshold,
+        lines: lines
+          .filter((line) => line.plot === plot)
+          .map(({ id, line, wanted }) => ({
+            title: line.title,
+            values: column(id, wanted, plot.per === null ? 1 : secondsPer[plot.per]),
+          })),
+      }),
+    ),
   };
 }
 
-/** Of the series with the same name, the one with most points; series without a name are nobody's. */
-function longest(all: readonly Keyed[], nameOf: (key: Keyed['key']) => string | null): readonly Keyed[] {
-  const best = new Map<string, Keyed>();
-  for (const each of all) {
-    const name = nameOf(each.key);
-    if (name === null) continue;
-    const known = best.get(name);
-    if (known === undefined || known.points.timestamps.length < each.points.timestamps.length) best.set(name, each);
+interface PlottedLine {
+  readonly id: string;
+  readonly plot: DeclaredPlot;
+  readonly line: DeclaredLine;
+  readonly wanted: Wanted;
+}
+
+function linesOf(plots: readonly DeclaredPlot[]): readonly PlottedLine[] {
+  return plots.flatMap((plot, number) =>
+    plot.lines.map((line, index) => ({
+      id: `plot ${number} line ${index}`,
+      plot,
+      line,
+      wanted: { condition: conditionOf(line), growth: plot.per !== null, byMetric: false },
+    })),
+  );
+}
+
+function conditionOf({ metric, labels }: DeclaredLine): readonly unknown[] {
+  return Object.entries(labels).reduce<readonly unknown[]>(
+    (condition, [label, value]) => ['And', condition, ['Eq', label, value]],
+    ['Eq', 'metric', metric],
+  );
+}
+
+function instancesOf(byHost: ByHost['byHost'], grid: readonly number[]): Plots['series']['instances'] {
+  const byProcess = new Map<string, NodeSum[]>();
+  for (const sum of nodeSums('running', running, byHost)) {
+    const process = runningMetric.exec(sum.metric)?.groups?.process;
+    if (process !== undefined) byProcess.set(process, [...(byProcess.get(process) ?? []), sum]);
   }
-  return [...best.values()];
+  const sorted = [...byProcess].sort(([a], [b]) => (a < b ? -1 : 1));
+  return Object.fromEntries(sorted.map(([process, sums]) => [process, total(grid, sums)]));
 }
 
-interface Keyed {
-  readonly key: Readonly<Record<string, string>>;
-  readonly points: Points;
-}
-
-/** The series in a dataset of spec cantal 7.2; what has another shape (a peer sent it) holds none. */
-function seriesOf(dataset: unknown): readonly Keyed[] {
-  if (!Array.isArray(dataset)) return [];
-  const [name, ...rest] = dataset as readonly unknown[];
-  const all = name === 'SingleSeries' ? [rest] : name === 'MultiSeries' && Array.isArray(rest[0]) ? rest[0] : [];
-  return all.flatMap((each: unknown): readonly Keyed[] => {
-    if (!Array.isArray(each)) return [];
-    const [key, chunk, timestamps] = each as readonly unknown[];
-    const values = Array.isArray(chunk) ? chunk[1] : null;
-    if (typeof key !== 'object' || key === null || !Array.isArray(values) || !Array.isArray(timestamps)) return [];
-    const known = values.map((value: unknown) => (value === null || value === undefined ? null : Number(value)));
-    return [{ key: key as Keyed['key'], points: { timestamps: timestamps.map(Number), values: known } }];
-  });
+function total(grid: readonly number[], sums: readonly NodeSum[]): readonly (number | null)[] {
+  return sumOnGrid(
+    grid,
+    sums.map(({ points }) => points),
+  );
 }

@@ -1,20 +1,49 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { treeClient } from '../lithos/client.ts';
+import { formatProblem } from '../config/problem.ts';
+import { TreeBusy, type TreeClient, treeClient } from '../lithos/client.ts';
 import { loadMaster } from '../lithos/config/master.ts';
 import type { TreeStatus } from '../lithos/status.ts';
+
+/** The tree of this host, as far as an agent uses it. */
+export type HostTree = Pick<TreeClient, 'status' | 'restart' | 'exec'>;
+
+/** lithos is not set up on this host. */
+export class NoMaster extends Error {}
+
+/** Shorter than other agents wait for a report, so that a tree that hangs does not make the whole node unreachable. */
+const answerTimeoutMs = 700;
+/** While a tree is busy, its last answer holds for so long. */
+const recentMs = 10_000;
 
 /**
  * Asks the tree of this host. The master config is read until it can be used, so that an agent may start before lithos
  * is set up.
  */
-export function treeOf(masterFile: string): () => Promise<TreeStatus> {
-  let client: ReturnType<typeof treeClient> | null = null;
-  return async () => {
+export function treeOf(masterFile: string): HostTree {
+  let client: TreeClient | null = null;
+  let last: { readonly status: TreeStatus; readonly atMs: number } | null = null;
+  const connected = (): TreeClient => {
     if (client === null) {
+      if (!existsSync(masterFile)) throw new NoMaster(`${masterFile} does not exist`);
       const loaded = loadMaster(masterFile);
-      if (loaded.kind === 'refused') throw new Error(`${masterFile} cannot be used`);
-      client = treeClient(join(loaded.master.runtimeDir, 'tree.sock'));
+      if (loaded.kind === 'refused') throw new Error(loaded.problems.map(formatProblem).join('; '));
+      client = treeClient(join(loaded.master.runtimeDir, 'tree.sock'), answerTimeoutMs);
     }
-    return client.status();
+    return client;
+  };
+  return {
+    async status() {
+      try {
+        const status = await connected().status();
+        last = { status, atMs: performance.now() };
+        return status;
+      } catch (error) {
+        if (error instanceof TreeBusy && last !== null && performance.now() - last.atMs < recentMs) return last.status;
+        throw error;
+      }
+    },
+    restart: async (name, by) => connected().restart(name, by),
+    exec: async (name, by) => connected().exec(name, by),
   };
 }

@@ -11,7 +11,7 @@ export interface VerwalterMetricsOptions {
 const electionNames = { asked: 'asked', elections: 'started', won: 'won', steppedDown: 'stepped_down' } as const;
 
 /**
- * What verwalter tells of itself (spec/verwalter.md 7.1). Of the election each thing twice: how often it happened (`_no`)
+ * What verwalter tells of itself. Of the election each thing twice: how often it happened (`_no`)
  * and when it was last seen to have (`_tm`, ms since the epoch; 0 never).
  */
 export function verwalterMetrics({ verwalter, cluster, wallMs }: VerwalterMetricsOptions): () => readonly OwnMetric[] {

@@ -1,5 +1,7 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { version } from '../version.ts';
+import { withNotes } from '../base/command-notes.ts';
+import { version } from '../base/version.ts';
+import type { BridgeWords } from './sinks/carbon/bridge-command.ts';
 
 interface Output {
   readonly json?: true;
@@ -7,19 +9,8 @@ interface Output {
 
 export interface ValuesWords extends Output {
   readonly watch: boolean;
-  /** Seconds. */
+  /** In seconds. */
   readonly interval: number;
-}
-
-export interface BridgeWords {
-  readonly carbon: string;
-  readonly interval: number;
-  readonly pattern: string;
-  readonly prefix: string;
-  readonly processes: boolean;
-  readonly everySample: boolean;
-  readonly tokenFile?: string;
-  readonly once: boolean;
 }
 
 function address(text: string): string {
@@ -27,7 +18,9 @@ function address(text: string): string {
   throw new InvalidArgumentError('An address is HOST:PORT.');
 }
 
-const addresses = (text: string, all: readonly string[]): readonly string[] => [...all, address(text)];
+function addresses(text: string, all: readonly string[]): readonly string[] {
+  return [...all, address(text)];
+}
 
 function seconds(text: string): number {
   const value = Number(text);
@@ -35,55 +28,69 @@ function seconds(text: string): number {
   throw new InvalidArgumentError('interval is from 0.1 to 86400.');
 }
 
-/** `cantal …`; without a subcommand its words are those of `values`. `cantal agent` is `cantal-agent`. */
+/**
+ * `cantal …`. Without a subcommand, the arguments are those of `values`. `cantal agent` is the same as `cantal-agent`.
+ */
 export function cantalCommand(): Command {
   const command = new Command('cantal')
-    .description('Numbers of this host, and of programs that export theirs')
+    .description('Read metrics of this host and of programs that export them')
     .usage('FILE_OR_PID... [--json] [--watch] | COMMAND ...')
-    .version(version, '-V, --version', 'version of this program')
-    .addHelpText(
-      'after',
-      `
-  cantal FILE_OR_PID...           is: cantal values FILE_OR_PID...
-  cantal agent [options]          the daemon: cantal agent --help`,
-    );
+    .version(version, '-V, --version', 'print the version');
   command
     .command('once')
-    .description('scan once and print every value')
-    .option('--json', 'one JSON document')
+    .description('scan this host once and print all values')
+    .option('--json', 'print one JSON document')
     .action(async ({ json }: Output) => {
       const { printOnce } = await import('./print.ts');
       process.exitCode = await printOnce(json === true, {});
     });
-  command
+  const values = command
     .command('values', { isDefault: true })
-    .description('read values that programs export, without an agent')
-    .argument('<FILE_OR_PID...>', 'common path of FILE.meta and FILE.values, or a process id')
-    .option('--json', 'one JSON document per metric')
-    .option('--watch', 'again and again: redraws a terminal, writes lines elsewhere', false)
-    .option('--interval <s>', 'seconds between two looks of --watch', seconds, 2)
-    .addHelpText('after', '\nExit code: 0; 1 if anything could not be read; 2 for bad options.')
+    .description('print the values that programs export, without an agent')
+    .argument('<FILE_OR_PID...>', 'path of FILE.meta and FILE.values without the suffix, or a process ID')
+    .option('--json', 'print one JSON document per metric')
+    .option('--watch', 'repeat: redraw the terminal, or append lines if the output is no terminal', false)
+    .option('--interval <s>', 'seconds between two reads with --watch', seconds, 2)
     .action(async (words: readonly string[], { json, watch, interval }: ValuesWords) => {
       const { printValues, watchValues } = await import('./print.ts');
       process.exitCode = watch
         ? await watchValues(words, json === true, interval * 1000)
         : await printValues(words, json === true);
     });
+  withNotes(values, {
+    exitStatus: [
+      ['0', 'success'],
+      ['1', 'something could not be read'],
+      ['2', 'wrong options'],
+    ],
+  });
   command
     .command('graphite-bridge')
-    .description('scrape agents and send what they say to carbon; names: docs/cantal.md, "Graphite"')
-    .argument('<HOST:PORT...>', 'agents to ask', addresses, [])
-    .requiredOption('--carbon <host:port>', 'receiver of the plaintext protocol', address)
-    .option('--interval <s>', 'seconds between two rounds', seconds, 10)
-    .option('--pattern <regex>', 'names of metrics; default: all', '')
-    .option('--prefix <path>', 'before every name', 'cantal')
-    .option('--processes', 'numbers of single processes too', false)
-    .option('--every-sample', 'all samples since the last round, not the newest alone', false)
-    .option('--token-file <file>', 'token for agents of other hosts; its first line counts')
-    .option('--once', 'one round; exit 1 if a host failed', false)
+    .description(
+      'read metrics from agents and send them to carbon; for the names see "Graphite" in docs/cantal-export.md',
+    )
+    .argument('<HOST:PORT...>', 'agents to read from', addresses, [])
+    .requiredOption('--carbon <host:port>', 'carbon receiver (plaintext protocol)', address)
+    .option('--interval <s>', 'seconds between two transfers', seconds, 10)
+    .option('--pattern <regex>', 'send only metrics whose names match; default: all', '')
+    .option('--prefix <path>', 'prefix of all names', 'cantal')
+    .option('--processes', 'include metrics of single processes', false)
+    .option('--every-sample', 'send all samples since the last transfer, not only the newest', false)
+    .option('--token-file <file>', 'file whose first line is the access token for agents on other hosts')
+    .option('--once', 'transfer once and exit; status 1 if a host failed', false)
     .action(async (hosts: readonly string[], options: BridgeWords) => {
       const { bridge } = await import('./sinks/carbon/bridge-command.ts');
       process.exitCode = await bridge(hosts, options);
     });
-  return command;
+  return withNotes(command, {
+    text: [
+      '"cantal FILE_OR_PID..." is short for "cantal values FILE_OR_PID...". "cantal agent" runs the monitoring daemon, which is also the program cantal-agent.',
+    ],
+    examples: [
+      ['cantal once', 'Print all metrics of this host.'],
+      ['cantal top --at 12:03', 'Show what used the memory at 12:03.'],
+      ['cantal /run/my-service --watch', 'Watch the values that a program exports to /run/my-service.values.'],
+    ],
+    seeAlso: ['cantal-agent(1)'],
+  });
 }

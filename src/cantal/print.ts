@@ -6,10 +6,10 @@ import { scanTips } from './shell.ts';
 import type { Value } from './values-file.ts';
 import { readFileOrPid } from './values-paths.ts';
 
-/** ECMA-262, 21.4.1.1. */
+/** ECMA-262, section 21.4.1.1. */
 const latestDate = 8.64e15;
 
-/** Prints one scan of this host; returns the exit code: 1 where the scanner cannot be had. */
+/** Prints one scan of this host. Returns the exit code: 1 if the scanner cannot be loaded. */
 export async function printOnce(asJson: boolean, options: Partial<ScannerOptions>): Promise<0 | 1> {
   let scanner: Scanner;
   try {
@@ -31,7 +31,7 @@ export async function printOnce(asJson: boolean, options: Partial<ScannerOptions
   return 0;
 }
 
-/** Prints "PREFIX: JSON VALUE" per metric; returns the exit code: 1 if any word failed. */
+/** Prints "PREFIX: JSON VALUE" for each metric. Returns the exit code: 1 if any argument failed. */
 export async function printValues(words: readonly string[], asJson: boolean): Promise<0 | 1> {
   const { lines, problems, failed } = look(words, asJson);
   for (const problem of problems) process.stderr.write(`cantal: ${problem}\n`);
@@ -40,8 +40,8 @@ export async function printValues(words: readonly string[], asJson: boolean): Pr
 }
 
 /**
- * The same each period, until SIGINT or SIGTERM or until nobody reads any more. A terminal shows the newest values and
- * what is wrong with them; elsewhere lines follow each other, and a problem is said once for as long as it lasts.
+ * Repeats this at each interval until SIGINT, SIGTERM or the end of the reader. A terminal shows the newest values and
+ * current errors. Otherwise lines are appended, and an error is printed once until it ends.
  */
 export async function watchValues(words: readonly string[], asJson: boolean, periodMs: number): Promise<0 | 1> {
   const end = new AbortController();
@@ -66,9 +66,12 @@ export async function watchValues(words: readonly string[], asJson: boolean, per
   return failed ? 1 : 0;
 }
 
-/** From the top, each line to its end, and nothing below: no flicker (ECMA-48: CUP, EL, ED). */
+/**
+ * Overwrites the screen from the top, clearing the rest of each line and of the screen, to avoid flicker (ECMA-48: CUP,
+ * EL, ED).
+ */
 function screen(lines: readonly string[], rows: number): string {
-  // A terminal that does not know its size has 0.
+  // A terminal of unknown size reports 0.
   const room = rows > 1 ? rows - 1 : lines.length;
   const kept = lines.length > room ? [...lines.slice(0, room - 1), `… ${lines.length - room + 1} more`] : lines;
   return `\x1b[H${kept.map((line) => `${line}\x1b[K\n`).join('')}\x1b[J`;
@@ -96,7 +99,10 @@ function look(
   };
 }
 
-/** A pipe takes a scan in pieces; the program must not end before. A reader that has gone has had what it wanted. */
+/**
+ * Waits until the pipe has accepted everything, because the program may end afterwards. If the reader has closed the
+ * pipe, that is not an error.
+ */
 function write(text: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException): void => (error.code === 'EPIPE' ? process.exit(0) : reject(error));
@@ -118,12 +124,12 @@ function jsonLine(path: string, labels: Labels, value: Value): string {
   return JSON.stringify({ path, labels, kind, value: plain });
 }
 
-/** Control characters of a stranger's state stay out of the terminal. */
+/** Removes control characters, because the text comes from another program. */
 function shown([kind, value]: TipJson[1]): string {
   if (kind !== 'State') return value === null ? 'missing' : String(value);
   const [since, text] = value;
   if (since === 0) return 'left';
-  // A stranger's number of milliseconds may be no date at all.
+  // The number comes from another program and may not be a valid date.
   const moment = since <= latestDate ? new Date(since).toISOString() : `${since} ms`;
   return `${JSON.stringify(text)} since ${moment}`;
 }

@@ -1,3 +1,4 @@
+import { parseShallowJson } from '../base/shallow-json.ts';
 import type { Stream } from '../http/route.ts';
 import { type Budget, type CostLimit, costLimit } from './query/cost.ts';
 import { mostSamplesPerQuery } from './query/extract.ts';
@@ -5,9 +6,10 @@ import type { Following } from './query/follow.ts';
 import type { Cantal } from './shell.ts';
 
 /**
- * Queries that stay: the client sends {"rules": {ID: rule}}, as often as it likes, and gets the answer at once and then
- * what is new after each scan: {"timestamp", "after", "appends", "values"} or {"error"} (src/cantal/query/follow.ts).
- * What a slow client did not take in time is part of the next message, so nothing is missing in what it has.
+ * Continuous queries. The client sends {"rules": {ID: rule}}, as often as it likes. It gets the complete answer at
+ * once, and the changes after each scan: {"timestamp", "after", "appends", "values"} or {"error"}
+ * (src/cantal/query/follow.ts). Changes that a slow client has missed are part of its next message, so it always has
+ * all data.
  */
 export function queryStream(cantal: Pick<Cantal, 'follow' | 'onScan'>, cost: CostLimit = costLimit()): Stream {
   return {
@@ -22,7 +24,7 @@ export function queryStream(cantal: Pick<Cantal, 'follow' | 'onScan'>, cost: Cos
           refused = null;
           return { error };
         }
-        // Who owes waits: what it misses is part of the answer after.
+        // A client that has used up its budget must wait. The next answer includes what it misses.
         if (next === null || cost.refusal(remoteAddress) !== null) return null;
         const budget = { samples: mostSamplesPerQuery };
         const following = next(budget);
@@ -53,13 +55,13 @@ export function queryStream(cantal: Pick<Cantal, 'follow' | 'onScan'>, cost: Cos
   };
 }
 
-/** The rules; undefined where there are none to be found. */
+/** Returns the rules, or undefined if the text is invalid. */
 function parsed(text: string): unknown {
   try {
-    const message: unknown = JSON.parse(text);
+    const message: unknown = parseShallowJson(text);
     if (typeof message === 'object' && message !== null && 'rules' in message) return message.rules;
   } catch {
-    // Said to the client.
+    // The client gets an error message.
   }
   return undefined;
 }

@@ -1,5 +1,8 @@
-import { type HttpReply, json, problem, type Route } from '../http/route.ts';
+import { hostname } from 'node:os';
+import { type HttpReply, type HttpRequest, json, problem, type Route } from '../http/route.ts';
 import { type ProcessRow, readPss, readSockets } from '../native/scanner.ts';
+import { exporter } from './exporter.ts';
+import { nodeExporterRoute } from './node-exporter/routes.ts';
 import { type Budget, type CostLimit, costLimit, tooMuchAsked } from './query/cost.ts';
 import { datasetsToCbor, keyToCbor, valueToCbor } from './query/dataset-cbor.ts';
 import { mostSamplesPerQuery } from './query/extract.ts';
@@ -8,23 +11,24 @@ import type { Remote } from './remote/remote.ts';
 import { remoteRoutes, rulesOf } from './remote/routes.ts';
 import type { Answer, Cantal } from './shell.ts';
 import { socketTable } from './sockets.ts';
+import { topRoutes } from './top/routes.ts';
 
-/** Metrics of one reply of /v1/metrics; the pattern narrows. */
+/** Limit of metrics in a reply of /v1/metrics. `pattern` selects metrics. */
 const mostMetrics = 20_000;
 /** USER_HZ, see usage.ts. */
 const msPerTick = 10;
 
-/** Whose figures these are. */
+/** The node to which the data belongs. */
 export interface NodeName {
   /** 32 hex digits. */
   readonly id: string;
   readonly hostname: string;
   readonly name: string;
-  /** Null: in no cluster. */
+  /** Null: the node is in no cluster. */
   readonly cluster: string | null;
 }
 
-/** What can be asked of cantal over HTTP. `remote` null: a node of no cluster, which answers for itself alone. */
+/** The HTTP routes of cantal. `remote` null: the node is in no cluster and answers only for itself. */
 export function cantalRoutes(
   cantal: Cantal,
   remote: Remote | null,
@@ -32,13 +36,16 @@ export function cantalRoutes(
   cost: CostLimit = costLimit(),
 ): readonly Route[] {
   const members = () => remote?.members() ?? [];
+  const ask = exporter(cantal, cost);
+  // Cached, because it never changes.
+  let bootTime: number | null = null;
 
   return [
     {
       method: 'GET',
       path: '/status',
       access: 'read',
-      summary: 'Version, times, duration of the scan, own use, health of the scanner',
+      summary: 'Version, times, duration of the scan, resource usage, health of the scanner',
       handle: () => {
         const all = members();
         const stale = all.filter(({ liveness }) => liveness !== 'alive').length;
@@ -53,7 +60,7 @@ export function cantalRoutes(
         method: 'GET',
         path,
         access: 'read',
-        summary: '200 while scans happen, 503 when the newest is three periods old',
+        summary: '200 while scans run, 503 when the newest is three intervals old',
         handle: () => (cantal.healthy() ? json({ ok: true }) : json({ ok: false, error: 'scans have stopped' }, 503)),
       }),
     ),
@@ -61,7 +68,7 @@ export function cantalRoutes(
       method: 'GET',
       path: '/ready',
       access: 'read',
-      summary: '200 once there is something to answer with: a first scan, and scans still happen',
+      summary: '200 after the first scan while scans run',
       handle: () => {
         if (cantal.status().scan_time === 0) return json({ ok: false, error: 'no scan has ended yet' }, 503);
         return cantal.healthy() ? json({ ok: true }) : json({ ok: false, error: 'scans have stopped' }, 503);
@@ -72,7 +79,11 @@ export function cantalRoutes(
       path: '/all_processes',
       access: 'read',
       summary: 'The process table of the newest scan',
-      handle: () => {
+      handle(request) {
+        if (isForJson(request)) {
+          bootTime ??= cantal.status().boot_time;
+          return ask(request, { what: 'processes', head: `{"boot_time":${bootTime},` });
+        }
         const { boot_time, scan_time } = cantal.status();
         return json({ boot_time, timestamp: scan_time, all: cantal.processes().map(processJson) });
       },
@@ -81,14 +92,14 @@ export function cantalRoutes(
       method: 'GET',
       path: '/all_sockets',
       access: 'read',
-      summary: 'TCP and UDP sockets as they are now: statistics, those who serve and those who ask, by user and port',
+      summary: 'Current TCP and UDP sockets: statistics, servers and clients, by user and port',
       handle: async () => json(socketTable(await readSockets())),
     },
     {
       method: 'GET',
       path: '/v1/pss',
       access: 'read',
-      summary: 'How much memory is its own of process ?pid=N: proportional set size, bytes',
+      summary: 'Proportional set size of the process ?pid=N in bytes',
       handle: ({ query }) => pssReply(query.get('pid')),
     },
     {
@@ -96,7 +107,8 @@ export function cantalRoutes(
       path: '/all_metrics',
       access: 'read',
       summary: 'All values of the newest scan: [labels, time, [kind, value]]',
-      handle: () => {
+      handle(request) {
+        if (isForJson(request)) return ask(request, { what: 'lists' });
         const all = cantal.metrics(() => true);
         return {
           status: 200,
@@ -111,14 +123,19 @@ export function cantalRoutes(
       method: 'GET',
       path: '/v1/metrics',
       access: 'read',
-      summary: 'Newest values by name; ?pattern=REGEX narrows',
-      handle: ({ query }) => metricsReply(cantal, query.get('pattern') ?? ''),
+      summary: 'Newest values by name; ?pattern=REGEX selects',
+      handle(request) {
+        const pattern = request.query.get('pattern') ?? '';
+        if (!isForJson(request)) return metricsReply(cantal, pattern);
+        const newest = { head: '{', timestamp: false, states: true, since: null, mostSamples: 0 };
+        return ask(request, { what: 'json', ...newest, mostSeries: mostMetrics }, { pattern });
+      },
     },
     {
       method: 'GET',
       path: '/v1/anomalies',
       access: 'read',
-      summary: 'Series that do not do what they did in their hour, the oddest first; ?pattern=REGEX narrows',
+      summary: 'Series that behave differently from their recent past, largest score first; ?pattern=REGEX selects',
       handle: ({ query }) => {
         const regex = compileRegex(query.get('pattern') ?? '');
         if (regex.kind === 'bad') return problem(400, `pattern: ${regex.reason}`);
@@ -126,10 +143,13 @@ export function cantalRoutes(
         return json({ timestamp: cantal.status().scan_time, anomalies: all.slice(0, mostMetrics) });
       },
     },
+    nodeExporterRoute(cantal, node?.hostname ?? hostname()),
+    ...topRoutes({ moments: cantal.consumers, processes: cantal.processes }),
     {
       method: 'POST',
       path: '/query',
       access: 'read',
+      anyType: true,
       summary: '{"rules": {ID: rule}} → {"values": {ID: dataset}} of this host',
       handle: ({ body, remoteAddress }) => {
         const wait = cost.refusal(remoteAddress);
@@ -144,13 +164,18 @@ export function cantalRoutes(
   ];
 }
 
+/** Native code writes large tables in the most common format. */
+function isForJson({ wanted }: HttpRequest): boolean {
+  return wanted?.format === 'json';
+}
+
 function queryReply(cantal: Cantal, body: unknown, budget: Budget): HttpReply {
   const rules = rulesOf(body);
   if (rules === null) return problem(400, 'the body is {"rules": {ID: rule}}');
   const answer: Answer = cantal.query(rules, budget);
   if (answer.kind === 'refused') return problem(400, `${answer.path}: ${answer.reason}`);
   const { values } = answer;
-  return { status: 200, json: { values }, cbor: () => ({ values: datasetsToCbor(values) }) };
+  return { status: 200, json: { values }, cbor: () => ({ values: datasetsToCbor(values, rules) }) };
 }
 
 async function pssReply(word: string | null): Promise<HttpReply> {
@@ -158,7 +183,7 @@ async function pssReply(word: string | null): Promise<HttpReply> {
   try {
     return json({ pid: Number(word), ...(await readPss(Number(word))) });
   } catch (error) {
-    // Gone, or of another user: the text says which.
+    // The process has ended or belongs to another user; the text says which.
     return problem(404, (error as Error).message);
   }
 }
@@ -176,7 +201,7 @@ function metricsReply(cantal: Cantal, pattern: string): HttpReply {
   return json({ metrics: all.slice(0, mostMetrics), left_out: Math.max(0, all.length - mostMetrics) });
 }
 
-/** Names as in spec cantal 4.2; start_time is milliseconds since boot, processor times are ticks. */
+/** A row of GET /all_processes. start_time is in milliseconds since boot, processor times are in clock ticks. */
 function processJson(row: ProcessRow): Readonly<Record<string, unknown>> {
   return {
     pid: row.pid,

@@ -3,17 +3,14 @@ import { labelIndex } from './query/label-index.ts';
 import { type NumberKind, type Sample, small } from './query/sample.ts';
 import type { SeriesSource } from './query/source.ts';
 
-/** By SeriesKind; states have no history. */
+/** Indexed by SeriesKind. States have no history. */
 const kindNames: readonly (NumberKind | undefined)[] = ['Counter', 'Integer', 'Float', undefined];
 
-/** Longer than any history that is kept: "all". */
-const allSamples = 0x7fff_ffff;
-
-type Narrow = Pick<Scanner, 'snapshot' | 'keysSince' | 'keyGeneration' | 'history' | 'floats' | 'states'>;
+type Narrow = Pick<Scanner, 'snapshot' | 'scanTimes' | 'keysSince' | 'keyGeneration' | 'history' | 'floats' | 'states'>;
 
 /**
- * The scanner as a query sees it. The index grows with the scanner's table of keys and is made anew where ids were
- * given out again. Call `now()` for each query: what it returns must not be kept.
+ * Makes the scanner's data available to queries. The index grows with the scanner's table of keys, and is rebuilt after
+ * ids were reused. Call `now()` for each query, and do not keep the result.
  */
 export function scannerSource(scanner: Narrow): { now(): SeriesSource } {
   const index = labelIndex();
@@ -36,7 +33,8 @@ export function scannerSource(scanner: Narrow): { now(): SeriesSource } {
 
   const scanTimes = (snapshot: Snapshot): readonly number[] => {
     if (times?.generation === snapshot.generation) return times.scanTimes;
-    const found = longestTimes(scanner, snapshot);
+    // A scan may have ended since the snapshot was taken: what it does not know must not be seen.
+    const found = Array.from(scanner.scanTimes()).filter((time) => time <= snapshot.timestamp);
     times = { generation: snapshot.generation, scanTimes: found };
     return found;
   };
@@ -50,6 +48,7 @@ export function scannerSource(scanner: Narrow): { now(): SeriesSource } {
       return {
         index,
         scanTimes: known,
+        movedMs: snapshot.movedMs,
         kind: (id) => kindNames[kinds[id] ?? SeriesKind.state],
         tip: (id) => (snapshot.fresh[id] === 1 ? tipOf(snapshot, id, kinds[id]) : null),
         history(id, samples) {
@@ -61,21 +60,6 @@ export function scannerSource(scanner: Narrow): { now(): SeriesSource } {
       };
     },
   };
-}
-
-/**
- * The scanner has no list of its scans, but each history brings its stretch of it: the first fresh number series has
- * the longest one, because ids are given out in the order of appearance and the machine's own series come first.
- */
-function longestTimes(scanner: Narrow, snapshot: Snapshot): readonly number[] {
-  for (let id = 0; id < snapshot.seriesCount; id++) {
-    if (snapshot.fresh[id] !== 1 || snapshot.kinds[id] === SeriesKind.state) continue;
-    const history = scanner.history(id, allSamples);
-    if (history === null || history.timestamps.length === 0) continue;
-    // A scan may have ended since the snapshot was taken: what it does not know must not be seen.
-    return Array.from(history.timestamps).filter((time) => time <= snapshot.timestamp);
-  }
-  return [];
 }
 
 function tipOf(snapshot: Snapshot, id: number, kind: number | undefined): Sample {
@@ -91,7 +75,7 @@ function tipOf(snapshot: Snapshot, id: number, kind: number | undefined): Sample
   }
 }
 
-/** Plain numbers of one series on the given times, in one memory that is used again; null: they are not exact. */
+/** Reads a series as plain numbers at the given times into a reused buffer. Returns null if they are not exact. */
 function floatsReader(scanner: Narrow, scanTimes: readonly number[]): SeriesSource['floats'] {
   const newest = scanTimes[0] ?? 0;
   let all = new Float64Array(0);
@@ -110,9 +94,9 @@ function boxed(floats: Float64Array): Sample[] {
   return values;
 }
 
-/** The history on the given times; both lists run from newest to oldest. Also of numbers beyond 2^53. */
+/** Reads the history at the given times, including numbers beyond 2^53. Both lists are newest first. */
 function exact(scanner: Narrow, id: number, scanTimes: readonly number[], samples: number): Sample[] {
-  // One more than asked for each scan that may have ended since: two in a row would take longer than any query.
+  // Up to two scans may have ended since the snapshot. More would take longer than any query.
   const history = scanner.history(id, samples + 2);
   const values: Sample[] = [];
   let at = 0;
@@ -130,7 +114,7 @@ function exact(scanner: Narrow, id: number, scanTimes: readonly number[], sample
   return values;
 }
 
-/** `exact` holds the bits; those of a counter are unsigned. */
+/** `exact` contains the bits, which are unsigned for counters. */
 function exactOf(kind: number, bits: bigint): Sample {
   return small(kind === SeriesKind.counter ? BigInt.asUintN(64, bits) : bits);
 }

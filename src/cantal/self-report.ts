@@ -1,17 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** What this process uses: spec cantal 4.6. Bytes, bytes or operations per second, percent, ms. */
+/** Resource usage of this process. Units are bytes, bytes or operations per second, percent and ms. */
 export interface SelfReport {
-  /** When it was made, since the epoch; `duration` is the time that it is about, until then. */
+  /** Time of the report since the epoch. `duration` is the length of the measured interval before it. */
   readonly timestamp: number;
   readonly duration: number;
-  /** Of this process, since the epoch. */
+  /** Start of this process, since the epoch. */
   readonly start_time: number;
   readonly system_uptime: number;
-  /** Of the machine; 100 = all cores. */
+  /** Usage of the machine; 100: all cores. */
   readonly global_cpu_usage: number | null;
-  /** 100 = one core; gross: with the children that ended in this time. */
+  /** 100: one core. The gross value includes children that ended in this interval. */
   readonly process_cpu_usage: number | null;
   readonly gross_cpu_usage: number | null;
   readonly memory_rss: number;
@@ -19,43 +19,46 @@ export interface SelfReport {
   readonly memory_virtual: number;
   readonly memory_virtual_peak: number;
   readonly memory_swap: number;
-  /** Of the reports so far: the kernel does not keep it. */
+  /** Maximum of the reports so far, because the kernel does not record it. */
   readonly memory_swap_peak: number;
-  /** Of V8. */
+  /** Heap of V8. */
   readonly memory_heap: number;
-  /** Of disks, and given up before they were written; proc_pid_io(5). Null: may not be read. */
+  /**
+   * Bytes read from disks, written to disks, and discarded before they were written (proc_pid_io(5)). Null: not
+   * readable.
+   */
   readonly disk_read: number | null;
   readonly disk_write: number | null;
   readonly disk_cancelled: number | null;
-  /** By system calls, of files, sockets and pipes alike. */
+  /** Through system calls, for files, sockets and pipes. */
   readonly io_read: number | null;
   readonly io_write: number | null;
   readonly io_read_ops: number | null;
   readonly io_write_ops: number | null;
 }
 
-/** One reading of the kernel's files. */
+/** A reading of the kernel's files. */
 export interface SelfReading {
-  /** Of a clock that nobody sets, ms. */
+  /** Milliseconds on a monotonic clock. */
   readonly at: number;
   readonly timestamp: number;
   readonly heapBytes: number;
-  /** Of this process, ms: user and system together, of it and of its dead children. */
+  /** User and system time of this process and its ended children, in ms. */
   readonly cpuMs: number;
   readonly childCpuMs: number;
-  /** Texts of proc(5): /proc/stat, /proc/uptime, /proc/self/status, /proc/self/io. */
+  /** Contents of files of proc(5): /proc/stat, /proc/uptime, /proc/self/status, /proc/self/io. */
   readonly stat: string;
   readonly uptime: string;
   readonly status: string;
   readonly io: string;
 }
 
-/** Two questions in one moment have nothing between them to measure. */
+/** Two requests within this time share a report, because the interval would be too short to measure. */
 const shortestMs = 100;
 /** USER_HZ, see usage.ts. */
 const msPerTick = 10;
 
-/** Each call measures since the one before. */
+/** Each call measures the time since the previous one. */
 export function selfReporter(read: () => SelfReading = readSelf): () => SelfReport {
   let last = read();
   let report: SelfReport | null = null;
@@ -109,7 +112,7 @@ function field(text: string, name: string): string | null {
   return new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1] ?? null;
 }
 
-/** Line `cpu` of proc_stat(5): user nice system idle iowait irq softirq steal; guest time is within user. */
+/** The line `cpu` of proc_stat(5): user nice system idle iowait irq softirq steal. Guest time is included in user. */
 function machineUsage(before: string, now: string): number | null {
   const ticks = (text: string): readonly number[] =>
     (/^cpu +(.*)$/m.exec(text)?.[1] ?? '').split(' ').slice(0, 8).map(Number);
@@ -124,7 +127,7 @@ function readSelf(): SelfReading {
   const cpu = process.cpuUsage();
   const text = textIn('/proc');
   const own = text('self/stat');
-  // Fields 16 and 17, behind the name, which may have blanks.
+  // Fields 16 and 17. The name before them may contain blanks.
   const fields = own.slice(own.lastIndexOf(')') + 2).split(' ');
   return {
     at: performance.now(),
@@ -139,13 +142,13 @@ function readSelf(): SelfReading {
   };
 }
 
-const textIn =
-  (root: string) =>
-  (name: string): string => {
+function textIn(root: string) {
+  return (name: string): string => {
     try {
       return readFileSync(join(root, name), 'latin1');
     } catch {
-      // Not for this user: what it has is absent.
+      // This user may not read the file, so its values are missing.
       return '';
     }
   };
+}

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
+import { type Exported, type ExportRequest, exportMetrics } from '../native/export.ts';
 import type { ProcessRow, Scanner, ScannerHealth } from '../native/scanner.ts';
 import type { Budget } from './query/cost.ts';
 import type { Labels, TipJson } from './query/dataset.ts';
@@ -14,6 +15,9 @@ import { scannerSource } from './scanner-source.ts';
 import { type SelfReport, selfReporter } from './self-report.ts';
 import { restoreHistory, type Storage, type StorageStatus, startStorage } from './storage.ts';
 import { type ThreadsReport, threadsReporter } from './threads-report.ts';
+import type { TimedMoment } from './top/answer.ts';
+import { usageRecord } from './top/record.ts';
+import { recordedEveryMs } from './top/routes.ts';
 import { type Unreadable, unreadable } from './unreadable.ts';
 import {
   type ContainerAsked,
@@ -26,25 +30,27 @@ import {
 } from './usage.ts';
 
 export interface CantalOptions {
-  /** Not started yet: startCantal starts it and stop() stops it. */
+  /** Must not be started yet: startCantal starts it, and stop() stops it. */
   readonly scanner: Scanner;
-  /** The scanner's period, ms: a scan that is three periods old means trouble. */
+  /** The scanner's interval in ms. If the last scan is three intervals old, the scanner counts as unhealthy. */
   readonly intervalMs: number;
   readonly version: string;
-  /** Where proc(5) is; default /proc. */
+  /** The mount point of proc(5); default /proc. */
   readonly procRoot?: string;
-  /** Where the history outlives a restart; default: nowhere. */
+  /** Where the history is stored to survive a restart; default: nowhere. */
   readonly store?: { readonly folder: string; readonly keepHistoryMs: number; readonly ended?: (error: Error) => void };
-  /** Told of files that were refused, each once; default: nobody. */
+  /** Whether consumers() has a record; default: no. */
+  readonly recordsConsumers?: boolean;
+  /** Logs each refused file once; default: no log. */
   readonly log?: (message: string) => void;
 }
 
 export type Answer =
   | Extract<Evaluated, { readonly kind: 'values' }>
-  /** `path` names the part of the rules that cannot be answered. */
+  /** `path` identifies the part of the rules that cannot be answered. */
   | { readonly kind: 'refused'; readonly path: string; readonly reason: string };
 
-/** Newest value of a series: labels, [kind, value], time. */
+/** The newest value of a series: labels, [kind, value], time. */
 export interface MetricTip {
   readonly labels: Labels;
   readonly value: TipJson[1];
@@ -53,72 +59,85 @@ export interface MetricTip {
 
 export interface SeriesAnomaly {
   readonly labels: Labels;
-  /** Standard deviations from its mean; below 0: less than usual. */
+  /** Distance from its mean in standard deviations; negative: lower than usual. */
   readonly score: number;
-  /** Since when, milliseconds since the epoch. */
+  /** Start of the anomaly in milliseconds since the epoch. */
   readonly since: number;
 }
 
 export interface SampledSeries {
-  /** The newest of the samples. */
+  /** The newest sample. */
   readonly tip: MetricTip;
   readonly samples: readonly (readonly [timestampMs: number, value: number | string])[];
 }
 
 export interface CantalStatus {
   readonly version: string;
-  /** Milliseconds since the epoch, as are all times. */
+  /** In milliseconds since the epoch, like all times but `boot_time`. */
   readonly startup_time: number;
   readonly current_time: number;
+  /** Seconds since the epoch, as the kernel and the original tell it. */
   readonly boot_time: number;
-  /** Duration of the newest scan, ms. */
+  /** Duration of the newest scan in ms. */
   readonly scan_duration: number;
   readonly scan_time: number;
-  /** The last snapshot of the history on disk; null: none yet, or there is no place for it. */
+  /** The last snapshot of the history on disk; null: none yet, or the history is not stored. */
   readonly storage: StorageStatus | null;
   readonly self_report: SelfReport;
   readonly threads_report: ThreadsReport;
   readonly processes: number;
-  /** What this user may not read. */
+  /** Data that this user may not read. */
   readonly unreadable: readonly Unreadable[];
   readonly health: ScannerHealth;
 }
 
 export interface Cantal {
-  /** `rules` is {ID: rule} in the JSON form of spec cantal 7.2. What is read is taken from the budget. */
+  /** `rules` is {ID: rule} in its JSON form. Samples read are taken from the budget. */
   query(rules: unknown, budget?: Budget): Answer;
-  /** The same rules asked again and again; what an answer says already is left out of the next. */
+  /** Evaluates the same rules repeatedly. Each answer omits what the previous ones contained. */
   follow(
     rules: unknown,
   ): Extract<Answer, { readonly kind: 'refused' }> | { readonly kind: 'followed'; next(budget?: Budget): Following };
-  /** Called after each scan with its number. Returns the way to unsubscribe. */
+  /** Calls the listener after each scan with the scan's number. Returns a function that unsubscribes. */
   onScan(listener: (generation: number) => void): () => void;
   status(): CantalStatus;
-  /** How long the newest scan took. */
+  /** Duration of the newest scan. */
   scanMs(): number;
-  /** What of the status costs next to nothing; the number of processes may be some scans old. */
-  brief(): Pick<CantalStatus, 'startup_time' | 'boot_time' | 'scan_time' | 'scan_duration' | 'processes'>;
-  /** The newest scan is less than three periods old. */
+  /** The part of the status that is cheap to compute. The number of processes may be some scans old. */
+  brief(): Pick<CantalStatus, 'startup_time' | 'scan_time' | 'scan_duration' | 'processes'>;
+  /** When the host was started, in milliseconds since the epoch. */
+  readonly bootTimeMs: number;
+  /** Time since the newest scan began, in ms; Infinity: there was none. */
+  scanAgeMs(): number;
+  /** Whether the newest scan is less than three intervals old. */
   healthy(): boolean;
   processes(): readonly ProcessRow[];
-  /** Values of the newest scan and states, whose label `metric` (or `state`) passes. */
+  /** The newest values and states whose label `metric` (or `state`) matches. */
   metrics(passes: Regex): readonly MetricTip[];
-  /** Series that do not do what they did in their hour, the oddest first. */
+  /** Writes an answer with all series without blocking the event loop. */
+  exported(request: ExportRequest): Promise<Exported>;
+  /** Series that behave differently from their recent past, largest score first. */
   anomalies(): readonly SeriesAnomaly[];
-  /** All that is known at this moment; not to be kept. */
+  /** The current data. It must not be kept. */
   moment(): SeriesSource;
-  /** Number series whose label passes, with their samples after a time, oldest first. Each is read when its turn comes. */
+  /**
+   * Numeric series whose label matches, with their samples after a time, oldest first. Each series is read when the
+   * iterator reaches it.
+   */
   samplesSince(passes: Regex, sinceMs: number): Iterable<SampledSeries>;
   usageOfContainers(containers: readonly ContainerAsked[]): readonly ContainerUsage[];
   machineUsage(): MachineUsage;
-  /** The thread at once; resolves when the last snapshot is on disk. */
+  /** The largest consumers of the last hour, oldest first. Empty without `recordsConsumers`. */
+  consumers(): readonly TimedMoment[];
+  /** Stops the scanning thread at once. Resolves when the last snapshot is on disk. */
   stop(): Promise<void>;
 }
 
-/** Three missed scans are no hiccup any more (spec cantal 7.1). */
+/** Three missed scans in a row indicate a real problem. */
 const unhealthyAfterScans = 3;
-/** The table of processes is not copied at each scan only to be counted. */
+/** How often the processes are counted, because that copies the whole table. */
 const countedForScans = 15;
+const recordedMs = 3_600_000;
 
 export function startCantal({
   scanner,
@@ -126,6 +145,7 @@ export function startCantal({
   version,
   procRoot = '/proc',
   store,
+  recordsConsumers = false,
   log = () => {},
 }: CantalOptions): Cantal {
   const source = scannerSource(scanner);
@@ -137,7 +157,7 @@ export function startCantal({
   let table: { readonly generation: number; readonly rows: readonly ProcessRow[]; readonly tree: ProcessTree } | null =
     null;
 
-  /** The process table is copied at most once a scan, and only where somebody asks. */
+  /** Copies the process table at most once per scan, and only on request. */
   const processes = () => {
     const { generation } = scanner.snapshot();
     if (table?.generation !== generation) {
@@ -149,7 +169,19 @@ export function startCantal({
 
   const storage = store === undefined ? null : openStorage(scanner, store, log);
 
+  const consumers = usageRecord({
+    everyScans: Math.max(1, Math.round(recordedEveryMs / intervalMs)),
+    mostMoments: recordedMs / recordedEveryMs,
+  });
+  const observe = () => ({
+    uptimeMs: performance.now(),
+    rows: processes().rows,
+    machine: machineUsage(source.now()),
+  });
+
   scanner.start((generation) => {
+    void storage?.scanned();
+    if (recordsConsumers) consumers.scanned(generation, observe);
     for (const message of scanner.messages()) log(message);
     for (const listener of [...listeners]) listener(generation);
   });
@@ -178,7 +210,7 @@ export function startCantal({
         version,
         startup_time: startupTime,
         current_time: Date.now(),
-        boot_time: bootTime,
+        boot_time: Math.round(bootTime / 1000),
         scan_duration: health.lastScanMs,
         scan_time: scanner.snapshot().timestamp,
         storage: storage?.status() ?? null,
@@ -189,21 +221,23 @@ export function startCantal({
         health,
       };
     },
+    bootTimeMs: bootTime,
     scanMs: () => scanner.health().lastScanMs,
     brief() {
       const { generation, timestamp } = scanner.snapshot();
       const old = table === null || generation - table.generation > countedForScans;
       return {
         startup_time: startupTime,
-        boot_time: bootTime,
         scan_time: timestamp,
         scan_duration: scanner.health().lastScanMs,
         processes: (old ? processes() : (table ?? processes())).rows.length,
       };
     },
-    healthy: () => Date.now() - scanner.snapshot().timestamp < unhealthyAfterScans * intervalMs,
+    scanAgeMs: () => scanner.scanAgeMs(),
+    healthy: () => scanner.scanAgeMs() < unhealthyAfterScans * intervalMs,
     processes: () => processes().rows,
     metrics: (passes) => tips(source.now(), passes),
+    exported: (request) => exportMetrics(scanner, request),
     anomalies() {
       const { index } = source.now();
       return scanner
@@ -222,6 +256,14 @@ export function startCantal({
       return containers.map((container) => usageOf(now, rows, tree, container));
     },
     machineUsage: () => machineUsage(source.now()),
+    consumers() {
+      const { scanTimes } = source.now();
+      const { generation } = scanner.snapshot();
+      return consumers.moments().flatMap((moment) => {
+        const time = scanTimes[generation - moment.scan];
+        return time === undefined ? [] : [{ ...moment, time }];
+      });
+    },
     async stop() {
       listeners.clear();
       scanner.stop();
@@ -240,7 +282,7 @@ function openStorage(
   return startStorage(options);
 }
 
-/** One scan of a scanner that was not started, for the command line. */
+/** Runs one scan of a scanner that was not started, for the command line. */
 export function scanTips(scanner: Scanner): readonly MetricTip[] {
   return tips(scannerSource(scanner).now(), () => true);
 }
@@ -277,15 +319,17 @@ function* samplesSince(source: SeriesSource, passes: Regex, sinceMs: number): Ge
   }
 }
 
-const nameOf = (labels: Labels): string => labels.metric ?? labels.state ?? '';
+function nameOf(labels: Labels): string {
+  return labels.metric ?? labels.state ?? '';
+}
 
-/** proc(5) stat, line btime; where it cannot be read, as near as the uptime tells. */
+/** The line btime of /proc/stat. If it is not readable, computes the boot time from the uptime. */
 function bootTimeMs(procRoot: string): number {
   try {
     const seconds = /^btime (\d+)$/m.exec(readFileSync(join(procRoot, 'stat'), 'utf8'))?.[1];
     if (seconds !== undefined) return Number(seconds) * 1000;
   } catch {
-    // Not readable: the uptime is good to a second or so.
+    // Not readable. The uptime is accurate to about a second.
   }
   return Math.round(Date.now() - uptime() * 1000);
 }

@@ -1,12 +1,12 @@
 import type { SocketRow } from '../native/scanner.ts';
 
-/** The socket table of spec cantal 4.5 in the shape of GET /all_sockets. */
+/** The socket table as GET /all_sockets returns it. */
 export interface SocketTable {
   readonly global: Stats;
   readonly by_user: ByKey<Stats>;
-  /** uid → local port: those who serve. */
+  /** uid → local port: sockets that serve. */
   readonly passive: ByKey<ByKey<PassivePort>>;
-  /** uid → remote port: those who ask. */
+  /** uid → remote port: sockets of clients. */
   readonly active: ByKey<ByKey<ActivePort>>;
 }
 
@@ -39,7 +39,7 @@ interface ActivePort {
 
 type ByKey<T> = Readonly<Record<string, T>>;
 
-/** Numbers of include/net/tcp_states.h, as in /proc/net/tcp. */
+/** The states of include/net/tcp_states.h, as in /proc/net/tcp. */
 const stateNames = [
   'UNKNOWN',
   'ESTABLISHED',
@@ -57,12 +57,12 @@ const stateNames = [
 const listen = 10;
 const closed = 7;
 
-/** A longer list says nothing that its statistics do not. */
+/** Longer lists are omitted, because their statistics are more useful. */
 const longestList = 1000;
 
 /**
- * Passive is a listener, and whatever uses the local port of one (at its address, or at any address where it listens at
- * all of them); a UDP socket without a remote end serves as well. The rest is active.
+ * A socket is passive if it listens, or if it uses the local port of a listener (with the same address, or if the
+ * listener accepts all addresses). A UDP socket without a remote address is passive too. All others are active.
  */
 export function socketTable(sockets: readonly SocketRow[]): SocketTable {
   const listeners = sockets.filter(isListener);
@@ -72,7 +72,7 @@ export function socketTable(sockets: readonly SocketRow[]): SocketTable {
       isWildcard(local) ? [`${protocol} ${localPort}`] : [`${protocol} ${family} ${local}`],
     ),
   );
-  // Most sockets use a port that nobody listens at; texts are made for the others only.
+  // Most sockets use a port without a listener, so addresses are formatted only for the others.
   const serves = (socket: SocketRow): boolean =>
     ports.has(socket.localPort) &&
     (listening.has(`${socket.protocol} ${socket.localPort}`) ||
@@ -90,7 +90,7 @@ export function socketTable(sockets: readonly SocketRow[]): SocketTable {
     const bucket = inserted(byPort, isPassive ? socket.localPort : socket.remotePort, noBucket);
     count(bucket.stats, socket);
     const list = isListener(socket) ? bucket.listeners : bucket.connections;
-    // One more than is shown tells that there are more.
+    // One entry beyond the limit shows that the list is too long.
     if (list.length <= longestList) list.push(socket);
   }
   return {
@@ -115,22 +115,30 @@ interface Bucket {
   readonly connections: SocketRow[];
 }
 
-const noStats = (): Stats => ({ by_state: {}, tx_queue: 0, rx_queue: 0 });
-const noBucket = (): Bucket => ({ stats: noStats(), listeners: [], connections: [] });
+function noStats(): Stats {
+  return { by_state: {}, tx_queue: 0, rx_queue: 0 };
+}
+function noBucket(): Bucket {
+  return { stats: noStats(), listeners: [], connections: [] };
+}
 
-const isWildcard = (address: string): boolean => address.startsWith('0.0.0.0:') || address.startsWith('[::]:');
+function isWildcard(address: string): boolean {
+  return address.startsWith('0.0.0.0:') || address.startsWith('[::]:');
+}
 
-/** The kernel says CLOSE of a UDP socket that is bound and connected to nobody. */
-const isListener = ({ protocol, state }: SocketRow): boolean =>
-  protocol === 'tcp' ? state === listen : state === closed;
+/** For a bound UDP socket that is not connected, the kernel reports CLOSE. */
+function isListener({ protocol, state }: SocketRow): boolean {
+  return protocol === 'tcp' ? state === listen : state === closed;
+}
 
-const stateName = (socket: SocketRow): string =>
-  socket.protocol === 'udp' && isListener(socket) ? 'LISTEN' : (stateNames[socket.state] ?? 'UNKNOWN');
+function stateName(socket: SocketRow): string {
+  return socket.protocol === 'udp' && isListener(socket) ? 'LISTEN' : (stateNames[socket.state] ?? 'UNKNOWN');
+}
 
 function count(stats: Stats, socket: SocketRow): void {
   const name = stateName(socket);
   stats.by_state[name] = (stats.by_state[name] ?? 0) + 1;
-  // The queue of a TCP listener holds connections, not bytes.
+  // The queue of a listening TCP socket contains connections, not bytes.
   if (socket.state === listen) return;
   stats.tx_queue += socket.sendQueue;
   stats.rx_queue += socket.receiveQueue;
@@ -157,5 +165,6 @@ function inserted<K, V>(map: Map<K, V>, key: K, make: () => V): V {
   return made;
 }
 
-const object = <V, T>(map: ReadonlyMap<number, V>, as: (value: V) => T): ByKey<T> =>
-  Object.fromEntries([...map].map(([key, value]) => [key, as(value)]));
+function object<V, T>(map: ReadonlyMap<number, V>, as: (value: V) => T): ByKey<T> {
+  return Object.fromEntries([...map].map(([key, value]) => [key, as(value)]));
+}

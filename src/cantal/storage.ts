@@ -1,68 +1,106 @@
-import { readFileSync, renameSync } from 'node:fs';
-import { link, mkdir, readdir, rm } from 'node:fs/promises';
+import { readFileSync, renameSync, statSync, truncateSync } from 'node:fs';
+import { link, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeDurably } from '../cluster/durable-file.ts';
+import { writeDurably } from '../base/durable-file.ts';
 import type { Scanner } from '../native/scanner.ts';
+import { journalFiles, startJournal } from './journal.ts';
 
 /** The last snapshot on disk. */
 export interface StorageStatus {
-  /** When it was begun, milliseconds since the epoch. */
+  /** When it was started, in milliseconds since the epoch. */
   readonly time: number;
-  /** Of the newest scan in it. */
+  /** Time of its newest scan. */
   readonly timestamp: number;
-  /** Until it was on disk, ms. */
+  /** Time until it was on disk, in ms. */
   readonly duration: number;
-  /** Bytes. */
+  /** In bytes. */
   readonly size: number;
 }
 
 export interface StorageOptions {
-  readonly scanner: Pick<Scanner, 'saveHistory' | 'restoreHistory' | 'snapshot'>;
+  readonly scanner: Pick<Scanner, 'saveHistory' | 'restoreHistory' | 'snapshot' | 'takeJournal' | 'restoreJournal'>;
   readonly folder: string;
   readonly keepHistoryMs: number;
   readonly log: (message: string) => void;
-  /** Told where no snapshot can be made any more, for a reason that lies in this process; default: it is said. */
+  /** Called if no more snapshots are possible because of an error in this process; default: logs it. */
   readonly ended?: (error: Error) => void;
-  /** For tests; default 60 s (spec cantal 5.5). */
+  /** For tests; default 60 s. */
   readonly everyMs?: number;
   /** For tests; default 256 MiB. */
   readonly mostBytes?: number;
 }
 
 export interface Storage {
+  /**
+   * Must be called after each scan. Stores the scan on disk, so that almost nothing is lost if the process is killed.
+   * Resolves when that is done; callers need not wait.
+   */
+  scanned(): Promise<void>;
   /** Null until the first snapshot is on disk. */
   status(): StorageStatus | null;
-  /** One more snapshot, then no more. */
+  /** Writes a last snapshot and stops. */
   stop(): Promise<void>;
 }
 
 const current = 'current.history';
-/** Kept for whoever wants to know what damaged it; the next damaged one takes its place. */
+/** A damaged file is kept under this name for diagnosis. The next damaged one replaces it. */
 const aside = 'damaged.history';
 const hourly = /^hourly-(\d+)\.history$/;
 const msPerHour = 3_600_000;
+const msPerMinute = 60_000;
 const hoursKept = 36;
 const usualEveryMs = 60_000;
-/** Ten times what 10 000 metrics need. */
+/** Ten times as much as 10 000 metrics need. */
 const usualMostBytes = 256 * 1024 * 1024;
-/** A mishap is said again only after it has ended. */
+/** If more than this is left at the start, the first snapshot is written at once. */
+const mostJournalLeftBytes = 1024 * 1024;
+/** A problem is logged again only after it has ended. */
 type Mishap = 'none' | 'write' | 'size';
 
-/** Takes back the hour that the last run left; to be called before the first scan. Never throws: what fails is said. */
-export function restoreHistory({ scanner, folder, log }: StorageOptions, nowMs: number): void {
-  const path = join(folder, current);
-  let bytes: Buffer;
+/**
+ * Restores the history of the last run: the last snapshot and the scans after it. Must be called before the first scan.
+ * Never throws; logs errors.
+ */
+export function restoreHistory(options: StorageOptions, nowMs: number): void {
+  restoreSnapshot(options, nowMs);
+  for (const name of journalFiles) restoreJournal(options, join(options.folder, name), nowMs);
+}
+
+/** Returns null if the file is missing or unreadable. Logs an unreadable one. */
+function read(path: string, log: StorageOptions['log'], otherwise: string): Buffer | null {
   try {
-    bytes = readFileSync(path);
+    return readFileSync(path);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') {
-      log(`${path} cannot be read, the history starts empty: ${(error as Error).message}`);
+      log(`${path} cannot be read, ${otherwise}: ${(error as Error).message}`);
     }
-    return;
+    return null;
   }
-  const { problem, newerScans } = scanner.restoreHistory(bytes, nowMs);
-  if (newerScans > 0)
-    log(`${path}: ${newerScans} scans are newer than now, as the clock was set back; they are left out`);
+}
+
+function restoreJournal({ scanner, log }: StorageOptions, path: string, nowMs: number): void {
+  const bytes = read(path, log, 'the scans since the last snapshot are missing');
+  if (bytes === null) return;
+  const { bytes: sound } = scanner.restoreJournal(bytes, nowMs);
+  if (sound === bytes.length) return;
+  try {
+    // Removes the damaged end, because records appended after it would be unreadable.
+    truncateSync(path, sound);
+    log(`${path} is damaged: its last ${bytes.length - sound} bytes are ignored`);
+  } catch (error) {
+    log(`${path} is damaged, and cannot be cut: ${(error as Error).message}`);
+  }
+}
+
+function restoreSnapshot({ scanner, folder, log }: StorageOptions, nowMs: number): void {
+  const path = join(folder, current);
+  const bytes = read(path, log, 'the history starts empty');
+  if (bytes === null) return;
+  const { problem, movedMs } = scanner.restoreHistory(bytes, nowMs);
+  if (movedMs !== 0) {
+    const way = movedMs > 0 ? 'forward' : 'back';
+    log(`${path}: the clock was set ${way} by ${Math.abs(movedMs)} ms since: the history moves with it`);
+  }
   if (problem === null) return;
   const place = join(folder, aside);
   try {
@@ -74,8 +112,9 @@ export function restoreHistory({ scanner, folder, log }: StorageOptions, nowMs: 
 }
 
 /**
- * Writes the history each minute: beside the old file, then in its place. A slow disk makes snapshots rarer, it never
- * lets them queue. Where an hour or more is kept, the first of each hour stays for 36 hours.
+ * Writes the history once a minute to a new file, which then replaces the old one. If the disk is slow, snapshots are
+ * written less often and never queue up. If an hour or more is kept, the first snapshot of each hour is stored for 36
+ * hours.
  */
 export function startStorage(options: StorageOptions): Storage {
   const { scanner, folder, keepHistoryMs, log, everyMs = usualEveryMs, mostBytes = usualMostBytes } = options;
@@ -84,6 +123,8 @@ export function startStorage(options: StorageOptions): Storage {
   let stopping = false;
   let running: Promise<void> = Promise.resolve();
   let busy = false;
+  let saved = false;
+  const journal = startJournal(options);
 
   const fails = (what: Mishap, message: string): void => {
     if (mishap !== what) log(message);
@@ -91,7 +132,9 @@ export function startStorage(options: StorageOptions): Storage {
   };
 
   const save = async (): Promise<void> => {
+    saved = false;
     const time = Date.now();
+    const begun = performance.now();
     const { timestamp } = scanner.snapshot();
     if (timestamp === 0) return;
     const path = join(folder, current);
@@ -103,7 +146,7 @@ export function startStorage(options: StorageOptions): Storage {
       else options.ended(error as Error);
       return;
     }
-    // A hanging disk must hold nobody up but its own thread of the pool: no call that waits for it here.
+    // Uses only asynchronous calls, so that a hanging disk blocks just one thread of the pool.
     try {
       await mkdir(folder, { recursive: true, mode: 0o700 });
       if (bytes.length > mostBytes) {
@@ -112,40 +155,70 @@ export function startStorage(options: StorageOptions): Storage {
       }
       await writeDurably(path, bytes, 0o600);
       if (keepHistoryMs >= msPerHour) await keepHourly(folder, path, time);
-      status = { time, timestamp, duration: Date.now() - time, size: bytes.length };
+      status = { time, timestamp, duration: Math.round(performance.now() - begun), size: bytes.length };
       mishap = 'none';
+      saved = true;
+      await journal.behind();
     } catch (error) {
       fails('write', `${path} cannot be written, the former one stays: ${(error as Error).message}`);
     }
   };
 
-  const timer = setInterval(() => {
+  const begin = (): void => {
     if (busy || stopping) return;
     busy = true;
     running = save().finally(() => {
       busy = false;
     });
-  }, everyMs);
+  };
+  const timer = setInterval(begin, everyMs);
+  // Agents that run for less than a minute never write a snapshot, so their journal grows.
+  let due = journalBytes(folder) > mostJournalLeftBytes;
   return {
     status: () => status,
+    scanned() {
+      const written = journal.write();
+      if (due) begin();
+      due = false;
+      return written;
+    },
     async stop() {
       if (stopping) return;
       stopping = true;
       clearInterval(timer);
       await running;
       await save();
+      await journal.stop(saved);
     },
   };
 }
 
+function journalBytes(folder: string): number {
+  return journalFiles.reduce(
+    (sum, name) => sum + (statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0),
+    0,
+  );
+}
+
 async function keepHourly(folder: string, path: string, nowMs: number): Promise<void> {
   const hour = Math.floor(nowMs / msPerHour);
-  // A link: the next snapshot takes the name `current`, not the bytes. One that is there already is of this hour.
-  await link(path, join(folder, `hourly-${hour}.history`)).catch((error: NodeJS.ErrnoException) => {
+  const place = join(folder, `hourly-${hour}.history`);
+  const kept = (await readdir(folder)).flatMap((name) => hourly.exec(name)?.[1] ?? []).map(Number);
+  // A snapshot of the current hour that is newer than now was written while the clock was ahead. If there are later
+  // ones, the current clock is wrong.
+  if (kept.includes(hour) && kept.every((of) => of <= hour) && (await stat(place)).mtimeMs > nowMs + msPerMinute) {
+    await rm(place, { force: true });
+  }
+  // Creates a link, because the next snapshot replaces the name `current` but not the file. An existing link is from
+  // this hour.
+  await link(path, place).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'EEXIST') throw error;
   });
-  for (const name of await readdir(folder)) {
-    const of = Number(hourly.exec(name)?.[1] ?? hour);
-    if (hour - of > hoursKept) await rm(join(folder, name), { force: true });
+  // A clock that is days ahead for some minutes must not cause the removal of all snapshots. So a new snapshot counts
+  // as at most one hour later than the previous one.
+  const before = kept.filter((of) => of < hour);
+  const now = Math.min(hour, Math.max(...before) + 1);
+  for (const of of before) {
+    if (now - of > hoursKept) await rm(join(folder, `hourly-${of}.history`), { force: true });
   }
 }

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 
-/** 100 = one core, since the report before. */
+/** 100: one core, since the previous report. */
 export interface ThreadUsage {
   readonly cpu_usage: number;
   readonly user_cpu: number;
@@ -8,13 +8,13 @@ export interface ThreadUsage {
 }
 
 /**
- * By name: `main` is the event loop, `scan` the scanner's thread, `storage` the copying of the history (which a thread of
- * Node's pool does, so that it is in that thread's time too). Threads of one name are one, those of Node under the names
- * that Node gives them.
+ * Usage by thread name. `main` is the event loop, `scan` the scanner's thread, and `storage` the copying of the
+ * history. A thread of Node's pool does that copying, so it is also included in that thread's time. Threads with equal
+ * names are summed. Node's threads keep their names.
  */
 export type ThreadsReport = Readonly<Record<string, ThreadUsage>>;
 
-/** Processor time so far, ms, by thread: `key` tells threads apart, `name` names them. */
+/** Processor time so far in ms. `key` identifies the thread, `name` is its displayed name. */
 export interface ThreadTime {
   readonly key: string;
   readonly name: string;
@@ -23,7 +23,7 @@ export interface ThreadTime {
 }
 
 export interface ThreadReading {
-  /** Of a clock that nobody sets, ms. */
+  /** Milliseconds on a monotonic clock. */
   readonly at: number;
   readonly threads: readonly ThreadTime[];
 }
@@ -32,7 +32,9 @@ const shortestMs = 100;
 /** USER_HZ, see usage.ts. */
 const msPerTick = 10;
 
-/** Each call measures since the one before. `storage`: processor time of the copying so far, µs. */
+/**
+ * Each call measures the time since the previous one. `storage`: total processor time for copying the history, in µs.
+ */
 export function threadsReporter(
   storage: () => { readonly user: number; readonly system: number },
   read: () => ThreadReading = () => readThreads(storage()),
@@ -73,13 +75,13 @@ function readThreads(storage: { readonly user: number; readonly system: number }
       const stat = readFileSync(`/proc/self/task/${id}/stat`, 'latin1');
       const name = stat.slice(stat.indexOf('(') + 1, stat.lastIndexOf(')'));
       const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-      // A thread of the pool has the name of what it does; that is told below.
+      // A thread of the pool temporarily has the name of its task, which is reported separately below.
       const shown = id === String(process.pid) ? 'main' : name === 'storage' ? 'node' : name;
       return [
         { key: id, name: shown, userMs: Number(fields[11]) * msPerTick, systemMs: Number(fields[12]) * msPerTick },
       ];
     } catch {
-      return []; // it has ended
+      return []; // the thread has ended
     }
   });
   const own = { key: 'storage', name: 'storage', userMs: storage.user / 1000, systemMs: storage.system / 1000 };

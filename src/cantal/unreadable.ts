@@ -1,6 +1,6 @@
 import type { ProcessRow } from '../native/scanner.ts';
 
-/** Something that this user may not see of the host, and by which right it could. */
+/** Data of the host that this user may not read, and the permission that is needed. */
 export interface Unreadable {
   readonly what: string;
   readonly processes: number;
@@ -9,11 +9,11 @@ export interface Unreadable {
 }
 
 /**
- * What /status says of a scan without rights (proc(5): the same check of ptrace(2) guards io, environ, root and fd).
- * A process whose io cannot be read is one whose exported numbers are not looked for either.
+ * Describes for /status what a scan without privileges misses. By proc(5), the same ptrace(2) check protects io,
+ * environ, root and fd. So if the io file of a process is not readable, its exported metrics are not available either.
  */
 export function unreadable(rows: readonly ProcessRow[]): readonly Unreadable[] {
-  // The kernel's own threads and the dead have no memory, and no io that is asked for.
+  // Kernel threads and zombies have no memory, and their io files are not read.
   const hidden = rows.filter(({ readBytes, vsize }) => readBytes === null && vsize > 0).length;
   if (hidden === 0) return [];
   return [

@@ -5,34 +5,34 @@ import type { SeriesSource } from './query/source.ts';
 export interface ContainerAsked {
   /** "SANDBOX/PROCESS.N" */
   readonly name: string;
-  /** Of its first process, seen from the host; null = not running. */
+  /** Pid of its first process on the host; null: not running. */
   readonly pid: number | null;
-  /** Path or name of its own cgroup; null where it has none. */
+  /** Path or name of its own cgroup; null: none. */
   readonly cgroup: string | null;
 }
 
 export interface ContainerUsage {
   readonly name: string;
-  /** Of one core, over the last two scan periods; 2 = two cores. */
+  /** Share of one core over the last two scan intervals; 2: two cores. */
   readonly cpuShare: number | null;
-  /** Working set of the cgroup, or the sum of resident sizes (in which shared pages count again). */
+  /** Working set of the cgroup, or the sum of resident sizes, in which shared pages count several times. */
   readonly memoryBytes: number | null;
 }
 
 export interface MachineUsage {
-  /** Of all cores, 0 to 1. */
+  /** Share of all cores, from 0 to 1. */
   readonly cpuShare: number | null;
   readonly memoryUsedBytes: number | null;
   readonly memoryTotalBytes: number | null;
 }
 
-/** A rate over one period shows the scheduler's tick, over many it shows the past. */
+/** A rate over one interval is inaccurate because of clock ticks, and one over many intervals is outdated. */
 const windowScans = 3;
 /** USER_HZ of Linux on x64 and arm64, sysconf(_SC_CLK_TCK). */
 const ticksPerSecond = 100;
 const microsPerSecond = 1_000_000;
 
-/** Processes by parent, for one scan. */
+/** The processes of one scan by parent. */
 export type ProcessTree = ReadonlyMap<number, readonly ProcessRow[]>;
 
 export function processTree(rows: readonly ProcessRow[]): ProcessTree {
@@ -45,7 +45,7 @@ export function processTree(rows: readonly ProcessRow[]): ProcessTree {
   return tree;
 }
 
-/** What the cgroup says where the container has one of its own, otherwise what its processes add up to. */
+/** Returns the values of the container's cgroup if it has its own one, otherwise the sums over its processes. */
 export function usageOf(
   source: SeriesSource,
   rows: readonly ProcessRow[],
@@ -67,8 +67,8 @@ export function usageOf(
 }
 
 /**
- * The name under which the scanner knows the container's cgroup. A container without a cgroup of its own lives in that
- * of its tree, whose numbers are not the container's: hence the comparison with what was asked.
+ * The name that the scanner uses for the container's cgroup. Processes of a container without its own cgroup are in the
+ * cgroup of the tree, whose values are not those of the container. So the name is compared with the requested one.
  */
 function ownCgroup({ cgroup }: ContainerAsked, own: ProcessRow | undefined): string | null {
   if (cgroup === null) return null;
@@ -78,7 +78,7 @@ function ownCgroup({ cgroup }: ContainerAsked, own: ProcessRow | undefined): str
   return asked;
 }
 
-/** Spec cantal 4.3: components joined by dots, without the suffixes of systemd's units. */
+/** The name of a cgroup in metrics: path components joined by dots, without the suffixes of systemd units. */
 export function cgroupName(path: string): string {
   return path
     .split('/')
@@ -87,12 +87,12 @@ export function cgroupName(path: string): string {
     .join('.');
 }
 
-/** Labels that tell in which group a process, and which container a group is. */
+/** Labels that describe the group of a process and its container. */
 const ofGroup: ReadonlySet<string> = new Set(['cgroup', 'container', 'runtime']);
 
 /**
- * Finds a series of the scanner's own by metric: exactly these labels, because an application can put the same metric
- * beside labels of its own.
+ * Finds a series of the scanner by its metric. Compares the complete labels, because an application may export the same
+ * metric with additional labels.
  */
 function machineSeries(source: SeriesSource, label: string, value: string): (metric: string) => number | null {
   const ids = source.index.withLabel(label, value);
@@ -109,7 +109,7 @@ function withDescendants(root: ProcessRow, tree: ProcessTree): readonly ProcessR
   const seen = new Set([root.pid]);
   for (const { pid } of found) {
     for (const child of tree.get(pid) ?? []) {
-      // Pids are read one after the other: reuse in between could make a circle.
+      // Pids are read one after another, so a reused pid could create a cycle.
       if (seen.has(child.pid)) continue;
       seen.add(child.pid);
       found.push(child);
@@ -126,7 +126,7 @@ function cpuOfProcesses(source: SeriesSource, processes: readonly ProcessRow[]):
   return shares.length === 0 ? null : shares.reduce((sum, share) => sum + share, 0);
 }
 
-/** Growth of a counter per second over the window in units of `one`; null where it is missing, new or was reset. */
+/** Growth of a counter per second over the window, in units of `one`; null if it is missing, new or was reset. */
 function perSecond(source: SeriesSource, id: number | null, one: number): number | null {
   const grown = growth(source, id);
   if (grown === null) return null;
@@ -149,7 +149,7 @@ function tip(source: SeriesSource, id: number | null): number | null {
   return sample === null ? null : Number(sample);
 }
 
-/** Fields of the line "cpu" of proc(5) stat; guest time is within user and nice. */
+/** Fields of the line "cpu" in /proc/stat. Guest time is included in user and nice. */
 const busyFields = ['user', 'nice', 'system', 'irq', 'softirq', 'steal'] as const;
 const idleFields = ['idle', 'iowait'] as const;
 
@@ -166,7 +166,8 @@ export function machineUsage(source: SeriesSource): MachineUsage {
   const available = memory('MemAvailable');
   return {
     cpuShare: all > 0 ? busy / all : null,
-    memoryUsedBytes: total === null || available === null ? null : total - available,
+    memoryUsedBytes:
+      total === null || available === null ? null : Math.max(0, total - available - (memory('ZfsReclaimable') ?? 0)),
     memoryTotalBytes: total,
   };
 }

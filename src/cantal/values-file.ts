@@ -1,25 +1,26 @@
+import { parseShallowJson } from '../base/shallow-json.ts';
 import type { Labels } from './query/dataset.ts';
 import { type NumberKind, type Sample, small } from './query/sample.ts';
 
 /**
- * The application protocol of spec/cantal.md section 3, read without an agent. The scanner has its own reader in C++;
- * this one serves the command line only and says more about what it refuses.
+ * Reads the files in which applications export metrics, without an agent. The scanner has its own reader in C++. This
+ * one is only for the command line and reports more details about errors.
  */
 export type MetaType = 'counter' | 'signed' | 'unsigned' | 'float' | 'state';
 
 export interface MetaEntry {
   readonly type: MetaType;
   readonly labels: Labels;
-  /** In bytes, as is `size`. */
+  /** In bytes, like `size`. */
   readonly offset: number;
   readonly size: number;
 }
 
 export interface Meta {
   readonly entries: readonly MetaEntry[];
-  /** What the values file must at least have, bytes. */
+  /** The least size of the values file in bytes. */
   readonly totalSize: number;
-  /** Lines that were skipped, and why. */
+  /** Skipped lines with the reason. */
   readonly skipped: readonly { readonly line: number; readonly reason: string }[];
 }
 
@@ -42,12 +43,15 @@ export const mostValuesBytes = 16 * 1024 * 1024;
 const mostEntries = 10_000;
 const mostNumberSize = 255;
 const mostSize = 65_535;
-/** The time before the text of a state. */
+/** The size of the time before the text of a state. */
 const stateHead = 8;
 
 class Bad extends Error {}
 
-/** One bad line refuses the whole file; an entry of unknown type or size is skipped, its bytes are not. */
+/**
+ * An invalid line refuses the whole file. An entry of unknown type or size is skipped, but its bytes count for the
+ * offsets.
+ */
 export function parseMeta(bytes: Uint8Array): MetaResult {
   if (bytes.length > mostMetaBytes) return { kind: 'bad', line: 1, reason: `larger than ${mostMetaBytes} bytes` };
   const lines = splitLines(bytes);
@@ -63,7 +67,7 @@ export function parseMeta(bytes: Uint8Array): MetaResult {
       else if (entry.type !== null) {
         const { type, labels, size } = entry;
         const name = JSON.stringify(Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1)));
-        // The later of two with the same labels wins.
+        // Of two entries with equal labels, the later one counts.
         byLabels.set(name, { type, labels, offset, size });
       }
       offset += entry.size;
@@ -87,10 +91,10 @@ function splitLines(bytes: Uint8Array): readonly Uint8Array[] {
 }
 
 interface Line {
-  /** Null for padding. */
+  /** Null: padding. */
   readonly type: MetaType | null;
   readonly size: number;
-  /** Text = why it is skipped. */
+  /** A text is the reason why the entry is skipped. */
   readonly labels: Labels | string;
 }
 
@@ -101,7 +105,7 @@ function parseLine(raw: Uint8Array): Line {
   if (line === '') throw new Bad('an empty line');
   const colon = line.indexOf(':');
   const [type = '', sizeText = '', parameter] = (colon < 0 ? line : line.slice(0, colon)).trim().split(' ');
-  if (!/^\d{1,9}$/.test(sizeText)) throw new Bad(`"${sizeText}" is no size in bytes`);
+  if (!/^\d{1,9}$/.test(sizeText)) throw new Bad(`"${sizeText}" is not a size in bytes`);
   const size = Number(sizeText);
   const most = type === 'counter' || type === 'level' ? mostNumberSize : mostSize;
   if (size > most) throw new Bad(`size ${size} is above ${most}`);
@@ -133,11 +137,14 @@ function decode(raw: Uint8Array): string {
   }
 }
 
-/** An object of strings; whole numbers and booleans become their text. Text = why the metric is dropped. */
+/**
+ * Reads an object of strings; integers and booleans become text. A returned text is the reason why the metric is
+ * dropped.
+ */
 function labelsOf(text: string): Labels | string {
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseShallowJson(text);
   } catch (error) {
     throw new Bad(`bad JSON: ${(error as Error).message}`);
   }
@@ -151,7 +158,10 @@ function labelsOf(text: string): Labels | string {
   return Object.fromEntries(labels);
 }
 
-/** Null where the file is shorter than its description. Values are in host byte order, which is little-endian here. */
+/**
+ * Returns null if the file is shorter than described. Values are in host byte order, which is little-endian on all
+ * supported platforms.
+ */
 export function readValues(meta: Meta, bytes: Uint8Array): readonly NamedValue[] | null {
   if (bytes.length < meta.totalSize) return null;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

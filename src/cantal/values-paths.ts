@@ -7,12 +7,12 @@ export type ReadResult =
       readonly kind: 'values';
       readonly prefix: string;
       readonly values: readonly NamedValue[];
-      /** What was skipped, with file and line. */
+      /** Skipped entries with file and line. */
       readonly warnings: readonly string[];
     }
   | { readonly kind: 'failed'; readonly prefix: string; readonly reason: string };
 
-/** Reads what a word of the command line names: a process by its number, or files by their common path. */
+/** Reads the files named by a command line argument: a process by its pid, or files by their common path. */
 export function readFileOrPid(word: string, procRoot: string): readonly ReadResult[] {
   if (!/^\d+$/.test(word)) {
     const base = word.replace(/\.(meta|values)$/, '');
@@ -27,7 +27,9 @@ export function readFileOrPid(word: string, procRoot: string): readonly ReadResu
   }
 }
 
-const failed = (prefix: string, reason: string): ReadResult => ({ kind: 'failed', prefix, reason });
+function failed(prefix: string, reason: string): ReadResult {
+  return { kind: 'failed', prefix, reason };
+}
 
 function readPair(base: string, prefix: string): ReadResult {
   try {
@@ -43,7 +45,7 @@ function readPair(base: string, prefix: string): ReadResult {
   }
 }
 
-/** Whatever is not a regular file of bearable size is not opened for long: a FIFO must not block, a device not act. */
+/** Checks the file before reading it, because opening a FIFO could block and opening a device could have an effect. */
 function readRegular(path: string, mostBytes: number): Buffer {
   const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
   try {
@@ -58,13 +60,13 @@ function readRegular(path: string, mostBytes: number): Buffer {
 }
 
 interface Base {
-  /** Where we open it. */
+  /** The path that is opened. */
   readonly path: string;
-  /** As the process names it. */
+  /** The path as the process sees it. */
   readonly shown: string;
 }
 
-/** proc(5): environ as at exec, maps as it is now; paths are in the process's own mount namespace. */
+/** proc(5): environ is that of the last exec, maps is current. Paths are in the process's own mount namespace. */
 function basesOfProcess(pid: string, procRoot: string): readonly Base[] {
   const folder = join(procRoot, pid);
   const environment = environmentOf(readFileSync(join(folder, 'environ')));
@@ -88,7 +90,7 @@ function environmentOf(bytes: Buffer): ReadonlyMap<string, string> {
   return new Map(pairs);
 }
 
-/** Distinct paths of proc(5) maps: the sixth field, which may hold blanks. */
+/** The distinct paths in /proc/PID/maps: the sixth field, which may contain blanks. */
 export function mappedFiles(maps: string): readonly string[] {
   const paths = maps.split('\n').flatMap((line) => /^\S+ \S+ \S+ \S+ \d+ +(\/.*)$/.exec(line)?.[1] ?? []);
   return [...new Set(paths)];

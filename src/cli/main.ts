@@ -1,20 +1,24 @@
 import { lstatSync } from 'node:fs';
 import { basename } from 'node:path';
-import { version } from '../version.ts';
-import { type CommandName, commandNames, isCommandName, summaries } from './names.ts';
+import { version } from '../base/version.ts';
+import { type CommandName, commandNames, isCommandName, isProgramName, summaries } from './names.ts';
+import { currentWords, isOriginalName } from './original-names.ts';
 
 /**
- * One program, six names: `vagga run` is `stellwerk vagga run`. This file loads no part and no framework, because a
- * person waits for it at a prompt; each command brings its own when it is named.
+ * One program with six names: `vagga run` is `stellwerk vagga run`. This file loads neither a command nor the
+ * framework, because users wait for it at the prompt. Each command is loaded when it is called.
  */
 const invokedAs = basename(process.argv[1] ?? 'stellwerk', '.js');
-const words = isCommandName(invokedAs) ? [invokedAs, ...process.argv.slice(2)] : process.argv.slice(2);
+const isOwnName = isProgramName(invokedAs) || isOriginalName(invokedAs);
+const given = process.argv.slice(2);
+const words = currentWords(isOwnName && invokedAs !== 'stellwerk' ? [invokedAs, ...given] : given);
 const [first, ...rest] = words;
-/** A link to this program by a name that is not its own: the symlink-name of a command of vagga.yaml. */
+/** A link to this program with another name: the symlink-name of a command in vagga.yaml. */
 const isSymlinkName =
-  invokedAs !== 'stellwerk' &&
-  !isCommandName(invokedAs) &&
-  lstatSync(process.argv[1] ?? '', { throwIfNoEntry: false })?.isSymbolicLink() === true;
+  !isOwnName && lstatSync(process.argv[1] ?? '', { throwIfNoEntry: false })?.isSymbolicLink() === true;
+
+/** Commands that continue without a reader of their output, because they run a cluster or a daemon. */
+const runsOn: ReadonlySet<CommandName> = new Set(['agent', 'cantal-agent', 'quickstart']);
 
 if (isSymlinkName) {
   await (await import('../vagga/commands.ts')).vaggaBySymlink(invokedAs, words);
@@ -22,6 +26,10 @@ if (isSymlinkName) {
   process.stdout.write(overview());
 } else if (first === '--version' || first === '-V') {
   process.stdout.write(`stellwerk ${version}\n`);
+} else if (first === '_compgen') {
+  await (await import('./completion/compgen.ts')).printCandidates(null, rest);
+} else if (first === '_manual') {
+  await (await import('./manual/write.ts')).manualCommand(rest);
 } else if (isCommandName(first)) {
   await run(first, rest);
 } else {
@@ -30,48 +38,29 @@ if (isSymlinkName) {
 }
 
 async function run(name: CommandName, args: readonly string[]): Promise<void> {
-  switch (name) {
-    case 'vagga':
-      return (await import('../vagga/commands.ts')).vagga(args);
-    case 'lithos':
-      return parse((await import('../lithos/commands.ts')).lithosCommand(), args);
-    case 'cantal':
-      // The daemon is not cantal's alone: the agent puts it together.
-      if (args[0] === 'agent') return run('cantal-agent', args.slice(1));
-      return parse((await import('../cantal/commands.ts')).cantalCommand(), args);
-    case 'verwalter':
-      return parse((await import('../verwalter/commands.ts')).verwalterCommand(), args);
-    case 'cantal-agent':
-      return parse((await import('../agent/cantal-agent-command.ts')).cantalAgentCommand(), args);
-    case 'agent':
-      return parse((await import('../agent/commands.ts')).agentCommand(), args);
-    case 'doctor':
-      return (await import('./doctor.ts')).doctor(args);
-    default:
-      return name satisfies never;
-  }
-}
-
-async function parse(command: import('commander').Command, args: readonly string[]): Promise<void> {
-  // Usage errors exit 2, as the specifications of all parts say; commander's own default is 1.
-  const exitWith = (error: { exitCode: number }) => process.exit(error.exitCode === 0 ? 0 : 2);
-  const all = (each: import('commander').Command): readonly import('commander').Command[] => [
-    each,
-    ...each.commands.flatMap(all),
-  ];
-  for (const each of all(command)) each.exitOverride(exitWith);
+  // vagga parses its own command line, because most of its commands are defined by the project.
+  if (name === 'vagga') return (await import('../vagga/commands.ts')).vagga(args);
+  if (args[0] === '_compgen') return (await import('./completion/compgen.ts')).printCandidates(name, args.slice(1));
+  // The agent implements the daemon.
+  if (name === 'cantal' && args[0] === 'agent') return run('cantal-agent', args.slice(1));
+  const { allOf, commandLine } = await import('./command-lines.ts');
+  const { endWithReader } = await import('./output.ts');
+  endWithReader(runsOn.has(name) || (name === 'lithos' && args[0] === 'tree'));
+  const command = await commandLine(name);
+  // Usage errors exit with 2; commander's default is 1.
+  for (const each of allOf(command)) each.exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
   await command.parseAsync(args, { from: 'user' });
 }
 
 function overview(): string {
   const lines = commandNames.map((name) => `  ${name.padEnd(14)}${summaries[name]}`);
-  return `stellwerk ${version}: orchestration for small and middle-sized Linux clusters
+  return `stellwerk ${version}: orchestration for small and medium Linux clusters
 
-usage: stellwerk COMMAND …        (vagga, lithos, cantal, cantal-agent, verwalter are programs of their own too)
+usage: stellwerk COMMAND …        (vagga, lithos, cantal, cantal-agent and verwalter are also programs)
 
 ${lines.join('\n')}
 
-  stellwerk COMMAND --help   tells more of a command
-  stellwerk --version
+  stellwerk COMMAND --help   help on a command
+  stellwerk --version        version of this program
 `;
 }

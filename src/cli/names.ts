@@ -1,11 +1,25 @@
 export const summaries = {
   vagga: 'development environments in rootless containers',
-  lithos: 'production containers: tree, check, switch, ps',
-  cantal: 'monitoring: values of an application, one scan, the daemon alone',
-  verwalter: 'scheduling: check, run, replay and simulate a scheduler; status and actions of a running agent',
-  'cantal-agent': 'the daemon of a node that is only watched: scans, history, gossip, HTTP',
-  agent: 'the daemon of a node: cantal and verwalter, gossip, HTTP, web UI',
-  doctor: 'what this kernel and user can do, and what follows from it',
+  lithos: 'production containers: run, check, switch and list them',
+  cantal: 'monitoring: values of applications, one scan, the monitoring daemon',
+  verwalter: 'scheduling: check, run, replay and simulate a scheduler; ask a running agent',
+  'cantal-agent': 'daemon of a node that is only monitored: scans, history, gossip, HTTP',
+  agent: 'daemon of a node: monitoring and scheduling, gossip, HTTP, web UI',
+  setup: 'make this host the first one of a cluster, or let it join one',
+  invite: 'print an invitation for new hosts',
+  allow: 'let people use the cluster; list and remove them',
+  logs: 'print or follow the output of containers on all hosts',
+  restart: 'restart containers on all hosts, one after the other',
+  exec: 'run a program in a running container on any host',
+  quickstart: 'start a demonstration cluster of three nodes on this host',
+  drain: 'empty a node before maintenance',
+  undrain: 'give a drained node work again',
+  forget: 'remove a node from the cluster',
+  backup: 'save configuration, keys, schedules and state of this host in one file',
+  restore: 'restore a backup, on the same or another host',
+  doctor: 'check this host and the installation',
+  status: 'nodes, leader and problems of the cluster',
+  completion: 'print the completion script of a shell',
 } as const;
 
 export type CommandName = keyof typeof summaries;
@@ -14,4 +28,12 @@ export const commandNames = Object.keys(summaries) as readonly CommandName[];
 
 export function isCommandName(word: string): word is CommandName {
   return Object.hasOwn(summaries, word);
+}
+
+/** The programs that packages install into the PATH. */
+export const programNames = ['stellwerk', 'lithos', 'cantal', 'cantal-agent', 'verwalter', 'vagga'] as const;
+export type ProgramName = (typeof programNames)[number];
+
+export function isProgramName(word: string): word is ProgramName {
+  return (programNames as readonly string[]).includes(word);
 }

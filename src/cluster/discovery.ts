@@ -1,18 +1,18 @@
 import { lookup } from 'node:dns/promises';
-import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { joinAddr, splitAddr } from './addr.ts';
+import { joinAddr, splitAddr } from '../base/address.ts';
+import { readTextFile } from '../base/text-file.ts';
 
-/** Where other nodes are looked for. */
+/** A source of addresses of other nodes. */
 export type JoinTarget =
   /** "IP:PORT" */
   | { readonly kind: 'address'; readonly addr: string }
-  /** All addresses of the name, A and AAAA. */
+  /** All IPv4 and IPv6 addresses of the name. */
   | { readonly kind: 'name'; readonly name: string; readonly port: number }
-  /** A line each of the two above; `#` begins a comment. */
+  /** One address or name per line; `#` starts a comment. */
   | { readonly kind: 'file'; readonly path: string };
 
-/** `IP:PORT`, `[IP6]:PORT`, `NAME:PORT` or `@FILE`; null: none of them. */
+/** Parses `IP:PORT`, `[IP6]:PORT`, `NAME:PORT` or `@FILE`. Returns null for anything else. */
 export function parseJoin(text: string): JoinTarget | null {
   if (text.startsWith('@')) return text.length > 1 ? { kind: 'file', path: text.slice(1) } : null;
   return parseHost(text);
@@ -24,13 +24,13 @@ function parseHost(text: string): Exclude<JoinTarget, { kind: 'file' }> | null {
   if (Number(port) < 1 || Number(port) > 65_535) return null;
   const addr = joinAddr(ip, Number(port));
   if (isIP(ip) !== 0) return splitAddr(addr) === null ? null : { kind: 'address', addr };
-  // RFC 1123, 2.1, and the underscores that private zones have all the same.
+  // Host names by RFC 1123, section 2.1, and underscores, which private zones use.
   return /^(?!.*\.\.)[a-z\d_]([\w.-]*[a-z\d_])?\.?$/i.test(host) && !/^[\d.]+$/.test(host)
     ? { kind: 'name', name: host, port: Number(port) }
     : null;
 }
 
-/** The hosts of a file's text, and what is wrong in it as `FILE:LINE: …`. */
+/** Returns the hosts in the text of a file, and its errors as `FILE:LINE: …`. */
 export function parseJoinFile(
   path: string,
   text: string,
@@ -49,12 +49,12 @@ export function parseJoinFile(
 
 export interface DiscoveryOptions {
   readonly targets: readonly JoinTarget[];
-  /** Of src/cluster/shell.ts. */
+  /** Cluster.addHost of src/cluster/shell.ts. */
   readonly addHost: (addr: string) => unknown;
-  /** Whether any other node is alive; while none is, all are looked for again and again. */
+  /** Whether another node is alive. If none is, discovery runs more often. */
   readonly hasPeers: () => boolean;
   readonly log: (line: string) => void;
-  /** Default: that of the system (getaddrinfo(3)). */
+  /** Default: the system's resolver (getaddrinfo(3)). */
   readonly resolve?: (name: string) => Promise<readonly string[]>;
   /** Default 60 s, and 5 s while no node is alive. */
   readonly everyMs?: number;
@@ -64,12 +64,13 @@ export interface DiscoveryOptions {
 const usualEveryMs = 60_000;
 const usualAloneEveryMs = 5_000;
 
-const systemResolve = async (name: string): Promise<readonly string[]> =>
-  (await lookup(name, { all: true })).map(({ address }) => address);
+async function systemResolve(name: string): Promise<readonly string[]> {
+  return (await lookup(name, { all: true })).map(({ address }) => address);
+}
 
 /**
- * Introduces the nodes that names and files stand for: at once, and again as names come to mean other addresses and
- * files change. What cannot be resolved or read is said once, until it is another trouble or none.
+ * Introduces the nodes that names and files refer to: at the start, and again when a name resolves to other addresses
+ * or a file changes. Logs an error once, until it changes or is resolved.
  */
 export function startDiscovery(options: DiscoveryOptions): { stop(): void } {
   const { targets, addHost, hasPeers, log, resolve = systemResolve } = options;
@@ -111,7 +112,7 @@ export function startDiscovery(options: DiscoveryOptions): { stop(): void } {
         const { path } = target;
         let text: string;
         try {
-          text = readFileSync(path, 'utf8');
+          text = readTextFile(path);
         } catch (error) {
           say(path, `--join @${path}: ${(error as Error).message}; tried again`);
           return;

@@ -7,7 +7,7 @@ export type Leadership =
       readonly role: 'follower';
       readonly epoch: number;
       readonly leaderId: string;
-      /** Stamp of what the leader made in this leadership; null until it made something. */
+      /** Stamp of the schedule that the leader made in this term; null until there is one. */
       readonly schedule: ScheduleStamp | null;
     }
   | { readonly role: 'none'; readonly epoch: number };

@@ -1,6 +1,6 @@
-/** Newest stamp of a schedule as it travels between nodes (spec/verwalter.md 4.1). */
+/** Identifies the newest schedule of a node in messages between nodes. */
 export interface ScheduleStamp {
-  /** Milliseconds since the epoch on its maker's clock. */
+  /** Milliseconds since the epoch, on the clock of the leader that made it. */
   readonly timestamp: number;
   readonly hash: string;
   /** Id of the leader that made it. */
@@ -9,39 +9,39 @@ export interface ScheduleStamp {
 
 export type Liveness = 'alive' | 'suspect' | 'dead';
 
-/** What a node says of itself, and others of it. Only the node itself ever raises its incarnation. */
+/** What a node reports of itself, and what others report of it. Only the node itself may raise its incarnation. */
 export interface NodeRecord {
-  /** 32 hex digits: the machine id. */
+  /** The machine id: 32 hex digits. */
   readonly id: string;
-  /** "ip:port", "[ip6]:port" of UDP and HTTP: where it says that it is. */
+  /** "ip:port" or "[ip6]:port" for UDP and HTTP, as reported by the node. */
   readonly addr: string;
-  /** Its other addresses with the same port, at most seven (wire/bounds.ts); tried where the first fails. */
+  /** Other addresses with the same port, at most seven (wire/bounds.ts). They are tried if the first one fails. */
   readonly otherAddrs: readonly string[];
-  /** Short name, key in schedules. */
+  /** Short host name, used as key in schedules. */
   readonly hostname: string;
   readonly name: string;
   readonly version: string;
-  /** Orders the words about one node: a higher one was said later, and by the node itself. */
+  /** Orders the reports about a node: a higher value is newer and comes from the node itself. */
   readonly incarnation: number;
   readonly liveness: Liveness;
   readonly schedule: ScheduleStamp | null;
-  /** Its errors and failed roles. */
+  /** Number of its errors and failed roles. */
   readonly errors: number;
-  /** It holds connections to the others for queries about the whole cluster (spec/cantal.md 6.5). Absent: no. */
+  /** It holds connections to the other nodes, for queries about the whole cluster. Absent: no. */
   readonly hasRemote?: true;
 }
 
-/** A word about a node as it is passed on. */
+/** A report about a node that is passed on. */
 export interface Rumour extends NodeRecord {
-  /** Who suspects it, so that independent suspicions can be counted; null unless suspect. */
+  /** The node that suspects it, to count independent suspicions; null unless suspected. */
   readonly accuser: string | null;
-  /** For how long the teller has known of no sign of life, in milliseconds: an age, as clocks differ. */
+  /** How long the sender has known of no sign of life, in milliseconds. A duration, because clocks differ. */
   readonly silentMs: number;
-  /** Where the teller has its packets from, if that is none of its own addresses (behind a NAT); null otherwise. */
+  /** The address from which the sender receives its packets, if it is not one of its own (NAT); null otherwise. */
   readonly seenAt: string | null;
 }
 
-/** Of two words with one incarnation the worse is the later one. */
+/** If two reports have the same incarnation, the worse one is newer. */
 export const gravity: Readonly<Record<Liveness, number>> = { alive: 0, suspect: 1, dead: 2 };
 
 export function sameStamp(a: ScheduleStamp | null, b: ScheduleStamp | null): boolean {
@@ -49,10 +49,11 @@ export function sameStamp(a: ScheduleStamp | null, b: ScheduleStamp | null): boo
   return a.timestamp === b.timestamp && a.hash === b.hash && a.origin === b.origin;
 }
 
-export const sameAddrs = (a: readonly string[], b: readonly string[]): boolean =>
-  a.length === b.length && a.every((addr, index) => addr === b[index]);
+export function sameAddrs(a: readonly string[], b: readonly string[]): boolean {
+  return a.length === b.length && a.every((addr, index) => addr === b[index]);
+}
 
-/** Says the same of the node, incarnation and liveness aside. */
+/** Whether both records have the same content, apart from incarnation and liveness. */
 export function sameContent(a: NodeRecord, b: NodeRecord): boolean {
   return (
     a.addr === b.addr &&

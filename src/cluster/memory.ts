@@ -1,37 +1,44 @@
 import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { splitAddr } from './addr.ts';
-import { writeDurably } from './durable-file.ts';
+import { splitAddr } from '../base/address.ts';
+import { writeDurably } from '../base/durable-file.ts';
+import { isNodeId } from './wire/bounds.ts';
 
 /**
- * What a node must remember across restarts. Votes are not among it: a restarted node waits until every candidature of
- * its former life is over (election/state.ts). It is:
- * - `life`: the number of its last start. Others drop packets of an earlier life as replays, so it may only rise, also
- *   where the clock was set back.
- * - `peers.json`: where the others were (spec/cantal.md 5.5), so that a cluster of which every node was restarted finds
- *   together again; and how many they were: a node that is restarted where it reaches nobody must not take itself for
- *   the whole cluster, lead, and stop what the others run.
+ * Data that must survive a restart of a node. Votes are not included: a restarted node waits until every candidacy of
+ * its former life is over (election/state.ts).
+ *
+ * `life` numbers the starts. Other nodes drop packets of an earlier life as replays, so it must always increase, even
+ * if the clock was set back.
+ *
+ * `peers.json` holds the addresses of other nodes, so that a cluster finds together again after all nodes were
+ * restarted. It also holds their number: a restarted node that reaches nobody must not consider itself the whole
+ * cluster, lead, and stop what others run. Their ids allow to subtract removed nodes.
  */
 export interface Memory {
-  /** For this start; on disk before it returns, where a disk can be written. */
+  /** The number of this start. It is stored before openMemory returns, if the disk is writable. */
   readonly life: number;
   /** "ip:port" */
   readonly peers: readonly string[];
-  /** How many other nodes were known when it was last written. */
+  /** Number of other nodes known at the last write. */
   readonly others: number;
-  /** Never rejects: what cannot be written is said. One write at a time, the newest wins. */
-  remember(peers: readonly string[], others: number): Promise<void>;
+  /** Their ids; null: written by a version that did not store them. */
+  readonly ids: readonly string[] | null;
+  /** Never rejects; logs write errors. Writes one version at a time, and the newest one last. */
+  remember(peers: readonly string[], others: number, ids?: readonly string[]): Promise<void>;
 }
 
-/** Enough to find the others by. */
+/** Enough to find the other nodes. */
 const mostPeers = 1_000;
-/** A clock further ahead than this is broken, and must not leave its mark in the file for ever: the year 2200. */
+/** The year 2200. A clock beyond it is wrong, and its value must not be stored. */
 const latestLife = Date.UTC(2200, 0);
 
-/** `folder` null: nothing outlives this start, whose number is then that of the clock. */
+/** `folder` null: nothing is stored, and the clock gives the number of this start. */
 export async function openMemory(folder: string | null, wallMs: number, log: (line: string) => void): Promise<Memory> {
-  if (folder === null) return { life: Math.floor(wallMs), peers: [], others: 0, remember: () => Promise.resolve() };
+  if (folder === null) {
+    return { life: Math.floor(wallMs), peers: [], others: 0, ids: null, remember: () => Promise.resolve() };
+  }
   const lifeFile = join(folder, 'life');
   const peersFile = join(folder, 'peers.json');
 
@@ -54,16 +61,17 @@ export async function openMemory(folder: string | null, wallMs: number, log: (li
 
   return {
     life,
-    ...(read(peersFile, log, parsePeers) ?? { peers: [], others: 0 }),
-    remember(peers, others) {
-      wanted = `${JSON.stringify({ ip_addresses: peers.slice(0, mostPeers), nodes: others })}\n`;
+    ...(read(peersFile, log, parsePeers) ?? { peers: [], others: 0, ids: null }),
+    remember(peers, others, ids) {
+      const stored = { ip_addresses: peers.slice(0, mostPeers), nodes: others, ids: ids?.slice(0, mostPeers) };
+      wanted = `${JSON.stringify(stored)}\n`;
       writing ??= catchUp();
       return writing;
     },
   };
 }
 
-/** Null where there is none, or none that can be used; the latter is said. */
+/** Returns null if the file is missing or invalid. Logs an invalid one. */
 function read<T>(path: string, log: (line: string) => void, parse: (text: string) => T): T | null {
   try {
     return parse(readFileSync(path, 'utf8'));
@@ -84,18 +92,24 @@ function parseLife(text: string): number {
   return value;
 }
 
-function parsePeers(text: string): Pick<Memory, 'peers' | 'others'> {
+function parsePeers(text: string): Pick<Memory, 'peers' | 'others' | 'ids'> {
   const value: unknown = JSON.parse(text);
-  const { ip_addresses: list = null, nodes = 0 } = (typeof value === 'object' && value !== null ? value : {}) as {
+  const {
+    ip_addresses: list = null,
+    nodes = 0,
+    ids = null,
+  } = (typeof value === 'object' && value !== null ? value : {}) as {
     readonly ip_addresses?: unknown;
     readonly nodes?: unknown;
+    readonly ids?: unknown;
   };
   if (!Array.isArray(list) || list.length > mostPeers) throw new Error('no list "ip_addresses"');
   const peers = list.map((addr: unknown, index) => {
     if (typeof addr === 'string' && splitAddr(addr) !== null) return addr;
-    throw new Error(`ip_addresses[${index}] is no IP:PORT`);
+    throw new Error(`ip_addresses[${index}] is not IP:PORT`);
   });
-  // Never more than there are addresses: a number that is too high would keep every leader away.
+  // At most the number of addresses, because a too high number would prevent any leader.
   const others = typeof nodes === 'number' && Number.isInteger(nodes) && nodes >= 0 ? nodes : 0;
-  return { peers, others: Math.min(others, peers.length) };
+  const areIds = Array.isArray(ids) && ids.every((id) => typeof id === 'string' && isNodeId(id));
+  return { peers, others: Math.min(others, peers.length), ids: areIds ? ids : null };
 }

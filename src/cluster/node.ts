@@ -1,8 +1,9 @@
+import type { Env } from '../base/env.ts';
 import type { ElectionConfig } from './election/config.ts';
 import type { ElectionMessage } from './election/message.ts';
 import { type ElectionState, electionWakeMs, startElection, type Voter } from './election/state.ts';
 import { type ElectionEvent, stepElection } from './election/step.ts';
-import type { Env } from './env.ts';
+import type { Forgotten } from './forgotten.ts';
 import type { GossipConfig } from './gossip/config.ts';
 import type { Report } from './gossip/message.ts';
 import { type GossipState, startGossip } from './gossip/state.ts';
@@ -11,11 +12,14 @@ import { leadershipOf } from './leadership.ts';
 import { type NodeRecord, type ScheduleStamp, sameStamp } from './member.ts';
 import type { Packet } from './packet.ts';
 
-/** Gossip and election of one node as one machine: what the shell runs on sockets, the simulator by the thousand. */
+/**
+ * Gossip and election of one node as a single state machine. The shell runs it on sockets, and the simulator runs
+ * thousands of them.
+ */
 export interface NodeState {
   readonly gossip: GossipState;
   readonly election: ElectionState;
-  /** When the election is next told who is known. */
+  /** When the election next gets the list of known nodes. */
   readonly nextPeersMs: number;
 }
 
@@ -30,25 +34,29 @@ export interface NodeOptions {
 
 export type NodeEvent =
   | { readonly kind: 'tick' }
-  /** An authentic packet. `from` is its signed sender, `addr` where it came from. */
+  /** An authentic packet. `from` is the signed sender, `addr` the address from which it came. */
   | { readonly kind: 'packet'; readonly from: string; readonly addr: string; readonly packet: Packet }
   | { readonly kind: 'announce'; readonly schedule: ScheduleStamp | null; readonly errors: number }
   | { readonly kind: 'add-host'; readonly addr: string }
-  /** This node's own addresses are others than before. */
+  /** This node's own addresses have changed. */
   | { readonly kind: 'addresses'; readonly addr: string; readonly otherAddrs: readonly string[] }
-  /** A scan was made and took so long. */
+  /** A scan has finished and took `tookMs`. */
   | { readonly kind: 'scanned'; readonly tookMs: number }
   | { readonly kind: 'remote'; readonly on: boolean }
-  /** Whether what uses the cluster would know what to do as a leader. */
-  | { readonly kind: 'willing'; readonly willing: boolean };
+  /** Whether the program that uses the cluster could do a leader's work. */
+  | { readonly kind: 'willing'; readonly willing: boolean }
+  /** Nodes were removed from the cluster, or taken back. The list contains perhaps this node. */
+  | { readonly kind: 'forgotten'; readonly forgotten: Forgotten };
 
 export type NodeEffect =
   | { readonly kind: 'send'; readonly addr: string; readonly packet: Packet }
-  /** Membership, leadership or somebody's stamp is not what it was. */
+  /** The membership, the leader or the stamp of a node has changed. */
   | { readonly kind: 'changed' }
-  /** An election packet of a node that gossip does not know: not counted, not answered. */
+  /** An election packet of a node that gossip does not know. It is not counted as a vote and not answered. */
   | { readonly kind: 'unknown-sender'; readonly id: string }
-  /** A node calls itself by another name than before. */
+  /** The node `id` does not know that it was removed, or that others were. It must be told. */
+  | { readonly kind: 'outdated'; readonly id: string; readonly addr: string }
+  /** A node reports another name than before. */
   | { readonly kind: 'renamed'; readonly id: string; readonly from: string; readonly to: string };
 
 export interface NodeStep {
@@ -56,7 +64,7 @@ export interface NodeStep {
   readonly effects: readonly NodeEffect[];
 }
 
-/** Each second, as long as gossip runs: what makes the election's list of peers "fresh" (spec/verwalter.md 4.2). */
+/** How often the election gets the list of peers while gossip runs. The election works only with a recent list. */
 const peersRefreshMs = 1_000;
 
 export function startNode(options: NodeOptions, env: Env): NodeState {
@@ -68,7 +76,7 @@ export function startNode(options: NodeOptions, env: Env): NodeState {
   };
 }
 
-/** When a tick is due if nothing arrives before. */
+/** When a tick is due if no event arrives before. */
 export function nodeWakeMs(state: NodeState): number {
   return Math.min(state.gossip.wakeMs, electionWakeMs(state.election), state.nextPeersMs);
 }
@@ -76,7 +84,8 @@ export function nodeWakeMs(state: NodeState): number {
 export function stepNode(state: NodeState, event: NodeEvent, env: Env): NodeStep {
   const run: Run = { env, gossip: state.gossip, election: state.election, out: [], changed: false };
   let { nextPeersMs } = state;
-  // The election looks first: after a long sleep it must see that its list of peers is old, not one just renewed.
+  // The election runs first. After a long suspend it must notice that its list of peers is old, before the list is
+  // renewed.
   if (electionWakeMs(run.election) <= env.nowMs) runElection(run, { kind: 'tick' });
   if (run.gossip.wakeMs <= env.nowMs) runGossip(run, { kind: 'tick' });
   switch (event.kind) {
@@ -91,6 +100,12 @@ export function stepNode(state: NodeState, event: NodeEvent, env: Env): NodeStep
       break;
     case 'willing':
       runElection(run, event);
+      break;
+    case 'forgotten':
+      runGossip(run, event);
+      runElection(run, event);
+      // Its own removal changes what a node says of itself.
+      run.changed = true;
       break;
     case 'remote':
     case 'add-host':
@@ -119,6 +134,10 @@ interface Run {
 }
 
 function receive(run: Run, from: string, addr: string, packet: Packet): void {
+  if (run.gossip.forgotten.has(from)) {
+    run.out.push({ kind: 'outdated', id: from, addr });
+    return;
+  }
   switch (packet.channel) {
     case 'gossip':
       runGossip(run, { kind: 'packet', addr, packet });
@@ -178,9 +197,12 @@ function runGossip(run: Run, event: GossipEvent): void {
 function runElection(run: Run, event: ElectionEvent): void {
   const { state, effects } = stepElection(run.election, event, run.env);
   run.election = state;
-  for (const { to, message } of effects) {
-    const peer = run.gossip.peers.get(to);
-    if (peer !== undefined) run.out.push({ kind: 'send', addr: peer.addr, packet: { channel: 'election', message } });
+  for (const effect of effects) {
+    const peer = run.gossip.peers.get(effect.kind === 'send' ? effect.to : effect.id);
+    if (peer === undefined) continue;
+    const { addr } = peer;
+    if (effect.kind === 'outdated') run.out.push({ ...effect, addr });
+    else run.out.push({ kind: 'send', addr, packet: { channel: 'election', message: effect.message } });
   }
 }
 

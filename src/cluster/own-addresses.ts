@@ -1,6 +1,5 @@
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
-import { isLoopback } from '../http/address.ts';
-import { joinAddr, splitAddr } from './addr.ts';
+import { isLoopback, joinAddr, splitAddr } from '../base/address.ts';
 import { plainIp } from './wire/ips.ts';
 
 export interface OwnAddresses {
@@ -19,12 +18,15 @@ export function systemAddresses(): InterfaceAddress[] {
   return all.flatMap(([name, list]) => (list ?? []).map(({ address }) => ({ interface: name, ip: address })));
 }
 
-export const isWildcardAddr = (addr: string): boolean => /^(0\.0\.0\.0|\[::\]):/.test(addr);
+export function isWildcardAddr(addr: string): boolean {
+  return /^(0\.0\.0\.0|\[::\]):/.test(addr);
+}
 
 /**
- * What a node tells of where it is: the one address that it is bound to, or all of the host's that the socket hears.
- * Loopback means somebody else on every host, and a link-local address needs an interface's name with it: neither is
- * told, and no more than `most` beside the first. IPv4 goes first, as packets have it; bridges of containers, the same on every host, last.
+ * The addresses that a node reports: the one it is bound to, or all addresses of the host that the socket receives on.
+ * Omits loopback addresses, which mean another host elsewhere, and link-local ones, which need an interface name.
+ * Returns at most `most` addresses after the first. IPv4 comes first, because packets store it that way. Bridges of
+ * containers come last, because all hosts have the same ones.
  */
 export function ownAddresses(bound: string, interfaces: readonly InterfaceAddress[], most: number): OwnAddresses {
   if (!isWildcardAddr(bound)) return { addr: bound, otherAddrs: [] };
@@ -36,14 +38,17 @@ export function ownAddresses(bound: string, interfaces: readonly InterfaceAddres
     .sort((a, b) => a.rank - b.rank || a.index - b.index)
     .map(({ ip }) => joinAddr(plainIp(ip), port));
   const [addr, ...others] = [...new Set(ranked)];
-  // A host without a network: nobody can be told anything yet, and addresses are looked at again.
+  // Without a network there is no address to report yet. The addresses are checked again later.
   if (addr === undefined) return { addr: joinAddr('127.0.0.1', port), otherAddrs: [] };
   const kept = others.slice(0, most);
   const isIp4 = (other: string): boolean => !other.startsWith('[');
   return { addr, otherAddrs: [...kept.filter(isIp4), ...kept.filter((other) => !isIp4(other))] };
 }
 
-const rank = ({ interface: name, ip }: InterfaceAddress): number =>
-  (/^(docker|br-|virbr|veth|cni|cali|flannel|lxc|podman)/.test(name) ? 2 : 0) + (ip.includes(':') ? 1 : 0);
+function rank({ interface: name, ip }: InterfaceAddress): number {
+  return (/^(docker|br-|virbr|veth|cni|cali|flannel|lxc|podman)/.test(name) ? 2 : 0) + (ip.includes(':') ? 1 : 0);
+}
 
-const isLinkLocal = (ip: string): boolean => /^fe[89ab]/i.test(ip) || ip.startsWith('169.254.');
+function isLinkLocal(ip: string): boolean {
+  return /^fe[89ab]/i.test(ip) || ip.startsWith('169.254.');
+}

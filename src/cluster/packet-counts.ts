@@ -3,23 +3,23 @@ import type { SealProblem } from './wire/authenticate.ts';
 /** Why a packet was dropped. */
 export type Refusal =
   | SealProblem
-  /** Authentic, and yet none that we can read. */
+  /** The packet is authentic but cannot be decoded. */
   | 'damaged'
-  /** Another machine has our machine id. */
+  /** Another machine has this machine's id. */
   | 'own-id'
   | 'replayed'
   | 'earlier-life'
   /** An election packet of a node that gossip does not know yet. */
   | 'unknown-sender';
 
-/** Since the start of the process. */
+/** Counts since the start of the process. */
 export interface PacketCounts {
   readonly received: number;
   readonly receivedBytes: number;
   readonly sent: number;
   readonly sentBytes: number;
   readonly refused: Readonly<Record<Refusal, number>>;
-  /** By errno's name. */
+  /** By the name of the errno. */
   readonly sendErrors: Readonly<Record<string, number>>;
   readonly socketErrors: Readonly<Record<string, number>>;
 }

@@ -1,5 +1,5 @@
 import type { ElectionPacket } from './election/message.ts';
 import type { GossipPacket } from './gossip/message.ts';
 
-/** All that nodes say to one another. */
+/** All messages between nodes. */
 export type Packet = GossipPacket | ElectionPacket;

@@ -1,6 +1,6 @@
 import type { PeerView } from './views.ts';
 
-/** A peer in the names of spec/cantal.md 6.4. Times in milliseconds since the epoch, spans in milliseconds. */
+/** A peer as the API of cantal shows it. Times are in milliseconds since the epoch, durations in milliseconds. */
 export interface PeerRecord {
   readonly id: string;
   readonly primary_addr: string;
@@ -22,7 +22,7 @@ export interface PeerRecord {
   readonly incarnation: number;
 }
 
-/** Its own figures. `has_remote`: it holds connections to the others for queries about the whole cluster. */
+/** Its own measurements. `has_remote`: it holds connections to the other nodes, for queries about the whole cluster. */
 interface PeerReport {
   readonly peers: number;
   readonly scan_ms: number | null;

@@ -1,32 +1,39 @@
 /**
- * Tells packets that were here before. Each node numbers its datagrams from 1 in each life, and lives only rise
- * (memory.ts); so of each sender we keep the life, the highest number and which of the 256 below it came.
+ * Detects repeated packets. Each node numbers its datagrams from 1 in each life, and lives only increase (memory.ts).
+ * So for each sender it is enough to store the life, the highest number, and which of the 256 numbers below it have
+ * arrived.
  */
 export interface ReplayGuard {
   check(sender: string, life: number, counter: number, nowMs: number): ReplayVerdict;
 }
 
-/** `earlier-life`: a replay, a second machine with the same id, or a clock set back on a node that lost its memory. */
+/**
+ * `earlier-life`: a replayed packet, another machine with the same id, or a node that lost its memory and whose clock
+ * was set back.
+ */
 export type ReplayVerdict = 'new' | 'replayed' | 'earlier-life';
 
-/** Datagrams overtake each other by a few, never by hundreds. */
+/** Datagrams can arrive out of order by a few positions, but not by hundreds. */
 const window = 256;
 const mask = (1n << BigInt(window)) - 1n;
-/** A node that lost its memory and whose clock went back is heard again after so long a silence of its former life. */
+/**
+ * A node that lost its memory and whose clock was set back is accepted again once its former life has been silent for
+ * this long.
+ */
 const lapseMs = 600_000;
-/** Only key holders get in here: ten times the largest cluster that we think of. */
+/** Only senders with the cluster's key are counted. The limit is ten times the largest expected cluster. */
 const mostSenders = 10_000;
 
 interface Sender {
   readonly life: number;
   readonly highest: number;
-  /** Bit n: `highest - n` came. */
+  /** Bit n is set if the packet `highest - n` has arrived. */
   readonly came: bigint;
   readonly lastMs: number;
 }
 
 export function createReplayGuard(): ReplayGuard {
-  // In order of the last packet, so that the longest silent one is the first to be forgotten.
+  // Ordered by the last packet, so that the sender that was silent longest is dropped first.
   const senders = new Map<string, Sender>();
 
   const keep = (id: string, sender: Sender): 'new' => {
@@ -50,7 +57,7 @@ export function createReplayGuard(): ReplayGuard {
         const came = ahead >= window ? 1n : ((known.came << BigInt(ahead)) | 1n) & mask;
         return keep(id, { life, highest: counter, came, lastMs: nowMs });
       }
-      // Too old to know: better lost, as datagrams may be, than told twice.
+      // Too old to decide. Losing a datagram is allowed, handling it twice is not.
       if (-ahead >= window) return 'replayed';
       const bit = 1n << BigInt(-ahead);
       if ((known.came & bit) !== 0n) return 'replayed';

@@ -3,7 +3,7 @@ import { peerRecord } from './peer-record.ts';
 import type { Cluster } from './shell.ts';
 import type { PeerView } from './views.ts';
 
-/** What can be looked at of gossip and election, and the one thing that can be done: introduce a host. */
+/** Routes that show the state of gossip and election, and one that introduces a host. */
 export function clusterRoutes(
   cluster: Pick<Cluster, 'self' | 'peerViews' | 'gossipView' | 'electionView' | 'addHost'>,
 ): Route[] {
@@ -20,14 +20,14 @@ export function clusterRoutes(
       method: 'GET',
       path: '/all_peers',
       access: 'read',
-      summary: 'The other agents that this one knows, in the names of the original',
+      summary: 'The other agents, with the field names of the original',
       handle: () => json({ peers: cluster.peerViews().map(peerRecord) }),
     },
     {
       method: 'GET',
       path: '/peers_with_remote',
       access: 'read',
-      summary: 'Those of them that hold connections for queries about the whole cluster',
+      summary: 'The other agents that hold connections for queries about the whole cluster',
       handle: () =>
         json({
           peers: cluster
@@ -40,7 +40,7 @@ export function clusterRoutes(
       method: 'GET',
       path: '/v1/election',
       access: 'read',
-      summary: 'Who leads, in which epoch, by whose votes, and this node’s timers',
+      summary: 'The leader, the epoch, the votes and this node’s timers',
       handle: () => json(cluster.electionView()),
     },
     {
@@ -54,38 +54,45 @@ export function clusterRoutes(
       method: 'POST',
       path: '/add_host',
       access: 'admin',
+      anyType: true,
       summary: '{"addr": "1.2.3.4:8379"} → {"ok": true}: accepted, not yet reached',
       handle: ({ body }) => addHost(cluster, body),
     },
   ];
 }
 
-/** The same of an agent that is in no cluster: it knows nobody, and says why it gets to know nobody. */
-export const noClusterRoutes = (): Route[] => [
-  ...['/all_peers', '/peers_with_remote'].map(
-    (path): Route => ({
-      method: 'GET',
-      path,
-      access: 'read',
-      summary: 'No other agents: this one is in no cluster',
-      handle: () => json({ peers: [] }),
-    }),
-  ),
-  {
-    method: 'POST',
-    path: '/add_host',
-    access: 'admin',
-    summary: 'Refused: this agent is in no cluster',
-    handle: () => problem(409, 'this agent is in no cluster: start it with --cluster-name'),
-  },
-];
+/** The same routes for an agent without a cluster. They show that it knows no nodes, and why. */
+export function noClusterRoutes(): Route[] {
+  return [
+    ...['/all_peers', '/peers_with_remote'].map(
+      (path): Route => ({
+        method: 'GET',
+        path,
+        access: 'read',
+        summary: 'No other agents: this one is in no cluster',
+        handle: () => json({ peers: [] }),
+      }),
+    ),
+    {
+      method: 'POST',
+      path: '/add_host',
+      access: 'admin',
+      summary: 'Refused: this agent is in no cluster',
+      handle: () => problem(409, 'this agent is in no cluster: start it with --cluster-name'),
+    },
+  ];
+}
 
-/** As verwalter called them (spec/verwalter.md 6.2); `id`, `name`, `hostname` and `errors` are the same. */
-const originalNames = ({ addr, knownSince, lastReportDirect }: PeerView) => ({
-  primary_addr: addr,
-  known_since: knownSince,
-  last_report_direct: lastReportDirect,
-});
+/**
+ * Field names of the original verwalter, in addition to `id`, `name`, `hostname` and `errors`, which have not changed.
+ */
+function originalNames({ addr, knownSince, lastReportDirect }: PeerView) {
+  return {
+    primary_addr: addr,
+    known_since: knownSince,
+    last_report_direct: lastReportDirect,
+  };
+}
 
 function addHost(cluster: Pick<Cluster, 'addHost'>, body: unknown): HttpReply {
   const addr = typeof body === 'object' && body !== null && 'addr' in body ? body.addr : undefined;

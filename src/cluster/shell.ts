@@ -1,7 +1,9 @@
-import { version } from '../version.ts';
-import { splitAddr } from './addr.ts';
+import { splitAddr } from '../base/address.ts';
+import type { Env } from '../base/env.ts';
+import { version } from '../base/version.ts';
 import { type ElectionConfig, election } from './election/config.ts';
-import type { Env } from './env.ts';
+import { stillRemembered } from './election/quorum.ts';
+import type { Forgotten } from './forgotten.ts';
 import { addressesOf } from './gossip/addresses.ts';
 import { type GossipConfig, lan } from './gossip/config.ts';
 import { type Leadership, leadershipOf } from './leadership.ts';
@@ -31,9 +33,9 @@ import { decode } from './wire/decode.ts';
 import { encode } from './wire/encode.ts';
 import { split } from './wire/split.ts';
 
-/** What a machine cannot have of its own; a test brings others. */
+/** Time and randomness. Tests replace them. */
 export interface Clock {
-  /** Milliseconds on a clock that never jumps. */
+  /** Milliseconds on a monotonic clock. */
   nowMs(): number;
   /** Milliseconds since the epoch. */
   wallMs(): number;
@@ -42,70 +44,85 @@ export interface Clock {
 }
 
 export interface ClusterOptions {
-  /** Address by which the others reach this node; 0.0.0.0 and `::`: by all of the host's. */
+  /** The address on which this node listens; 0.0.0.0 and `::` mean all addresses of the host. */
   readonly host: string;
-  /** All addresses of this host, looked at now and then; default: node:os. */
+  /** Returns all addresses of this host; called regularly. Default: node:os. */
   readonly interfaces?: () => readonly InterfaceAddress[];
-  /** How long a new address of this host may stay unsaid; default 10 s. */
+  /** How often the host's addresses are checked; default 10 s. */
   readonly interfacesEveryMs?: number;
-  /** Of UDP, and of HTTP for the others. 0: any free one, for tests. */
+  /** The port for UDP, and for HTTP on the other nodes. 0: any free port, for tests. */
   readonly port: number;
-  /** 32 hex digits, this machine's alone. */
+  /** 32 hex digits, unique for each machine. */
   readonly machineId: string;
-  /** Short name: key in schedules. */
+  /** Short host name, used as key in schedules. */
   readonly hostname: string;
   readonly name: string;
-  /** Packets of other clusters are dropped. */
+  /** Packets of clusters with other names are dropped. */
   readonly clusterName: string;
-  /** The first signs, all are accepted. None: damage is noticed, but anybody may take part. */
+  /** The first key signs, all keys are accepted. Without a key, damaged packets are detected, but anybody can join. */
   readonly keys: readonly Uint8Array[];
-  /** "ip:port" of nodes to join by. */
+  /** "ip:port" of nodes through which to join. */
   readonly join: readonly string[];
   readonly allowMinority: boolean;
-  /** Where a restart finds what it must remember: memory.ts. Made where it is not there. Null: nowhere. */
+  /** Folder for data that must survive a restart (memory.ts). It is created if missing. Null: nothing is stored. */
   readonly storageDir: string | null;
-  /** For people; nothing that a stranger can send fills it: each kind of line once a minute. */
+  /** Writes a log line. Each kind of line is logged at most once a minute, so that other hosts cannot fill the log. */
   readonly log: (line: string) => void;
   readonly clock?: Clock;
-  /** Other timing than that of the specification; for tests. */
+  /** Overrides the timing; for tests. */
   readonly election?: Partial<ElectionConfig>;
   readonly gossip?: Partial<GossipConfig>;
 }
 
-/** A node of a cluster: serves `Peers` of src/verwalter/ports.ts and `ClusterView` of src/cantal/remote/by-host.ts. */
+/**
+ * A node of a cluster. Implements `Peers` of src/verwalter/ports.ts and `ClusterView` of src/cantal/remote/by-host.ts.
+ */
 export interface Cluster {
-  /** As it is now: `addr` may change with the host's addresses. */
+  /** The current values: `addr` can change with the host's addresses. */
   readonly self: { readonly id: string; readonly addr: string; readonly hostname: string; readonly name: string };
-  /** Others only, the dead among them until gossip forgets them. */
+  /** The other nodes, including dead ones that gossip has not forgotten yet. */
   members(): readonly Member[];
   leadership(): Leadership;
-  /** Called once after each turn of changes to membership, leadership or anybody's stamp. Returns how to end that. */
+  /**
+   * Calls the listener after changes to the membership, the leader or the stamp of a node, once per turn of the event
+   * loop. Returns a function that ends this.
+   */
   onChange(listener: () => void): () => void;
-  /** What this node tells of itself from now on. Throws RangeError where nobody could be told. */
+  /** Sets what this node reports of itself. Throws a RangeError if it does not fit into a packet. */
   announce(own: { readonly schedule: ScheduleStamp | null; readonly errors: number }): void;
-  /** A scan was made and took so long: others are told of it. */
+  /** Reports the duration of a finished scan to the other nodes. */
   scanned(tookMs: number): void;
-  /** Whether this node holds connections to the others for queries about the whole cluster. */
+  /** Sets whether this node holds connections to the others for queries about the whole cluster. */
   announceRemote(on: boolean): void;
-  /** False: this node would not know what to do as a leader, steps down where it is one, and is none until true. */
+  /** False: this node could not do a leader's work. It steps down if it leads, and does not lead until this is true. */
   mayLead(allowed: boolean): void;
-  /** Knocks at "ip:port" a few times. Returns what is wrong with the address; null: nothing, which is not "reached". */
+  /**
+   * Tries to reach "ip:port" a few times. Returns what is wrong with the address, or null. Null does not mean that the
+   * host was reached.
+   */
   addHost(addr: string): string | null;
+  /** Sets which nodes were removed from the cluster. They disappear from members(); this node may be one of them. */
+  forget(forgotten: Forgotten): void;
+  /**
+   * Calls the listener with the address of a node that does not know which nodes were removed, such as a removed node
+   * that came back. It is called for each of its packets.
+   */
+  onOutdated(listener: (addr: string) => void): void;
   peerViews(): readonly PeerView[];
   gossipView(): GossipView & { readonly packets: PacketCounts };
-  /** The same counts as in gossipView(), without the view. */
+  /** The same counts as in gossipView(), without building the whole view. */
   packets(): PacketCounts;
   electionView(): ElectionView & {
     readonly last_stable_timestamp: number | null;
     readonly timeline: readonly RoleChange[];
-    /** Machines with one id: an error of whoever set them up. */
+    /** Machines with the same id, which is a configuration error. */
     readonly twins: readonly Twin[];
   };
-  /** At once and without a word to the others, who find out as of a crash. Resolves when the socket is closed. */
+  /** Stops at once without telling the others, who notice as after a crash. Resolves when the socket is closed. */
   stop(): Promise<void>;
 }
 
-/** A name or an id that cannot travel in a packet. */
+/** The host name or the id cannot be sent in a packet. */
 export class ClusterOptionError extends Error {
   readonly option: string;
 
@@ -122,16 +139,19 @@ const systemClock: Clock = {
   random: () => Math.random(),
 };
 
-/** A cluster in motion changes several times a second; the disk is told when it rests. */
+/** A changing cluster has several updates a second, so the file is written only after a pause. */
 const rememberAfterMs = 2_000;
 const sayAgainAfterMs = 60_000;
 const interfacesEveryMs = 10_000;
-/** Beyond it, merging schedules by their makers' clocks misleads (spec/verwalter.md 8). */
+/** With a larger clock difference, the scheduler may merge schedules in the wrong order. */
 const mostSkewMs = 1_000;
-/** A wall clock slewed by NTP moves less between two looks; more is a jump, after which times are told by the new one. */
+/**
+ * NTP adjusts the clock by less than this between two checks. A larger change is a jump, after which times are reported
+ * by the new clock.
+ */
 const wallJumpMs = 500;
 
-/** Rejects with UdpBindError (udp.ts) and ClusterOptionError. */
+/** Rejects with a UdpBindError (udp.ts) or a ClusterOptionError. */
 export async function startCluster(options: ClusterOptions): Promise<Cluster> {
   const { machineId: id, hostname, name, log } = options;
   checkOptions(options);
@@ -144,6 +164,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
   const timeline = createTimeline();
   const twins = createTwins();
   const listeners = new Set<() => void>();
+  const outdatedListeners = new Set<(addr: string) => void>();
   let stopped = false;
   let sequence = 0;
   let timer: NodeJS.Timeout | undefined;
@@ -171,8 +192,11 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       seeds: options.join,
       gossip: { ...lan, ...options.gossip },
       election: {
-        ...{ ...election, ...options.election },
-        ...{ allowMinority: options.allowMinority, remembered: memory.others },
+        ...election,
+        ...options.election,
+        allowMinority: options.allowMinority,
+        remembered: memory.others,
+        rememberedIds: memory.ids,
       },
     },
     env(),
@@ -193,6 +217,9 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
           break;
         case 'unknown-sender':
           counter.refused('unknown-sender');
+          break;
+        case 'outdated':
+          for (const listener of outdatedListeners) listener(effect.addr);
           break;
         case 'renamed':
           say(`name ${effect.id}`, `${effect.id}, known as ${effect.from}, now calls itself ${effect.to}`);
@@ -236,17 +263,18 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     }
     const { sender, life, counter: number, packet } = decoded.envelope;
     if (sender === id) {
-      // What we sent ourselves, as one who is told to join by his own address does, is no other machine's.
-      if (life !== memory.life) twins.seen(id, addr, clock.wallMs());
+      // A node that is told to join by its own address receives its own packets. These do not come from another
+      // machine.
+      if (life !== memory.life) twins.seen(id, addr, clock.nowMs());
       refuse('own-id', addr, null);
       return;
     }
     const verdict = replays.check(sender, life, number, clock.nowMs());
     if (verdict !== 'new') {
-      // Two starts of one id that go on sending from two addresses; a restarted machine has one.
+      // Two processes with the same id keep sending from two addresses. A restarted machine sends from one.
       const known = state.gossip.peers.get(sender);
       if (verdict === 'earlier-life' && known !== undefined && !addressesOf(known).includes(addr)) {
-        twins.seen(sender, addr, clock.wallMs());
+        twins.seen(sender, addr, clock.nowMs());
       }
       refuse(verdict, addr, sender);
       return;
@@ -269,7 +297,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     rememberTimer ??= setTimeout(remember, rememberAfterMs);
     if (notifying) return;
     notifying = true;
-    // Afterwards: a listener may announce something, which is a step of its own.
+    // Called later, because a listener may call announce(), which starts another step.
     queueMicrotask(() => {
       notifying = false;
       if (stopped) return;
@@ -281,13 +309,15 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     clearTimeout(rememberTimer);
     rememberTimer = undefined;
     const peers = [...state.gossip.peers.values()];
-    // First addresses first: where the list is cut, each node is still in it.
+    // First addresses come first, so that a truncated list still has every node.
     const others = peers.flatMap((peer) => addressesOf(peer).slice(1));
-    // While it has not met those of its former life, this node knows no better than it did then.
+    // Until this node has met the nodes of its former life, the stored number is still the best one.
     const known = state.gossip.peers.size;
-    if (known < memory.others && clock.nowMs() - startedMs < state.election.config.rememberedMs)
+    const { config, forgotten } = state.election;
+    if (known < stillRemembered(config, forgotten.ids) && clock.nowMs() - startedMs < config.rememberedMs)
       return Promise.resolve();
-    return memory.remember([...new Set([...peers.map(({ addr }) => addr), ...others])], known);
+    const addrs = new Set([...peers.map(({ addr }) => addr), ...others]);
+    return memory.remember([...addrs], known, [...state.gossip.peers.keys()]);
   }
 
   function epoch(): number {
@@ -329,6 +359,8 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       step({ kind: 'add-host', addr });
       return null;
     },
+    forget: (forgotten) => step({ kind: 'forgotten', forgotten }),
+    onOutdated: (listener) => void outdatedListeners.add(listener),
     peerViews() {
       const nowMs = clock.nowMs();
       return [...state.gossip.peers.values()].map((peer) => peerView(peer, state.gossip.config, nowMs, epoch()));
@@ -341,7 +373,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
         ...electionView(state, clock.nowMs(), wallMs),
         last_stable_timestamp: timeline.lastStableMs(wallMs),
         timeline: timeline.changes(),
-        twins: twins.now(wallMs),
+        twins: twins.now(env()),
       };
     },
     async stop() {
@@ -361,7 +393,7 @@ function checkOptions(options: ClusterOptions): void {
     if (problem !== null) throw new ClusterOptionError(option, problem);
   }
   for (const addr of options.join) {
-    if (splitAddr(addr) === null) throw new ClusterOptionError('join', `${addr} is no IP:PORT`);
+    if (splitAddr(addr) === null) throw new ClusterOptionError('join', `${addr} is not IP:PORT`);
   }
 }
 
@@ -373,21 +405,21 @@ function checkStamp(schedule: ScheduleStamp | null): void {
   if (!Number.isFinite(schedule.timestamp)) throw new RangeError('schedule.timestamp: no time');
 }
 
-/** Null: rubbish, counted and nothing more. */
+/** Returns null for invalid packets, which are only counted. */
 function refusalLine(reason: Refusal): string | null {
   switch (reason) {
     case 'mac':
-      return 'signed with a key that is not ours, or damaged on the way';
+      return 'signed with another key, or damaged';
     case 'other-cluster':
       return 'of a cluster with another name';
     case 'unknown-format':
       return 'of another version of the packet format';
     case 'damaged':
-      return 'signed with our key, but not to be read';
+      return 'signed with our key, but unreadable';
     case 'own-id':
-      return 'it carries our own machine id: two machines must not share one (/etc/machine-id)';
+      return 'it has this machine’s id: each machine needs its own (/etc/machine-id)';
     case 'earlier-life':
-      return 'of an earlier start of its sender: repeated by somebody, two machines with one id, or a clock set back';
+      return 'from an earlier start of its sender: it was replayed, two machines have the same id, or a clock was set back';
     case 'too-short':
     case 'too-long':
     case 'not-ours':

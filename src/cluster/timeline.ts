@@ -1,22 +1,22 @@
 import type { Leadership } from './leadership.ts';
 
-/** A change of this node's role, for people: who led when, as this node saw it. */
+/** A change of this node's role, as shown to users. */
 export interface RoleChange {
   /** Milliseconds since the epoch. */
   readonly at_ms: number;
   readonly epoch: number;
   readonly role: Leadership['role'];
-  /** Id of who leads from then on; null: nobody that this node knows of. */
+  /** Id of the leader from then on; null: none known to this node. */
   readonly leader: string | null;
 }
 
-/** The last ones; a week of a quiet cluster, and the whole of a bad hour. */
+/** Enough for a week in a stable cluster, or for an hour with many changes. */
 const mostChanges = 100;
 
 export interface Timeline {
-  /** At every step; only what differs from the last is kept. */
+  /** Called at every step. Stores only changes. */
   note(selfId: string, leadership: Leadership, wallMs: number): void;
-  /** The oldest first. */
+  /** Oldest first. */
   changes(): readonly RoleChange[];
   /** When this node last knew a leader, milliseconds since the epoch; null: never. */
   lastStableMs(wallMs: number): number | null;
@@ -32,7 +32,7 @@ export function createTimeline(): Timeline {
       const leader =
         leadership.role === 'leader' ? selfId : leadership.role === 'follower' ? leadership.leaderId : null;
       if (known?.role === role && known.epoch === epoch && known.leader === leader) return;
-      // A node without a leader that counts up epochs is one thing that goes on.
+      // A node without a leader may raise its epoch repeatedly, which is shown as a single change.
       if (role === 'none' && known?.role === 'none') return;
       if (known !== null && known.leader !== null && leader === null) leftMs = wallMs;
       known = { at_ms: Math.round(wallMs), epoch, role, leader };

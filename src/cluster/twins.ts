@@ -1,33 +1,38 @@
-/** Machines that call themselves by one id: each is heard in the other's name, and neither can be told from it. */
+/** Another machine with the same id as a node. The other nodes cannot tell the two apart. */
 export interface Twin {
   readonly id: string;
-  /** Where the other one sends from. */
+  /** The address from which the other machine sends. */
   readonly addr: string;
   /** Milliseconds since the epoch. */
   readonly at_ms: number;
 }
 
 export interface Twins {
-  seen(id: string, addr: string, wallMs: number): void;
-  /** Those of the last minutes; a machine that was given another id is no trouble any more. */
-  now(wallMs: number): readonly Twin[];
+  seen(id: string, addr: string, nowMs: number): void;
+  /** Those seen in the last minutes, so that a machine disappears after it gets another id. */
+  now(clock: { readonly nowMs: number; readonly wallMs: number }): readonly Twin[];
 }
 
 const rememberMs = 300_000;
-/** Whoever has the cluster's key could send in any name. */
+/** Limits the list, because any holder of the cluster's key could send packets with any id. */
 const mostTwins = 100;
 
 export function createTwins(): Twins {
-  const all = new Map<string, Twin>();
+  /** `seenMs` is on the monotonic clock. */
+  const all = new Map<string, { readonly id: string; readonly addr: string; readonly seenMs: number }>();
   return {
-    seen(id, addr, wallMs) {
+    seen(id, addr, nowMs) {
       const key = `${id} ${addr}`;
       if (!all.has(key) && all.size >= mostTwins) return;
-      all.set(key, { id, addr, at_ms: Math.round(wallMs) });
+      all.set(key, { id, addr, seenMs: nowMs });
     },
-    now(wallMs) {
-      for (const [key, { at_ms }] of all) if (wallMs - at_ms > rememberMs) all.delete(key);
-      return [...all.values()];
+    now({ nowMs, wallMs }) {
+      for (const [key, { seenMs }] of all) if (nowMs - seenMs > rememberMs) all.delete(key);
+      return [...all.values()].map(({ id, addr, seenMs }) => ({
+        id,
+        addr,
+        at_ms: Math.round(wallMs - (nowMs - seenMs)),
+      }));
     },
   };
 }

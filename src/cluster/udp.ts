@@ -1,9 +1,9 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
-import { joinAddr, splitAddr } from './addr.ts';
+import { joinAddr, splitAddr } from '../base/address.ts';
 import { plainIp } from './wire/ips.ts';
 
-/** The address cannot be had for packets. `code` is the errno's name. */
+/** The address cannot be used for UDP. `code` is the name of the errno. */
 export class UdpBindError extends Error {
   readonly code: string;
   readonly host: string;
@@ -18,7 +18,7 @@ export class UdpBindError extends Error {
   }
 }
 
-/** What is wrong and what to do, for errors of bind(2), ip(7) and getaddrinfo(3). */
+/** Describes the problem and its solution, for errors of bind(2), ip(7) and getaddrinfo(3). */
 function bindProblem(code: string, host: string, port: number): string {
   const where = `cannot receive packets on UDP ${host}:${port}`;
   switch (code) {
@@ -37,20 +37,20 @@ function bindProblem(code: string, host: string, port: number): string {
 }
 
 export interface Udp {
-  /** "ip:port" as bound. */
+  /** The bound address as "ip:port". */
   readonly addr: string;
-  /** `failed` is called with an errno's name, later; never throws. */
+  /** Never throws. Calls `failed` later with the name of an errno. */
   send(addr: string, bytes: Uint8Array, failed: (code: string) => void): void;
   close(): Promise<void>;
 }
 
 export interface UdpOptions {
-  /** An address or a name that resolves to one; 0.0.0.0: all of IPv4, `::`: all of both. */
+  /** An address, or a name that resolves to one. 0.0.0.0: all IPv4 addresses; `::`: all addresses. */
   readonly host: string;
-  /** 0: any free one. */
+  /** 0: any free port. */
   readonly port: number;
   receive(bytes: Uint8Array, addr: string): void;
-  /** An error of the socket itself, by errno's name; it goes on. */
+  /** Reports an error of the socket by the name of its errno. The socket stays open. */
   failed(code: string): void;
 }
 
@@ -63,7 +63,7 @@ export async function openUdp({ host, port, receive, failed }: UdpOptions): Prom
   await bind(socket, address, port, host);
   socket.on('error', (error) => failed(codeOf(error)));
   socket.on('message', (bytes: Buffer, from: RemoteInfo) => receive(bytes, joinAddr(plainIp(from.address), from.port)));
-  // A socket of both families takes IPv4 in the clothes of IPv6 (RFC 4038, 4.2).
+  // A socket for both families needs IPv4 addresses in their IPv6 form (RFC 4038, section 4.2).
   const outward = (ip: string): string => (address === '::' && !ip.includes(':') ? `::ffff:${ip}` : ip);
   let open = true;
   return {
@@ -97,7 +97,7 @@ function bind(socket: Socket, address: string, port: number, host: string): Prom
   });
 }
 
-/** Every address of a peer is an IP address: the library's own look-up would only cost a turn of the event loop each. */
+/** All addresses are IP addresses. Node's own lookup would only delay each packet by a turn of the event loop. */
 function asIs(
   host: string,
   _options: unknown,

@@ -7,29 +7,29 @@ import { type Leadership, leadershipOf } from './leadership.ts';
 import type { Liveness, NodeRecord, ScheduleStamp } from './member.ts';
 import type { NodeState } from './node.ts';
 
-/** What can be looked at of a node. Times as ages and spans in milliseconds, where not said otherwise. */
+/** The state of a node for the API. Times are durations in milliseconds unless stated otherwise. */
 
-/** Another node as verwalter and cantal know it: src/verwalter/ports.ts, Member. */
+/** Another node as verwalter and cantal see it; see Member in src/verwalter/ports.ts. */
 export interface Member {
   /** 32 hex digits. */
   readonly id: string;
-  /** "ip:port" of its agent, HTTP and UDP alike. */
+  /** "ip:port" of its agent, for HTTP and UDP. */
   readonly addr: string;
   readonly hostname: string;
   readonly name: string;
   readonly version: string;
   /** Milliseconds since the epoch. */
   readonly knownSince: number;
-  /** Last direct packet, milliseconds since the epoch; null: never. */
+  /** Time of its last direct packet in milliseconds since the epoch; null: never. */
   readonly lastReportDirect: number | null;
   readonly liveness: Liveness;
   readonly schedule: ScheduleStamp | null;
   readonly errors: number;
-  /** It holds connections to the others for queries about the whole cluster. */
+  /** It holds connections to the other nodes, for queries about the whole cluster. */
   readonly hasRemote: boolean;
 }
 
-/** `epochMs`: what to add to the monotonic clock to get milliseconds since the epoch. */
+/** `epochMs` converts times of the monotonic clock to milliseconds since the epoch. */
 export function memberOf(peer: Peer, epochMs: number): Member {
   const { id, hostname, name, version, liveness, schedule, errors } = peer.record;
   const { addr, knownSinceMs, lastReportDirectMs } = peer;
@@ -48,17 +48,17 @@ export function memberOf(peer: Peer, epochMs: number): Member {
   };
 }
 
-/** How long it has been silent, in the words of spec/cantal.md 6.4. */
+/** How long the node has been silent, as shown by the API of cantal. */
 export type Freshness = 'fresh' | 'prefail' | 'stale' | 'failing';
 
 export interface PeerView extends Member {
-  /** The primary one first: where packets to it go. */
+  /** The first one is the address to which packets are sent. */
   readonly addresses: readonly string[];
   readonly incarnation: number;
   readonly freshness: Freshness;
-  /** Since the last sign of life, its own or told by others. */
+  /** Time since the last sign of life, received directly or through others. */
   readonly silentMs: number;
-  /** Milliseconds since the epoch, here and below. */
+  /** `at` is in milliseconds since the epoch, also in the fields below. */
   readonly lastProbe: { readonly at: number; readonly addr: string } | null;
   readonly lastProbeAgoMs: number | null;
   readonly probesSent: number;
@@ -66,9 +66,9 @@ export interface PeerView extends Member {
   readonly pongsReceived: number;
   readonly roundtrip: { readonly at: number; readonly addr: string; readonly ms: number } | null;
   readonly roundtripMs: number | null;
-  /** What somebody else measured, the newest that we were told. */
+  /** The newest round-trip time that another node measured. */
   readonly hearsayRoundtrip: { readonly at: number; readonly ms: number } | null;
-  /** Its own figures, and when it told them. */
+  /** Its own measurements, and when it reported them. */
   readonly report: { readonly at: number; readonly peers: number; readonly scanMs: number | null } | null;
   /** Its clock minus ours. */
   readonly skewMs: number | null;
@@ -94,7 +94,7 @@ export function peerView(peer: Peer, config: GossipConfig, nowMs: number, epochM
     roundtripMs: roundtrip?.tookMs ?? null,
     hearsayRoundtrip: hearsayRoundtrip === null ? null : { at: at(hearsayRoundtrip.atMs), ms: hearsayRoundtrip.tookMs },
     report: report === null ? null : { at: at(report.atMs), peers: report.peers, scanMs: report.scanMs },
-    // Rounding makes a small negative number -0, which JSON does not have.
+    // Rounding can produce -0, which JSON does not have.
     skewMs: peer.skewMs === null ? null : peer.skewMs + 0,
     suspectedBy: peer.suspicion?.accusers ?? [],
   };
@@ -109,11 +109,11 @@ export function freshness(config: GossipConfig, silentMs: number): Freshness {
 export interface GossipView {
   readonly self: NodeRecord;
   readonly counts: Readonly<Record<Liveness, number>>;
-  /** Lifeguard: 0 is well, more slows our judging of others. */
+  /** Local health of Lifeguard: 0 is healthy. A higher value delays suspicions against others. */
   readonly health: number;
   readonly probesInFlight: number;
   readonly relaying: number;
-  /** Nodes with news about them still being told. */
+  /** Number of nodes with news that is still being sent. */
   readonly rumours: number;
   readonly joins: readonly {
     readonly addr: string;
@@ -144,13 +144,13 @@ export function gossipView({ gossip }: NodeState, nowMs: number): GossipView {
 
 export interface ElectionView {
   readonly leadership: Leadership;
-  /** Id of who leads as far as we know; null: nobody. */
+  /** Id of the leader, as far as this node knows; null: none. */
   readonly leaderId: string | null;
   readonly epoch: number;
   readonly state: Role['kind'];
-  /** Until the state ends by itself, or the leader's next heartbeat. */
+  /** Time until the current state ends by itself, or until the leader's next heartbeat. */
   readonly endsInMs: number;
-  /** For whom we voted or who votes for us, where that is going on. */
+  /** The candidate for whom this node has voted; during an own election, itself. */
   readonly votedFor: string | null;
   readonly votes: readonly string[];
   readonly needed: number;
@@ -160,12 +160,14 @@ export interface ElectionView {
   readonly allowMinority: boolean;
   readonly minCluster: number;
   readonly expectedPeers: number | null;
-  /** It votes and follows only. */
+  /** The node only votes and follows. */
   readonly neverLead: boolean;
-  /** False: it has no scheduler that works, and stands for no election. */
+  /** False: the node has no working scheduler and does not stand for election. */
   readonly willing: boolean;
+  /** True: this node was removed from the cluster. It neither votes nor leads. */
+  readonly forgotten: boolean;
   readonly counts: NodeState['election']['counts'];
-  /** The same in the names of spec/verwalter.md 6.2; times in milliseconds since the epoch. */
+  /** The fields below have the names of the original verwalter. Times are in milliseconds since the epoch. */
   readonly is_leader: boolean;
   readonly is_stable: boolean;
   readonly leader: string | null;
@@ -199,6 +201,7 @@ export function electionView({ election }: NodeState, nowMs: number, wallMs: num
     expectedPeers: config.expectedPeers,
     neverLead: config.neverLead,
     willing: election.willing,
+    forgotten: election.forgotten.ids.has(id),
     counts: election.counts,
     is_leader: role.kind === 'leader',
     is_stable: leaderId !== null,

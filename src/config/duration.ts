@@ -13,12 +13,22 @@ export function parseDuration(text: string): { readonly ms: number } | { readonl
 }
 
 const units: Readonly<Record<string, number>> = {
-  ...{ ms: 1, msec: 1, millisecond: 1 },
-  ...{ s: 1000, sec: 1000, second: 1000 },
-  ...{ m: 60_000, min: 60_000, minute: 60_000 },
-  ...{ h: 3_600_000, hr: 3_600_000, hour: 3_600_000 },
-  ...{ d: 86_400_000, day: 86_400_000 },
-  ...{ w: 604_800_000, week: 604_800_000 },
+  ms: 1,
+  msec: 1,
+  millisecond: 1,
+  s: 1000,
+  sec: 1000,
+  second: 1000,
+  m: 60_000,
+  min: 60_000,
+  minute: 60_000,
+  h: 3_600_000,
+  hr: 3_600_000,
+  hour: 3_600_000,
+  d: 86_400_000,
+  day: 86_400_000,
+  w: 604_800_000,
+  week: 604_800_000,
 };
 
 /** What people type at a prompt: `1h`, `1 hour`, `90min`, `1 day 12 hours`. */

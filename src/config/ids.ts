@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { list } from './record.ts';
 import { integer, type Schema, scalar } from './schema.ts';
 
@@ -23,3 +24,35 @@ export function rangeOf(what: string, min: number, max: number): Schema<NumberRa
 }
 
 export const idRanges = list(rangeOf('an id', 0, greatestId));
+
+/** The uid of a user of /etc/passwd; null where it names none so. */
+export function uidOf(user: string, file = '/etc/passwd'): number | null {
+  let text: string;
+  try {
+    text = readFileSync(file, 'utf8');
+  } catch {
+    return null;
+  }
+  const [, , uid] = text.split('\n').flatMap((line) => (line.startsWith(`${user}:`) ? line.split(':') : []));
+  return uid === undefined ? null : Number(uid);
+}
+
+/** The names of /etc/passwd by uid. If a uid has several, the first one counts, as for getpwuid(3). */
+export function userNames(file = '/etc/passwd'): ReadonlyMap<number, string> {
+  const names = new Map<number, string>();
+  try {
+    for (const line of readFileSync(file, 'utf8').split('\n')) {
+      const [name, , uid] = line.split(':');
+      if (name && uid && !names.has(Number(uid))) names.set(Number(uid), name);
+    }
+  } catch {
+    // Without the file, users have numbers only.
+  }
+  return names;
+}
+
+/** A user of this host, by uid or name. */
+export const userId = scalar('a uid, or the name of a user of this host', (text) => {
+  if (!/^\d+$/.test(text)) return uidOf(text);
+  return Number(text) <= greatestId ? Number(text) : null;
+});

@@ -14,7 +14,7 @@ export interface Descriptions {
 
 /** What `!*Include FILE` looks like to an editor, and nothing, which stands for no keys. */
 const includeOrNothing = String.raw`^([\w.-]+(/[\w.-]+)*\.\w+)?$`;
-const numberText = String.raw`^(0x[\da-fA-F]+|0o[0-7]+|0b[01]+|[+-]?\d+(\.\d*)?([eE][+-]?\d{1,3})?(ki|[kMGT]|[KMGT]i)?)$`;
+const numberText = String.raw`^(0x[\da-fA-F]+|0o[0-7]+|0b[01]+|[+-]?\d+(_\d+)*(\.\d*)?([eE][+-]?\d{1,3})? *(ki|[kMGT]|[KMGT]i)?)$`;
 
 interface Describing {
   readonly descriptions: Descriptions;
@@ -49,7 +49,7 @@ function describe(to: Describing, schema: Shaped): JsonSchema {
       return orNull(describe(to, shape.of));
     case 'list':
       return {
-        type: ['array', 'string'],
+        type: ['array', 'null', 'string'],
         pattern: includeOrNothing,
         // `!*Unpack` puts a list in the place of an item.
         items: unpackable(describe(to, shape.item), shape.item.shape?.kind === 'tagged'),
@@ -79,7 +79,9 @@ function describe(to: Describing, schema: Shaped): JsonSchema {
 }
 
 /** A reference stands alone in draft 7: keys beside it would not count. */
-const beside = (schema: JsonSchema): JsonSchema => ('$ref' in schema ? { allOf: [schema] } : schema);
+function beside(schema: JsonSchema): JsonSchema {
+  return '$ref' in schema ? { allOf: [schema] } : schema;
+}
 
 function numberSchema({ min, max, whole }: Extract<Shape, { kind: 'number' }>): JsonSchema {
   const number = { type: whole ? 'integer' : 'number', minimum: min, maximum: max };

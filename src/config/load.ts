@@ -1,4 +1,5 @@
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
+import { expandYaml } from './expand.ts';
 import { type ConfigProblem, sortProblems } from './problem.ts';
 import { invalid, type Schema, startReading } from './schema.ts';
 import { makeProblem, mostFileBytes, parseYaml, type YamlSource } from './yaml-source.ts';
@@ -22,7 +23,7 @@ export interface RefusedConfig {
 
 /** Reads bytes of a YAML or JSON file by a schema. Never throws: whatever is wrong is told, all at once. */
 export function readConfig<T>(file: string, bytes: Uint8Array, schema: Schema<T>): LoadedConfig<T> | RefusedConfig {
-  return readSource(parseYaml(file, bytes), schema);
+  return readSource(expandYaml(parseYaml(file, bytes), null), schema);
 }
 
 /** Reads a parsed file by a schema. */

@@ -13,5 +13,6 @@ export function normalPath(path: string): string {
 }
 
 /** Whether `path` is `top` or lies below it, by whole components; both normal. */
-export const isBelow = (path: string, top: string): boolean =>
-  top === '/' || path === top || path.startsWith(`${top}/`);
+export function isBelow(path: string, top: string): boolean {
+  return top === '/' || path === top || path.startsWith(`${top}/`);
+}

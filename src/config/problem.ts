@@ -1,3 +1,11 @@
+export interface Position {
+  /** From 1. */
+  readonly line: number;
+  readonly column: number;
+  /** An included file; absent: the file that is read. */
+  readonly file?: string;
+}
+
 /** Something wrong in a configuration file, at the place where a person would look for it. */
 export interface ConfigProblem {
   readonly file: string;

@@ -13,29 +13,35 @@ export interface RefusedField {
   readonly harmless: readonly string[];
 }
 
-export const required = <T>(schema: Schema<T>): { presence: 'required'; schema: Schema<T> } => ({
-  presence: 'required',
-  schema,
-});
+export function required<T>(schema: Schema<T>): { presence: 'required'; schema: Schema<T> } {
+  return {
+    presence: 'required',
+    schema,
+  };
+}
 
-export const optional = <T, const F>(
+export function optional<T, const F>(
   schema: Schema<T>,
   fallback: F,
-): { presence: 'optional'; schema: Schema<T | F>; fallback: T | F } => ({
-  presence: 'optional',
-  schema,
-  fallback,
-});
+): { presence: 'optional'; schema: Schema<T | F>; fallback: T | F } {
+  return {
+    presence: 'optional',
+    schema,
+    fallback,
+  };
+}
 
 /**
  * A key that exists but does nothing here: to ignore it would be to lie. Values in `harmless` say what happens anyway
  * and are let through.
  */
-export const refused = (reason: string, harmless: readonly string[] = []): RefusedField => ({
-  presence: 'refused',
-  reason,
-  harmless,
-});
+export function refused(reason: string, harmless: readonly string[] = []): RefusedField {
+  return {
+    presence: 'refused',
+    reason,
+    harmless,
+  };
+}
 
 export type Fields = Readonly<Record<string, Field<unknown> | RefusedField>>;
 
@@ -51,10 +57,14 @@ export type RecordOf<F extends Fields> = {
     : never;
 };
 
-const camel = (name: string): string => name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+function camel(name: string): string {
+  return name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+}
 
 /** The path of a key within a mapping, as it is told to people. */
-export const keyBelow = (key: string, name: string): string => (key === '' ? name : `${key}.${name}`);
+export function keyBelow(key: string, name: string): string {
+  return key === '' ? name : `${key}.${name}`;
+}
 
 interface Entry {
   readonly name: string;
@@ -67,13 +77,19 @@ function entries(reading: Reading, given: Node | null, key: string, expected: st
   const node = reading.resolve(given, key);
   if (node === invalid) return invalid;
   if (reading.isNothing(node)) return [];
-  if (!isMap(node) || reading.tagOf(node) !== null) return refuseKind(reading, node, key, expected);
+  if (!isMap(node)) return refuseKind(reading, node, key, expected);
   const result: Entry[] = [];
   let sound = true;
   for (const { key: keyNode, value } of node.items as { key: Node | null; value: Node | null }[]) {
     const resolved = reading.resolve(keyNode, key);
     if (resolved === invalid || keyNode === null || !isScalar(resolved)) {
       if (resolved !== invalid) reading.refuse(keyNode, key, 'a key that is no text');
+      sound = false;
+      continue;
+    }
+    const tag = reading.tagOf(resolved);
+    if (tag !== null) {
+      reading.refuse(keyNode, key, `tag ${tag} of a key; expected it behind the colon, before the value`);
       sound = false;
       continue;
     }
@@ -135,11 +151,16 @@ function readField(
     if (entry === undefined || isHarmless(reading, entry.value, field.harmless)) return null;
     return reading.refuse(entry.keyNode, key, `not supported yet: ${field.reason}`);
   }
-  if (entry !== undefined && (field.schema.takesNothing === true || !reading.isNothing(entry.value))) {
-    return field.schema.read(reading, entry.value, key);
-  }
+  if (entry !== undefined && isValue(reading, field, entry.value)) return field.schema.read(reading, entry.value, key);
   if (field.presence === 'optional') return field.fallback;
   return reading.refuse(entry?.keyNode ?? parent, key, `missing; ${what} needs ${field.schema.expected}`);
+}
+
+/** Whether a value is there to be read: nothing is one for some schemas, and an empty list or mapping where one must be. */
+function isValue(reading: Reading, { presence, schema }: Field<unknown>, node: Node | null): boolean {
+  if (schema.takesNothing === true || !reading.isNothing(node) || reading.tagOf(node) !== null) return true;
+  const kind = schema.shape?.kind;
+  return presence === 'required' && (kind === 'list' || kind === 'mapping');
 }
 
 function isHarmless(reading: Reading, node: Node | null, harmless: readonly string[]): boolean {
@@ -154,7 +175,8 @@ export function list<T>(item: Schema<T>): Schema<readonly T[]> {
     read(reading, given, key) {
       const node = reading.resolve(given, key);
       if (node === invalid) return invalid;
-      if (!isSeq(node) || reading.tagOf(node) !== null) return refuseKind(reading, node, key, expected);
+      if (reading.isNothing(node)) return [];
+      if (!isSeq(node)) return refuseKind(reading, node, key, expected);
       const values = (node.items as (Node | null)[]).map((each, index) => item.read(reading, each, `${key}[${index}]`));
       return values.includes(invalid) ? invalid : (values as readonly T[]);
     },

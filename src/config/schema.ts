@@ -1,9 +1,10 @@
 import { isAlias, isMap, isScalar, isSeq, type Node } from 'yaml';
 import { parseDecimal, parseInteger } from './number-text.ts';
-import type { ConfigProblem } from './problem.ts';
+import type { ConfigProblem, Position } from './problem.ts';
 import type { Shape } from './shape.ts';
 import { suggestion } from './suggest.ts';
-import { makeProblem, mostProblems, type Position, type YamlSource } from './yaml-source.ts';
+import { mostProblems } from './yaml-document.ts';
+import { makeProblem, type YamlSource } from './yaml-source.ts';
 
 /** What `read` gives where it has told a problem. */
 export const invalid: unique symbol = Symbol('invalid');
@@ -40,7 +41,9 @@ export interface Reading {
   tagOf(node: Node | null): string | null;
   /** Reads what is left of a node once its tag has done its work: a plain value. */
   withoutTag<T>(node: Node, read: () => T): T;
-  /** Left out, empty, `~` or `null`. */
+  /** Reads one entry of which the others are independent: what it tells is in the result only. */
+  separately<T>(read: () => T | Invalid): T | readonly ConfigProblem[];
+  /** Left out, empty, `~` or `null`, whatever its tag is. */
   isNothing(node: Node | null): boolean;
 }
 
@@ -82,9 +85,15 @@ export function startReading(source: YamlSource): Reading {
       if (!isAlias(node)) return node;
       return source.target(node) ?? refuse(node, key, `unknown anchor ${node.source}`);
     },
+    separately<T>(read: () => T | Invalid): T | readonly ConfigProblem[] {
+      const before = problems.length;
+      const value = read();
+      // Aliases without end concern the file.
+      return value === invalid && visits <= mostVisits ? problems.splice(before) : (value as T);
+    },
     isNothing(node) {
       if (node === null) return true;
-      if (!isScalar(node) || node.type !== 'PLAIN' || tagOf(node) !== null) return false;
+      if (!isScalar(node) || node.type !== 'PLAIN') return false;
       return /^(?:|~|null|Null|NULL)$/.test(String(node.value));
     },
   };
@@ -118,8 +127,8 @@ export function scalar<T>(
     read(reading, given, key) {
       const node = reading.resolve(given, key);
       if (node === invalid) return invalid;
-      if (!isScalar(node) || reading.tagOf(node) !== null || reading.isNothing(node))
-        return refuseKind(reading, node, key, expected);
+      // A tag where none chooses means nothing to the original tools: `PORT: !Env 80`, an alias of a tagged value.
+      if (!isScalar(node) || reading.isNothing(node)) return refuseKind(reading, node, key, expected);
       const value = parse(String(node.value), node.type === 'PLAIN');
       return value === null ? refuseKind(reading, node, key, expected) : value;
     },
@@ -129,8 +138,9 @@ export function scalar<T>(
 /** Any text; numbers and booleans stay as they are written. */
 export const text: Schema<string> = scalar('a text', (value) => (value.includes('\0') ? null : value));
 
-export const matching = (pattern: RegExp, expected: string): Schema<string> =>
-  scalar(expected, (value) => (pattern.test(value) ? value : null), { kind: 'text', pattern });
+export function matching(pattern: RegExp, expected: string): Schema<string> {
+  return scalar(expected, (value) => (pattern.test(value) ? value : null), { kind: 'text', pattern });
+}
 
 export const boolean: Schema<boolean> = scalar(
   'true or false',
@@ -143,8 +153,8 @@ export interface Range {
   readonly max: number;
 }
 
-export const integer = ({ min, max }: Range, what = 'an integer'): Schema<number> =>
-  scalar(
+export function integer({ min, max }: Range, what = 'an integer'): Schema<number> {
+  return scalar(
     `${what} from ${min} to ${max}`,
     (value) => {
       const number = parseInteger(value);
@@ -152,9 +162,10 @@ export const integer = ({ min, max }: Range, what = 'an integer'): Schema<number
     },
     { kind: 'number', min, max, whole: true },
   );
+}
 
-export const decimal = ({ min, max }: Range, what = 'a number'): Schema<number> =>
-  scalar(
+export function decimal({ min, max }: Range, what = 'a number'): Schema<number> {
+  return scalar(
     `${what} from ${min} to ${max}`,
     (value) => {
       const number = parseDecimal(value);
@@ -162,6 +173,7 @@ export const decimal = ({ min, max }: Range, what = 'a number'): Schema<number> 
     },
     { kind: 'number', min, max, whole: false },
   );
+}
 
 export const absolutePath: Schema<string> = scalar(
   'an absolute path',
@@ -196,7 +208,7 @@ export function nullable<T>(schema: Schema<T>): Schema<T | null> {
     read(reading, given, key) {
       const node = reading.resolve(given, key);
       if (node === invalid) return invalid;
-      return reading.isNothing(node) ? null : schema.read(reading, node, key);
+      return reading.isNothing(node) && reading.tagOf(node) === null ? null : schema.read(reading, node, key);
     },
   };
 }

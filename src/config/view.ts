@@ -90,7 +90,9 @@ export function resolveInView(view: View, path: string): Resolved {
   }
 }
 
-const parent = (path: string): string => path.slice(0, Math.max(1, path.lastIndexOf('/')));
+function parent(path: string): string {
+  return path.slice(0, Math.max(1, path.lastIndexOf('/')));
+}
 
 function readLink(path: string): string | null {
   try {

@@ -1,33 +1,11 @@
-import {
-  type Alias,
-  Composer,
-  type CST,
-  type Document,
-  isAlias,
-  isMap,
-  isScalar,
-  isSeq,
-  LineCounter,
-  type Node,
-  Parser,
-} from 'yaml';
-import type { ConfigProblem } from './problem.ts';
+import { type Alias, isAlias, isMap, isScalar, isSeq, type Node, YAMLMap } from 'yaml';
+import type { ConfigProblem, Position } from './problem.ts';
+import { decodeYaml } from './yaml-bytes.ts';
+import { mostProblems, parseDocument } from './yaml-document.ts';
 
 /** More than any configuration of a host needs; keeps the time for a damaged one below a second or two. */
 export const mostFileBytes = 512 * 1024;
-/** Deeper than any of our schemas. The composer is recursive: without a bound a file could use up the stack. */
-export const mostNesting = 64;
-/** Nobody reads more at once, and a binary file would give one for each byte. */
-export const mostProblems = 100;
 const mostMessageLetters = 300;
-
-export interface Position {
-  /** From 1. */
-  readonly line: number;
-  readonly column: number;
-  /** Where that is not the file that is read, but one that it includes. */
-  readonly file?: string;
-}
 
 /** One parsed file: where its nodes stand and what its aliases mean. */
 export interface YamlSource {
@@ -69,38 +47,28 @@ export function parseYaml(file: string, bytes: Uint8Array): YamlSource {
   if (bytes.length > mostFileBytes) {
     return nothing(makeProblem(file, null, '', `too large; expected at most ${mostFileBytes} bytes`));
   }
-  const text = decode(bytes);
-  if (typeof text !== 'string') return nothing(makeProblem(file, text, '', 'not UTF-8 text'));
-  const lines = new LineCounter();
+  const text = decodeYaml(bytes);
+  if (typeof text !== 'string') return nothing(makeProblem(file, text.position, '', text.message));
+  return parseYamlText(file, text, 'failsafe');
+}
+
+/**
+ * The same of a text. `core`: plain scalars are numbers, booleans or null where they look like it, and a second document is
+ * not looked at.
+ */
+export function parseYamlText(file: string, text: string, schema: 'failsafe' | 'core'): YamlSource {
+  const { root, lines, problems: found, second } = parseDocument(text, schema);
   const positionAt = (offset: number): Position => {
     const { line, col } = lines.linePos(offset);
     return { line: Math.max(1, line), column: Math.max(1, col) };
   };
-  const tokens = [...new Parser(lines.addNewLine).parse(text)];
-  const deep = tooDeep(tokens);
-  if (deep !== null) {
-    return nothing(
-      makeProblem(file, positionAt(deep), '', `nested too deeply; expected at most ${mostNesting} levels`),
-    );
+  const problems = found.map(({ offset, message }) =>
+    makeProblem(file, positionAt(offset), '', wrongSpace(lineAt(text, offset)) ?? message),
+  );
+  if (second !== null && schema === 'failsafe') {
+    const message = 'a second document; expected one document for a file';
+    problems.push(makeProblem(file, positionAt(second), '', message));
   }
-  const composer = new Composer({
-    schema: 'failsafe',
-    uniqueKeys: false, // quadratic; the walk below looks for doubles
-    prettyErrors: false,
-    logLevel: 'silent',
-    lineCounter: lines,
-  });
-  const documents: readonly Document[] = [...composer.compose(tokens, true, text.length)];
-  const problems: ConfigProblem[] = [];
-  for (const { errors } of documents) {
-    for (const { pos, message } of errors) problems.push(makeProblem(file, positionAt(pos[0]), '', firstLine(message)));
-  }
-  const [first, second] = documents;
-  if (second !== undefined) {
-    const at = positionAt(second.range?.[0] ?? 0);
-    problems.push(makeProblem(file, at, '', 'a second document; expected one document for a file'));
-  }
-  const root = (first?.contents ?? null) as Node | null;
   const source: Omit<YamlSource, 'problems' | 'damaged' | 'target'> = {
     file,
     root,
@@ -119,51 +87,26 @@ export function parseYaml(file: string, bytes: Uint8Array): YamlSource {
   };
 }
 
+function lineAt(text: string, offset: number): string {
+  const start = offset === 0 ? 0 : text.lastIndexOf('\n', offset - 1) + 1;
+  const end = text.indexOf('\n', start);
+  return text.slice(start, end === -1 ? text.length : end);
+}
+
+/**
+ * Editors and web pages put these characters into files, and they look like the spaces that YAML needs. The parser only
+ * reports what it misses because of them.
+ */
+function wrongSpace(line: string): string | null {
+  if (/^ *\t/.test(line)) return 'a tab in the indentation; use spaces';
+  const [, letter] = /:([\u00a0\u2000-\u200b\u202f\u3000])/.exec(line) ?? [];
+  if (letter === undefined) return null;
+  const code = letter.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
+  return `the character U+${code} instead of a space; type the space again`;
+}
+
 function emptySource(file: string, problems: readonly ConfigProblem[]): YamlSource {
   return { file, root: null, problems, damaged: true, positionOf: () => ({ line: 1, column: 1 }), target: () => null };
-}
-
-const firstLine = (text: string): string => text.split('\n', 1)[0] ?? text;
-
-/** The text, or the line that cannot be decoded. */
-function decode(bytes: Uint8Array): string | Position {
-  const decoder = new TextDecoder('utf-8', { fatal: true });
-  try {
-    return decoder.decode(bytes);
-  } catch {
-    let line = 1;
-    let start = 0;
-    for (;;) {
-      const end = bytes.indexOf(0x0a, start);
-      try {
-        decoder.decode(bytes.subarray(start, end === -1 ? bytes.length : end));
-      } catch {
-        return { line, column: 1 };
-      }
-      if (end === -1) return { line, column: 1 };
-      line++;
-      start = end + 1;
-    }
-  }
-}
-
-/** Offset of the first token beyond the bound. Level by level: no recursion of ours either. */
-function tooDeep(tokens: readonly CST.Token[]): number | null {
-  let level: readonly CST.Token[] = tokens;
-  for (let depth = 0; level.length > 0; depth++) {
-    if (depth > mostNesting) return level[0]?.offset ?? 0;
-    const next: CST.Token[] = [];
-    for (const token of level) {
-      if (token.type === 'document' && token.value !== undefined) next.push(token.value);
-      if (!('items' in token)) continue;
-      for (const { key, value } of token.items) {
-        if (key) next.push(key);
-        if (value) next.push(value);
-      }
-    }
-    level = next;
-  }
-  return null;
 }
 
 interface Walked {
@@ -177,24 +120,39 @@ function walk(root: Node | null): Walked {
   const targets = new Map<Alias, Node>();
   const doubles: { node: Node; key: string }[] = [];
   const todo: Node[] = root === null ? [] : [root];
+  /** Of the mappings and lists that are to come. */
+  const paths = new Map<unknown, string>();
   for (let node = todo.pop(); node !== undefined; node = todo.pop()) {
     if (isAlias(node)) {
       const target = anchors.get(node.source);
       if (target !== undefined) targets.set(node, target);
       continue;
     }
+    if (isMap(node) && node.flow !== true) {
+      takePropertiesOfFirstKey(node);
+      nestBehindAnchor(node);
+    }
     if (isScalar(node) || isMap(node) || isSeq(node)) {
       if (node.anchor !== undefined) anchors.set(node.anchor, node);
     }
     const children: unknown[] = [];
-    if (isSeq(node)) for (const item of node.items) children.push(item);
+    const path = paths.get(node) ?? '';
+    paths.delete(node);
+    if (isSeq(node)) {
+      for (const [index, item] of node.items.entries()) {
+        if (isMap(item) || isSeq(item)) paths.set(item, `${path}[${index}]`);
+        children.push(item);
+      }
+    }
     if (isMap(node)) {
       const seen = new Set<string>();
       for (const { key, value } of node.items as { key: Node | null; value: Node | null }[]) {
         if (isScalar(key)) {
           const name = String(key.value);
-          if (seen.has(name)) doubles.push({ node: key, key: name });
+          const place = path === '' ? name : `${path}.${name}`;
+          if (seen.has(name)) doubles.push({ node: key, key: place });
           seen.add(name);
+          if (isMap(value) || isSeq(value)) paths.set(value, place);
         }
         children.push(key, value);
       }
@@ -202,4 +160,44 @@ function walk(root: Node | null): Walked {
     for (const child of children.reverse()) if (child !== null) todo.push(child as Node);
   }
   return { targets, doubles };
+}
+
+/**
+ * In `- !Env NAME: value` the tag is the mapping's, as the original tools read it, and so is an anchor there; YAML 1.2 gives
+ * both to the first key, where they would mean nothing.
+ */
+function takePropertiesOfFirstKey(map: YAMLMap): void {
+  const key = map.items[0]?.key;
+  if (!isScalar(key)) return;
+  if (map.tag === undefined && key.tag?.startsWith('!') === true) {
+    map.tag = key.tag;
+    delete key.tag;
+  }
+  if (map.anchor === undefined && key.anchor !== undefined) {
+    map.anchor = key.anchor;
+    delete key.anchor;
+  }
+}
+
+/**
+ * Behind `name: &anchor` the original tools take the keys that follow for the anchored mapping, also where they are not
+ * indented: with nothing to stand for, the anchor would be of no use.
+ */
+function nestBehindAnchor(map: YAMLMap): void {
+  const items = map.items as { key: Node | null; value: Node | null }[];
+  const at = items.findIndex(
+    ({ value }) =>
+      isScalar(value) &&
+      value.anchor !== undefined &&
+      value.tag === undefined &&
+      value.type === 'PLAIN' &&
+      value.value === '',
+  );
+  const empty = items[at]?.value;
+  if (!isScalar(empty) || empty.anchor === undefined || at === items.length - 1) return;
+  const inner = new YAMLMap();
+  inner.anchor = empty.anchor;
+  inner.items = map.items.splice(at + 1);
+  inner.range = (inner.items[0]?.key as Node | null)?.range ?? null;
+  map.items[at]!.value = inner;
 }

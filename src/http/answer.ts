@@ -1,20 +1,23 @@
-import type { AccessControl, Decision } from './access.ts';
+import { type Access, type AccessControl, type Asked, type Decision, retryAfter } from './access.ts';
 import type { Audit } from './audit.ts';
-import { type Body, parseBody } from './body.ts';
+import { type Body, isCbor, parseBody } from './body.ts';
 import { type Proof, proofHeaders, proveReply } from './cluster-auth.ts';
-import { fileAnswer, heldBytes, type StreamedBody } from './file-answer.ts';
-import { contentTypeOf, type Format, formatAccepted, written } from './format.ts';
-import { type HttpReply, problem, type Route } from './route.ts';
+import { fileAnswer, heldBytes } from './file-answer.ts';
+import { contentTypeOf, formatAccepted, written } from './format.ts';
+import type { Format } from './format-name.ts';
+import { type HttpReply, type HttpRequest, problem, type Route, type WantedForm } from './route.ts';
 import type { Router } from './router.ts';
-import { pageHeaders, type StaticFiles } from './static-files.ts';
+import { setCookie } from './session.ts';
+import { encodingsAccepted, pageHeaders, type StaticFiles } from './static-files.ts';
+import type { Answer } from './written-answer.ts';
 
-/** Of a reply: the id of the action that it is about. */
+/** Response header with the id of the action to which the answer belongs. */
 export const actionHeader = 'stellwerk-action';
 
-/** Spec cantal 7.1. */
+/** Limits of size and time for request bodies. */
 export const bodyLimits = { bytes: 64 * 1024, ms: 15_000 } as const;
 
-/** What a request brought, copied before the first await: the library takes its own object back then. */
+/** The data of a request. It is copied before the first await, because the library reuses its request object. */
 export interface Incoming {
   readonly method: string;
   readonly path: string;
@@ -22,6 +25,7 @@ export interface Incoming {
   readonly host: string;
   readonly origin: string;
   readonly authorization: string;
+  readonly cookie: string;
   readonly contentType: string;
   readonly contentLength: string;
   readonly accept: string;
@@ -33,16 +37,8 @@ export interface Incoming {
   readonly idempotencyKey: string;
   readonly deadline: string;
   readonly remoteAddress: string;
+  readonly encrypted: boolean;
   readonly proof: Proof | null;
-}
-
-export interface Answer {
-  readonly status: number;
-  readonly headers: readonly (readonly [name: string, value: string])[];
-  /** A streamed one is to be closed by whoever sends it. */
-  readonly body: Buffer | string | StreamedBody;
-  /** Where the rest of the request is not worth reading. */
-  readonly close?: boolean;
 }
 
 const apiHeaders = [
@@ -53,7 +49,7 @@ const apiHeaders = [
   ['cross-origin-resource-policy', 'same-origin'],
 ] as const;
 
-/** A file may be kept and asked about again: it is not made anew each time. */
+/** A file may be cached and revalidated, so it gets other headers. */
 const fileHeaders = apiHeaders.map(([name, value]) =>
   name === 'cache-control' ? ([name, 'private, no-cache'] as const) : ([name, value] as const),
 );
@@ -65,20 +61,29 @@ export interface Parts {
   readonly audit: Audit;
 }
 
-/** How much of a body is read: more than the usual only where the route takes it and a token that may is there. */
+/** How much of a body is read. The larger limit of a route applies only to requests with a valid token. */
 export function mostBodyBytes({ access, router }: Pick<Parts, 'access' | 'router'>, incoming: Incoming): number {
   const match = router.match(incoming.method, incoming.path);
   const wanted = match.kind === 'route' ? match.route.mostBodyBytes : undefined;
   if (match.kind !== 'route' || wanted === undefined) return bodyLimits.bytes;
-  const signed = { method: incoming.method, target: incoming.path, host: incoming.host, body: Buffer.alloc(0) };
-  const asked = { ...incoming, access: match.route.access, queryToken: null, signed };
-  const decision = access.decide(asked, Date.now());
+  const decision = access.decide(askedOf(incoming, match.route.access, Buffer.alloc(0)), Date.now());
   return decision.kind === 'granted' && decision.grant !== null ? wanted : bodyLimits.bytes;
 }
 
-/** From a request to its answer; null where the client is gone. */
+function askedOf(incoming: Incoming, access: Access, body: Uint8Array): Asked {
+  const { method, path, queryText, host } = incoming;
+  const target = queryText === '' ? path : `${path}?${queryText}`;
+  const signed = { method, target, host, body };
+  return { ...incoming, access, changes: mayHaveBody(incoming), queryToken: null, signed };
+}
+
+/** Turns a request into its answer; null if the client has left. */
 export function answerer({ access, router, files, audit }: Parts) {
-  return async (incoming: Incoming, bodyRead: Promise<Body>): Promise<Answer | null> => {
+  return async (
+    incoming: Incoming,
+    bodyRead: Promise<Body>,
+    onGone: NonNullable<HttpRequest['onGone']> = () => {},
+  ): Promise<Answer | null> => {
     const { method, path } = incoming;
     const startMs = performance.now();
     let route: Route | null = null;
@@ -86,7 +91,7 @@ export function answerer({ access, router, files, audit }: Parts) {
     const note = (status: number, error: string | null, action: string | null = null): void => {
       const changes = route === null ? mayHaveBody(incoming) && status === 403 : route.method === 'POST';
       if (!changes || route?.access === 'read') return;
-      // What peers may do, and did, is no news; that somebody wanted to pass for one is.
+      // Does not log successful requests of peers, but logs attempts to pose as one.
       if (route?.access === 'cluster' && status < 400) return;
       const tookMs = Math.round(performance.now() - startMs);
       audit({ principal, address: incoming.remoteAddress, method, path, status, error, action, tookMs });
@@ -96,12 +101,20 @@ export function answerer({ access, router, files, audit }: Parts) {
       const reply = fromReply(problem(status, error), 'json');
       return { ...reply, headers: [...reply.headers, ...headers], close: mayHaveBody(incoming) };
     };
-    const wrongOrigin = access.originProblem(incoming, method !== 'GET' && method !== 'HEAD');
+    /** A browser that opens a page gets the form to log in at the same address, and then the page. */
+    const refuseAccess = (decision: Extract<Decision, { readonly kind: 'refused' }>): Answer => {
+      const isPage = method === 'GET' && /\btext\/html\b/.test(incoming.accept);
+      const page = decision.status === 401 && isPage ? files?.loginPage(incoming.acceptEncoding) : null;
+      if (page) return { ...page, status: 401 };
+      const challenge = decision.status === 401 ? ([['www-authenticate', 'Bearer']] as const) : [];
+      return refuse(decision.status, decision.error, [...challenge, ...Object.entries(retryAfter(decision))]);
+    };
+    const wrongOrigin = access.originProblem(incoming, mayHaveBody(incoming));
     if (wrongOrigin !== null) return refuse(403, wrongOrigin);
 
     const match = router.match(method, path);
     if (match.kind === 'format')
-      return refuse(406, `${path} ends in no format: there are .json, .pretty, .cbor and .gron`);
+      return refuse(406, `${path} has an unknown format: use .json, .pretty, .cbor or .gron`);
     if (match.kind === 'method') {
       const allow = match.allow.includes('GET') ? [...match.allow, 'HEAD'] : match.allow;
       return refuse(405, `${path} takes ${match.allow.join(' and ')}`, [['allow', allow.join(', ')]]);
@@ -109,12 +122,16 @@ export function answerer({ access, router, files, audit }: Parts) {
     if (match.kind === 'none') {
       if (method !== 'GET' && method !== 'HEAD') return refuse(404, `nothing at ${path}`);
       const file = isApi(path) ? null : files?.serve(path, incoming);
-      return file ?? refuse(404, `nothing at ${path}; all there is: GET /v1`);
+      if (!file) return refuse(404, `nothing at ${path}; all there is: GET /v1`);
+      if (access.openTo !== 'nobody' || files?.isPublic(path) === true) return file;
+      const decision = access.decide(askedOf(incoming, 'read', Buffer.alloc(0)), Date.now());
+      return decision.kind === 'refused' ? refuseAccess(decision) : finished(file, decision, incoming);
     }
     const { params } = match;
     route = match.route;
     const format = match.format ?? formatAccepted(incoming.accept);
-    // What changes something is refused before, what only reads may turn out to answer in a format of its own.
+    // A request that changes something must be refused before it runs. A route that only reads may answer in its own
+    // format.
     if (format === null && route.method === 'POST') return refuse(406, notAcceptable);
     const most = mostBodyBytes({ access, router }, incoming);
     if (Number(incoming.contentLength) > most) return refuse(413, tooLarge(most));
@@ -123,28 +140,19 @@ export function answerer({ access, router, files, audit }: Parts) {
     if (body.kind === 'tooLarge') return refuse(413, tooLarge(most));
     if (body.kind === 'tooSlow') return refuse(408, `the body took longer than ${bodyLimits.ms / 1000} s`);
 
-    const target = incoming.queryText === '' ? path : `${path}?${incoming.queryText}`;
-    const decision = access.decide(
-      {
-        ...incoming,
-        access: route.access,
-        byRole: route.byRole ?? false,
-        queryToken: null,
-        signed: { method, target, host: incoming.host, body: body.bytes },
-      },
-      Date.now(),
-    );
+    const { byRole = false, localAlways = false } = route;
+    const decision = access.decide({ ...askedOf(incoming, route.access, body.bytes), byRole, localAlways }, Date.now());
     principal = decision.principal;
-    if (decision.kind === 'refused') {
-      const challenge = decision.status === 401 ? ([['www-authenticate', 'Bearer']] as const) : [];
-      return refuse(decision.status, decision.error, challenge);
-    }
+    if (decision.kind === 'refused') return refuseAccess(decision);
     const takesForm = route.form === true;
-    const parsed = route.method === 'POST' ? parseBody(body.bytes, incoming.contentType, takesForm) : noBody;
+    const type = route.anyType === true && !isCbor(incoming.contentType) ? 'application/json' : incoming.contentType;
+    const parsed = route.method === 'POST' ? parseBody(body.bytes, type, takesForm) : noBody;
     if (parsed.kind === 'refused') return refuse(parsed.status, parsed.error);
     const query = new URLSearchParams(incoming.queryText);
     if (parsed.kind === 'form') for (const [name, value] of parsed.fields) query.append(name, value);
     const { idempotencyKey, deadline } = incoming;
+    const gzip = encodingsAccepted(incoming.acceptEncoding).has('gzip');
+    const wanted: WantedForm = { format, bySuffix: match.format !== null, gzip };
     const handled = route.handle({
       method: route.method,
       path,
@@ -154,38 +162,73 @@ export function answerer({ access, router, files, audit }: Parts) {
       accept: incoming.accept,
       remoteAddress: incoming.remoteAddress,
       principal: decision.principal,
-      ...('grant' in decision && decision.grant !== null ? { grant: decision.grant } : {}),
-      ...(idempotencyKey === '' ? {} : { idempotencyKey }),
-      ...(deadline === '' ? {} : { deadline }),
+      grant: ('grant' in decision ? decision.grant : null) ?? undefined,
+      idempotencyKey: idempotencyKey || undefined,
+      deadline: deadline || undefined,
+      wanted,
+      ...(route.access === 'open' ? { headers: { host: incoming.host, cookie: incoming.cookie } } : {}),
+      onGone,
     });
     const reply = await Promise.resolve(handled).catch((error: unknown) => {
       note(500, 'internal error');
       throw error;
     });
+    if ('json' in reply && reply.principal !== undefined) principal = reply.principal;
     note(reply.status, errorOf(reply), actionOf(reply));
-    if ('json' in reply && format === null && reply.status < 400) return refuse(406, notAcceptable);
-    if ('text' in reply && match.format !== null)
-      return refuse(406, `${path}: this answers ${reply.contentType} alone`);
-    if (!('file' in reply)) return sealed(fromReply(reply, format ?? 'json'), decision);
+    if (!('file' in reply)) return finished(writtenAnswer(reply, wanted, path), decision, incoming);
     const ofFile = [['content-type', headerSafe(reply.contentType)], ...fileHeaders] as const;
-    return sealed(await fileAnswer(reply.file, ofFile, incoming), decision);
+    return finished(await fileAnswer(reply.file, ofFile, incoming), decision, incoming);
   };
 }
 
-const errorOf = (reply: HttpReply): string | null => {
+/** Writes the answer in the requested format, or refuses if there is no such format. */
+export function writtenAnswer(
+  reply: Exclude<HttpReply, { readonly file: unknown }>,
+  { format, bySuffix }: WantedForm,
+  path: string,
+): Answer {
+  if ('answer' in reply) return reply.answer;
+  if ('json' in reply && format === null && reply.status < 400) return fromReply(problem(406, notAcceptable), 'json');
+  if ('text' in reply && bySuffix)
+    return fromReply(problem(406, `${path}: this answers ${reply.contentType} alone`), 'json');
+  return fromReply(reply, format ?? 'json');
+}
+
+export function errorOf(reply: HttpReply): string | null {
+  if ('answer' in reply) return reply.error;
   if (reply.status < 400 || !('json' in reply)) return null;
   const { error } = (reply.json ?? {}) as { readonly error?: unknown };
   return typeof error === 'string' ? error : null;
-};
-const actionOf = (reply: HttpReply): string | null => ('json' in reply && reply.headers?.[actionHeader]) || null;
+}
+export function actionOf(reply: HttpReply): string | null {
+  if ('answer' in reply) return reply.action;
+  return ('json' in reply && reply.headers?.[actionHeader]) || null;
+}
 
 const noBody = { kind: 'value', value: undefined } as const;
-const tooLarge = (most: number): string => `the body is larger than ${most / 1024} KiB`;
+function tooLarge(most: number): string {
+  return `the body is larger than ${most / 1024} KiB`;
+}
 const notAcceptable = 'this answers application/json or application/cbor (or gron, with the suffix .gron)';
-const isApi = (path: string): boolean => /^\/(v1|api)(\/|$)/.test(path);
-const mayHaveBody = ({ method }: Incoming): boolean => method !== 'GET' && method !== 'HEAD';
+function isApi(path: string): boolean {
+  return /^\/(v1|api)(\/|$)/.test(path);
+}
+function mayHaveBody({ method }: Incoming): boolean {
+  return method !== 'GET' && method !== 'HEAD';
+}
 
-/** A peer gets a reply that it can check against the key. */
+/** Adds what concerns only this client: the new text of its session, or the signature for a peer. */
+function finished(
+  answer: Answer,
+  decision: Exclude<Decision, { kind: 'refused' }>,
+  { host }: Incoming,
+): Answer | Promise<Answer> {
+  if (decision.kind === 'proven') return sealed(answer, decision);
+  if (decision.renewed === undefined) return answer;
+  return { ...answer, headers: [...answer.headers, ['set-cookie', setCookie(host, decision.renewed)]] };
+}
+
+/** Signs the answer for a peer, so that it can check it with the cluster key. */
 async function sealed(answer: Answer, decision: Exclude<Decision, { kind: 'refused' }>): Promise<Answer> {
   if (decision.kind !== 'proven') return answer;
   const { body } = answer;
@@ -198,9 +241,15 @@ async function sealed(answer: Answer, decision: Exclude<Decision, { kind: 'refus
   return { ...answer, headers: [...answer.headers, [proofHeaders.mac, mac]] };
 }
 
-export function fromReply(reply: Exclude<HttpReply, { readonly file: unknown }>, format: Format): Answer {
+export function fromReply(
+  reply: Exclude<HttpReply, { readonly file: unknown } | { readonly answer: unknown }>,
+  format: Format,
+): Answer {
+  const own =
+    'headers' in reply
+      ? Object.entries(reply.headers ?? {}).map(([name, value]) => [name, headerSafe(value)] as const)
+      : [];
   if ('json' in reply) {
-    const own = Object.entries(reply.headers ?? {}).map(([name, value]) => [name, headerSafe(value)] as const);
     return {
       status: reply.status,
       headers: [['content-type', contentTypeOf[format]], ...apiHeaders, ...own],
@@ -211,7 +260,7 @@ export function fromReply(reply: Exclude<HttpReply, { readonly file: unknown }>,
     const rest = reply.page === true ? pageHeaders : apiHeaders;
     return {
       status: reply.status,
-      headers: [['content-type', headerSafe(reply.contentType)], ...rest],
+      headers: [['content-type', headerSafe(reply.contentType)], ...rest, ...own],
       body: reply.text,
     };
   }

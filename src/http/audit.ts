@@ -1,17 +1,19 @@
-/** A request that changed something, or would have if it had not been refused. */
+/** A request that changed something, or that was refused but would have changed something. */
 export interface AuditEntry {
-  /** Null: not known, because it was refused before. */
+  /** Null: not known, because the request was refused earlier. */
   readonly principal: string | null;
   readonly address: string;
   readonly method: string;
-  /** Without its query. */
+  /** Without the query. */
   readonly path: string;
   readonly status: number;
-  /** Why it was refused or failed. */
+  /** Why the request was refused or failed. */
   readonly error: string | null;
-  /** Id of the action that it was about. */
+  /** Id of the action to which the request belongs. */
   readonly action: string | null;
   readonly tookMs: number;
+  /** The program that was run in a container, with its arguments. */
+  readonly command?: string;
 }
 
 export type Audit = (entry: AuditEntry) => void;

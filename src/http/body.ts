@@ -1,5 +1,6 @@
-import type { HttpResponse } from 'uWebSockets.js';
 import { decode } from 'cborg';
+import { parseShallowJson } from '../base/shallow-json.ts';
+import type { Response } from './backend.ts';
 
 export type Body =
   | { readonly kind: 'whole'; readonly bytes: Buffer }
@@ -12,12 +13,19 @@ export interface BodyLimits {
   readonly ms: number;
 }
 
-/** Collects a request's body; must be called in the same turn as the handler. `gone` = the client hung up. */
-export function readBody(res: HttpResponse, limits: BodyLimits, onGone: (listener: () => void) => void): Promise<Body> {
+/**
+ * How long the unwanted rest of a body is read. Closing a connection with unread data resets it, and the client may
+ * then lose the answer with the reason.
+ */
+export const swallowMs = 1_000;
+
+/** Collects the body of a request. Must be called before the handler returns. `gone`: the client has disconnected. */
+export function readBody(res: Response, limits: BodyLimits, onGone: (listener: () => void) => void): Promise<Body> {
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];
     let size = 0;
     let timer: NodeJS.Timeout | null = null;
+    let swallowing = false;
     const done = (body: Body) => {
       if (timer !== null) clearTimeout(timer);
       chunks.length = 0;
@@ -26,8 +34,16 @@ export function readBody(res: HttpResponse, limits: BodyLimits, onGone: (listene
     onGone(() => done({ kind: 'gone' }));
     res.onData((chunk, isLast) => {
       size += chunk.byteLength;
-      if (size > limits.bytes) return done({ kind: 'tooLarge' });
-      // The library takes its buffer back when this returns.
+      if (size > limits.bytes) {
+        if (isLast) return done({ kind: 'tooLarge' });
+        if (swallowing) return;
+        swallowing = true;
+        chunks.length = 0;
+        if (timer !== null) clearTimeout(timer);
+        timer = setTimeout(() => done({ kind: 'tooLarge' }), swallowMs);
+        return;
+      }
+      // The library reuses its buffer after this returns.
       chunks.push(Buffer.from(new Uint8Array(chunk)));
       if (isLast) return done({ kind: 'whole', bytes: Buffer.concat(chunks) });
       timer ??= setTimeout(() => done({ kind: 'tooSlow' }), limits.ms);
@@ -37,17 +53,26 @@ export function readBody(res: HttpResponse, limits: BodyLimits, onGone: (listene
 
 export type Parsed =
   | { readonly kind: 'value'; readonly value: unknown }
-  /** Parameters, for routes that take them so. */
+  /** Form parameters, for routes that accept them. */
   | { readonly kind: 'form'; readonly fields: URLSearchParams }
   | { readonly kind: 'refused'; readonly status: 400 | 415; readonly error: string };
 
-const typeOf = (contentType: string): string => contentType.split(';', 1)[0]?.trim().toLowerCase() ?? '';
+function typeOf(contentType: string): string {
+  return contentType.split(';', 1)[0]?.trim().toLowerCase() ?? '';
+}
 
-/** An empty body is nothing and no mistake; anything else must be JSON or CBOR (or a form, if asked) and say so. */
+export function isCbor(contentType: string): boolean {
+  return typeOf(contentType) === 'application/cbor';
+}
+
+/**
+ * An empty body is valid and gives undefined. Any other body must be JSON or CBOR (or a form if accepted) and have the
+ * matching content type.
+ */
 export function parseBody(bytes: Buffer, contentType: string, takesForm: boolean): Parsed {
   if (bytes.length === 0) return { kind: 'value', value: undefined };
   const type = typeOf(contentType);
-  if (type === 'application/json') return parsed('JSON', () => JSON.parse(utf8(bytes)));
+  if (type === 'application/json') return parsed('JSON', () => parseShallowJson(utf8(bytes)));
   if (type === 'application/cbor') return parsed('CBOR', () => fromCbor(bytes));
   if (takesForm && type === 'application/x-www-form-urlencoded') {
     return { kind: 'form', fields: new URLSearchParams(bytes.toString()) };
@@ -64,14 +89,19 @@ function parsed(what: string, parse: () => unknown): Parsed {
   }
 }
 
-const utf8 = (bytes: Buffer): string => new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+function utf8(bytes: Buffer): string {
+  return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+}
 
-/** CBOR as the JSON that it could have been; throws on what JSON does not know (bytes, tags, keys that are no text). */
+/**
+ * Converts CBOR to the equivalent JSON value. Throws for data that JSON does not have: bytes, tags, and keys that are
+ * not text.
+ */
 export function fromCbor(bytes: Uint8Array): unknown {
   return asJson(decode(bytes, { useMaps: true, rejectDuplicateMapKeys: true, allowUndefined: false }), 0);
 }
 
-/** As deep as any body of ours can mean something, and far from what the stack bears. */
+/** More levels than any valid body has, and far fewer than the stack allows. */
 const deepest = 200;
 
 function asJson(value: unknown, depth: number): unknown {

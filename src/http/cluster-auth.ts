@@ -1,20 +1,20 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 
 /**
- * How agents prove to each other that they hold the cluster key: an HMAC-SHA256 over everything that says what is
- * asked and of whom, so that no part can be changed and nothing can be sent again, here or to another node. The reply
- * carries one over its status and body, bound to the request's nonce. This authenticates; it does not hide.
+ * Authenticates requests between agents with the cluster key. An HMAC-SHA256 covers the request, its receiver and a
+ * nonce, so that no part can be changed and the request cannot be replayed, neither here nor to another node. The reply
+ * has an HMAC of its status and body, bound to the request's nonce. This authenticates, but does not encrypt.
  */
 export interface SignedRequest {
   readonly method: string;
-  /** With the query, as sent. */
+  /** The path and the query as sent. */
   readonly target: string;
-  /** The Host header: an answer of one node cannot be had from another with the same request. */
+  /** The Host header. It binds the request to one node. */
   readonly host: string;
   readonly body: Uint8Array;
 }
 
-/** What travels in headers. */
+/** The values that are sent in headers. */
 export interface Proof {
   /** Milliseconds since the epoch on the sender's clock. */
   readonly date: string;
@@ -28,9 +28,15 @@ export const proofHeaders = {
   mac: 'x-stellwerk-mac',
 } as const;
 
-/** How far the clocks of two nodes may differ: nodes without any time service still talk, a replay list stays short. */
+/**
+ * The largest accepted clock difference between two nodes. It is enough for nodes without time synchronisation, and
+ * keeps the list of nonces short.
+ */
 export const clockToleranceMs = 30_000;
-/** Replays remembered: two windows of 500 requests a second. Beyond it the node refuses rather than forgets. */
+/**
+ * Limit of stored nonces: two windows with 500 requests a second. If it is reached, requests are refused, because
+ * dropping nonces would allow replays.
+ */
 const mostNonces = 60_000;
 
 function macOf(key: Uint8Array, request: SignedRequest, date: string, nonce: string): Buffer {
@@ -69,9 +75,9 @@ export interface ClusterGate {
   check(request: SignedRequest, proof: Proof, nowMs: number): Verdict;
 }
 
-/** Remembers nonces for as long as their date would be accepted. */
+/** Stores each nonce as long as its date would be accepted. */
 export function clusterGate(keys: readonly Uint8Array[]): ClusterGate {
-  // Insertion order is about the order of expiry, so that cleaning looks at few.
+  // Entries are roughly in order of expiry, so removing old ones checks only a few.
   const seen = new Map<string, number>();
 
   const forget = (nowMs: number): void => {
@@ -92,18 +98,20 @@ export function clusterGate(keys: readonly Uint8Array[]): ClusterGate {
         sameHex(macOf(each, request, proof.date, proof.nonce).toString('hex'), proof.mac),
       );
       if (key === undefined) return refused('not signed with a key of this cluster');
-      // Only who holds the key gets this far: strangers cannot fill the list.
+      // Only holders of the key reach this point, so others cannot fill the list.
       forget(nowMs);
-      if (seen.has(proof.nonce)) return refused('this request was seen before');
+      if (seen.has(proof.nonce)) return refused('this request was already received');
       if (seen.size >= mostNonces) return refused('too many requests from peers at once');
-      // The latest moment at which a date that is fine now could still be.
+      // The latest time at which the request's date could still be accepted.
       seen.set(proof.nonce, nowMs + 2 * clockToleranceMs + 1);
       return { kind: 'proven', key, nonce: proof.nonce };
     },
   };
 }
 
-const refused = (reason: string): Verdict => ({ kind: 'refused', reason });
+function refused(reason: string): Verdict {
+  return { kind: 'refused', reason };
+}
 
 function sameHex(a: string, b: string): boolean {
   const left = Buffer.from(a, 'utf8');

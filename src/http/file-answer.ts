@@ -1,8 +1,8 @@
-import type { Answer } from './answer.ts';
 import type { OpenFile } from './open-file.ts';
 import { byteRange, matchesEtag } from './static-files.ts';
+import type { Answer, StreamedBody } from './written-answer.ts';
 
-/** Values of headers; empty where there is none. */
+/** The values of request headers; empty if missing. */
 export interface FileAsked {
   readonly method: string;
   readonly range: string;
@@ -11,17 +11,13 @@ export interface FileAsked {
   readonly ifModifiedSince: string;
 }
 
-/** A body that is read while it is sent. */
-export interface StreamedBody {
-  readonly length: number;
-  read(at: number, bytes: number): Promise<Buffer>;
-  close(): Promise<void>;
-}
-
-/** What fits is read at once: a page of a log mostly does. */
+/** Smaller answers are read at once. Most pages of a log are smaller. */
 export const heldBytes = 1024 * 1024;
 
-/** Answers with a file, or the one range of it that was asked for (RFC 9110, 13 and 14). Closes it, or its body does. */
+/**
+ * Answers with a file or the requested range of it (RFC 9110, sections 13 and 14). The file is closed here or by the
+ * answer's body.
+ */
 export async function fileAnswer(file: OpenFile, headers: Answer['headers'], asked: FileAsked): Promise<Answer> {
   const modified = new Date(Math.floor(file.modifiedMs / 1000) * 1000);
   const all: (readonly [string, string])[] = [
@@ -41,7 +37,7 @@ export async function fileAnswer(file: OpenFile, headers: Answer['headers'], ask
       : matchesEtag(asked.ifNoneMatch, file.etag);
   if (unchanged) return without(304);
   if (asked.method === 'HEAD') return { status: 200, headers: all, body: streamed(file, 0, file.size) };
-  // A date says too little of a file that grows several times a second.
+  // A date is not precise enough for a file that grows several times a second.
   const part = asked.ifRange === '' || asked.ifRange === file.etag ? byteRange(asked.range, file.size) : null;
   if (part === 'outside') return without(416, [['content-range', `bytes */${file.size}`]]);
   const first = part?.first ?? 0;
@@ -59,8 +55,10 @@ export async function fileAnswer(file: OpenFile, headers: Answer['headers'], ask
   }
 }
 
-const streamed = (file: OpenFile, first: number, length: number): StreamedBody => ({
-  length,
-  read: (at, bytes) => file.read(first + at, Math.min(bytes, length - at)),
-  close: () => file.close(),
-});
+function streamed(file: OpenFile, first: number, length: number): StreamedBody {
+  return {
+    length,
+    read: (at, bytes) => file.read(first + at, Math.min(bytes, length - at)),
+    close: () => file.close(),
+  };
+}

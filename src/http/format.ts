@@ -1,9 +1,7 @@
 import { encode, Token, Type } from 'cborg';
+import type { Format } from './format-name.ts';
 import { gron } from './gron.ts';
 import type { HttpReply } from './route.ts';
-
-/** In what a reply is written (spec cantal 7.1). */
-export type Format = 'json' | 'pretty' | 'cbor' | 'gron';
 
 export const contentTypeOf: Readonly<Record<Format, string>> = {
   json: 'application/json',
@@ -16,11 +14,11 @@ const formats: readonly Format[] = ['json', 'pretty', 'cbor', 'gron'];
 
 export interface Suffixed {
   readonly path: string;
-  /** Null: it ends like a suffix and is none that we know. */
+  /** Null: the path has an unknown suffix. */
   readonly format: Format | null;
 }
 
-/** "/status.cbor" as "/status" in CBOR; null where the last segment has no suffix. */
+/** "/status.cbor" is "/status" in CBOR. Returns null if the last segment has no suffix. */
 export function splitSuffix(path: string): Suffixed | null {
   const found = /^(.*[^/])\.([A-Za-z0-9]+)$/.exec(path);
   if (found === null) return null;
@@ -29,8 +27,8 @@ export function splitSuffix(path: string): Suffixed | null {
 }
 
 /**
- * What the header Accept (RFC 9110, 12.5.1) would rather have: JSON or CBOR, JSON of equals; null where it takes
- * neither. `.pretty` and `.gron` are had by their suffixes alone.
+ * The format that the Accept header prefers (RFC 9110, section 12.5.1): JSON or CBOR, and JSON if both are equal; null
+ * if it accepts neither. `.pretty` and `.gron` are available only by their suffixes.
  */
 export function formatAccepted(accept: string): 'json' | 'cbor' | null {
   if (accept.trim() === '') return 'json';
@@ -40,7 +38,7 @@ export function formatAccepted(accept: string): 'json' | 'cbor' | null {
   return cbor > json ? 'cbor' : 'json';
 }
 
-/** The quality of the most specific range that the type falls into; 0 = not wanted. */
+/** The quality of the most specific range that matches the type; 0: not accepted. */
 function qualityOf(accept: string, type: string): number {
   const [main] = type.split('/');
   const specific = [type, `${main}/*`, '*/*'];
@@ -56,8 +54,9 @@ function qualityOf(accept: string, type: string): number {
   return best.quality;
 }
 
-/** The bytes of a reply of plain data. */
+/** Serialises a reply of plain data. */
 export function written(reply: Extract<HttpReply, { readonly json: unknown }>, format: Format): Buffer | string {
+  if (reply.bytes !== undefined) return reply.bytes;
   switch (format) {
     case 'json':
       return JSON.stringify(reply.json) ?? 'null';
@@ -72,12 +71,14 @@ export function written(reply: Extract<HttpReply, { readonly json: unknown }>, f
   }
 }
 
-/** As it would travel in JSON: no undefined, nothing that has another form there. */
-const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value) ?? 'null');
+/** The value after a round trip through JSON, which removes undefined and converts special objects. */
+function plain(value: unknown): unknown {
+  return JSON.parse(JSON.stringify(value) ?? 'null');
+}
 
 /**
- * CBOR (RFC 8949) of plain data, bigints and bytes. Maps keep their order. A Float64Array is a list of floats even
- * where they are whole; a NaN in it is null.
+ * Encodes plain data, bigints and bytes as CBOR (RFC 8949). Maps keep their order. A Float64Array becomes a list of
+ * floats, even if they are integers; NaN becomes null.
  */
 export function toCbor(value: unknown): Buffer {
   return Buffer.from(

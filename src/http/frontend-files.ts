@@ -11,25 +11,26 @@ import {
 } from './static-files.ts';
 
 export interface FrontendOptions {
-  /** Folder of the UI that comes with Stellwerk. */
+  /** Folder of the built-in UI. */
   readonly builtIn: string;
-  /** Folder of the operator's own front-ends, one in each folder; read at each request. */
+  /** Folder with the operator's front-ends, one in each subfolder. It is read at each request. */
   readonly folder: string;
-  /** Whose page answers paths that nothing else is at: a name in `folder`, or `builtInName`. */
+  /** The front-end that answers all other paths: a name in `folder`, or `builtInName`. */
   readonly defaultName: string;
 }
 
 export const builtInName = 'common';
-/** Folders of a front-end whose files are served; everything else of it is its page. */
+/** Folders of a front-end from which files are served. All other paths return its page. */
 const kinds: ReadonlySet<string> = new Set(['js', 'css', 'fonts', 'img', 'files']);
-/** A name that no path can be made of: no separator, no leading dot. */
+/** A name without separators and without a leading dot, so that it cannot lead to another folder. */
 const segmentPattern = /^[A-Za-z0-9_][\w.@-]*$/;
 const mostBytes = 16 * 1024 * 1024;
 
 /**
- * Front-ends beside the built-in one (spec verwalter 6.2): `/~NAME/(js|css|fonts|img|files)/…` is that file of NAME, any
- * other `/~NAME/…` its index.html, `/common/…` the built-in one. No link leads out of a front-end's folder.
- * Throws where the default one has no page.
+ * Serves front-ends in addition to the built-in one. `/~NAME/(js|css|fonts|img|files)/…` is that file of NAME, any
+ * other `/~NAME/…` is its index.html, and `/common/…` belongs to the built-in one. Files that the built-in one lacks are
+ * taken from the operator's folder `common`, where the original's page has its files. Symbolic links cannot lead out of
+ * a front-end's folder. Throws if the default front-end has no page.
  */
 export function frontendFiles({ builtIn, folder, defaultName }: FrontendOptions): StaticFiles {
   const common = staticFiles(builtIn);
@@ -53,12 +54,24 @@ export function frontendFiles({ builtIn, folder, defaultName }: FrontendOptions)
   };
 
   return {
+    loginPage: common.loginPage,
+    isPublic(path) {
+      const [first = '', kind = ''] = path.slice(1).split('/').map(decoded);
+      if (first === `~${builtInName}` || first === builtInName) {
+        return !kinds.has(kind ?? '') || common.has(path.slice(first.length + 1));
+      }
+      return !first?.startsWith('~') && (defaultName === builtInName || common.has(path));
+    },
     serve(path, asked) {
       const segments = path.slice(1).split('/').map(decoded);
       const [first = '', ...rest] = segments;
       if (first === null || rest.includes(null)) return null;
       const parts = rest as readonly string[];
-      if (first === `~${builtInName}` || first === builtInName) return common.serve(`/${parts.join('/')}`, asked);
+      if (first === `~${builtInName}` || first === builtInName) {
+        const inner = `/${parts.join('/')}`;
+        const ours = common.has(inner) || !kinds.has(parts[0] ?? '') ? null : own(builtInName, parts, asked);
+        return ours ?? common.serve(inner, asked);
+      }
       if (first?.startsWith('~')) return own(first.slice(1), parts, asked);
       if (defaultName === builtInName || common.has(path)) return common.serve(path, asked);
       return extname(path) === '' ? own(defaultName, [], asked) : null;
@@ -75,13 +88,13 @@ function decoded(segment: string): string | null {
   }
 }
 
-/** Null where there is no such file, or where it lies elsewhere than its path says. */
+/** Returns null if the file does not exist, or if a symbolic link leads elsewhere. */
 function readBelow(root: string, parts: readonly string[]): Buffer | null {
   try {
     const real = realpathSync(root);
     const file = realpathSync(join(real, ...parts));
     if (!file.startsWith(real + sep)) return null;
-    // Not blocking: a pipe in the folder has nobody at its other end.
+    // Non-blocking, because opening a named pipe would otherwise wait for a writer.
     const fd = openSync(file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     try {
       const stat = fstatSync(fd);

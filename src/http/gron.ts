@@ -1,16 +1,17 @@
 /**
- * JSON as assignments, one a line, so that grep finds whole paths (the format of the program gron):
+ * Writes JSON as assignments, one per line, so that grep finds complete paths (the format of the program gron):
  *
  *     json = {};
  *     json.peers = [];
  *     json.peers[0] = "10.0.0.1:22682";
  *
- * Takes what JSON.parse gives. The lines are a program in JavaScript that makes the same value.
+ * Accepts any result of JSON.parse. The lines are JavaScript code that creates the same value. `root` is the name of
+ * the variable.
  */
-export function gron(value: unknown): string {
+export function gron(value: unknown, root = 'json'): string {
   const lines: string[] = [];
-  // A list of what is still to do instead of recursion: depth comes from outside.
-  const left: (readonly [path: string, value: unknown])[] = [['json', value]];
+  // Uses a list instead of recursion, because the nesting depth is controlled by the input.
+  const left: (readonly [path: string, value: unknown])[] = [[root, value]];
   for (let next = left.pop(); next !== undefined; next = left.pop()) {
     const [path, each] = next;
     if (typeof each !== 'object' || each === null) {
@@ -27,4 +28,6 @@ export function gron(value: unknown): string {
   return lines.join('');
 }
 
-const member = (key: string): string => (/^[A-Za-z_$][\w$]*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`);
+function member(key: string): string {
+  return /^[A-Za-z_$][\w$]*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
+}

@@ -1,6 +1,9 @@
 import { createServer } from 'node:net';
 
-/** The server could not be bound. `code` is the errno's name, "UNKNOWN" where the cause had gone when we looked. */
+/**
+ * The server could not listen. `code` is the name of the errno, or "UNKNOWN" if the problem had disappeared when it was
+ * checked.
+ */
 export class ListenError extends Error {
   readonly code: string;
   readonly host: string;
@@ -15,7 +18,7 @@ export class ListenError extends Error {
   }
 }
 
-/** What is wrong and what to do, for errors of bind(2) and listen(2). */
+/** Describes the problem and its solution, for errors of bind(2) and listen(2). */
 export function listenProblem(code: string, host: string, port: number): string {
   const where = `${host}:${port}`;
   switch (code) {
@@ -33,7 +36,7 @@ export function listenProblem(code: string, host: string, port: number): string 
   }
 }
 
-/** The HTTP library says only that it failed; asking the kernel the same question by other means tells why. */
+/** The HTTP library reports only that it failed, so this tries to listen by other means to find the reason. */
 export function diagnoseListen(host: string, port: number): Promise<ListenError> {
   return new Promise((resolve) => {
     const probe = createServer();

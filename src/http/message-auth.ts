@@ -1,14 +1,15 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 
 /**
- * Messages of a stream between peers, each with an HMAC-SHA256 of 16 bytes before it, bound to the signed request that
- * opened the stream (its nonce), to its direction and to its place: none can be changed, left out, repeated or sent
- * back. The first message of the one who was asked proves that it has the key too.
+ * Authenticates the messages of a stream between peers. Before each message is an HMAC-SHA256 of 16 bytes, bound to the
+ * nonce of the signed request that opened the stream, to the direction and to the position of the message. So no
+ * message can be changed, omitted, repeated or sent back. The first message of the accepting side proves that it has
+ * the key too.
  */
 export interface MessageAuth {
-  /** What goes over the wire. */
+  /** The message with its HMAC. */
   seal(body: Uint8Array): Uint8Array;
-  /** The body; null where the message is not the next one of the other side. */
+  /** The body; null if this is not the next message of the other side. */
   open(message: Uint8Array): Uint8Array | null;
 }
 
@@ -16,7 +17,7 @@ export type Side = 'asking' | 'asked';
 
 export const macBytes = 16;
 
-/** `session` null: a cluster on one machine, without a key. */
+/** `session` null: for a cluster on a single machine without a key. */
 export function messageAuth(
   session: { readonly key: Uint8Array; readonly nonce: string } | null,
   side: Side,

@@ -1,21 +1,21 @@
-/** A connection that takes text as fast as its reader does. */
+/** A connection that accepts text as fast as the client reads. */
 export interface Outlet {
-  /** Bytes handed over and not yet taken by the kernel. */
+  /** Bytes that are sent but not accepted by the kernel yet. */
   backlog(): number;
   send(text: string): void;
   close(reason: string): void;
 }
 
 export interface NewestOnly {
-  /** Asked when the outlet can take it; null: there is nothing to say after all. */
+  /** `text` is called when the outlet can accept it; null: nothing to send. */
   offer(text: () => string | null): void;
-  /** To be called when the outlet's backlog shrank. */
+  /** Must be called when the outlet's backlog has shrunk. */
   drained(): void;
 }
 
 /**
- * Keeps a slow reader from filling memory: while anything is under way to it, only the newest message waits, the ones
- * between are never sent. A reader that leaves more than `limitBytes` lying is let go.
+ * Limits the memory for slow readers. While a message is being sent, only the newest one waits, and those in between
+ * are dropped. A reader with more than `limitBytes` unread is disconnected.
  */
 export function newestOnly(outlet: Outlet, limitBytes: number): NewestOnly {
   let waiting: (() => string | null) | null = null;

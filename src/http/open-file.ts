@@ -2,22 +2,25 @@ import { constants } from 'node:fs';
 import { lstat, open, readlink, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** A file as it was when it was opened: what is appended later is not in it, and its name may be gone meanwhile. */
+/**
+ * A file with the size that it had when it was opened. Later additions are not included, and its name may have been
+ * removed.
+ */
 export interface OpenFile {
-  /** Bytes. */
+  /** In bytes. */
   readonly size: number;
   readonly modifiedMs: number;
-  /** Another one after each change. */
+  /** Changes with each change of the file. */
   readonly etag: string;
-  /** Fewer bytes than asked for where the file has been cut. Rejects with the system's error. */
+  /** Returns fewer bytes if the file was truncated. Rejects with the system's error. */
   read(at: number, length: number): Promise<Buffer>;
   close(): Promise<void>;
 }
 
 /**
- * Opens a regular file below a folder. Null: there is none, or `path` leads out of the folder, by `..`, by being absolute
- * or by a symbolic link (which may otherwise be part of it). What the kernel opened is looked at, not what it was asked
- * for: a link that is put in place in between leads nowhere. Rejects where the system refuses to read it.
+ * Opens a regular file below a folder. Returns null if it does not exist, or if `path` leads out of the folder by `..`,
+ * as an absolute path or through a symbolic link (links within the folder are allowed). The check applies to the opened
+ * file, so replacing a folder by a link in the meantime has no effect. Rejects if the system refuses to read the file.
  */
 export async function openBelow(folder: string, path: string): Promise<OpenFile | null> {
   if (path.includes('\0') || path.split('/').some((part) => part === '' || part === '.' || part === '..')) return null;
@@ -25,7 +28,7 @@ export async function openBelow(folder: string, path: string): Promise<OpenFile 
   try {
     inside = await realpath(folder);
     const real = await realpath(join(inside, path));
-    // A device or a pipe may do something already when it is opened.
+    // Checked first, because opening a device or a named pipe can already have an effect.
     if (!isBelow(inside, real) || !(await lstat(real)).isFile()) return null;
     const handle = await open(real, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     try {
@@ -63,4 +66,6 @@ export async function openBelow(folder: string, path: string): Promise<OpenFile 
 
 const absent: readonly string[] = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENAMETOOLONG', 'ENXIO'];
 
-const isBelow = (folder: string, path: string): boolean => path.startsWith(folder === '/' ? folder : `${folder}/`);
+function isBelow(folder: string, path: string): boolean {
+  return path.startsWith(folder === '/' ? folder : `${folder}/`);
+}

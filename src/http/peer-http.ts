@@ -1,25 +1,30 @@
-import { Agent, type IncomingMessage, request } from 'node:http';
+import { Agent, type AgentOptions, type ClientRequestArgs, type IncomingMessage, request } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { joinAddr } from '../base/address.ts';
 import { checkReply, proofHeaders, prove } from './cluster-auth.ts';
+import type { PeerConnector } from './peer-connector.ts';
 
 export interface PeerHttpOptions {
-  /** The first signs, all are accepted in replies. Empty: unsigned, for a cluster on one machine. */
+  /** The first key signs, all keys are accepted in replies. Empty: unsigned, for a cluster on a single machine. */
   readonly keys: readonly Uint8Array[];
+  /** Opens the connections; default: without TLS. */
+  readonly connector?: PeerConnector | undefined;
 }
 
 export interface PeerClient {
-  /** `addr` is "ip:port". Rejects with PeerError. */
+  /** `addr` is "ip:port". Rejects with a PeerError. */
   getJson(addr: string, path: string, timeoutMs: number, maxBytes: number): Promise<unknown>;
   postJson(addr: string, path: string, body: unknown, timeoutMs: number, maxBytes: number): Promise<unknown>;
   /**
-   * For what must not be done twice, and for answers that take long: over a connection of its own, so that nothing is sent
-   * again where one breaks, and other questions do not wait behind it.
+   * For requests that must not be repeated, and for slow answers. Uses a separate connection, so that nothing is sent
+   * again after an error, and other requests do not wait for it.
    */
   postOnce(addr: string, path: string, body: unknown, timeoutMs: number, maxBytes: number): Promise<unknown>;
-  /** Closes the connections that are kept. */
+  /** Closes the idle connections. */
   stop(): void;
 }
 
-/** Why a peer gave no answer; `status` is set where it did answer, but with a refusal. */
+/** Why there is no usable answer. `status` is set if the peer refused the request. */
 export class PeerError extends Error {
   readonly addr: string;
   readonly path: string;
@@ -34,11 +39,14 @@ export class PeerError extends Error {
   }
 }
 
-/** The server closes an idle connection after 10 s: ours must be gone before, or a request meets the closing door. */
+/**
+ * The server closes an idle connection after 10 s. Ours must close earlier, so that no request meets a closing
+ * connection.
+ */
 const keepIdleMs = 5_000;
-/** To one peer at once; more wait. */
+/** Limit for each peer. Further requests wait. While a peer is first contacted, there may be more for a moment. */
 const connectionsPerPeer = 8;
-/** Each a person who waits for a button, or a script. */
+/** Each of these requests belongs to a waiting user or script. */
 const singlesPerPeer = 200;
 
 interface Call {
@@ -50,10 +58,19 @@ interface Call {
   readonly maxBytes: number;
 }
 
-/** HTTP to other agents over kept connections, signed with the cluster key; replies must be signed too. */
-export function peerHttp({ keys }: PeerHttpOptions): PeerClient {
-  const agent = new Agent({ keepAlive: true, maxSockets: connectionsPerPeer, timeout: keepIdleMs });
-  const single = new Agent({ keepAlive: false, maxSockets: singlesPerPeer });
+/**
+ * An HTTP client for other agents with persistent connections. Requests and replies are signed with the cluster key.
+ */
+export function peerHttp({ keys, connector }: PeerHttpOptions): PeerClient {
+  const persistent: AgentOptions = {
+    keepAlive: true,
+    maxSockets: connectionsPerPeer,
+    maxFreeSockets: connectionsPerPeer,
+    timeout: keepIdleMs,
+  };
+  const separate: AgentOptions = { keepAlive: false, maxSockets: singlesPerPeer };
+  const agent = connector === undefined ? new Agent(persistent) : new ConnectorAgent(connector, persistent);
+  const single = connector === undefined ? new Agent(separate) : new ConnectorAgent(connector, separate);
   const call = (what: Call) => once(agent, keys, what, performance.now() + what.timeoutMs, true);
   return {
     getJson: (addr, path, timeoutMs, maxBytes) =>
@@ -70,6 +87,29 @@ export function peerHttp({ keys }: PeerHttpOptions): PeerClient {
       single.destroy();
     },
   };
+}
+
+class ConnectorAgent extends Agent {
+  readonly #connector: PeerConnector;
+
+  constructor(connector: PeerConnector, options: AgentOptions) {
+    super(options);
+    this.#connector = connector;
+  }
+
+  override createConnection(
+    { host, port }: ClientRequestArgs,
+    done?: (error: Error | null, socket: Duplex) => void,
+  ): undefined {
+    // After an error, Node.js does not use the second value.
+    const failed = (error: Error) => done?.(error, undefined as unknown as Duplex);
+    this.#connector.connect(joinAddr(host ?? '', Number(port)), false).then((socket) => done?.(null, socket), failed);
+  }
+
+  override keepSocketAlive(socket: Duplex): boolean {
+    // The types say that there is no result, but Node.js closes the connection if it is false.
+    return !this.#connector.isOutdated(socket) && (super.keepSocketAlive(socket) as unknown as boolean);
+  }
 }
 
 function once(
@@ -93,7 +133,7 @@ function once(
     const sent = request({
       agent,
       method,
-      // Brackets belong to the URL, not to the address.
+      // Brackets are part of the URL, but not of the address.
       hostname: url.hostname.replace(/^\[|\]$/g, ''),
       port: url.port === '' ? 80 : url.port,
       path,
@@ -110,7 +150,7 @@ function once(
             }),
       },
     });
-    // One deadline for connecting, asking and reading: a peer that drips must not hold a query.
+    // A single deadline for connecting, sending and reading, so that a slow peer cannot block a query.
     const timer = setTimeout(
       () => {
         fail(`no answer within ${call.timeoutMs} ms`);
@@ -120,8 +160,8 @@ function once(
     );
     sent.on('error', (error: NodeJS.ErrnoException) => {
       clearTimeout(timer);
-      // A kept connection may have been closed by the peer in the same moment; what comes here only asks, so asking
-      // twice is safe.
+      // The peer may have closed the idle connection at the same moment. Such requests only read, so repeating them is
+      // safe.
       if (mayRetry && sent.reusedSocket && error.code === 'ECONNRESET' && deadline > performance.now()) {
         once(agent, keys, call, deadline, false).then(resolve, reject);
       } else fail(error.message);
@@ -182,7 +222,7 @@ function errorOf(bytes: Buffer): string {
     const value: unknown = JSON.parse(bytes.toString('utf8'));
     if (typeof value === 'object' && value !== null && 'error' in value) return String(value.error).slice(0, 200);
   } catch {
-    // Not ours, or cut off: the status says enough.
+    // Invalid or truncated. The status is sufficient.
   }
   return '';
 }

@@ -1,35 +1,39 @@
-import { WebSocket } from 'ws';
+import type { Socket } from 'node:net';
+import { type ClientOptions, WebSocket } from 'ws';
 import { proofHeaders, prove } from './cluster-auth.ts';
 import { messageAuth } from './message-auth.ts';
+import type { PeerConnector } from './peer-connector.ts';
 
 export interface PeerSocketOptions {
   /** "ip:port" */
   readonly addr: string;
   readonly path: string;
-  /** The first signs. Empty: unsigned, for a cluster on one machine. */
+  /** The first key signs. Empty: unsigned, for a cluster on a single machine. */
   readonly keys: readonly Uint8Array[];
   readonly maxMessageBytes: number;
+  /** Opens the connection; default: without TLS. */
+  readonly connector?: PeerConnector | undefined;
 }
 
-/** Why a connection is no more: nobody answered, somebody would not have us, or it broke. */
+/** Why a connection ended: no answer, refused, or broken. */
 export type Loss = 'timeout' | 'refused' | 'reset';
 
 export interface PeerSocketEvents {
   opened(): void;
   message(body: Uint8Array): void;
-  /** Once, and nothing after it; not where we closed it. */
+  /** Called once as the last event, but not after close(). */
   lost(why: Loss, reason: string): void;
 }
 
 export interface PeerSocket {
   send(body: Uint8Array): void;
-  /** At once, and silently: no event follows. */
+  /** Closes at once. No event follows. */
   close(): void;
 }
 
-/** Opens a stream of another agent (peer-streams.ts). Timeouts are the caller's. */
+/** Opens a stream to another agent (peer-streams.ts). The caller handles timeouts. */
 export function openPeerSocket(
-  { addr, path, keys, maxMessageBytes }: PeerSocketOptions,
+  { addr, path, keys, maxMessageBytes, connector }: PeerSocketOptions,
   events: PeerSocketEvents,
 ): PeerSocket {
   const key = keys[0];
@@ -52,6 +56,7 @@ export function openPeerSocket(
       maxPayload: maxMessageBytes,
       perMessageDeflate: true,
       followRedirects: false,
+      ...(connector === undefined ? {} : connectedBy(connector, addr)),
       headers: {
         host: addr,
         ...(proof === null
@@ -64,7 +69,7 @@ export function openPeerSocket(
       },
     });
   } catch (error) {
-    // Not an address; told later, as every other loss.
+    // The address is invalid. Reported later, like any other loss.
     setImmediate(() => lost('refused', messageOf(error)));
     return {
       send() {},
@@ -100,9 +105,19 @@ export function openPeerSocket(
   };
 }
 
+/** Node.js also takes a connection that is opened later, through the second parameter, which the types do not have. */
+function connectedBy(connector: PeerConnector, addr: string): Pick<ClientOptions, 'createConnection'> {
+  const createConnection = (_options: unknown, done: (error: Error | null, socket?: Socket) => void): void => {
+    connector.connect(addr, true).then((socket) => done(null, socket), done);
+  };
+  return { createConnection: createConnection as unknown as NonNullable<ClientOptions['createConnection']> };
+}
+
 function lossOf({ code }: NodeJS.ErrnoException): Loss {
   if (code === 'ECONNREFUSED' || code === 'EHOSTUNREACH' || code === 'ENETUNREACH') return 'refused';
   return code === 'ETIMEDOUT' ? 'timeout' : 'reset';
 }
 
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,11 +1,13 @@
-import type { TemplatedApp, WebSocket } from 'uWebSockets.js';
 import type { AccessControl } from './access.ts';
-import { addressText } from './address.ts';
+import type { HttpApp, ServerSocket } from './backend.ts';
 import { proofHeaders } from './cluster-auth.ts';
 import { type MessageAuth, macBytes, messageAuth } from './message-auth.ts';
 import type { StreamClients } from './streams.ts';
 
-/** A WebSocket of binary messages for other agents: opened by a request signed with the cluster key, then message-auth.ts. */
+/**
+ * A WebSocket with binary messages between agents. A request signed with the cluster key opens it, and message-auth.ts
+ * protects the messages.
+ */
 export interface PeerStream {
   readonly path: string;
   readonly summary: string;
@@ -13,7 +15,7 @@ export interface PeerStream {
 }
 
 export interface PeerOutlet {
-  /** Bytes handed over and not yet taken by the kernel. */
+  /** Bytes that are sent but not accepted by the kernel yet. */
   backlog(): number;
   send(message: Uint8Array): void;
   close(reason: string): void;
@@ -21,24 +23,24 @@ export interface PeerOutlet {
 
 export interface PeerStreamClient {
   receive(message: Uint8Array): void;
-  /** The backlog shrank. */
+  /** The backlog has shrunk. */
   drained(): void;
   leave(): void;
 }
 
 export interface PeerStreamSettings {
   readonly access: AccessControl;
+  /** The connections use TLS. */
+  readonly encrypted: boolean;
   readonly report: (what: string, error: unknown) => void;
-  /** One of the library's compressors. */
-  readonly compression: number;
 }
 
-/** Spec cantal 6.5: requests of 16 KiB; what waits for one peer is at most 1 MiB, and one message. */
+/** The largest request of a peer. The backlog has room for 1 MiB of waiting data and one more message. */
 const maxRequestBytes = 16 * 1024 + macBytes;
 const maxBacklogBytes = 2 * 1024 * 1024;
-/** Spec cantal 6.5: peers of a node. */
+/** The largest number of connected peers. */
 const maxPeers = 4096;
-/** Peers answer the library's pings from their event loop: one that does not for so long has gone. */
+/** Peers answer pings on their event loop, so a peer without an answer for this long is gone. */
 const idleTimeoutS = 32;
 
 interface Peer {
@@ -48,27 +50,25 @@ interface Peer {
 }
 
 export function servePeerStreams(
-  app: TemplatedApp,
+  app: HttpApp,
   streams: readonly PeerStream[],
-  { access, report, compression }: PeerStreamSettings,
-): StreamClients {
-  const open = new Set<WebSocket<Peer>>();
+  { access, encrypted, report }: PeerStreamSettings,
+): Omit<StreamClients, 'check'> {
+  const open = new Set<ServerSocket<Peer>>();
 
   for (const stream of streams) {
     app.ws<Peer>(stream.path, {
       maxPayloadLength: maxRequestBytes,
       maxBackpressure: maxBacklogBytes,
       idleTimeout: idleTimeoutS,
-      compression,
-      sendPingsAutomatically: true,
+      compress: true,
 
-      upgrade(res, req, context) {
+      upgrade(res, req, accept) {
         const host = req.getHeader('host');
         const asked = { host, origin: req.getHeader('origin') };
         const refuse = (status: string, error: string): void => {
-          res.cork(() => {
-            res.writeStatus(status).writeHeader('content-type', 'application/json').end(JSON.stringify({ error }));
-          });
+          const body = Buffer.from(JSON.stringify({ error }));
+          res.cork(() => res.writeStatus(status).writeHeader('content-type', 'application/json').end(body));
         };
         const problem = access.originProblem(asked, true);
         if (problem !== null) return refuse('403 Forbidden', problem);
@@ -82,8 +82,11 @@ export function servePeerStreams(
           {
             ...asked,
             access: 'cluster',
-            remoteAddress: addressText(new Uint8Array(res.getRemoteAddress())),
+            remoteAddress: app.remoteAddress(res),
+            changes: true,
+            encrypted,
             authorization: '',
+            cookie: '',
             queryToken: null,
             proof: mac === '' ? null : proof,
             signed: { method: 'GET', target: stream.path, host, body: new Uint8Array() },
@@ -95,13 +98,7 @@ export function servePeerStreams(
         }
         if (open.size >= maxPeers) return refuse('503 Service Unavailable', 'too many peers are connected');
         const session = decision.kind === 'proven' ? { key: decision.key, nonce: decision.nonce } : null;
-        res.upgrade<Peer>(
-          { session, auth: null, client: null },
-          req.getHeader('sec-websocket-key'),
-          req.getHeader('sec-websocket-protocol'),
-          req.getHeader('sec-websocket-extensions'),
-          context,
-        );
+        accept({ session, auth: null, client: null }, req.getHeader('sec-websocket-protocol'));
       },
 
       open(socket) {
@@ -115,7 +112,7 @@ export function servePeerStreams(
             if (open.has(socket)) socket.send(auth.seal(message), true, true);
           },
           close(reason) {
-            if (open.has(socket)) socket.end(1008, reason.slice(0, 100));
+            if (open.has(socket)) socket.end(1008, Buffer.from(reason).subarray(0, 100));
           },
         };
         try {
@@ -131,7 +128,7 @@ export function servePeerStreams(
       message(socket, bytes, isBinary) {
         const { auth, client } = socket.getUserData();
         try {
-          // The library takes its memory back after this call.
+          // The library reuses its memory after this call.
           const message = isBinary ? (auth?.open(new Uint8Array(bytes.slice(0))) ?? null) : null;
           if (message === null) socket.end(1008, 'not a message of this cluster');
           else client?.receive(message);

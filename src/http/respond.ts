@@ -1,41 +1,42 @@
-import type { HttpResponse } from 'uWebSockets.js';
 import { STATUS_CODES } from 'node:http';
-import type { Answer } from './answer.ts';
+import type { Response } from './backend.ts';
 import { sendStreamed } from './send-streamed.ts';
+import type { Answer } from './written-answer.ts';
 
-/** Spec cantal 7.1: a client that has not taken its reply by then is let go. */
+/** A client that has not accepted its reply within this time is disconnected. */
 export const responseLimitMs = 30_000;
 
 /**
- * Writes an answer, inside of a cork. What the kernel does not take at once waits here and goes out as the client reads,
- * for at most `limitMs`. `onAborted` is told of a listener for the client's end. Resolves when nothing waits any more.
+ * Writes an answer; must be called within `cork`. Data that the kernel does not accept at once is sent as the client
+ * reads, for at most `limitMs`. `onAborted` registers a listener for the client's disconnection. Resolves when nothing
+ * is waiting any more.
  */
 export function respond(
-  res: HttpResponse,
+  res: Response,
   method: string,
   { status, headers, body, close = false }: Answer,
   onAborted: (listener: () => void) => void,
   limitMs = responseLimitMs,
 ): Promise<void> {
   res.writeStatus(`${status} ${STATUS_CODES[status] ?? 'Unknown'}`);
-  for (const [name, value] of headers) res.writeHeader(name, value);
+  for (const [name, value] of headers) res.writeHeader(name, isAscii(value) ? value : Buffer.from(value));
   if (method === 'HEAD') {
     res.endWithoutBody(lengthOf(body), close);
     return Promise.resolve();
   }
   if (status === 304 || status === 204) {
-    // An undefined length would be written as one of 2^63.
+    // An undefined length would be sent as 2^63.
     if (close) res.endWithoutBody(0, true);
     else res.endWithoutBody();
     return Promise.resolve();
   }
   if (typeof body === 'object' && 'read' in body) return sendStreamed(res, body, onAborted, limitMs);
-  if (body.length <= smallBytes || close) {
-    res.end(body, close);
+  const bytes = typeof body === 'string' ? Buffer.from(body) : body;
+  if (bytes.length <= smallBytes || close) {
+    res.end(bytes, close);
     return Promise.resolve();
   }
 
-  const bytes = typeof body === 'string' ? Buffer.from(body) : body;
   const start = res.getWriteOffset();
   const [, done] = res.tryEnd(bytes, bytes.length);
   if (done) return Promise.resolve();
@@ -54,8 +55,12 @@ export function respond(
   });
 }
 
-/** The kernel's own buffer takes so much without a reader. */
+/** The part of an answer that fits into the kernel's buffer even if the client does not read. */
 const smallBytes = 16 * 1024;
+
+function isAscii(text: string): boolean {
+  return /^[\0-\x7f]*$/.test(text);
+}
 
 function lengthOf(body: Answer['body']): number {
   return typeof body === 'string' ? Buffer.byteLength(body) : body.length;

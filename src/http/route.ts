@@ -1,102 +1,145 @@
+import type { Access } from './access.ts';
+import type { Format } from './format-name.ts';
 import type { OpenFile } from './open-file.ts';
 import type { Grant } from './token.ts';
+import type { Answer } from './written-answer.ts';
 
-/** What a part offers over HTTP: plain data in, plain data out. The server (server.ts) owns sockets, limits and auth. */
+/**
+ * A request as routes get it. Routes receive and return plain data. The server (server.ts) handles sockets, limits and
+ * authentication.
+ */
 
 export interface HttpRequest {
   readonly method: 'GET' | 'POST';
   readonly path: string;
   readonly query: URLSearchParams;
-  /** Values of `:name` and `*name` segments of the route's path. */
+  /** Values of the segments `:name` and `*name` in the route's path. */
   readonly params: Readonly<Record<string, string>>;
-  /** Of a POST, as its content type says (body.ts); undefined where there is none. */
+  /** The body of a POST request, parsed by its content type (body.ts); undefined if there is none. */
   readonly body: unknown;
-  /** The header Accept; empty where there is none. */
+  /** The Accept header; empty if missing. */
   readonly accept: string;
   readonly remoteAddress: string;
-  /** Who: "loopback", "anyone", "cluster", "token", or the name of a token. */
+  /** The sender: "loopback", "anyone", "cluster", "token", or the name of a token. */
   readonly principal: string;
-  /** What the token is for; absent: there was none. */
-  readonly grant?: Grant;
-  /** Headers of the same names; absent: there was none. */
-  readonly idempotencyKey?: string;
-  readonly deadline?: string;
+  /** What the token allows; absent: there was no token. */
+  readonly grant?: Grant | undefined;
+  /** The headers of the same names; absent: not sent. */
+  readonly idempotencyKey?: string | undefined;
+  readonly deadline?: string | undefined;
+  /** Another agent passed the request on, because it considers this one the leader. */
+  readonly passedOn?: boolean;
+  /** For handlers that serialise the answer themselves. */
+  readonly wanted?: WantedForm;
+  /** Only for routes with access `open`, which check secrets themselves. */
+  readonly headers?: { readonly host: string; readonly cookie: string };
+  /** Calls the listener if the client disconnects before it has its answer. */
+  readonly onGone?: (listener: () => void) => void;
+}
+
+/** The format for an answer of plain data. */
+export interface WantedForm {
+  /** Null: the client accepts none of the supported formats. */
+  readonly format: Format | null;
+  /** Whether the path's suffix selected the format. */
+  readonly bySuffix: boolean;
+  /** Whether the client accepts gzip. A handler that uses it must set `content-encoding`. */
+  readonly gzip?: boolean;
 }
 
 export type HttpReply =
   | {
       readonly status: number;
       readonly json: unknown;
-      /** The same for CBOR, where that says it differently: bytes and bigints are welcome. */
+      /** The same value, already serialised in the format of `wanted`. */
+      readonly bytes?: Buffer;
+      /** The value for CBOR if it differs. It may contain bytes and bigints. */
       readonly cbor?: () => unknown;
+      /** For the audit log, if the request itself has shown who sent it. */
+      readonly principal?: string;
       readonly headers?: Readonly<Record<string, string>>;
     }
   | {
       readonly status: number;
-      readonly text: string;
+      readonly text: string | Buffer;
       readonly contentType: string;
-      /** A page of our own that brings scripts and styles of this origin. */
+      /** An HTML page that loads scripts and styles of this origin. */
       readonly page?: boolean;
+      readonly headers?: Readonly<Record<string, string>>;
     }
-  /** The file, or the range of it that the request names; the server closes it. */
+  /** The file, or the range that the request selects. The server closes it. */
   | { readonly status: 200; readonly file: OpenFile; readonly contentType: string }
-  | { readonly status: 307 | 308; readonly location: string };
-
-/**
- * `read` is free on loopback; `act` asks something of the scheduler and always needs a token that may; `admin` changes
- * what this agent does, and needs one of an admin; `cluster` is for peers with the key.
- */
-export type Access = 'read' | 'act' | 'admin' | 'cluster';
+  | { readonly status: 307 | 308; readonly location: string }
+  /** Already serialised as `wanted` requests. */
+  | { readonly status: number; readonly answer: Answer; readonly error: string | null; readonly action: string | null };
 
 export interface Route {
   readonly method: 'GET' | 'POST';
-  /** "/v1/schedule/:hash"; "/v1/log/global/*file" takes the whole rest, and no suffix of a format off it */
+  /**
+   * "/v1/schedule/:hash". "/v1/log/global/*file" matches the complete rest of the path, including a suffix that names a
+   * format.
+   */
   readonly path: string;
   readonly access: Access;
-  /** Of `act`: refuses itself what a token for some roles of the scheduler may not; others refuse such tokens whole. */
+  /** For `act`: the route itself checks tokens for single roles of the scheduler. Other routes refuse such tokens. */
   readonly byRole?: boolean;
+  /** Users of this host never need a token for it, as for health checks. */
+  readonly localAlways?: boolean;
   /** One line for the index at /v1. */
   readonly summary: string;
-  /** Takes its parameters from a body of application/x-www-form-urlencoded too: they are in `query` then. */
+  /** Also accepts a body of type application/x-www-form-urlencoded; its parameters are added to `query`. */
   readonly form?: boolean;
-  /** Of a body that comes with the token; default: the server's 64 KiB, which hold for everybody else in any case. */
+  /** Reads the body as JSON even if its type is another one, as `curl -d` sends it. Origin and token are checked first. */
+  readonly anyType?: boolean;
+  /** Limit for bodies of requests with a valid token. Default, and the limit for all other requests: 64 KiB. */
   readonly mostBodyBytes?: number;
   handle(request: HttpRequest): HttpReply | Promise<HttpReply>;
 }
 
 /**
- * A WebSocket stream of JSON messages. `send` drops to the newest message where the client is slow; a message that is
- * made by a function is made when it is sent, so that it can tell what is new since the one that was sent before.
+ * A WebSocket stream of JSON messages. `send` drops all but the newest message if the client is slow. If the message is
+ * a function, it is called when the message is sent, so that it can include all changes since the last one.
  */
 export interface Stream {
+  /** A path with the end "/*" matches all paths that continue there. */
   readonly path: string;
+  /** Default: read. */
+  readonly access?: Exclude<Access, 'cluster' | 'open'>;
   readonly summary: string;
-  /** By preference; a client that offers none of them is refused, one that names none at all is let in. */
+  /** In order of preference. A client that offers only others is refused; one that offers none is accepted. */
   readonly subprotocols?: readonly string[];
-  /** Returns what to call when the client goes, or has said something. */
+  /** Returns a function to call when the client disconnects, or the handlers of its messages. */
   open(query: URLSearchParams, send: (message: unknown) => void, socket: StreamSocket): (() => void) | StreamClient;
 }
 
 export interface StreamClient {
   receive(text: string): void;
-  /** All that was sent is on its way. */
+  /** Everything has been sent. */
   drained?(): void;
   leave(): void;
 }
 
-/** For streams with a protocol of their own. */
+/** For streams with their own protocol. */
 export interface StreamSocket {
-  /** What was agreed on; null: nothing. */
+  /** The negotiated subprotocol; null: none. */
   readonly subprotocol: string | null;
   readonly remoteAddress: string;
-  /** Bytes that the client has not taken. */
+  /** The path that the client has asked for. */
+  readonly path: string;
+  /** The sender, as in HttpRequest. */
+  readonly principal: string;
+  /** Bytes that the client has not accepted. */
   backlog(): number;
-  /** Sends in any case. A client that then leaves more lying than the server bears is let go. */
+  /** Always sends the text. A client with too much unread data is then disconnected. */
   post(text: string): void;
-  /** Codes of RFC 6455, 7.4, and of the stream's protocol. */
+  /** `code` is one of RFC 6455, section 7.4, or of the stream's protocol. */
   close(code: number, reason: string): void;
 }
 
 type JsonReply = Extract<HttpReply, { readonly json: unknown }>;
-export const json = (value: unknown, status = 200): JsonReply => ({ status, json: value });
-export const problem = (status: number, error: string): JsonReply => ({ status, json: { error } });
+export function json(value: unknown, status = 200): JsonReply {
+  return { status, json: value };
+}
+export function problem(status: number, error: string): JsonReply {
+  return { status, json: { error } };
+}

@@ -1,4 +1,5 @@
-import { type Format, splitSuffix } from './format.ts';
+import { splitSuffix } from './format.ts';
+import type { Format } from './format-name.ts';
 import type { Route } from './route.ts';
 
 export type Match =
@@ -6,12 +7,12 @@ export type Match =
       readonly kind: 'route';
       readonly route: Route;
       readonly params: Readonly<Record<string, string>>;
-      /** What a suffix asked for; null: there was none. */
+      /** The format that the suffix selects; null: there was no suffix. */
       readonly format: Format | null;
     }
-  /** Without its suffix the path is known, but the suffix names no format. */
+  /** The path exists without its suffix, but the suffix is not a known format. */
   | { readonly kind: 'format' }
-  /** The path is known, the method is not one of its own. */
+  /** The path exists, but not with this method. */
   | { readonly kind: 'method'; readonly allow: readonly string[] }
   | { readonly kind: 'none' };
 
@@ -25,10 +26,10 @@ interface Compiled {
 }
 
 /**
- * Finds routes by path. A segment `:name` takes any one non-empty segment, percent-decoded; literal segments win over
- * it. A last segment `*name` takes all that is left, one segment or more, where no other route fits. A path with the
- * suffix of a format names the same thing as without (spec/cantal.md 7.1), unless a route has that very path or takes
- * the rest as it is. Throws where two routes would answer the same request: that is a bug of who put them together.
+ * Finds routes by path. A segment `:name` matches any non-empty segment, percent-decoded; literal segments take
+ * precedence. A last segment `*name` matches one or more remaining segments if no other route does. A path with the
+ * suffix of a format selects the same route as without it, unless a route has exactly that path or matches the rest
+ * literally. Throws if two routes match the same requests, which is a programming error.
  */
 export function router(routes: readonly Route[]): Router {
   const compiled = routes.map((route): Compiled => ({ route, segments: split(route.path) }));
@@ -38,7 +39,7 @@ export function router(routes: readonly Route[]): Router {
     if (seen.has(shape)) throw new Error(`stellwerk: two routes for ${shape}`);
     seen.set(shape, route);
   }
-  // Literals sort before parameters at the first segment where two shapes differ.
+  // At the first difference between two paths, literal segments come before parameters.
   const ordered = compiled.toSorted((a, b) => rank(a).localeCompare(rank(b)));
 
   const find = (method: string, path: string, format: Format | null): Match => {
@@ -56,10 +57,10 @@ export function router(routes: readonly Route[]): Router {
 
   return {
     match(method, path) {
-      // HEAD is GET without the body (RFC 9110, 9.3.2).
+      // HEAD is GET without the body (RFC 9110, section 9.3.2).
       const asked = method === 'HEAD' ? 'GET' : method;
       const suffixed = splitSuffix(path);
-      // A route that is called so itself is meant before one that is called so without the suffix.
+      // An exact match takes precedence over a match without the suffix.
       const named = compiled.some(({ route }) => route.path === path);
       if (named || suffixed === null) return find(asked, path, null);
       if (suffixed.format !== null) {
@@ -81,13 +82,17 @@ function rank(compiled: Compiled): string {
   return compiled.segments.map((segment) => (isLiteral(segment) ? '0' : segment.startsWith(':') ? '1' : '2')).join('');
 }
 
-const isLiteral = (segment: string): boolean => !/^[:*]/.test(segment);
-const takesRest = (segments: readonly string[]): boolean => segments.at(-1)?.startsWith('*') === true;
+function isLiteral(segment: string): boolean {
+  return !/^[:*]/.test(segment);
+}
+function takesRest(segments: readonly string[]): boolean {
+  return segments.at(-1)?.startsWith('*') === true;
+}
 
 function bind(pattern: readonly string[], segments: readonly string[]): Record<string, string> | null {
   if (takesRest(pattern)) {
     const rest = segments.slice(pattern.length - 1).map(decode);
-    // What is joined again must mean what it meant: no separator and no dots from within a segment.
+    // Decoded segments must not contain separators or dots that would change the meaning of the joined path.
     const odd = (segment: string | null): boolean => segment === null || /^\.{0,2}$|\//.test(segment);
     if (rest.length === 0 || rest.some(odd)) return null;
     const params = bind(pattern.slice(0, -1), segments.slice(0, pattern.length - 1));

@@ -1,14 +1,14 @@
-import type { HttpResponse } from 'uWebSockets.js';
-import type { StreamedBody } from './file-answer.ts';
+import type { Response } from './backend.ts';
+import type { StreamedBody } from './written-answer.ts';
 
 const chunkBytes = 256 * 1024;
 
 /**
- * Sends a body chunk by chunk, each when the client has taken the one before; a client that takes nothing for `limitMs`
- * is let go. Resolves when all is sent or the client is gone; the body stays open.
+ * Sends a body in chunks, each after the client has accepted the previous one. A client that accepts nothing for
+ * `limitMs` is disconnected. Resolves when everything is sent or the client has disconnected. Does not close the body.
  */
 export async function sendStreamed(
-  res: HttpResponse,
+  res: Response,
   body: StreamedBody,
   onAborted: (listener: () => void) => void,
   limitMs: number,
@@ -22,7 +22,8 @@ export async function sendStreamed(
   for (let at = 0; ; ) {
     const chunk = await body.read(at, Math.min(chunkBytes, body.length - at)).catch(() => Buffer.alloc(0));
     if (gone) return;
-    // Cut meanwhile, or the disk fails: the length was promised, so only the end of the connection says so.
+    // The file was truncated or the disk failed. As the length was already sent, only closing the connection can signal
+    // that.
     if (chunk.length === 0) {
       res.close();
       return;

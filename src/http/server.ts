@@ -1,118 +1,161 @@
-import type { HttpResponse, HttpRequest as RawRequest, TemplatedApp, us_listen_socket } from 'uWebSockets.js';
 import { isIP } from 'node:net';
-import { accessControl } from './access.ts';
-import { addressText, authority } from './address.ts';
-import { type Answer, answerer, bodyLimits, fromReply, type Incoming, mostBodyBytes } from './answer.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { joinAddr } from '../base/address.ts';
+import { accessControl, type OpenReaders } from './access.ts';
+import { answerer, bodyLimits, fromReply, type Incoming, mostBodyBytes } from './answer.ts';
 import type { Audit } from './audit.ts';
-import { readBody } from './body.ts';
+import type { HttpApp, Listener, Request, Response } from './backend.ts';
+import { readBody, swallowMs } from './body.ts';
+import { chooseBackend } from './choose-backend.ts';
 import { proofHeaders } from './cluster-auth.ts';
 import { frontendFiles } from './frontend-files.ts';
-import { diagnoseListen } from './listen-error.ts';
+import { handover } from './handover.ts';
+import { openNodeApp } from './node-backend.ts';
 import { type PeerStream, servePeerStreams } from './peer-streams.ts';
+import { type PeerTlsPort, tlsPortOf, tlsServerOptions } from './peer-tls.ts';
+import type { PeerTlsMode } from './peer-tls-mode.ts';
 import { respond } from './respond.ts';
 import { json, problem, type Route, type Stream } from './route.ts';
 import { router } from './router.ts';
+import { sessionRoutes } from './session-routes.ts';
 import { type StaticFiles, staticFiles } from './static-files.ts';
 import { serveStreams } from './streams.ts';
-import type { Token } from './token.ts';
-import { loadUws } from './uws.ts';
+import { openTlsPort, type TlsPort } from './tls-port.ts';
+import { type KeptToken, keptTokens, type Token } from './token.ts';
+import type { Answer } from './written-answer.ts';
 
 export interface HttpOptions {
-  /** IP address (or localhost). */
+  /** An IP address, or localhost. */
   readonly host: string;
-  /** 0 = any free one. */
+  /** 0: any free port. */
   readonly port: number;
-  /** Listens on 127.0.0.1 too, at the same port, where `host` leaves it out; default false. */
+  /** Also listens on 127.0.0.1 at the same port if `host` does not include it; default false. */
   readonly alsoLocalhost?: boolean;
   readonly routes: readonly Route[];
   readonly streams?: readonly Stream[];
-  /** For agents of the cluster only. */
+  /** Only for agents of the cluster. */
   readonly peerStreams?: readonly PeerStream[];
-  /** Folder of the UI; absent: paths outside the routes are 404. */
+  /** Folder of the UI; absent: paths without a route give 404. */
   readonly staticDir?: string;
-  /** Front-ends beside it. */
-  readonly frontends?: { readonly folder: string; readonly defaultName: string };
-  /** Without any, nothing can be changed over HTTP; a text is a secret that may do everything. */
-  readonly tokens?: readonly (string | Token)[];
-  /** All are accepted from peers; a reply is signed with the key of its request. */
+  /** Further front-ends. */
+  readonly frontends?: { readonly folder: string; readonly defaultName: string } | undefined;
+  /** Without tokens, nothing can be changed over HTTP. A plain text is a secret that allows everything. */
+  readonly tokens?: readonly (string | Token | KeptToken)[];
+  /** All keys are accepted from peers. A reply is signed with the key of its request. */
   readonly clusterKeys?: readonly Uint8Array[];
-  /** Lets every host read without the token; default false. */
-  readonly allowRemoteRead?: boolean;
-  /** Names besides localhost, this host's name and addresses, under which browsers may ask. */
+  /** Who may read without a token; default: `local`. */
+  readonly openTo?: OpenReaders;
+  /** Whether peers can use TLS, on a port of its own (peer-tls.ts). It needs a cluster key. Default: off. */
+  readonly peerTls?: PeerTlsMode;
+  /** Names by which browsers may reach this server, in addition to localhost, this host's name and its addresses. */
   readonly hostNames?: readonly string[];
-  /** Value of the header Server; default: none. */
+  /** Value of the Server header; default: not sent. */
   readonly software?: string;
-  /** Default: those of spec cantal 7.1, 15 s and 30 s. */
+  /** Time limits for reading a body and for sending an answer; default 15 s and 30 s. */
   readonly bodyLimitMs?: number;
   readonly responseLimitMs?: number;
-  /** Told of each request that changed something, or was kept from it; default: nobody. */
-  readonly audit?: Audit;
-  /** Told of handlers that threw; default: nobody. */
+  /** Default: those of `usualLimits`. */
+  readonly limits?: HttpLimits;
+  /** Delays a request until the promise resolves; null: handles it at once, which is the default. */
+  readonly turn?: (asked: Pick<Incoming, 'path' | 'authorization' | 'cookie' | 'proof'>) => Promise<void> | null;
+  /** Called for each request that changed something or was refused; default: none. */
+  readonly audit?: Audit | undefined;
+  /** Called when a handler throws; default: none. */
   readonly report?: (what: string, error: unknown) => void;
+}
+
+export interface HttpLimits {
+  /** Requests in progress. Further ones are answered with 503. */
+  readonly requests: number;
+  /** WebSockets of readers. */
+  readonly streams: number;
+  /** Requests, streams and idle connections together. Further connections are closed at once. */
+  readonly connections: number;
 }
 
 export interface HttpServer {
   readonly port: number;
   readonly url: string;
-  /** Open WebSockets. */
+  /** Replaces all tokens. Sessions and WebSockets of those that are missing now end. */
+  setTokens(tokens: readonly KeptToken[]): void;
+  /** Number of open WebSockets. */
   streamClients(): number;
-  /** Takes no new request, lets running ones end for at most `graceMs` (default 500), then closes everything. */
+  /** Null: peers cannot use TLS, and this is intended. */
+  peerTls(): PeerTlsPort | null;
+  /**
+   * Accepts no new connections, and asks clients to close open ones after their next answer. Closes the remaining
+   * connections after at most `graceMs`, and idle ones much sooner.
+   */
   stop(graceMs?: number): Promise<void>;
 }
 
 /**
- * Spec cantal 7.1: requests under way and streams, each. Of the other limits there the library keeps two itself, measured: a connection without a whole head
- * of a request is closed after 10 to 12 s, however slowly it drips, and so is one that is kept alive without a request;
- * a second request while the first is not answered closes. body.ts and respond.ts keep the rest.
+ * Default limits for requests in progress, streams and connections. The backends limit the time for the head of a
+ * request and for idle connections; body.ts and respond.ts limit the time for bodies and answers.
  */
-const maxConnections = 500;
-/** Requests and streams together: a connection beyond is closed unheard. */
-const maxSockets = 2 * maxConnections;
-const defaultGraceMs = 500;
-/** LIBUS_LISTEN_EXCLUSIVE_PORT: without it two agents would silently share the port. */
-const exclusivePort = 1;
+const usualLimits: HttpLimits = { requests: 500, streams: 500, connections: 1000 };
+/** Sent to refused clients. Most requests take far less time. */
+const retryAfterS = 1;
+/** The longest time of an answer for which a user waits. A service manager waits longer for the process to end. */
+const defaultGraceMs = 10_000;
+/** An active client sends its next request within this time. */
+const idleGraceMs = 500;
+const lookAgainMs = 10;
+/** Sessions end by time too. */
+const checkStreamsMs = 10_000;
+const lastAnswer: Answer['headers'] = [['connection', 'close']];
 
-/** Starts the server; rejects with ListenError where the address cannot be had, with Error where the library does not fit. */
+/** Starts the server. Rejects with a ListenError if it cannot listen on the address. */
 export async function startHttp(options: HttpOptions): Promise<HttpServer> {
-  const uws = loadUws();
   const report = options.report ?? (() => {});
+  const audit = options.audit ?? (() => {});
+  const { backend } = chooseBackend(report);
+  const limits = options.limits ?? usualLimits;
   const streams = options.streams ?? [];
   const peerStreams = options.peerStreams ?? [];
+  const clusterKeys = options.clusterKeys ?? [];
   let port = options.port;
   const access = accessControl({
     host: options.host,
-    ownAuthority: () => (isWildcard(options.host) ? null : authority(options.host, port)),
-    tokens: options.tokens ?? [],
-    clusterKeys: options.clusterKeys ?? [],
-    allowRemoteRead: options.allowRemoteRead ?? false,
+    ownAuthority: () => (isWildcard(options.host) ? null : joinAddr(options.host, port)),
+    tokens: keptTokens(options.tokens ?? []),
+    clusterKeys,
+    peersNeedTls: options.peerTls === 'required',
+    openTo: options.openTo ?? 'local',
     hostNames: options.hostNames ?? [],
   });
-  const routes = router([indexRoute(options.routes, [...streams, ...peerStreams]), ...options.routes]);
+  const all = [...sessionRoutes(access), ...options.routes];
+  const routes = router([indexRoute(all, [...streams, ...peerStreams]), ...all]);
   const answer = answerer({
     access,
     router: routes,
     files: filesOf(options),
-    audit: options.audit ?? (() => {}),
+    audit,
   });
   const software: Answer['headers'] = options.software === undefined ? [] : [['server', options.software]];
 
-  const app = uws.App();
+  const app = backend.open();
+  // uWebSockets.js has no pre-shared keys.
+  const tlsApp =
+    (options.peerTls ?? 'off') === 'off' || clusterKeys.length === 0
+      ? null
+      : openNodeApp(tlsServerOptions(clusterKeys));
+  const apps = tlsApp === null ? [app] : [app, tlsApp];
   let connections = 0;
-  // biome-ignore lint/suspicious/useIterableCallbackReturn: this app is no list; it tells of each connection that comes (1) or goes (-1)
-  app.filter((res, change) => {
-    connections += Number(change);
-    if (Number(change) > 0 && connections > maxSockets) res.close();
-  });
-  const clients = serveStreams(app, streams, { access, maxClients: maxConnections, report });
-  // A window of 4 kB holds what is said again at each scan: `npm run bench -- remote`.
-  const compression = uws.DEDICATED_COMPRESSOR_4KB;
-  const peers = servePeerStreams(app, peerStreams, { access, report, compression });
+  for (const each of apps) {
+    each.onConnection((change, drop) => {
+      connections += change;
+      if (change > 0 && connections > limits.connections) drop();
+    });
+  }
+  const clients = serveStreams(app, streams, { access, maxClients: limits.streams, report, audit });
+  const checks = setInterval(() => clients.check(), checkStreamsMs).unref();
+  const peers = apps.map((each) => servePeerStreams(each, peerStreams, { access, encrypted: each === tlsApp, report }));
   let running = 0;
   let stopping = false;
-  let idle: (() => void) | null = null;
 
-  app.any('/*', (res, req) => {
-    const incoming = copyRequest(res, req);
+  const serve = (from: HttpApp, res: Response, req: Request): void => {
+    const incoming = copyRequest(req, from.remoteAddress(res), from === tlsApp);
     let gone = false;
     const goneListeners: (() => void)[] = [];
     const onGone = (listener: () => void) => goneListeners.push(listener);
@@ -120,7 +163,10 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
       respond(
         res,
         incoming.method,
-        { ...answer, headers: [...software, ...answer.headers] },
+        {
+          ...answer,
+          headers: [...software, ...(stopping && answer.close !== true ? lastAnswer : []), ...answer.headers],
+        },
         onGone,
         options.responseLimitMs,
       );
@@ -128,25 +174,30 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
       gone = true;
       for (const listener of goneListeners) listener();
     });
-    if (stopping || running >= maxConnections) {
-      const error = stopping ? 'the agent stops' : 'too many requests at once';
-      void write({ ...fromReply(problem(503, error), 'json'), close: true });
+    if (running >= limits.requests) {
+      const refusal = { ...problem(503, 'too many requests at once'), headers: { 'retry-after': String(retryAfterS) } };
+      void write({ ...fromReply(refusal, 'json'), close: true });
       return;
     }
     running += 1;
-    const body = readBody(
+    const bodyRead = readBody(
       res,
       { bytes: mostBodyBytes({ access, router: routes }, incoming), ms: options.bodyLimitMs ?? bodyLimits.ms },
       onGone,
     );
-    answer(incoming, body)
+    const turn = options.turn?.(incoming) ?? null;
+    (turn === null
+      ? answer(incoming, bodyRead, onGone)
+      : turn.then(() => (gone ? null : answer(incoming, bodyRead, onGone)))
+    )
       .catch((error: unknown) => {
         report(`${incoming.method} ${incoming.path}`, error);
         return fromReply(problem(500, 'internal error'), 'json');
       })
-      .then((reply) => {
+      .then(async (reply) => {
         if (reply === null) return;
-        // An answer that its client is slow to take counts as a request under way.
+        if (reply.close === true) await Promise.race([bodyRead, sleep(swallowMs, undefined, { ref: false })]);
+        // An answer that is still being sent counts as a request in progress.
         let written = Promise.resolve();
         if (!gone)
           res.cork(() => {
@@ -158,43 +209,74 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
       .catch((error: unknown) => report(`reply to ${incoming.method} ${incoming.path}`, error))
       .finally(() => {
         running -= 1;
-        if (running === 0) idle?.();
       });
-  });
+  };
+  for (const each of apps) each.any((res, req) => serve(each, res, req));
 
-  const sockets = [await listen(app, options.host, options.port)];
-  port = uws.us_socket_local_port(sockets[0] as us_listen_socket);
-  if (options.alsoLocalhost === true && !isWildcard(options.host) && !isLocalhost(options.host)) {
-    try {
-      sockets.push(await listen(app, '127.0.0.1', port));
-    } catch (error) {
-      app.close();
-      throw error;
+  const hosts = [options.host];
+  if (options.alsoLocalhost === true && !isWildcard(options.host) && !isLocalhost(options.host))
+    hosts.push('127.0.0.1');
+  const sockets = handover(process.env, process.pid, report);
+  const left = new Map(hosts.map((host) => [host, sockets.take(host, options.port)]));
+  let leftForTls = tlsApp === null ? null : sockets.take(options.host, tlsPortOf(options.port) ?? 0);
+  await sockets.dropRest();
+  const listeners: Listener[] = [];
+  const closeAll = (): void => {
+    tlsPort?.close();
+    for (const each of apps) each.close();
+  };
+  let tlsPort: TlsPort | null = null;
+  const listenForTls = async (): Promise<void> => {
+    if (tlsApp === null) return;
+    tlsPort = await openTlsPort(async () => {
+      const number = tlsPortOf(port);
+      if (number === null) throw new Error(`port ${port} leaves no port for TLS: choose a --port below 65534`);
+      const socket = leftForTls;
+      leftForTls = null;
+      const listener = await (socket === null ? tlsApp.listen(options.host, number) : tlsApp.listenOn(socket));
+      sockets.keep(number);
+      return listener;
+    }, report);
+  };
+  // Before the other port, because peers ask there whether this one exists.
+  if (options.port !== 0) await listenForTls();
+  try {
+    for (const host of hosts) {
+      const socket = left.get(host) ?? null;
+      const listener = await (socket === null ? app.listen(host, port) : app.listenOn(socket));
+      listeners.push(listener);
+      port = listener.port;
     }
+  } catch (error) {
+    closeAll();
+    throw error;
   }
+  if (options.port === 0) await listenForTls();
+  sockets.keep(port);
   const reachable = isWildcard(options.host) ? '127.0.0.1' : options.host;
 
   return {
     port,
-    url: `http://${authority(reachable, port)}`,
+    url: `http://${joinAddr(reachable, port)}`,
+    setTokens(tokens) {
+      access.setTokens(tokens);
+      clients.check();
+    },
     streamClients: () => clients.count(),
+    peerTls: () => tlsPort?.state() ?? null,
     async stop(graceMs = defaultGraceMs) {
       if (stopping) return;
       stopping = true;
-      for (const socket of sockets) uws.us_listen_socket_close(socket);
+      clearInterval(checks);
+      for (const listener of listeners) listener.close();
+      tlsPort?.close();
       clients.closeAll();
-      peers.closeAll();
-      if (running > 0) {
-        await new Promise<void>((resolve) => {
-          const timer = setTimeout(resolve, graceMs);
-          idle = () => {
-            clearTimeout(timer);
-            // The last reply is still in the library's hands.
-            setImmediate(resolve);
-          };
-        });
-      }
-      app.close();
+      for (const each of peers) each.closeAll();
+      const startMs = performance.now();
+      const spent = (ms: number): boolean => performance.now() - startMs >= ms;
+      const isDone = (): boolean => connections === 0 || (running === 0 && spent(idleGraceMs));
+      while (!isDone() && !spent(graceMs)) await sleep(lookAgainMs);
+      closeAll();
     },
   };
 }
@@ -204,27 +286,14 @@ function filesOf({ staticDir, frontends }: HttpOptions): StaticFiles | null {
   return frontends === undefined ? staticFiles(staticDir) : frontendFiles({ builtIn: staticDir, ...frontends });
 }
 
-function listen(app: TemplatedApp, host: string, port: number): Promise<us_listen_socket> {
-  return new Promise((resolve, reject) => {
-    const done = (socket: us_listen_socket | false) => {
-      if (socket !== false) return resolve(socket);
-      diagnoseListen(host, port).then(reject, reject);
-    };
-    // The library takes (host, port, options, callback); its types name only the shorter forms.
-    (app.listen as unknown as (host: string, port: number, options: number, cb: typeof done) => void).call(
-      app,
-      host,
-      port,
-      exclusivePort,
-      done,
-    );
-  });
+function isLocalhost(host: string): boolean {
+  return host === 'localhost' || host === '127.0.0.1';
+}
+function isWildcard(host: string): boolean {
+  return host === '0.0.0.0' || (isIP(host) === 6 && /^[0:]+$/.test(host));
 }
 
-const isLocalhost = (host: string): boolean => host === 'localhost' || host === '127.0.0.1';
-const isWildcard = (host: string): boolean => host === '0.0.0.0' || (isIP(host) === 6 && /^[0:]+$/.test(host));
-
-function copyRequest(res: HttpResponse, req: RawRequest): Incoming {
+function copyRequest(req: Request, remoteAddress: string, encrypted: boolean): Incoming {
   const date = req.getHeader(proofHeaders.date);
   const nonce = req.getHeader(proofHeaders.nonce);
   const mac = req.getHeader(proofHeaders.mac);
@@ -235,6 +304,7 @@ function copyRequest(res: HttpResponse, req: RawRequest): Incoming {
     host: req.getHeader('host'),
     origin: req.getHeader('origin'),
     authorization: req.getHeader('authorization'),
+    cookie: req.getHeader('cookie'),
     contentType: req.getHeader('content-type'),
     contentLength: req.getHeader('content-length'),
     accept: req.getHeader('accept'),
@@ -245,7 +315,8 @@ function copyRequest(res: HttpResponse, req: RawRequest): Incoming {
     range: req.getHeader('range'),
     idempotencyKey: req.getHeader('idempotency-key'),
     deadline: req.getHeader('x-deadline'),
-    remoteAddress: addressText(new Uint8Array(res.getRemoteAddress())),
+    remoteAddress,
+    encrypted,
     proof: mac === '' ? null : { date, nonce, mac },
   };
 }

@@ -22,13 +22,17 @@ export interface StaticReply {
 }
 
 export interface StaticFiles {
-  /** Null where there is nothing to serve under this path. */
+  /** Null: there is nothing at this path. */
   serve(path: string, asked: StaticAsked): StaticReply | null;
-  /** A file of its own is at this path, not only the page. */
+  /** Whether the path belongs to the built-in UI, which holds no data and has the form to log in. */
+  isPublic(path: string): boolean;
+  /** The page with that form; null: there is none. */
+  loginPage(acceptEncoding: string): StaticReply | null;
+  /** Whether a file exists at this path, not only the page. */
   has(path: string): boolean;
 }
 
-/** Values of headers; empty where there is none. */
+/** The values of request headers; empty if missing. */
 export interface StaticAsked {
   readonly acceptEncoding: string;
   readonly ifNoneMatch: string;
@@ -50,7 +54,7 @@ export const contentTypes: Readonly<Record<string, string>> = {
   '.webmanifest': 'application/manifest+json',
 };
 
-/** Only what the page itself brings: no inline script, no foreign frame around it, no request to elsewhere. */
+/** Allows only resources of this origin: no inline scripts, no embedding in other pages, no requests to other hosts. */
 const contentSecurityPolicy = [
   "default-src 'self'",
   "base-uri 'none'",
@@ -67,7 +71,7 @@ export const pageHeaders = [
   ['cross-origin-resource-policy', 'same-origin'],
 ] as const;
 
-/** Names under assets/ carry a hash of the content, so they never change. */
+/** File names below assets/ contain a hash of the content, so the files never change. */
 const immutable = 'public, max-age=31536000, immutable';
 
 const compressed: readonly (readonly [suffix: string, encoding: Encoding])[] = [
@@ -76,15 +80,23 @@ const compressed: readonly (readonly [suffix: string, encoding: Encoding])[] = [
 ];
 
 /**
- * Reads a folder once, with the compressed neighbours FILE.br and FILE.gz: a request is then a look-up by name, and no
- * path of a request ever reaches the file system. Unknown paths get index.html, for the page's own routes, except
- * names with an extension: a missing script must not come back as HTML. A folder that is not there serves nothing.
+ * Reads a folder once, including the compressed variants FILE.br and FILE.gz. Requests are then looked up by name and
+ * never reach the file system. Unknown paths return index.html, because the page has routes of its own. Unknown names
+ * with an extension do not, because a missing script must not be answered with HTML. A missing folder serves nothing.
  */
 export function staticFiles(folder: string): StaticFiles {
   const files = readFolder(folder);
   const index = files.get('/index.html');
 
   return {
+    isPublic: () => true,
+    loginPage(acceptEncoding) {
+      if (index === undefined) return null;
+      const reply = fileReply(index, { acceptEncoding, ifNoneMatch: '', ifRange: '', range: '' });
+      // It stands in the place of another answer, so no cache may keep it.
+      const headers = reply.headers.filter(([name]) => !['cache-control', 'etag', 'accept-ranges'].includes(name));
+      return { ...reply, headers: [...headers, ['cache-control', 'no-store']] };
+    },
     has: (path) => path !== '/index.html' && files.has(decoded(path)),
     serve(path, { acceptEncoding, ifNoneMatch, ifRange, range }) {
       const file = files.get(decoded(path)) ?? (extname(path) === '' ? index : undefined);
@@ -94,7 +106,7 @@ export function staticFiles(folder: string): StaticFiles {
   };
 }
 
-/** A file as its headers ask for it: compressed, unchanged, a part. */
+/** Answers according to the request headers: compressed, not modified, or a range. */
 export function fileReply(file: StaticFile, { acceptEncoding, ifNoneMatch, ifRange, range }: StaticAsked): StaticReply {
   const encoding = chooseEncoding(file, acceptEncoding);
   const variant = file.variants[encoding] ?? file.variants.identity;
@@ -118,7 +130,10 @@ export function fileReply(file: StaticFile, { acceptEncoding, ifNoneMatch, ifRan
   return { status: 206, headers, body: variant.bytes.subarray(part.first, part.last + 1) };
 }
 
-/** RFC 9110, 14.2: one range of bytes; several, or what is none, are answered with the whole (null). */
+/**
+ * RFC 9110, section 14.2: a single range of bytes. Returns null for several or invalid ranges, which are answered with
+ * the whole file.
+ */
 export function byteRange(
   range: string,
   length: number,
@@ -182,20 +197,24 @@ function decoded(path: string): string {
   }
 }
 
-/** RFC 9110, 12.5.3, as far as it matters: a coding that is named and not refused with q=0. */
-function chooseEncoding(file: StaticFile, acceptEncoding: string): Encoding {
-  const accepted = new Set(
+/** RFC 9110, section 12.5.3, simplified: an encoding that is listed without q=0. */
+export function encodingsAccepted(acceptEncoding: string): ReadonlySet<string> {
+  return new Set(
     acceptEncoding.split(',').flatMap((item) => {
       const [name = '', ...parameters] = item.split(';').map((part) => part.trim().toLowerCase());
       return parameters.some((parameter) => /^q=0(\.0*)?$/.test(parameter)) ? [] : [name];
     }),
   );
+}
+
+function chooseEncoding(file: StaticFile, acceptEncoding: string): Encoding {
+  const accepted = encodingsAccepted(acceptEncoding);
   if (file.variants.br !== undefined && accepted.has('br')) return 'br';
   if (file.variants.gzip !== undefined && accepted.has('gzip')) return 'gzip';
   return 'identity';
 }
 
-/** RFC 9110, 13.1.2: weak comparison against a list. */
+/** RFC 9110, section 13.1.2: weak comparison with a list. */
 export function matchesEtag(ifNoneMatch: string, etag: string): boolean {
   if (ifNoneMatch.trim() === '*') return true;
   return ifNoneMatch.split(',').some((item) => item.trim().replace(/^W\//, '') === etag);

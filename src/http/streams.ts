@@ -1,39 +1,48 @@
-import type { TemplatedApp, WebSocket } from 'uWebSockets.js';
-import type { AccessControl } from './access.ts';
-import { addressText } from './address.ts';
+import { STATUS_CODES } from 'node:http';
+import type { AccessControl, Asked } from './access.ts';
+import type { Audit } from './audit.ts';
+import type { HttpApp, ServerSocket } from './backend.ts';
 import { type NewestOnly, newestOnly } from './newest-only.ts';
 import type { Stream, StreamClient, StreamSocket } from './route.ts';
 
-/** Spec cantal 7.3: a client that leaves so much unread is closed. */
+/** A client with this much unread data is disconnected. */
 const backlogLimitBytes = 1024 * 1024;
-/** Rules of a query; spec cantal 7.1 bounds a body as well. */
+/** Enough for the rules of a query. Bodies of requests have the same limit. */
 const maxIncomingBytes = 64 * 1024;
-/** A client that does not even answer pings is gone; the library pings in between. */
+/** A client that does not even answer pings for this long is gone. */
 const idleTimeoutS = 32;
 
 interface Client {
   readonly query: URLSearchParams;
   readonly subprotocol: string | null;
   readonly remoteAddress: string;
+  /** The credentials, which may become invalid while the stream is open. */
+  readonly asked: Asked;
+  readonly path: string;
+  readonly principal: string;
   newest: NewestOnly | null;
   own: StreamClient | null;
 }
 
 export interface StreamClients {
   count(): number;
-  /** Says goodbye to all. */
+  /** Closes the streams whose token or session is no longer valid. */
+  check(): void;
+  /** Closes all streams with a closing message. */
   closeAll(): void;
 }
 
 export interface StreamSettings {
   readonly access: AccessControl;
   readonly maxClients: number;
+  /** Learns of refused clients of streams that need more than `read`. */
+  readonly audit: Audit;
   readonly report: (what: string, error: unknown) => void;
 }
 
-/** Serves streams over WebSocket: access `read`, checked before the upgrade. */
-export function serveStreams(app: TemplatedApp, streams: readonly Stream[], settings: StreamSettings): StreamClients {
-  const open = new Set<WebSocket<Client>>();
+/** Serves streams over WebSocket. Their access, by default `read`, is checked before the upgrade. */
+export function serveStreams(app: HttpApp, streams: readonly Stream[], settings: StreamSettings): StreamClients {
+  const open = new Set<ServerSocket<Client>>();
   const textOf = textCache();
 
   for (const stream of streams) {
@@ -41,48 +50,57 @@ export function serveStreams(app: TemplatedApp, streams: readonly Stream[], sett
       maxPayloadLength: maxIncomingBytes,
       maxBackpressure: 2 * backlogLimitBytes,
       idleTimeout: idleTimeoutS,
-      sendPingsAutomatically: true,
 
-      upgrade(res, req, context) {
+      upgrade(res, req, accept) {
         const query = new URLSearchParams(req.getQuery() ?? '');
         const host = req.getHeader('host');
-        const asked = { host, origin: req.getHeader('origin') };
+        const remoteAddress = app.remoteAddress(res);
+        const asked: Asked = {
+          access: stream.access ?? 'read',
+          host,
+          origin: req.getHeader('origin'),
+          changes: true,
+          remoteAddress,
+          authorization: req.getHeader('authorization'),
+          cookie: req.getHeader('cookie'),
+          queryToken: query.get('token'),
+          proof: null,
+          signed: { method: 'GET', target: stream.path, host, body: new Uint8Array() },
+        };
         const refuse = (status: string, error: string): void => {
-          res.cork(() => {
-            res.writeStatus(status).writeHeader('content-type', 'application/json').end(JSON.stringify({ error }));
-          });
+          const body = Buffer.from(JSON.stringify({ error }));
+          res.cork(() => res.writeStatus(status).writeHeader('content-type', 'application/json').end(body));
         };
         const problem = settings.access.originProblem(asked, true);
         if (problem !== null) return refuse('403 Forbidden', problem);
-        const remoteAddress = addressText(new Uint8Array(res.getRemoteAddress()));
-        const decision = settings.access.decide(
-          {
-            ...asked,
-            access: 'read',
-            remoteAddress,
-            authorization: req.getHeader('authorization'),
-            queryToken: query.get('token'),
-            proof: null,
-            signed: { method: 'GET', target: stream.path, host, body: new Uint8Array() },
-          },
-          Date.now(),
-        );
+        const decision = settings.access.decide(asked, Date.now());
+        const path = req.getUrl();
         if (decision.kind === 'refused') {
-          return refuse(decision.status === 401 ? '401 Unauthorized' : '403 Forbidden', decision.error);
+          const { principal, status, error } = decision;
+          if (stream.access !== undefined)
+            settings.audit({
+              principal,
+              address: remoteAddress,
+              method: 'GET',
+              path,
+              status,
+              error,
+              action: null,
+              tookMs: 0,
+            });
+          return refuse(`${status} ${STATUS_CODES[status]}`, error);
         }
         if (open.size >= settings.maxClients) return refuse('503 Service Unavailable', 'too many streams are open');
         const subprotocol = chooseSubprotocol(stream, req.getHeader('sec-websocket-protocol'));
         if (subprotocol === undefined) {
           return refuse('400 Bad Request', `the subprotocols of ${stream.path}: ${stream.subprotocols?.join(', ')}`);
         }
-        // The stream has no business with the secret.
+        // The stream must not see the secret.
         query.delete('token');
-        res.upgrade<Client>(
-          { query, subprotocol, remoteAddress, newest: null, own: null },
-          req.getHeader('sec-websocket-key'),
+        const { principal } = decision;
+        accept(
+          { query, subprotocol, remoteAddress, path, principal, asked, newest: null, own: null },
           subprotocol ?? '',
-          req.getHeader('sec-websocket-extensions'),
-          context,
         );
       },
 
@@ -93,7 +111,7 @@ export function serveStreams(app: TemplatedApp, streams: readonly Stream[], sett
           {
             backlog: () => (open.has(socket) ? socket.getBufferedAmount() : 0),
             send: (text) => {
-              if (open.has(socket)) socket.send(text, false, false);
+              if (open.has(socket)) socket.send(Buffer.from(text), false, false);
             },
             close: () => {
               if (open.has(socket)) socket.close();
@@ -147,30 +165,43 @@ export function serveStreams(app: TemplatedApp, streams: readonly Stream[], sett
 
   return {
     count: () => open.size,
+    check() {
+      const nowMs = Date.now();
+      for (const socket of [...open]) {
+        if (!settings.access.stillGranted(socket.getUserData().asked, nowMs)) {
+          socket.end(1008, 'the token or the session is no longer valid');
+        }
+      }
+    },
     closeAll() {
       for (const socket of [...open]) socket.end(1001, 'the agent stops');
     },
   };
 }
 
-function socketFace(socket: WebSocket<Client>, isOpen: () => boolean): StreamSocket {
-  const { subprotocol, remoteAddress } = socket.getUserData();
+function socketFace(socket: ServerSocket<Client>, isOpen: () => boolean): StreamSocket {
+  const { subprotocol, remoteAddress, path, principal } = socket.getUserData();
   return {
     subprotocol,
     remoteAddress,
+    path,
+    principal,
     backlog: () => (isOpen() ? socket.getBufferedAmount() : 0),
     post(text) {
       if (!isOpen()) return;
-      socket.send(text, false, false);
+      socket.send(Buffer.from(text), false, false);
       if (socket.getBufferedAmount() > backlogLimitBytes) socket.close();
     },
     close(code, reason) {
-      if (isOpen()) socket.end(code, reason);
+      if (isOpen()) socket.end(code, Buffer.from(reason));
     },
   };
 }
 
-/** RFC 6455, 4.2.2: one of those that the client offers, or none; undefined where none fits. */
+/**
+ * RFC 6455, section 4.2.2: one of the subprotocols that the client offers, or null if it offers none; undefined if none
+ * matches.
+ */
 function chooseSubprotocol({ subprotocols = [] }: Stream, offered: string): string | null | undefined {
   const offers = offered.split(',').flatMap((each) => (each.trim() === '' ? [] : [each.trim()]));
   const chosen = subprotocols.find((each) => offers.includes(each));
@@ -178,7 +209,7 @@ function chooseSubprotocol({ subprotocols = [] }: Stream, offered: string): stri
   return offers.length === 0 || subprotocols.length === 0 ? null : undefined;
 }
 
-/** The same message goes to every client of a stream: it is written down once. */
+/** All clients of a stream get the same message, so it is serialised once. */
 function textCache(): (message: unknown) => string | null {
   let last: { readonly message: unknown; readonly text: string } | null = null;
   return (message) => {

@@ -1,33 +1,44 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 
-/** Each may do what those before it may: read; send actions to the scheduler; change what the agent itself does. */
+/** Each role includes the ones before it: read; request actions from the scheduler; change the agent's behaviour. */
 export const tokenRoles = ['view', 'act', 'admin'] as const;
 export type TokenRole = (typeof tokenRoles)[number];
 
-/** What the holder of a token may do. */
+/** What a token allows. */
 export interface Grant {
   readonly role: TokenRole;
-  /** Of `act`: roles of the scheduler whose buttons it may press; null: all, and any other action. */
+  /** For `act`: the roles of the scheduler whose actions are allowed; null: all roles, and all other actions. */
   readonly schedulerRoles: readonly string[] | null;
 }
 
 export interface Token extends Grant {
-  /** Who acts, in logs. */
+  /** Shown in logs as the sender. */
   readonly name: string;
   readonly secret: string;
 }
 
-/** A secret without a name, as all of them were once: may do everything. */
-export const plainToken = (secret: string): Token => ({ name: 'token', role: 'admin', schedulerRoles: null, secret });
+/** A secret without a name allows everything. */
+export function plainToken(secret: string): Token {
+  return { name: 'token', role: 'admin', schedulerRoles: null, secret };
+}
 
-/** Principals that no token may pass itself off as. */
+/** Names of other principals, which no token may use. */
 const reserved: ReadonlySet<string> = new Set(['token', 'loopback', 'anyone', 'cluster']);
 const namePattern = /^[A-Za-z0-9][\w.@-]{0,63}$/;
 const schedulerRolePattern = /^[A-Za-z0-9][\w.-]*$/;
 const lineForm =
   'a line is a SECRET alone, or NAME ROLE SECRET, where ROLE is view, act, act:SCHEDULER-ROLE,SCHEDULER-ROLE or admin';
 
-/** Throws with file and line; never tells a secret. */
+export function isValidSchedulerRole(name: string): boolean {
+  return schedulerRolePattern.test(name);
+}
+
+/** Whether a token may have this name. */
+export function isValidName(name: string): boolean {
+  return namePattern.test(name) && !reserved.has(name);
+}
+
+/** Throws an error with file and line, but without the secret. */
 export function readTokens(text: string, file: string): readonly Token[] {
   const tokens: Token[] = [];
   for (const [index, raw] of text.split('\n').entries()) {
@@ -38,7 +49,7 @@ export function readTokens(text: string, file: string): readonly Token[] {
       typeof token === 'string'
         ? token
         : tokens.some((other) => other.secret === token.secret)
-          ? 'this secret stands in the file already'
+          ? 'this secret is already in the file'
           : null;
     if (problem !== null) throw new Error(`${file}:${index + 1}: ${problem}`);
     tokens.push(token as Token);
@@ -52,7 +63,7 @@ function tokenOf(words: readonly string[]): Token | string {
   if (words.length === 1) return plainToken(name);
   if (words.length !== 3) return lineForm;
   if (!namePattern.test(name)) return 'a NAME has letters, digits, _ . @ - and at most 64 of them';
-  if (reserved.has(name)) return `the name "${name}" means something else in logs: choose another`;
+  if (reserved.has(name)) return `the name "${name}" is reserved: choose another`;
   const [roleName = '', list, ...more] = roleText.split(':');
   const role = tokenRoles.find((each) => each === roleName);
   if (role === undefined || more.length > 0) return `no such ROLE for "${name}": ${lineForm}`;
@@ -64,24 +75,47 @@ function tokenOf(words: readonly string[]): Token | string {
   return { name, role, schedulerRoles, secret };
 }
 
-export interface TokenRing {
-  readonly empty: boolean;
-  find(secret: string): Omit<Token, 'secret'> | null;
+/** A token without its secret. */
+export interface KeptToken extends Grant {
+  readonly name: string;
+  /** SHA-256 of the secret in hex. */
+  readonly digest: string;
 }
 
-/** Keeps no secret, and takes the same time whichever token is given. */
-export function tokenRing(tokens: readonly Token[]): TokenRing {
-  const known = tokens.map(({ secret, ...rest }) => ({ ...rest, digest: digest(secret) }));
+/** A plain text is a secret that allows everything. */
+export function keptToken(token: string | Token): KeptToken {
+  const { secret, ...rest } = typeof token === 'string' ? plainToken(token) : token;
+  return { ...rest, digest: digestOf(secret) };
+}
+
+export function keptTokens(tokens: readonly (string | Token | KeptToken)[]): readonly KeptToken[] {
+  return tokens.map((each) => (typeof each === 'object' && 'digest' in each ? each : keptToken(each)));
+}
+
+export interface TokenRing {
+  readonly empty: boolean;
+  find(digest: string): KeptToken | null;
+  /** Several tokens may have the same name while one replaces the other. */
+  named(name: string): readonly KeptToken[];
+}
+
+/** The comparison takes the same time for all tokens. */
+export function tokenRing(tokens: readonly KeptToken[]): TokenRing {
+  const known = tokens.map((token) => ({ token, bytes: Buffer.from(token.digest) }));
   return {
     empty: known.length === 0,
-    find(secret) {
-      const given = digest(secret);
-      let found: Omit<Token, 'secret'> | null = null;
-      for (const { digest: expected, ...token } of known) if (timingSafeEqual(given, expected)) found = token;
+    find(digest) {
+      const given = Buffer.from(digest);
+      let found: KeptToken | null = null;
+      for (const { token, bytes } of known) {
+        if (bytes.length === given.length && timingSafeEqual(given, bytes)) found = token;
+      }
       return found;
     },
+    named: (name) => tokens.filter((token) => token.name === name),
   };
 }
 
-/** Fixed length for the comparison. */
-const digest = (secret: string): Buffer => createHash('sha256').update(secret).digest();
+export function digestOf(secret: string): string {
+  return createHash('sha256').update(secret).digest('hex');
+}

@@ -1,5 +1,14 @@
-import { existsSync, mkdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmdirSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { DeviceLimit, InstanceLimits } from './desired.ts';
 
 /** Where containers get their cgroups: one folder of v2, or one below each controller of v1 (cgroups(7)). */
@@ -7,13 +16,15 @@ export interface Hierarchy {
   /** Of v1: the controllers that are mounted together. Of v2: those that the kernel offers there. */
   readonly controllers: readonly string[];
   readonly unified: boolean;
-  /** This process's own cgroup in it. */
+  /** This process's own cgroup in it; containers get theirs below. */
   readonly own: string;
+  /** Where the tree is a service of systemd: its cgroup, while `own` is the slice around it. See besideService. */
+  readonly service?: string;
 }
 
 const supervisorLeaf = 'supervisor.scope';
 
-/** The usual list (lithos 2.1) and pids. `name` is the hierarchy that systemd names services by. */
+/** The controllers used by default. `name` is the hierarchy in which systemd manages services. */
 const usualControllers = ['name', 'cpu', 'cpuacct', 'memory', 'blkio', 'pids'];
 /** v1 memory.limit_in_bytes takes any number; this is lithos's word for none. */
 const noMemoryLimit = 2 ** 53;
@@ -44,8 +55,9 @@ export function findHierarchies(mountinfo: string, cgroup: string): readonly Hie
   });
 }
 
-const unescapeMount = (path: string): string =>
-  path.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
+function unescapeMount(path: string): string {
+  return path.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
+}
 
 export interface CgroupsOptions {
   /** Folder below this process's own cgroup. */
@@ -68,6 +80,13 @@ export interface Cgroups {
   create(leaf: string, limits: InstanceLimits): Made;
   /** A folder to show; null where there are none. */
   folderOf(leaf: string): string | null;
+  /**
+   * Takes a knot out of the tree's service, so that it is not ended with it; and its container, which an earlier version
+   * may have left there.
+   */
+  shelter(knotPid: number, leaf: string): void;
+  /** After the last one: nothing of an earlier version keeps systemd from starting the service again. */
+  leaveService(): void;
   /** False while processes are left in it. */
   remove(leaf: string): boolean;
   /** Removes the folder of all; true when it is gone. */
@@ -80,12 +99,20 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
   const all = findHierarchies(
     readFileSync('/proc/self/mountinfo', 'utf8'),
     readFileSync(`/proc/${ofTree ?? 'self'}/cgroup`, 'utf8'),
-  ).map((each) =>
-    // An earlier image of the tree has moved there (see delegate).
-    each.own.endsWith(supervisor) ? { ...each, own: each.own.slice(0, -supervisor.length) } : each,
-  );
+  )
+    .map((each) =>
+      // An earlier image of the tree has moved there (see delegate).
+      each.own.endsWith(supervisor) ? { ...each, own: each.own.slice(0, -supervisor.length) } : each,
+    )
+    .map(besideService)
+    .map(withOffered);
   const wanted = controllers.length === 0 ? usualControllers : controllers;
-  const chosen = chooseHierarchies(all.map(withOffered), wanted);
+  const limiting = chooseHierarchies(all, wanted);
+  // Where systemd looks for what belongs to a service, also where no limit is set there.
+  const naming = all.filter(
+    ({ service, unified, controllers: each }) => service !== undefined && (unified || each.includes('name')),
+  );
+  const chosen = [...limiting, ...naming.filter((each) => !limiting.includes(each))];
   const offered = new Set(chosen.flatMap((hierarchy) => hierarchy.controllers));
   const missing = controllers.filter((each) => each !== 'name' && !offered.has(each));
   if (missing.length > 0) throw new Error(`cgroup-controllers: ${missing.join(', ')}: not available on this host`);
@@ -149,16 +176,111 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
       const shown = usable.find(({ controllers: each }) => each.includes('memory')) ?? usable[0];
       return shown === undefined ? null : folder(shown, leaf);
     },
+    shelter(knotPid, leaf) {
+      const services = usable.flatMap(({ service, ...each }) => (service === undefined ? [] : [{ ...each, service }]));
+      const places = services.map((each) => ({
+        knots: folder(each, supervisorLeaf),
+        before: join(each.service, name, leaf),
+        now: folder(each, leaf),
+      }));
+      try {
+        for (const { knots, before, now } of places) {
+          mkdirSync(knots, { recursive: true });
+          joinCgroup(knots, [`${knotPid}`]);
+          if (existsSync(before)) copyLimits(before, now);
+        }
+        // Not every hierarchy had a place for containers. What forks meanwhile leaves a child for the next round.
+        const members = (): readonly string[] => [...new Set(places.flatMap(({ before }) => processesOf(before)))];
+        for (let left = members(), rounds = 0; left.length > 0 && rounds < mostRounds; left = members(), rounds++) {
+          for (const { now } of places) joinCgroup(now, left);
+        }
+        for (const { before } of places) removed(before);
+      } catch (error) {
+        const { code, path } = error as NodeJS.ErrnoException;
+        warnOnce(`cgroup: ${path}: ${code}: containers end with this service; ${killModeHint}`);
+      }
+    },
+    leaveService() {
+      for (const hierarchy of usable) {
+        if (hierarchy.service === undefined || !existsSync(join(hierarchy.service, name))) continue;
+        if (hierarchy.unified) undelegate({ ...hierarchy, own: hierarchy.service }, name);
+        removed(join(hierarchy.service, name));
+      }
+    },
     remove: (leaf) => usable.map((hierarchy) => removed(folder(hierarchy, leaf))).every((gone) => gone),
     removeAll: () =>
       usable
         .map((hierarchy) => {
-          if (hierarchy.unified) undelegate(hierarchy, name);
+          // What a slice gives its services is systemd's matter.
+          if (hierarchy.unified && hierarchy.service === undefined) undelegate(hierarchy, name);
           return removed(join(hierarchy.own, name));
         })
         .every((gone) => gone),
   };
 }
+
+const killModeHint = 'set KillMode=process in its unit';
+
+/**
+ * systemd ends a service with all that its cgroup holds, and on v2 cannot start it again while that holds cgroups with
+ * limits. So containers of a tree that is a service get a place beside it, in the slice of both.
+ */
+export function besideService(hierarchy: Hierarchy): Hierarchy {
+  if (!hierarchy.own.endsWith('.service')) return hierarchy;
+  const slice = dirname(hierarchy.own);
+  try {
+    // A service of a user manager that is given nothing but its own cgroup.
+    accessSync(slice, constants.W_OK);
+  } catch {
+    return hierarchy;
+  }
+  return { ...hierarchy, own: slice, service: hierarchy.own };
+}
+
+/** In the order in which they can be set: with swap there may not be less memory than without. */
+const limitNames = [
+  ...['memory.max', 'memory.swap.max', 'memory.high', 'memory.oom.group', 'cpu.max', 'cpu.weight', 'pids.max'],
+  ...['io.weight', 'io.max', 'memory.limit_in_bytes', 'memory.memsw.limit_in_bytes', 'memory.soft_limit_in_bytes'],
+  ...['cpu.shares', 'cpu.cfs_period_us', 'cpu.cfs_quota_us', 'blkio.weight', 'blkio.throttle.read_bps_device'],
+  ...['blkio.throttle.write_bps_device', 'blkio.throttle.read_iops_device', 'blkio.throttle.write_iops_device'],
+];
+
+/** Makes a cgroup with the limits of another. */
+function copyLimits(from: string, to: string): void {
+  mkdirSync(to, { recursive: true });
+  for (const file of limitNames) {
+    if (!existsSync(join(from, file))) continue;
+    for (const line of readFileSync(join(from, file), 'utf8').split('\n').filter(Boolean)) {
+      try {
+        writeFileSync(join(to, file), line);
+      } catch {
+        // What is not counted, as swap, has a file and takes no limit.
+      }
+    }
+  }
+}
+
+function processesOf(dir: string): readonly string[] {
+  try {
+    return readFileSync(join(dir, 'cgroup.procs'), 'utf8').split('\n').filter(Boolean);
+  } catch {
+    return [];
+  }
+}
+
+function joinCgroup(dir: string, pids: readonly string[]): void {
+  mkdirSync(dir, { recursive: true });
+  for (const pid of pids) {
+    try {
+      writeFileSync(join(dir, 'cgroup.procs'), pid);
+    } catch (error) {
+      // It has ended.
+      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+    }
+  }
+}
+
+const mostRounds = 100;
 
 /** v2 where it has what limits need, else v1: never both for one controller. */
 export function chooseHierarchies(all: readonly Hierarchy[], wanted: readonly string[]): readonly Hierarchy[] {
@@ -186,7 +308,8 @@ function delegate(hierarchy: Hierarchy, name: string, warnOnce: (text: string) =
   const supervisor = join(hierarchy.own, name, supervisorLeaf);
   mkdirSync(supervisor, { recursive: true });
   try {
-    writeFileSync(join(supervisor, 'cgroup.procs'), `${process.pid}`);
+    // A slice holds no process but in its services.
+    if (hierarchy.service === undefined) writeFileSync(join(supervisor, 'cgroup.procs'), `${process.pid}`);
     for (const dir of [hierarchy.own, join(hierarchy.own, name)]) {
       writeFileSync(join(dir, 'cgroup.subtree_control'), delegated(hierarchy, '+'));
     }
@@ -198,8 +321,11 @@ function delegate(hierarchy: Hierarchy, name: string, warnOnce: (text: string) =
   }
 }
 
-const delegated = ({ controllers }: Hierarchy, sign: '+' | '-'): string =>
-  ['cpu', 'memory', 'pids', 'io'].flatMap((each) => (controllers.includes(each) ? [`${sign}${each}`] : [])).join(' ');
+function delegated({ controllers }: Hierarchy, sign: '+' | '-'): string {
+  return ['cpu', 'memory', 'pids', 'io']
+    .flatMap((each) => (controllers.includes(each) ? [`${sign}${each}`] : []))
+    .join(' ');
+}
 
 /** The way back, so that the folders can go before this process does. */
 function undelegate(hierarchy: Hierarchy, name: string): void {
@@ -293,7 +419,7 @@ function withoutController(held: readonly string[], limits: InstanceLimits): rea
   return [...missing, ...io].map((name) => `controller ${name} is not available`);
 }
 
-/** Shares 2…262144 on weights 1…10000, the straight line of lithos 5.5. */
+/** Converts cpu-shares (2 to 262144) linearly to a weight of cgroup v2 (1 to 10000). */
 export function weightOf(shares: number): number {
   return Math.min(10_000, Math.max(1, Math.round(1 + ((shares - 2) * 9999) / 262_142)));
 }

@@ -1,47 +1,73 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { version } from '../version.ts';
+import { withNotes } from '../base/command-notes.ts';
+import { version } from '../base/version.ts';
 import { type LogLevel, logLevels } from './config/master-config.ts';
 
 const usualMaster = '/etc/lithos/master.yaml';
 const usageError = 2;
 
-const levelOption = (): Option => new Option('--log-level <level>', 'instead of the configs’').choices([...logLevels]);
+function levelOption(): Option {
+  return new Option('--log-level <level>', 'log level, instead of that of the configs').choices([...logLevels]);
+}
 
 /** `lithos …`. Each command loads what it needs when it is run: help does not wait for any of it. */
 export function lithosCommand(): Command {
-  const command = new Command('lithos').description('Production containers of this host').version(version);
+  const command = new Command('lithos')
+    .description('Run and manage the production containers of this host')
+    .version(version, '-V, --version', 'print the version');
   // Words after NAME of `cmd` are the command's own, whatever they look like.
   command.enablePositionalOptions();
   for (const add of [tree, knot, check, cmd, switchTo, ps, clean, crypt, image, mkdev]) add(command);
-  return command;
+  return withNotes(command, {
+    exitStatus: [
+      ['0', 'success'],
+      ['1', 'the command found a problem or could not finish'],
+      ['2', 'wrong options'],
+    ],
+    examples: [
+      ['lithos ps', 'List what runs on this host.'],
+      ['lithos switch shop new-processes.yaml', 'Check a new process config of the sandbox "shop" and apply it.'],
+    ],
+    files: [
+      [usualMaster, 'master config'],
+      ['/etc/lithos/sandboxes/NAME.yaml', 'sandboxes: what their containers may do'],
+      ['/etc/lithos/processes/NAME.yaml', 'processes of each sandbox'],
+      ['/run/lithos/', 'state of the running containers'],
+      ['/var/log/lithos/', 'logs'],
+    ],
+    seeAlso: ['verwalter(1)'],
+  });
 }
 
 function tree(lithos: Command): void {
-  lithos
+  const command = lithos
     .command('tree')
-    .description(
-      'run the supervisor: SIGTERM stops all containers, SIGHUP starts it again in place, SIGUSR1 opens its logs anew, SIGUSR2 leaves the containers running',
-    )
+    .description('run the supervisor of all containers')
     .option('-C, --config <file>', 'master config', usualMaster)
-    .option('--log-stderr', 'log to standard error instead of log-file', false)
+    .option('--log-stderr', 'log to standard error instead of the log file', false)
     .addOption(levelOption())
     .action(async (options: { config: string; logStderr: boolean; logLevel?: LogLevel }) => {
       const { runTree } = await import('./tree.ts');
       // Exit at once: a closed socket may still hold the event loop.
       process.exit(await runTree({ ...options, logLevel: options.logLevel ?? null }));
     });
+  withNotes(command, {
+    text: [
+      'SIGTERM stops the supervisor and all containers. SIGHUP restarts the supervisor in place, SIGUSR1 reopens the log files, and SIGUSR2 stops the supervisor but leaves the containers running.',
+    ],
+  });
 }
 
 function knot(lithos: Command): void {
   lithos
     .command('knot')
-    .description('run one container in the foreground, as the tree would have it run (for finding out what is wrong)')
+    .description('run one container in the foreground, as the supervisor would run it; for debugging')
     .requiredOption('--name <name>', 'SANDBOX/PROCESS.N, or SANDBOX/cmd.NAME.PID')
     .option('--master <file>', 'master config', usualMaster)
-    .requiredOption('--config <json>', 'the instance, as instance.json in its state folder says it')
-    .option('--log-stderr', 'log to standard error instead of the sandbox’s log', false)
+    .requiredOption('--config <json>', 'the instance as JSON, as in instance.json of its state folder')
+    .option('--log-stderr', 'log to standard error instead of the log of the sandbox', false)
     .addOption(levelOption())
-    .argument('[args...]', 'added to the arguments of a Command')
+    .argument('[args...]', 'appended to the arguments of a Command')
     .action(
       async (
         args: string[],
@@ -57,16 +83,19 @@ function check(lithos: Command): void {
   lithos
     .command('check')
     .description(
-      'check all configs of this host, or one process config before it is put in place; exit 1 if any is wrong',
+      'check all configs of this host, or a process config before it is installed; exit status 1 if any is invalid',
     )
     .option('-C, --config <file>', 'master config', usualMaster)
-    .option('--alternate-config <file>', 'look at FILE as if it were the process config of --sandbox')
-    .option('--sandbox <name>', 'the sandbox of --alternate-config')
+    .option('--alternate-config <file>', 'check FILE as the process config of --sandbox')
+    .option('--sandbox <name>', 'sandbox of --alternate-config')
     .addOption(new Option('--sandbox-name <name>').hideHelp())
     .addOption(new Option('-T, --tree <name>').hideHelp())
     .addOption(new Option('--subtree-name <name>').hideHelp())
-    .option('--check-container <file...>', 'only these container configs; neither master nor image is needed')
-    .option('-v, --verbose', 'say what was looked at', false)
+    .option(
+      '--check-container <file...>',
+      'check only these container configs; needs neither a master config nor images',
+    )
+    .option('-v, --verbose', 'print what was checked', false)
     .action(async (options: CheckOptions) => {
       process.exitCode = await runCheck(options);
     });
@@ -75,12 +104,14 @@ function check(lithos: Command): void {
 function cmd(lithos: Command): void {
   lithos
     .command('cmd')
-    .description('run a process of kind Command in the foreground; its exit code, 128 + N where signal N ended it')
+    .description(
+      'run a process of kind Command in the foreground; the exit status is that of the process, or 128 + N if signal N ended it',
+    )
     .argument('<SANDBOX>')
     .argument('<NAME>')
-    .argument('[args...]', 'added to the arguments of its container config')
+    .argument('[args...]', 'appended to the arguments of the container config')
     .option('--master <file>', 'master config', usualMaster)
-    .option('--log-stderr', 'log to standard error instead of the sandbox’s log', false)
+    .option('--log-stderr', 'log to standard error instead of the log of the sandbox', false)
     .addOption(levelOption())
     .passThroughOptions()
     .action(
@@ -100,12 +131,12 @@ function cmd(lithos: Command): void {
 function switchTo(lithos: Command): void {
   lithos
     .command('switch')
-    .description('check NEWFILE, put it in the place of a sandbox’s process config, and have the tree look')
+    .description('check NEWFILE, install it as the process config of a sandbox, and let the supervisor apply it')
     .argument('<SANDBOX>')
     .argument('<NEWFILE>')
     .option('--master <file>', 'master config', usualMaster)
-    .option('--plan', 'only say which instances would be started, stopped or replaced', false)
-    .option('-v, --verbose', 'name every instance that changes', false)
+    .option('--plan', 'only print which instances would be started, stopped or replaced', false)
+    .option('-v, --verbose', 'print the name of every instance that changes', false)
     .action(async (sandbox: string, file: string, options: { master: string; plan: boolean; verbose: boolean }) => {
       const { switchConfig } = await import('./switch.ts');
       process.exitCode = await switchConfig({ sandbox, file, ...options });
@@ -115,13 +146,13 @@ function switchTo(lithos: Command): void {
 function ps(lithos: Command): void {
   lithos
     .command('ps')
-    .description('what runs: sandboxes, processes, instances')
-    .option('-C, --config <file>', 'only the tree with this master config')
-    .option('--json', 'one JSON document', false)
-    .option('--status', 'what the tree itself says, as one JSON document', false)
-    .option('--monitor', 'a table, drawn anew every second', false)
-    .addOption(new Option('--no-color', 'no colours').conflicts('forceColor'))
-    .option('--force-color', 'colours wherever it goes', false)
+    .description('list the running sandboxes, processes and instances')
+    .option('-C, --config <file>', 'list only the containers of this master config')
+    .option('--json', 'print one JSON document', false)
+    .option('--status', 'print the status of the supervisor as JSON', false)
+    .option('--monitor', 'print a table that is updated every second', false)
+    .addOption(new Option('--no-color', 'do not use colours').conflicts('forceColor'))
+    .option('--force-color', 'use colours even if the output is no terminal', false)
     .action(
       async (options: {
         config?: string;
@@ -139,27 +170,32 @@ function ps(lithos: Command): void {
     );
 }
 
-const count = (text: string): number => {
+function count(text: string): number {
   if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('expected a whole number');
   return Number(text);
-};
+}
 
 function clean(lithos: Command): void {
   lithos
     .command('clean')
     .description(
-      'list or delete images that no config uses any more; exit 1: what is used is unclear, 2: cannot delete',
+      'list or delete images that no config uses; exit status 1 if the used images cannot be determined, 2 if an image cannot be deleted',
     )
     .option('-C, --config <file>', 'master config', usualMaster)
     .addOption(new Option('--used', 'list the images in use (default)').conflicts(['unused', 'deleteUnused']))
-    .addOption(new Option('--unused', 'list the others').conflicts('deleteUnused'))
-    .option('--delete-unused', 'delete the others')
-    .option('--keep-recent <duration>', 'keep images that are younger, as 7d, 12h, 30m', '0s')
-    .option('-D, --history-days <n>', 'what was configured in these days counts as used', count)
-    .option('--versions-min, --vmin <n>', 'so many versions of a process are used, however old', count, 0)
-    .option('--versions-max, --vmax <n>', 'no more versions of a process are used', count, 1000)
-    .option('--clean-logs', 'delete rolled config logs that are older than --history-days', false)
-    .option('-v, --verbose', 'say why', false)
+    .addOption(new Option('--unused', 'list the unused images').conflicts('deleteUnused'))
+    .option('--delete-unused', 'delete the unused images')
+    .option('--keep-recent <duration>', 'keep images younger than this, such as 7d, 12h or 30m', '0s')
+    .option('-D, --history-days <n>', 'images configured during the last N days count as used', count)
+    .option(
+      '--versions-min, --vmin <n>',
+      'at least this many versions of a process count as used, regardless of their age',
+      count,
+      0,
+    )
+    .option('--versions-max, --vmax <n>', 'at most this many versions of a process count as used', count, 1000)
+    .option('--clean-logs', 'delete rotated config logs older than --history-days', false)
+    .option('-v, --verbose', 'print the reason for each image', false)
     .action(async (options: CleanOptions) => {
       const module = await import('./clean/clean.ts');
       const { parseDuration } = await import('../config/duration.ts');
@@ -195,26 +231,32 @@ interface CleanOptions {
 }
 
 function crypt(lithos: Command): void {
-  const group = lithos.command('crypt').description('seal secrets for a sandbox, open them, tell whose they are');
-  const data = ['-d, --data <text>', 'the text; - reads standard input, where no other user’s ps shows it'] as const;
+  const group = lithos.command('crypt').description('encrypt secrets for a sandbox, decrypt them, find their key');
+  const data = [
+    '-d, --data <text>',
+    'the text; - reads it from standard input, which hides it from the process list',
+  ] as const;
   group
     .command('encrypt')
-    .requiredOption('-k, --key <key>', 'public key: a file of ssh-keygen -t ed25519, or its line')
+    .description('encrypt a text with a public key')
+    .requiredOption('-k, --key <key>', 'public key of ssh-keygen -t ed25519: the file or its content')
     .requiredOption(...data)
-    .option('-n, --namespace <name>', 'of secrets-namespaces', '')
+    .option('-n, --namespace <name>', 'namespace, as in secrets-namespaces of the sandbox', '')
     .action(async (options: { key: string; data: string; namespace: string }) => {
       process.exitCode = await (await import('./crypt.ts')).cryptEncrypt(options);
     });
   group
     .command('decrypt')
-    .requiredOption('-i, --identity <file>', 'private key')
+    .description('decrypt a text with a private key')
+    .requiredOption('-i, --identity <file>', 'file of the private key')
     .requiredOption(...data)
     .action(async ({ identity, data: text }: { identity: string; data: string }) => {
       process.exitCode = await (await import('./crypt.ts')).cryptDecrypt({ key: identity, data: text });
     });
   group
     .command('check-key')
-    .requiredOption('-k, --key <key>', 'public key: a file or its line')
+    .description('check whether a text is encrypted for a public key')
+    .requiredOption('-k, --key <key>', 'public key: the file or its content')
     .requiredOption(...data)
     .action(async (options: { key: string; data: string }) => {
       process.exitCode = await (await import('./crypt.ts')).cryptCheckKey(options);
@@ -224,7 +266,7 @@ function crypt(lithos: Command): void {
 function mkdev(lithos: Command): void {
   lithos
     .command('mkdev')
-    .description('fill DIR with the device files that a devfs-dir needs')
+    .description('create the device files of a devfs-dir in DIR')
     .argument('<DIR>')
     .action(async (dir: string) => {
       process.exitCode = await (await import('./mkdev.ts')).mkdev(dir);
@@ -264,15 +306,17 @@ async function runCheck(options: CheckOptions): Promise<number> {
 }
 
 function image(lithos: Command): void {
-  const group = lithos.command('image').description('images of containers');
+  const group = lithos.command('image').description('manage container images');
   group
     .command('import')
-    .description('unpack an OCI layout or a docker-save archive into an image dir, under its digest; prints the name')
+    .description(
+      'unpack an OCI layout or an archive of docker save into an image folder, named by its digest, and print that name',
+    )
     .argument('<FILE|DIR>')
     .option('-C, --config <file>', 'master config, for --sandbox', usualMaster)
-    .option('--sandbox <name>', 'into the image-dir of this sandbox')
-    .option('--image-dir <dir>', 'into this folder')
-    .option('--max-bytes <n>', 'refuse what would unpack to more', '20Gi')
+    .option('--sandbox <name>', 'unpack into the image-dir of this sandbox')
+    .option('--image-dir <dir>', 'unpack into this folder')
+    .option('--max-bytes <n>', 'maximum unpacked size', '20Gi')
     .action(
       async (source: string, options: { config: string; sandbox?: string; imageDir?: string; maxBytes: string }) => {
         const { importImage } = await import('./image.ts');

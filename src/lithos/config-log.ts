@@ -2,7 +2,7 @@ import { appendFileSync, readdirSync, renameSync, rmSync, statSync } from 'node:
 import { join } from 'node:path';
 import type { DesiredInstance } from './desired.ts';
 
-/** lithos 4.1.7. */
+/** A file of this size is renamed, and a new one is started. */
 const rollBytes = 10_485_760;
 const keptFiles = 100;
 

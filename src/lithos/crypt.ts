@@ -3,9 +3,10 @@ import { text } from 'node:stream/consumers';
 import { parsePublicKey, readPrivateKeys } from './secrets/openssh-key.ts';
 import { decrypt, keyHashOf, parseWire, sealSecret } from './secrets/secret.ts';
 
-/** lithos 3, lithos_crypt. `-d -` takes the data from standard input, where no other user's `ps` shows it. */
-const dataOf = async (data: string): Promise<string> =>
-  data === '-' ? (await text(process.stdin)).replace(/\r?\n$/, '') : data;
+/** `-d -` reads the data from standard input, so that other users cannot see it with `ps`. */
+async function dataOf(data: string): Promise<string> {
+  return data === '-' ? (await text(process.stdin)).replace(/\r?\n$/, '') : data;
+}
 
 /** A file, or the line itself. */
 function publicLineOf(key: string): { readonly line: string } | { readonly problem: string } {

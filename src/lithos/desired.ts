@@ -39,6 +39,7 @@ export interface SecretEnvironment {
  * What the host has to hold before a start, made by `prepareInstance`. Ids are the host's, paths absolute.
  *
  * - `file`: written anew, `copyFrom` (where there is one) and then `append`.
+ * - `mount-point`: an empty file of the image, made if it is absent.
  * - `folder`: made if it is absent, with what leads to it below `base`; `fresh`: emptied first.
  * - `beneath`: from `base` to `path` there is no symbolic link, which a container could have planted.
  */
@@ -50,6 +51,7 @@ export type Preparation =
       readonly append: string;
       readonly mode: number;
     }
+  | { readonly kind: 'mount-point'; readonly path: string }
   | {
       readonly kind: 'folder';
       readonly base: string;
@@ -68,7 +70,7 @@ export interface DesiredInstance {
   readonly sandbox: string;
   readonly process: string;
   readonly instance: number;
-  /** Byte-stable (lithos 2.3): its equality says that a running container is the wanted one. */
+  /** Stable text: a running container is up to date if this is equal. */
   readonly instanceJson: string;
   /** The knot's plan, except `state-dir` and `cgroup`, which the tree adds. */
   readonly planWords: readonly string[];
@@ -95,13 +97,18 @@ export interface DesiredInstance {
   readonly cgroupLeaf: string;
 }
 
+/** Of these the configs say nothing that can be followed: they stay as they were. */
+export interface Refusal {
+  readonly sandbox: string;
+  /** Null: all processes of the sandbox. */
+  readonly process: string | null;
+}
+
 /** What the files ask for at one moment. */
 export interface DesiredState {
   readonly instances: readonly DesiredInstance[];
   readonly problems: readonly ConfigProblem[];
-  /**
-   * Something of these could not be read or is refused. Instances of them that are listed above are wanted all the same;
-   * those that are not listed go on in their last good state.
-   */
+  /** Sandboxes with any problem, for people. */
   readonly brokenSandboxes: readonly string[];
+  readonly refusals: readonly Refusal[];
 }

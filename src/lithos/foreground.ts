@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseShallowJson } from '../base/shallow-json.ts';
 import { readConfig } from '../config/load.ts';
 import { formatProblem } from '../config/problem.ts';
 import { type Cgroups, openCgroups } from './cgroups.ts';
@@ -33,7 +34,7 @@ export interface CommandOptions extends LogOptions {
 export interface KnotOptions extends LogOptions {
   /** `SANDBOX/PROCESS.N`, or `SANDBOX/cmd.NAME.PID`. */
   readonly name: string;
-  /** Instance JSON (lithos 2.3). */
+  /** The configuration of the instance as JSON. */
   readonly config: string;
   readonly arguments: readonly string[];
 }
@@ -47,7 +48,7 @@ function fail(who: string, messages: readonly string[], code = failed): number {
   return code;
 }
 
-/** lithos 3, lithos_cmd: one run of a Command, with its exit code; 128 + N where signal N ended it. */
+/** Runs a Command once and returns its exit code, or 128 + N if signal N ended it. */
 export async function runCommand(options: CommandOptions): Promise<number> {
   const { sandbox, name } = options;
   for (const each of [sandbox, name]) {
@@ -71,7 +72,12 @@ export async function runCommand(options: CommandOptions): Promise<number> {
     return fail('cmd', [formatProblem(processes.problemAt(`${name}.kind`, 'a Daemon; expected a Command'))]);
   }
   const planned = planProcess({
-    ...{ master, starter: ownStarter(), sandboxName: sandbox, sandbox: box, processes, processName: name },
+    master,
+    starter: ownStarter(),
+    sandboxName: sandbox,
+    sandbox: box,
+    processes,
+    processName: name,
     process: process_,
     command: { pid: process.pid, arguments: options.arguments },
   });
@@ -81,7 +87,7 @@ export async function runCommand(options: CommandOptions): Promise<number> {
   return runKnot('cmd', master, instance, options, ['foreground', 'output-copy']);
 }
 
-/** lithos 3, lithos_knot: what the tree has its knots do, by hand. Exit code: that of a knot (lithos 3). */
+/** Starts a knot by hand in the same way as the tree does. Returns the exit code of the knot. */
 export async function runOneKnot(options: KnotOptions): Promise<number> {
   const match = /^(?<sandbox>[\w-]+)\/(?:cmd\.(?<command>[\w-]+)\.(?<pid>\d+)|(?<daemon>[\w-]+)\.(?<index>\d+))$/.exec(
     options.name,
@@ -99,7 +105,12 @@ export async function runOneKnot(options: KnotOptions): Promise<number> {
   const read = readInstanceJson(processName, options.config);
   if ('problems' in read) return fail('knot', read.problems);
   const planned = planProcess({
-    ...{ master, starter: ownStarter(), sandboxName: sandbox, sandbox: box, processes: read.processes, processName },
+    master,
+    starter: ownStarter(),
+    sandboxName: sandbox,
+    sandbox: box,
+    processes: read.processes,
+    processName,
     process: read.process,
     firstIndex: Number(index ?? 0),
     ...(command === undefined ? {} : { command: { pid: Number(pid), arguments: options.arguments } }),
@@ -114,7 +125,7 @@ export async function runOneKnot(options: KnotOptions): Promise<number> {
 function readInstanceJson(name: string, text: string) {
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseShallowJson(text);
   } catch (error) {
     return { problems: [`--config: no JSON: ${(error as Error).message}`] };
   }
@@ -143,7 +154,11 @@ async function runKnot(
     for (const folder of [master.stateDir, master.logDir, master.stdioLogDir]) mkdirSync(folder, { recursive: true });
     cgroups = cgroupsOf(master, who);
     const place = {
-      ...{ stateDir: master.stateDir, cgroups, listeners: listeners(), limitsRequired: master.limitsRequired },
+      stateDir: master.stateDir,
+      cgroups,
+      listeners: listeners(),
+      limitsRequired: master.limitsRequired,
+      logs: master,
     };
     const ready = readyInstance(place, withLog(instance, logStderr, logLevel), words);
     if ('message' in ready) return fail(who, [ready.message]);

@@ -1,5 +1,8 @@
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
+import { replaceFile } from '../base/replace-file.ts';
+import { parseShallowJson } from '../base/shallow-json.ts';
 import { parseEnd } from './status.ts';
+import { parseFailing } from './supervise/failing.ts';
 import { type Counts, noCounts, type Remembered, type State } from './supervise/state.ts';
 
 /** What a tree remembers over its own restarts: how often things were started, and how they ended. */
@@ -16,7 +19,8 @@ const version = 1;
 
 export function encodeJournal(state: State, treeStarts: number): string {
   const instances = [...state.instances.values()].map(
-    ({ name, restarts, lastStartMs, gapMs, lastEnd }) => [name, { restarts, lastStartMs, gapMs, lastEnd }] as const,
+    ({ name, restarts, lastStartMs, gapMs, lastEnd, failing }) =>
+      [name, { restarts, lastStartMs, gapMs, lastEnd, failing }] as const,
   );
   return `${JSON.stringify({
     version,
@@ -30,7 +34,7 @@ export function encodeJournal(state: State, treeStarts: number): string {
 export function parseJournal(text: string): Journal | null {
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseShallowJson(text);
   } catch {
     return null;
   }
@@ -49,25 +53,35 @@ export function parseJournal(text: string): Journal | null {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const isRecord = (value: unknown): value is Fields => typeof value === 'object' && value !== null;
-const natural = (value: unknown): number => (Number.isSafeInteger(value) && Number(value) >= 0 ? Number(value) : 0);
-const naturalOrNull = (value: unknown): number | null =>
-  value === null || value === undefined ? null : natural(value);
+function isRecord(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null;
+}
+function natural(value: unknown): number {
+  return Number.isSafeInteger(value) && Number(value) >= 0 ? Number(value) : 0;
+}
+function naturalOrNull(value: unknown): number | null {
+  return value === null || value === undefined ? null : natural(value);
+}
 
-const countsOf = (fields: Fields): Counts => ({
-  ...noCounts,
-  started: natural(fields.started),
-  deaths: natural(fields.deaths),
-  failures: natural(fields.failures),
-  oomKills: natural(fields.oomKills),
-});
+function countsOf(fields: Fields): Counts {
+  return {
+    ...noCounts,
+    started: natural(fields.started),
+    deaths: natural(fields.deaths),
+    failures: natural(fields.failures),
+    oomKills: natural(fields.oomKills),
+  };
+}
 
-const rememberedOf = (fields: Fields): Remembered => ({
-  restarts: natural(fields.restarts),
-  lastStartMs: naturalOrNull(fields.lastStartMs),
-  gapMs: naturalOrNull(fields.gapMs),
-  lastEnd: parseEnd(fields.lastEnd),
-});
+function rememberedOf(fields: Fields): Remembered {
+  return {
+    restarts: natural(fields.restarts),
+    lastStartMs: naturalOrNull(fields.lastStartMs),
+    gapMs: naturalOrNull(fields.gapMs),
+    lastEnd: parseEnd(fields.lastEnd),
+    failing: parseFailing(fields.failing),
+  };
+}
 
 export function readJournal(path: string): Journal {
   try {
@@ -79,6 +93,5 @@ export function readJournal(path: string): Journal {
 
 /** Whole or not at all. */
 export function writeJournal(path: string, text: string): void {
-  writeFileSync(`${path}.new`, text, { mode: 0o644 });
-  renameSync(`${path}.new`, path);
+  replaceFile(path, text, { mode: 0o644, temporary: `${path}.new`, durable: false });
 }

@@ -1,4 +1,5 @@
 import { getSystemErrorMap } from 'node:util';
+import { parseShallowJson } from '../base/shallow-json.ts';
 import type { StartFailure } from './status.ts';
 
 /** What a knot writes into its state dir (native/knot/status.hpp). */
@@ -28,7 +29,7 @@ const numbers = ['knotPid', 'knotStartTime', 'pid', 'startTime', 'startedAtMs', 
 export function parseKnotStatus(text: string): KnotStatus | null {
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseShallowJson(text);
   } catch {
     return null;
   }
@@ -56,8 +57,9 @@ export function parseKnotStatus(text: string): KnotStatus | null {
   };
 }
 
-const integerOrNull = (value: unknown): number | null =>
-  typeof value === 'number' && Number.isSafeInteger(value) ? value : null;
+function integerOrNull(value: unknown): number | null {
+  return typeof value === 'number' && Number.isSafeInteger(value) ? value : null;
+}
 
 function parseFailure(value: unknown): StartFailure | null {
   if (typeof value !== 'object' || value === null) return null;

@@ -1,8 +1,7 @@
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync } from 'node:fs';
-import { join } from 'node:path';
 import { containerAddon, isFailure, type ListeningSocket } from '../native/container.ts';
-import { packageRoot } from '../native/load.ts';
+import { nativeFile } from '../native/load.ts';
 
 /** A knot that can be signalled and waited for. Started here or found: the tree treats both alike. */
 export interface Knot {
@@ -22,7 +21,9 @@ const signalNumbers = { SIGTERM: 15, SIGKILL: 9, SIGUSR1: 10 } as const;
 /** exit code of a knot that found another one in its state dir (native/knot/supervise.hpp). */
 export const alreadyRunning = 75;
 
-export const knotProgram = (): string => join(packageRoot(), 'build', 'knot', 'knot');
+export function knotProgram(): string {
+  return nativeFile('knot');
+}
 
 export function knotMissing(): string | null {
   return existsSync(knotProgram()) ? null : `${knotProgram()} is missing: npm run build makes it`;

@@ -3,7 +3,7 @@ import { containerAddon, isFailure, type ListeningSocket } from '../native/conta
 import type { TreeSocket } from './plan.ts';
 
 /**
- * The listening sockets that a tree keeps for its containers (lithos 4.7), by address. They stay open while anybody wants
+ * The listening sockets that a tree keeps for its containers, by address. They stay open while anybody wants
  * them, so that no connection is refused while a program is started again; connections wait in the backlog meanwhile.
  */
 export interface Listeners {

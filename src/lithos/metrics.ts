@@ -2,7 +2,7 @@ import { closeSync, openSync, renameSync, rmSync, writeFileSync, writeSync } fro
 import { endianness } from 'node:os';
 import type { Counts, State } from './supervise/state.ts';
 
-/** One number of the tree: lithos 6. */
+/** A metric of the tree. */
 export interface Metric {
   readonly kind: 'counter' | 'level';
   readonly labels: Readonly<Record<string, string>>;
@@ -78,7 +78,7 @@ export interface MetricsFile {
   remove(): void;
 }
 
-/** The file pair PATH.meta, PATH.values that cantal reads (cantal 3): a new pair where the set of metrics changes. */
+/** The files PATH.meta and PATH.values, which cantal reads. A changed set of metrics creates new files. */
 export function metricsFile(path: string): MetricsFile {
   let description = '';
   let fd: number | null = null;

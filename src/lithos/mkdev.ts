@@ -7,7 +7,7 @@ type Entry =
   | { readonly kind: 'folder'; readonly name: string }
   | { readonly kind: 'link'; readonly name: string; readonly target: string };
 
-/** lithos 3, lithos_mkdev; numbers: the kernel's admin-guide/devices.txt. */
+/** The entries that `lithos mkdev` creates. Device numbers are from the kernel's admin-guide/devices.txt. */
 const entries: readonly Entry[] = [
   { kind: 'device', name: 'null', major: 1, minor: 3 },
   { kind: 'device', name: 'zero', major: 1, minor: 5 },
@@ -53,7 +53,9 @@ export async function mkdev(dir: string): Promise<number> {
   }
 }
 
-const say = (text: string): boolean => process.stderr.write(`lithos mkdev: ${text}\n`);
+function say(text: string): boolean {
+  return process.stderr.write(`lithos mkdev: ${text}\n`);
+}
 
 function stateOf(path: string, entry: Entry): 'missing' | 'right' | { readonly wrong: string } {
   const stats = lstatSync(path, { throwIfNoEntry: false });
@@ -89,7 +91,9 @@ export function deviceNumbers(rdev: number): { readonly major: number; readonly 
   return { major: (rdev >>> 8) & 0xfff, minor: (rdev & 0xff) | ((rdev >>> 12) & 0xfff00) };
 }
 
-const octal = (mode: number): string => `0${mode.toString(8)}`;
+function octal(mode: number): string {
+  return `0${mode.toString(8)}`;
+}
 
 function make(path: string, entry: Entry): string | null {
   switch (entry.kind) {

@@ -1,4 +1,5 @@
 import type { IdMapping, Mount } from '../native/container.ts';
+import { type BridgeWords, type ListeningWords, specWords } from '../native/spec-words.ts';
 import type { LogLevel } from './config/master-config.ts';
 
 /** Where the program's stdout and stderr go. */
@@ -14,38 +15,17 @@ export interface OutputPlan {
 }
 
 /** A listening TCP socket that the tree opens and keeps; the knot gets it at its start. */
-export interface TreeSocket {
-  readonly host: string;
-  readonly port: number;
-  /** Its number in the program. */
-  readonly fd: number;
-  readonly backlog: number;
-  readonly reuseAddr: boolean;
-  readonly reusePort: boolean;
-  readonly nonBlock: boolean;
-}
+export type TreeSocket = ListeningWords;
 
 /** A network of the container's own. */
 export interface NetworkPlan {
   /** Null: only `lo`. */
-  readonly bridge: {
-    readonly bridge: string;
-    readonly outer: string;
-    readonly inner: string;
-    readonly address: string;
-    readonly prefix: number;
-    /** Null: no default route. */
-    readonly gateway: string | null;
-    readonly isolated: boolean;
-  } | null;
+  readonly bridge: BridgeWords | null;
   /** Run on the host's files and as the host's root, but in the container's network; empty: nothing. */
   readonly afterSetup: readonly string[];
 }
 
-/**
- * What a knot is told, without `state-dir` and `cgroup`, which the tree adds. The words are those of
- * native/knot/plan.cc.
- */
+/** What a knot is told, without `state-dir` and `cgroup`, which the tree adds; native/knot/plan.cc reads it. */
 export interface KnotPlan {
   /** `SANDBOX/PROCESS.N`. */
   readonly name: string;
@@ -86,7 +66,6 @@ export interface KnotPlan {
   readonly argv: readonly string[];
 }
 
-const namespaces = ['mount', 'pid', 'ipc', 'uts', 'cgroup'] as const;
 const firstPassedFd = 3;
 
 /** The plan as words; joined by NUL they are the plan file. No word may hold a NUL: the config readers see to it. */
@@ -104,66 +83,36 @@ export function encodePlan(plan: KnotPlan): readonly string[] {
       : ['output-most-bytes', `${output.mostBytes}`, 'output-files', `${output.files}`]),
     ...(plan.interactive ? ['interactive'] : []),
     ...(restartInPlaceMs === null ? [] : ['restart-in-place-ms', `${restartInPlaceMs}`]),
-    ...['root', plan.root],
-    ...(plan.idMappedRoot ? ['idmapped-root'] : []),
-    ...['hostname', plan.hostname],
-    ...['cwd', plan.cwd],
-    ...['uid', `${plan.uid}`],
-    ...['gid', `${plan.gid}`],
-    ...mapWords('uid-map', plan.uidMap),
-    ...mapWords('gid-map', plan.gidMap),
-    ...(plan.uidMap.length > 0 ? ['unshare', 'user'] : []),
-    ...namespaces.flatMap((name) => ['unshare', name]),
-    ...(network === null ? [] : ['unshare', 'net', ...networkWords(network)]),
-    ...plan.treeSockets.flatMap(({ fd }, index) => ['pass-fd', `${firstPassedFd + index}`, `${fd}`]),
-    ...plan.ownSockets.flatMap(socketWords),
-    ...plan.mounts.flatMap(mountWords),
-    ...['rlimit', 'nofile', `${plan.openFiles}`],
-    ...plan.capabilities.flatMap((name) => ['keep-capability', name]),
-    ...['seccomp', plan.seccomp],
-    ...plan.seccompAllow.flatMap((name) => ['seccomp-allow', name]),
-    'no-new-privileges',
-    ...plan.env.flatMap(([name, value]) => ['env', `${name}=${value}`]),
-    ...plan.argv.flatMap((word) => ['argv', word]),
+    ...specWords({
+      root: plan.root,
+      idMappedRoot: plan.idMappedRoot,
+      hostname: plan.hostname,
+      cwd: plan.cwd,
+      uid: plan.uid,
+      gid: plan.gid,
+      uidMap: plan.uidMap,
+      gidMap: plan.gidMap,
+      namespaces: {
+        user: plan.uidMap.length > 0,
+        mount: true,
+        pid: true,
+        ipc: true,
+        uts: true,
+        cgroup: true,
+        net: network !== null,
+      },
+      bridge: network?.bridge ?? null,
+      afterSetup: network?.afterSetup ?? [],
+      passedFds: plan.treeSockets.map(({ fd }, index) => ({ from: firstPassedFd + index, to: fd })),
+      listen: plan.ownSockets,
+      mounts: plan.mounts,
+      rlimits: { nofile: plan.openFiles },
+      keepCapabilities: plan.capabilities,
+      seccomp: plan.seccomp,
+      seccompAllow: plan.seccompAllow,
+      noNewPrivileges: true,
+      env: plan.env,
+      argv: plan.argv,
+    }),
   ];
-}
-
-const mapWords = (key: string, rows: readonly IdMapping[]): string[] =>
-  rows.flatMap(({ inside, outside, count }) => [key, `${inside}`, `${outside}`, `${count}`]);
-
-function networkWords({ bridge, afterSetup }: NetworkPlan): readonly string[] {
-  const words = afterSetup.flatMap((word) => ['after-setup', word]);
-  if (bridge === null) return words;
-  const { bridge: name, outer, inner, address, prefix, gateway, isolated } = bridge;
-  return ['network', name, outer, inner, address, `${prefix}`, gateway ?? '', isolated ? 'isolated' : 'open', ...words];
-}
-
-const socketWords = ({ host, port, fd, backlog, reuseAddr, reusePort, nonBlock }: TreeSocket): readonly string[] => [
-  ...['listen', host, `${port}`, `${fd}`, `${backlog}`],
-  reuseAddr ? 'reuse-addr' : 'no-reuse-addr',
-  reusePort ? 'reuse-port' : 'no-reuse-port',
-  nonBlock ? 'non-block' : 'block',
-];
-
-function mountWords(mount: Mount): readonly string[] {
-  switch (mount.kind) {
-    case 'bind': {
-      const access = mount.readonly ? 'ro' : 'rw';
-      return [
-        ...['bind', mount.source, mount.target, access, mount.exec ? 'exec' : 'noexec'],
-        ...(mount.base === undefined ? [] : ['beneath', mount.base]),
-        ...(mount.devices === true ? ['devices'] : []),
-        ...(mount.idMapped === true ? ['idmapped'] : []),
-      ];
-    }
-    case 'tmpfs':
-      return ['tmpfs', mount.target, `${mount.sizeBytes}`, mount.mode.toString(8)];
-    case 'proc':
-    case 'dev':
-    case 'pts':
-    case 'sys':
-      return [mount.kind, mount.target];
-    default:
-      return mount satisfies never;
-  }
 }

@@ -1,7 +1,9 @@
-import { chmodSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { containerAddon, isFailure } from '../native/container.ts';
 import { symlinkBetween } from './config/mounts.ts';
 import type { DesiredInstance, Preparation } from './desired.ts';
+import { contentOf } from './follow-files.ts';
 
 /**
  * Makes what an instance needs on the host, before each start and after its state dir was made: copies of hosts and
@@ -23,17 +25,19 @@ export function prepareInstance({ preparations }: Pick<DesiredInstance, 'prepara
 function prepare(preparation: Preparation): string | null {
   switch (preparation.kind) {
     case 'file': {
-      const { path, copyFrom, append, mode } = preparation;
-      const copied = copyFrom === null ? '' : readFileSync(copyFrom, 'utf8');
-      const between = copied === '' || copied.endsWith('\n') ? '' : '\n';
+      const { path, mode } = preparation;
       // A running neighbour may have the old file mounted: it keeps that one whole.
       const next = `${path}.new`;
       rmSync(next, { force: true });
-      writeFileSync(next, copied + between + append, { flag: 'wx' });
+      writeFileSync(next, contentOf(preparation), { flag: 'wx' });
       chmodSync(next, mode);
       renameSync(next, path);
       return null;
     }
+    case 'mount-point':
+      mkdirSync(dirname(preparation.path), { recursive: true });
+      writeFileSync(preparation.path, '', { flag: 'a', mode: 0o644 });
+      return null;
     case 'folder': {
       const { base, path, mode, uid, gid, fresh } = preparation;
       if (fresh) rmSync(path, { recursive: true, force: true });

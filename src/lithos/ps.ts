@@ -14,7 +14,7 @@ import { type Answer, treesText } from './ps/tree-text.ts';
 export interface PsOptions {
   /** Only the tree with this master config; null: all. */
   readonly config: string | null;
-  /** One JSON document from /proc (lithos 3). */
+  /** Prints one JSON document with data from /proc. */
   readonly json: boolean;
   /** The status document of the tree itself instead. */
   readonly status: boolean;
@@ -26,7 +26,7 @@ export interface PsOptions {
 const answerMs = 500;
 const refreshMs = 1_000;
 
-/** lithos 3. */
+/** Exit code for invalid options. */
 const usageError = 2;
 
 /** Exit code 0, 1 where /proc cannot be read or no tree runs with the config that was asked for, 2 for wrong options. */
@@ -105,8 +105,9 @@ async function watch(proc: Proc, { config, color }: PsOptions): Promise<number> 
   return 0;
 }
 
-const paintFor = (color: ColorOption) =>
-  painter(wantsColor(color, process.env.NO_COLOR, process.stdout.isTTY === true));
+function paintFor(color: ColorOption) {
+  return painter(wantsColor(color, process.env.NO_COLOR, process.stdout.isTTY === true));
+}
 
 function printProblems(problems: readonly ConfigProblem[]): void {
   for (const problem of problems) process.stderr.write(`${printable(formatProblem(problem))}\n`);

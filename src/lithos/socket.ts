@@ -1,13 +1,18 @@
 import { chmodSync, rmSync } from 'node:fs';
-import { createServer, type Server } from 'node:http';
+import { createServer, type IncomingMessage, type Server, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import { containerAddon, isFailure } from '../native/container.ts';
+import type { ExecRefusal } from './exec.ts';
 
 export interface SocketHandlers {
   status(): unknown;
   config(): unknown;
   reload(): unknown;
   shutdown(): unknown;
+  /** Null: there is no such instance. */
+  restart(name: string, by: string): unknown;
+  /** Takes over the connection, or returns why it does not. */
+  exec(name: string, by: string, socket: Socket): ExecRefusal | null;
 }
 
 /**
@@ -24,11 +29,34 @@ export function serveSocket(path: string, controlUsers: readonly number[], handl
     asked.resume();
     const uid = peerOf(asked.socket);
     if (uid === null || !allowed.has(uid)) return answer(403, { error: `uid ${uid ?? 'unknown'} may not use this` });
+    const [path = '', query = ''] = (asked.url ?? '').split('?', 2);
+    const restarted = /^\/v1\/restart\/(.+)$/.exec(path)?.[1];
+    if (restarted !== undefined && asked.method === 'POST') {
+      const found = handlers.restart(restarted, senderOf(query));
+      return found === null ? answer(404, { error: `there is no ${restarted} to restart` }) : answer(200, found);
+    }
     const methods = routes(handlers)[asked.url ?? ''];
     if (methods === undefined) return answer(404, { error: `there is no ${asked.url}` });
     const handler = methods[asked.method ?? ''];
     if (handler === undefined) return answer(405, { error: `${asked.method} is none of ${Object.keys(methods)}` });
     answer(200, handler());
+  });
+  server.on('upgrade', (asked: IncomingMessage, socket: Socket, head: Buffer) => {
+    socket.on('error', () => socket.destroy());
+    const refuse = (status: number, error: string): void => {
+      const first = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n`;
+      const body = JSON.stringify({ error });
+      socket.end(`${first}content-type: application/json\r\nconnection: close\r\n\r\n${body}\n`);
+    };
+    const uid = peerOf(socket);
+    if (uid === null || !allowed.has(uid)) return refuse(403, `uid ${uid ?? 'unknown'} may not use this`);
+    const [path = '', query = ''] = (asked.url ?? '').split('?', 2);
+    const name = /^\/v1\/exec\/(.+)$/.exec(path)?.[1];
+    if (name === undefined) return refuse(404, `there is no connection of this kind at ${path}`);
+    // The client must wait for the answer: what arrives earlier would be lost.
+    if (head.length > 0) return refuse(400, 'data before the answer');
+    const refusal = handlers.exec(name, senderOf(query), socket);
+    if (refusal !== null) refuse(refusal.status, refusal.error);
   });
   server.on('clientError', (_, socket) => {
     socket.end('HTTP/1.1 400 Bad Request\r\ncontent-type: application/json\r\n\r\n{"error":"not HTTP"}\n');
@@ -46,12 +74,19 @@ export function serveSocket(path: string, controlUsers: readonly number[], handl
   });
 }
 
-const routes = (handlers: SocketHandlers): Readonly<Record<string, Readonly<Record<string, () => unknown>>>> => ({
-  '/v1/status': { GET: handlers.status },
-  '/v1/config': { GET: handlers.config },
-  '/v1/reload': { POST: handlers.reload },
-  '/v1/shutdown': { POST: handlers.shutdown },
-});
+function routes(handlers: SocketHandlers): Readonly<Record<string, Readonly<Record<string, () => unknown>>>> {
+  return {
+    '/v1/status': { GET: handlers.status },
+    '/v1/config': { GET: handlers.config },
+    '/v1/reload': { POST: handlers.reload },
+    '/v1/shutdown': { POST: handlers.shutdown },
+  };
+}
+
+/** Whom the agent names as the sender. It goes into the log, where it must stay one line. */
+export function senderOf(query: string): string {
+  return (new URLSearchParams(query).get('by') ?? 'unknown').replace(/[^\w.@ -]/g, '?').slice(0, 100);
+}
 
 /** Node shows the descriptor of a socket nowhere but on its handle. */
 function peerOf(socket: Socket): number | null {

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { Cgroups } from './cgroups.ts';
 import { openSecrets } from './config/secrets.ts';
 import type { DesiredInstance } from './desired.ts';
+import { type LogPlace, logWords, makeLogFolder } from './instance-log.ts';
 import type { Listeners } from './listeners.ts';
 import { prepareInstance } from './prepare.ts';
 import { stateDirOf, writeInstance } from './state-dirs.ts';
@@ -15,6 +16,7 @@ export interface StartPlace {
   readonly listeners: Listeners;
   /** No start without the limits that were asked for. */
   readonly limitsRequired: boolean;
+  readonly logs: LogPlace;
 }
 
 /**
@@ -22,7 +24,7 @@ export interface StartPlace {
  * secrets. `words` are added to the plan. A message says why the start has to wait.
  */
 export function readyInstance(
-  { stateDir, cgroups, listeners, limitsRequired }: StartPlace,
+  { stateDir, cgroups, listeners, limitsRequired, logs }: StartPlace,
   instance: DesiredInstance,
   words: readonly string[] = [],
 ): { readonly plan: string; readonly fds: readonly number[] } | { readonly message: string } {
@@ -33,7 +35,8 @@ export function readyInstance(
   if (limitsRequired && cgroups !== null && missing.length > 0) {
     return { message: `limits do not hold: ${missing.join(', ')}; limits-required of master.yaml can let that be` };
   }
-  const plan = writeInstance(dir, instance, folders, [...sealed, ...words]);
+  makeLogFolder(logs.stdioLogDir, instance.name);
+  const plan = writeInstance(dir, instance, folders, [...sealed, ...words, ...logWords(logs, instance.name)]);
   const refused = prepareInstance(instance);
   if (refused !== null) return refused;
   const opened = listeners.open(instance.sockets);

@@ -1,15 +1,20 @@
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
+import { replaceFile } from '../base/replace-file.ts';
 import { containerAddon, isFailure } from '../native/container.ts';
+import { writeDefinition } from './definition.ts';
 import type { DesiredInstance } from './desired.ts';
 import { type KnotStatus, parseKnotStatus } from './knot-status.ts';
 import { startTimeOf } from './process-identity.ts';
 import type { FoundKnot } from './supervise/state.ts';
 
-/** lithos 2.4, for a knot whose plan cannot be read any more. */
+/** The default kill-timeout, for a knot whose plan cannot be read any more. */
 const usualKillTimeoutMs = 5_000;
 
-export const stateDirOf = (stateDir: string, name: string): string => join(stateDir, name);
+export function stateDirOf(stateDir: string, name: string): string {
+  return join(stateDir, name);
+}
 
 /**
  * Writes what the knot reads and what the next tree recognises it by. The status of an earlier run goes first, so that
@@ -25,16 +30,14 @@ export function writeInstance(
   rmSync(join(dir, 'status'), { force: true });
   const words = ['state-dir', dir, ...cgroups.flatMap((cgroup) => ['cgroup', cgroup]), ...more, ...instance.planWords];
   const plan = join(dir, 'plan');
-  replaceFile(plan, words.join('\0'), 0o600);
-  replaceFile(join(dir, 'instance.json'), instance.instanceJson, 0o644);
+  put(plan, words.join('\0'), 0o600);
+  put(join(dir, 'instance.json'), instance.instanceJson, 0o644);
+  writeDefinition(dir, instance);
   return plan;
 }
 
-function replaceFile(path: string, text: string, mode: number): void {
-  const next = `${path}.new`;
-  rmSync(next, { force: true });
-  writeFileSync(next, text, { mode, flag: 'wx' });
-  renameSync(next, path);
+function put(path: string, text: string, mode: number): void {
+  replaceFile(path, text, { mode, temporary: `${path}.new`, durable: false });
 }
 
 export function readStatus(dir: string): KnotStatus | null {
@@ -42,13 +45,27 @@ export function readStatus(dir: string): KnotStatus | null {
   return text === null ? null : parseKnotStatus(text);
 }
 
+const lastLines = 10;
+const longestLine = 300;
+
+/** The last lines that the program printed in its last run that has ended. */
+export function readLastOutput(dir: string): readonly string[] {
+  const lines = stripVTControlCharacters(readIfThere(join(dir, 'last-output')) ?? '')
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: a terminal would obey them.
+    .replace(/[\x00-\x08\x0b-\x1f\x7f]/g, '')
+    .split('\n')
+    .filter((line) => line.trim() !== '');
+  return lines.slice(-lastLines).map((line) => (line.length > longestLine ? `${line.slice(0, longestLine)}…` : line));
+}
+
 /** The values of a key in a plan: words are in no fixed order, but keys of this kind take one word each. */
 export function planValues(words: readonly string[], key: string): readonly string[] {
   return words.flatMap((word, index) => (word === key && index + 1 < words.length ? [words[index + 1] ?? ''] : []));
 }
 
-export const normalExitCodesOf = (words: readonly string[]): readonly number[] =>
-  planValues(words, 'normal-exit-code').map(Number);
+export function normalExitCodesOf(words: readonly string[]): readonly number[] {
+  return planValues(words, 'normal-exit-code').map(Number);
+}
 
 /** What lies in the state dir: knots that live, and names of which nothing lives. */
 export interface Found {
@@ -58,21 +75,26 @@ export interface Found {
   readonly unclear: readonly string[];
 }
 
+/** `SANDBOX/LEAF` of every state dir, commands included. */
+export function instanceNames(stateDir: string): readonly string[] {
+  return foldersOf(stateDir).flatMap((sandbox) =>
+    foldersOf(join(stateDir, sandbox)).map((leaf) => `${sandbox}/${leaf}`),
+  );
+}
+
 export function findKnots(stateDir: string): Found {
   const knots: FoundKnot[] = [];
   const dead: string[] = [];
   const unclear: string[] = [];
-  for (const sandbox of foldersOf(stateDir)) {
-    for (const leaf of foldersOf(join(stateDir, sandbox))) {
-      const name = `${sandbox}/${leaf}`;
-      // A name has no dots: `cmd.NAME.PID` of a command is none, and lives without us.
-      const { process, instance } = /^(?<process>[\w-]+)\.(?<instance>\d+)$/.exec(leaf)?.groups ?? {};
-      const knot = process === undefined ? null : findKnot(stateDir, name);
-      if (knot !== null && process !== undefined) {
-        knots.push({ name, sandbox, process, instance: Number(instance), ...knot });
-      } else if (!knotHolds(join(stateDir, name))) dead.push(name);
-      else if (process !== undefined) unclear.push(name);
-    }
+  for (const name of instanceNames(stateDir)) {
+    // A name has no dots: `cmd.NAME.PID` of a command is none, and lives without us.
+    const { sandbox, process, instance } =
+      /^(?<sandbox>[^/]+)\/(?<process>[\w-]+)\.(?<instance>\d+)$/.exec(name)?.groups ?? {};
+    const knot = process === undefined ? null : findKnot(stateDir, name);
+    if (knot !== null && sandbox !== undefined && process !== undefined) {
+      knots.push({ name, sandbox, process, instance: Number(instance), ...knot });
+    } else if (!knotHolds(join(stateDir, name))) dead.push(name);
+    else if (process !== undefined) unclear.push(name);
   }
   return { knots, dead, unclear };
 }

@@ -13,6 +13,14 @@ export interface TreeStatus {
   readonly sockets: readonly string[];
 }
 
+/** POST /v1/restart/NAME of tree.sock. */
+export interface RestartAnswer {
+  /** Before the restart. */
+  readonly before: ContainerStatus;
+  /** Until the new program must run, if all its time limits are used up. */
+  readonly withinMs: number;
+}
+
 /** waiting: for the time of its next start. */
 export type ContainerPhase = 'waiting' | 'starting' | 'running' | 'stopping';
 
@@ -34,9 +42,19 @@ export interface ContainerStatus {
   /** Started by an earlier tree. */
   readonly adopted: boolean;
   readonly lastEnd: ContainerEnd | null;
+  /** It keeps failing, or has not run for long enough since. Null: it has not. Absent: an older tree. */
+  readonly failing?: { readonly sinceMs: number; readonly ends: number } | null;
+  /** What the program printed last before it failed. */
+  readonly lastOutput?: readonly string[];
   readonly nextStartAtMs: number | null;
   /** Empty where it only runs on because its config cannot be read any more. */
   readonly image: string;
+  /** Processes of the running container that the kernel has killed for want of memory. */
+  readonly oomKills: number;
+  /** Its config is refused: it runs, and is started again, by its last valid definition. */
+  readonly configRefused: boolean;
+  /** Its sandbox has `allow-exec`, as it was read last; absent in trees that do not know the key. */
+  readonly allowsExec?: boolean;
   /** A folder of its own cgroup, of v1 one of several; null: none. */
   readonly cgroup: string | null;
 }

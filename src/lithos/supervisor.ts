@@ -1,31 +1,42 @@
-import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatProblem } from '../config/problem.ts';
-import { version } from '../version.ts';
+import { replaceFile } from '../base/replace-file.ts';
+import { version } from '../base/version.ts';
+import { type ConfigProblem, formatProblem } from '../config/problem.ts';
 import { type Cgroups, openCgroups } from './cgroups.ts';
 import type { ReloadAnswer } from './client.ts';
-import { loadDesired } from './config/load-desired.ts';
+import { type LoadedConfigs, loadConfigs, planAgain } from './config/load-desired.ts';
 import type { MasterConfig } from './config/master-config.ts';
+import { openSecrets } from './config/secrets.ts';
 import { configLog } from './config-log.ts';
+import { dropDefinition, readDefinition } from './definition.ts';
 import type { DesiredInstance, DesiredState } from './desired.ts';
+import type { ExecTarget } from './exec.ts';
+import { fileFollower } from './follow-files.ts';
+import { instanceLogOf, sharedLogOf } from './instance-log.ts';
 import { encodeJournal, type Journal, writeJournal } from './journal.ts';
 import { adoptKnot, alreadyRunning, type Knot, startKnot } from './knots.ts';
+import { limitLog, removeOldLogs } from './limit-logs.ts';
 import type { Listeners } from './listeners.ts';
 import { type Metric, type MetricsFile, metricsOf, openMetrics, type Totals } from './metrics.ts';
+import { oomKillsOf } from './oom-kills.ts';
 import { reapOrphans } from './orphans.ts';
 import { readyInstance } from './start-instance.ts';
 import {
   findKnot,
   findKnots,
   forgetInstance,
+  instanceNames,
   knotHolds,
   normalExitCodesOf,
+  readLastOutput,
   readStatus,
   stateDirOf,
 } from './state-dirs.ts';
-import type { ContainerEnd, ContainerStatus, TreeStatus } from './status.ts';
+import type { ContainerEnd, ContainerStatus, RestartAnswer, TreeStatus } from './status.ts';
+import { stillFailing } from './supervise/failing.ts';
+import { keptInstances } from './supervise/keep.ts';
 import { type Effect, type Event, type Instance, initialState, type State } from './supervise/state.ts';
-import { nextDeadlineMs, step } from './supervise/step.ts';
+import { knotGraceMs, nextDeadlineMs, step } from './supervise/step.ts';
 import type { TreeLog } from './tree-log.ts';
 
 export interface SupervisorOptions {
@@ -37,6 +48,8 @@ export interface SupervisorOptions {
   readonly journal: Journal;
   readonly node: string | null;
   readonly nowMs: () => number;
+  /** Pids of further children of this process, which others wait for. */
+  readonly otherChildren: () => readonly number[];
   /** After a shutdown: the last container has ended. */
   readonly stopped: () => void;
 }
@@ -47,6 +60,10 @@ export interface Supervisor {
   /** The master config and what the others come to. */
   config(): unknown;
   reload(): ReloadAnswer;
+  /** Stops an instance, which is then started again. Null: there is none, or it could not be started again. */
+  restart(name: string, by: string): RestartAnswer | null;
+  /** Where a further program can enter a running container. */
+  entranceOf(name: string): ExecTarget | { readonly refusal: string };
   /** Stops all containers; `stopped` tells when they have ended. */
   shutdown(): void;
   /** Adopts what runs, reads the configs and starts what is missing. */
@@ -68,6 +85,13 @@ const busyTickMs = 50;
 const idleTickMs = 1_000;
 /** How long a tree waits for knots that its predecessor has started in its last moment. */
 const unclearMs = 1_000;
+/** The longest time that a busy host needs to start a container. */
+const startMs = 15_000;
+/** How often missing images and folders are looked for, and how much longer than one look takes. */
+const lookAgainMs = 2_000;
+const lookAgainShare = 20;
+/** How often logs of instances that no longer exist are looked for. */
+const oldLogsMs = 60_000;
 
 export function supervisor(options: SupervisorOptions): Supervisor {
   const { master, log, metrics, node, nowMs, listeners, journal } = options;
@@ -78,7 +102,13 @@ export function supervisor(options: SupervisorOptions): Supervisor {
   const recordConfig = master.configLogDir === null ? null : configLog(master.configLogDir);
   let cgroups: Cgroups | null = null;
   let state: State = { ...initialState, counts: journal.counts, remembered: journal.instances };
-  let desired: DesiredState = { instances: [], problems: [], brokenSandboxes: [] };
+  let desired: DesiredState = { instances: [], problems: [], brokenSandboxes: [], refusals: [] };
+  let configs: LoadedConfigs = { desired, problems: [], sandboxes: [] };
+  /** Names of instances that are wanted by their last valid definition. */
+  let kept: ReadonlySet<string> = new Set();
+  let lookAgainAtMs = 0;
+  const seenKills = new Map<string, number>();
+  const followFiles = fileFollower();
   let reloads = 0;
   let orphans = 0;
   let written = '';
@@ -106,12 +136,12 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     try {
       perform(effect);
     } catch (error) {
-      log.error(`${effect.type}: ${error instanceof Error ? error.message : String(error)}`);
+      log.error(`${effect.kind}: ${error instanceof Error ? error.message : String(error)}`);
     }
   };
 
   const perform = (effect: Effect): void => {
-    switch (effect.type) {
+    switch (effect.kind) {
       case 'start':
         start(effect.instance);
         return;
@@ -139,10 +169,14 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     const fail = (message: string, call = ''): void => {
       const failure = { step: 'start', call, subject: name, errno: 0, message };
       const end: ContainerEnd = {
-        ...{ atMs: nowMs(), exitCode: null, signal: null, failure },
-        ...{ oomKilled: false, memoryPressure: null },
+        atMs: nowMs(),
+        exitCode: null,
+        signal: null,
+        failure,
+        oomKilled: false,
+        memoryPressure: null,
       };
-      dispatch({ type: 'not-spawned', name, end, nowMs: nowMs() });
+      dispatch({ kind: 'not-spawned', name, end, nowMs: nowMs() });
     };
     // A knot that this tree knows nothing of holds the place: its files must stay as they are.
     if (knotHolds(dirOf(name))) {
@@ -152,7 +186,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     try {
       cgroupsToRemove.delete(instance.cgroupLeaf);
       const { stateDir, limitsRequired } = master;
-      const ready = readyInstance({ stateDir, cgroups, listeners, limitsRequired }, instance);
+      const ready = readyInstance({ stateDir, cgroups, listeners, limitsRequired, logs: master }, instance);
       if ('message' in ready) {
         fail(ready.message);
         return;
@@ -163,13 +197,14 @@ export function supervisor(options: SupervisorOptions): Supervisor {
         return;
       }
       knots.set(name, spawned.knot);
+      cgroups?.shelter(spawned.knot.pid, instance.cgroupLeaf);
       const knot = {
         pid: spawned.knot.pid,
         instanceJson: instance.instanceJson,
         killTimeoutMs: instance.killTimeoutMs,
         normalExitCodes: normalExitCodesOf(instance.planWords),
       };
-      dispatch({ type: 'spawned', name, knot, nowMs: nowMs() });
+      dispatch({ kind: 'spawned', name, knot, nowMs: nowMs() });
     } catch (error) {
       fail(error instanceof Error ? error.message : String(error));
     }
@@ -181,7 +216,9 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     // A predecessor's knot has the place: its state dir tells about it.
     if (exitCode === alreadyRunning && adopt([name])) return;
     const status = readStatus(dirOf(name));
-    dispatch({ type: 'ended', name, status: status?.knotPid === pid ? status : null, nowMs: nowMs() });
+    // The cgroup counts on in the next run; what ended this one is in its status.
+    seenKills.set(name, killsOf(name) ?? 0);
+    dispatch({ kind: 'ended', name, status: status?.knotPid === pid ? status : null, nowMs: nowMs() });
     schedule();
   };
 
@@ -194,15 +231,17 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       const adopted = adoptKnot(knot.pid, isStill, () => ended(name, null));
       if (adopted === null) return false;
       knots.set(name, adopted.knot);
+      cgroups?.shelter(knot.pid, leafOf(name));
       listeners.adopt(adopted.sockets);
       return true;
     });
-    dispatch({ type: 'found', knots: held, nowMs: nowMs() });
+    dispatch({ kind: 'found', knots: held, nowMs: nowMs() });
     return held.length > 0;
   };
 
   const forget = (name: string): void => {
     knots.delete(name);
+    seenKills.delete(name);
     forgetInstance(master.stateDir, name);
     cgroupsToRemove.add(leafOf(name));
   };
@@ -215,15 +254,64 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       const status = readStatus(dirOf(instance.name));
       if (status === null || status.knotPid !== knot.pid || status.pid === 0) continue;
       if (program !== null && status.restarts === inPlace) continue;
-      if (status.phase !== 'starting') dispatch({ type: 'running', name: instance.name, status });
+      if (status.phase !== 'starting') dispatch({ kind: 'running', name: instance.name, status });
     }
+  };
+
+  /** The kernel may kill a child of a program that lives on: only the counters of the cgroup tell. */
+  const lookForKills = (): void => {
+    for (const { name, phase, adopted } of [...state.instances.values()]) {
+      const kills = phase === 'running' ? killsOf(name) : null;
+      if (kills === null) continue;
+      // What a cgroup counted before this tree has been told by the one before it.
+      const before = seenKills.get(name) ?? (adopted ? kills : 0);
+      seenKills.set(name, kills);
+      if (kills > before) dispatch({ kind: 'out-of-memory', name, kills: kills - before });
+    }
+  };
+
+  const killsOf = (name: string): number | null => {
+    const folder = cgroups?.folderOf(leafOf(name)) ?? null;
+    return folder === null ? null : oomKillsOf(folder);
+  };
+
+  let oldLogsAtMs = 0;
+  /** Knots limit the output that they write. Those of version 0.1.0 do not, and none limits its own messages. */
+  const limitLogs = (): void => {
+    const { logLimit, instanceLogLimit, stdioLogDir } = master;
+    try {
+      const instances = [...state.instances.values()];
+      for (const sandbox of new Set(instances.map((each) => each.sandbox))) {
+        limitLog(sharedLogOf(stdioLogDir, sandbox), logLimit);
+      }
+      const messages = new Set([master.logFile, ...instances.flatMap((each) => each.desired?.logFile ?? [])]);
+      if ([...messages].filter((path) => limitLog(path, logLimit)).length > 0) reopenLogs();
+      // A knot has one limit for all that it writes, and here it has none.
+      if (logLimit.bytes === null) {
+        for (const { name } of instances) limitLog(instanceLogOf(stdioLogDir, name) ?? '', instanceLogLimit);
+      }
+      if (performance.now() < oldLogsAtMs) return;
+      oldLogsAtMs = performance.now() + oldLogsMs;
+      removeOldLogs(stdioLogDir, (name) => state.instances.has(name), instanceLogLimit);
+    } catch (error) {
+      log.warn(`limit of logs: ${error instanceof Error ? error.message : String(error)}`);
+    }
+  };
+
+  const reopenLogs = (): void => {
+    log.reopen();
+    for (const knot of knots.values()) knot.signal('SIGUSR1');
   };
 
   const tick = (): void => {
     timer = null;
     if (closed) return;
     readReports();
-    dispatch({ type: 'tick', nowMs: nowMs() });
+    followFiles([...state.instances.values()].flatMap((each) => (each.knot && each.desired ? [each.desired] : [])));
+    lookForKills();
+    limitLogs();
+    lookAgain();
+    dispatch({ kind: 'tick', nowMs: nowMs() });
     for (const leaf of cgroupsToRemove) if (cgroups?.remove(leaf) !== false) cgroupsToRemove.delete(leaf);
     reap();
     closeUnwanted();
@@ -244,8 +332,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     if (text === published) return;
     published = text;
     const path = join(master.runtimeDir, 'metrics.prom');
-    writeFileSync(`${path}.new`, text, { mode: 0o644 });
-    renameSync(`${path}.new`, path);
+    replaceFile(path, text, { mode: 0o644, temporary: `${path}.new`, durable: false });
   };
 
   const totals = (): Totals => ({
@@ -256,7 +343,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
   });
 
   const reap = (): void => {
-    orphans = reapOrphans(new Set([...knots.values()].map(({ pid }) => pid)));
+    orphans = reapOrphans(new Set([...[...knots.values()].map(({ pid }) => pid), ...options.otherChildren()]));
   };
 
   /** A socket is wanted as long as somebody may be started with it. */
@@ -288,16 +375,62 @@ export function supervisor(options: SupervisorOptions): Supervisor {
   };
 
   const configure = (): void => {
-    desired = loadDesired(master);
-    for (const problem of desired.problems) log.error(formatProblem(problem));
+    configs = loadConfigs(master);
+    follow([]);
+  };
+
+  /** An image that is being copied, a disk that is mounted late: no signal tells of them. */
+  const lookAgain = (): void => {
+    const since = performance.now();
+    if (configs.desired.refusals.length === 0 || state.stopping || since < lookAgainAtMs) return;
+    const again = planAgain(configs);
+    const until = performance.now();
+    lookAgainAtMs = until + Math.max(lookAgainMs, lookAgainShare * (until - since));
+    const before = configs.desired;
+    configs = again;
+    if (again.desired !== before) follow(before.problems);
+  };
+
+  /** Last valid definitions: this tree's own, or at its start those that instances were started with. */
+  const lastDefinitions = (): readonly DesiredInstance[] =>
+    state.instances.size === 0 || [...state.instances.values()].every((each) => each.desired === null)
+      ? instanceNames(master.stateDir).flatMap((name) =>
+          isDaemon(name) ? (readDefinition(dirOf(name), name) ?? []) : [],
+        )
+      : [...state.instances.values()].flatMap((each) => each.desired ?? []);
+
+  const follow = (known: readonly ConfigProblem[]): void => {
+    const loaded = configs.desired;
+    const last = loaded.refusals.length === 0 ? [] : keptInstances(loaded, lastDefinitions());
+    kept = new Set(last.map(({ name }) => name));
+    desired = { ...loaded, instances: [...loaded.instances, ...last] };
+    const told = new Set(known.map(formatProblem));
+    for (const text of desired.problems.map(formatProblem)) if (!told.has(text)) log.error(text);
     try {
       recordConfig?.(desired.instances, new Date(nowMs()));
     } catch (error) {
       log.warn(`config log: ${error instanceof Error ? error.message : String(error)}`);
     }
-    dispatch({ type: 'configured', desired, nowMs: nowMs() });
+    dispatch({ kind: 'configured', desired, nowMs: nowMs() });
+    for (const each of state.instances.values()) {
+      if (each.desired === null && each.stopSentAtMs !== null) dropDefinition(dirOf(each.name));
+    }
     closeUnwanted();
     schedule();
+  };
+
+  const failingOf = (instance: Instance): Pick<ContainerStatus, 'failing' | 'lastOutput'> => {
+    const failing = stillFailing(instance.failing, instance.program?.startedAtMs ?? null, nowMs());
+    if (failing === null) return { failing };
+    return {
+      failing: { sinceMs: failing.sinceMs, ends: failing.ends },
+      lastOutput: readLastOutput(dirOf(instance.name)),
+    };
+  };
+
+  const allowsExec = (sandbox: string): boolean => {
+    const [first] = configs.sandboxes.find(({ name }) => name === sandbox)?.processes ?? [];
+    return first?.context.sandbox.value.allowExec === true;
   };
 
   const statusOf = (instance: Instance): ContainerStatus => ({
@@ -313,18 +446,19 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     restarts: instance.restarts,
     adopted: instance.adopted,
     lastEnd: instance.lastEnd,
+    ...failingOf(instance),
     nextStartAtMs: instance.nextStartAtMs,
     image: instance.desired?.image ?? '',
+    oomKills: instance.oomKills,
+    configRefused: kept.has(instance.name),
+    allowsExec: allowsExec(instance.sandbox),
     cgroup: instance.knot === null ? null : (cgroups?.folderOf(leafOf(instance.name)) ?? null),
   });
 
   return {
     remember,
     reap,
-    reopenLogs() {
-      log.reopen();
-      for (const knot of knots.values()) knot.signal('SIGUSR1');
-    },
+    reopenLogs,
     start() {
       const warn = (text: string): void => log.warn(text);
       const { cgroupName: name, cgroupControllers: controllers } = master;
@@ -335,8 +469,9 @@ export function supervisor(options: SupervisorOptions): Supervisor {
         found = findKnots(master.stateDir);
       }
       adopt(found.knots.map((each) => each.name));
-      for (const each of found.dead) if (!state.instances.has(each)) forget(each);
+      cgroups?.leaveService();
       configure();
+      for (const each of found.dead) if (!state.instances.has(each)) forget(each);
       tick();
     },
     status: () => ({
@@ -358,8 +493,37 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       log.info(`configs read again: ${changed.length} of ${names.size} instances changed`);
       return { changed, problems: desired.problems };
     },
+    restart(name, by) {
+      const instance = state.instances.get(name);
+      if (instance === undefined || instance.desired === null || state.stopping) return null;
+      log.info(`${name}: restart, requested by ${by}`);
+      const killTimeoutMs = instance.knot === null ? 0 : instance.knot.killTimeoutMs + knotGraceMs;
+      const before = statusOf(instance);
+      dispatch({ kind: 'restart', name, nowMs: nowMs() });
+      schedule();
+      return { before, withinMs: killTimeoutMs + instance.desired.restartTimeoutMs + startMs };
+    },
+    entranceOf(name) {
+      const instance = state.instances.get(name);
+      if (instance === undefined) return { refusal: `there is no ${name}` };
+      const { sandbox, knot, phase, desired: wanted } = instance;
+      const status = readStatus(dirOf(name));
+      if (knot === null || phase !== 'running' || status?.knotPid !== knot.pid)
+        return { refusal: `${name} does not run` };
+      // After a change of its definition, what runs may have had other secrets.
+      const secrets = wanted?.instanceJson === knot.instanceJson ? wanted.secrets : null;
+      const unsealed = secrets === null ? { opened: [] } : openSecrets(secrets);
+      if ('problems' in unsealed) return { refusal: `${name}: its secrets cannot be opened` };
+      return {
+        sandbox,
+        plan: join(dirOf(name), 'plan'),
+        knotPid: knot.pid,
+        knotStartTime: status.knotStartTime,
+        secrets: unsealed.opened,
+      };
+    },
     shutdown() {
-      dispatch({ type: 'shutdown', nowMs: nowMs() });
+      dispatch({ kind: 'shutdown', nowMs: nowMs() });
       schedule();
     },
     clean() {
@@ -377,17 +541,26 @@ export function supervisor(options: SupervisorOptions): Supervisor {
   };
 }
 
-/** `SANDBOX/PROCESS.N` → lithos 4.9. */
-const leafOf = (name: string): string => `${name.replace('/', ':')}.scope`;
+/** Whether it is a process to start again. Runs of commands are called `SANDBOX/cmd.NAME.PID`. */
+function isDaemon(name: string): boolean {
+  return /\/[\w-]+\.\d+$/.test(name);
+}
 
-const byName = (a: ContainerStatus, b: ContainerStatus): number =>
-  a.sandbox.localeCompare(b.sandbox) || a.process.localeCompare(b.process) || a.instance - b.instance;
+/** The name of the cgroup of `SANDBOX/PROCESS.N`. */
+function leafOf(name: string): string {
+  return `${name.replace('/', ':')}.scope`;
+}
+
+function byName(a: ContainerStatus, b: ContainerStatus): number {
+  return a.sandbox.localeCompare(b.sandbox) || a.process.localeCompare(b.process) || a.instance - b.instance;
+}
 
 /** What is wanted of each instance, for telling what a reload has changed. */
-const snapshotOf = (state: State): ReadonlyMap<string, string> =>
-  new Map(
+function snapshotOf(state: State): ReadonlyMap<string, string> {
+  return new Map(
     [...state.instances.values()].map(({ name, desired, phase }) => [
       name,
       phase === 'stopping' ? 'stopping' : (desired?.instanceJson ?? ''),
     ]),
   );
+}

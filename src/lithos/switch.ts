@@ -1,9 +1,10 @@
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { replaceFile } from '../base/replace-file.ts';
 import { formatProblem } from '../config/problem.ts';
 import { treeClient } from './client.ts';
 import { checkAll } from './config/check.ts';
-import { loadOneSandbox } from './config/load-desired.ts';
+import { loadOneSandbox, treeStarter } from './config/load-desired.ts';
 import { loadMaster } from './config/master.ts';
 import type { MasterConfig } from './config/master-config.ts';
 import { loadSandbox } from './config/sandbox.ts';
@@ -18,7 +19,7 @@ export interface SwitchOptions {
   readonly plan: boolean;
 }
 
-/** lithos 3, lithos_switch. 0: the new config is in place; 1: it is not, and nothing was changed. */
+/** Exit code 0: the new config is in place; 1: nothing was changed. */
 export async function switchConfig(options: SwitchOptions): Promise<number> {
   const { sandbox, file, master: masterFile, verbose } = options;
   const { problems } = checkAll(masterFile, { alternate: { sandbox, file: resolve(file) } });
@@ -47,31 +48,17 @@ function targetOf(master: MasterConfig, sandbox: string): string | null {
   return loaded.kind === 'refused' ? null : resolve(master.processesDir, loaded.value.configFile ?? `${sandbox}.yaml`);
 }
 
-/** Whole or not at all, also after a power cut: written beside the target, synced, renamed. */
 function replaceDurably(file: string, target: string, sandbox: string): void {
-  const next = join(dirname(target), `.tmp.${sandbox}`);
-  const bytes = readFileSync(file);
-  try {
-    const fd = openSync(next, 'w', 0o644);
-    try {
-      for (let at = 0; at < bytes.length; at += writeSync(fd, bytes, at));
-      fsyncSync(fd);
-    } finally {
-      closeSync(fd);
-    }
-    renameSync(next, target);
-  } catch (error) {
-    rmSync(next, { force: true });
-    throw error;
-  }
-  const folder = openSync(dirname(target), 'r');
-  fsyncSync(folder);
-  closeSync(folder);
+  const temporary = join(dirname(target), `.tmp.${sandbox}`);
+  replaceFile(target, readFileSync(file), { mode: 0o644, temporary, durable: true });
 }
 
 /** Beside what the tree wants now; where none runs, all would be started. */
 async function tellPlan(master: MasterConfig, sandbox: string, file: string): Promise<number> {
-  const { instances } = loadOneSandbox(master, sandbox, { alternate: { sandbox, file } });
+  const { instances } = loadOneSandbox(master, sandbox, {
+    starter: treeStarter(master),
+    alternate: { sandbox, file },
+  });
   const next = new Map(instances.map(({ name, instanceJson }) => [name, instanceJson]));
   let now = new Map<string, string>();
   try {

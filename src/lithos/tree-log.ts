@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { containerAddon } from '../native/container.ts';
 import { type LogLevel, logLevels } from './config/master-config.ts';
 
-/** Messages of the supervisor (lithos 4.8): `[RFC 3339][LEVEL] text`, in a file, on standard error, or to syslog(3). */
+/** Messages of the supervisor: `[RFC 3339][LEVEL] text`, in a file, on standard error, or to syslog(3). */
 export interface TreeLog {
   error(text: string): void;
   warn(text: string): void;

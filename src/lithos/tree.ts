@@ -1,10 +1,14 @@
-import { existsSync, mkdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { join, resolve } from 'node:path';
 import { formatProblem } from '../config/problem.ts';
 import { containerAddon, isFailure } from '../native/container.ts';
+import { incurable, startProblem } from '../native/service-exit.ts';
+import { serviceManager } from '../native/systemd.ts';
+import { folderProblems, foldersOf } from './config/host-folders.ts';
 import { loadMaster } from './config/master.ts';
 import type { LogLevel, MasterConfig } from './config/master-config.ts';
+import { execs } from './exec.ts';
 import { readJournal } from './journal.ts';
 import { knotMissing } from './knots.ts';
 import { listeners } from './listeners.ts';
@@ -21,9 +25,9 @@ export interface TreeOptions {
   readonly logLevel: LogLevel | null;
 }
 
-/** lithos 3: fatal. */
+/** Exit code for errors that prevent the start. */
 const fatal = 1;
-/** lithos 3: a sibling binary is missing. */
+/** Exit code if the program `knot` is missing. */
 const missingBinary = 127;
 /** Descriptor of tree.lock, handed over from image to image. */
 const lockVariable = 'STELLWERK_TREE_LOCK';
@@ -38,7 +42,7 @@ export async function runTree(options: TreeOptions): Promise<number> {
   if (loaded.kind === 'refused') {
     process.stderr.write('Error reading master config\n');
     for (const problem of loaded.problems) process.stderr.write(`${formatProblem(problem)}\n`);
-    return fatal;
+    return incurable(fatal);
   }
   const { master } = loaded;
   const missing = knotMissing();
@@ -49,17 +53,15 @@ export async function runTree(options: TreeOptions): Promise<number> {
   try {
     return await run(master, options);
   } catch (error) {
-    process.stderr.write(`Fatal error: ${error instanceof Error ? error.message : String(error)}\n`);
-    return fatal;
+    process.stderr.write(`Fatal error: ${startProblem(error)}\n`);
+    return error instanceof OtherTree ? incurable(fatal) : fatal;
   }
 }
 
 async function run(master: MasterConfig, options: TreeOptions): Promise<number> {
-  if (master.devfsDir !== null && !existsSync(master.devfsDir)) {
-    throw new Error(`devfs-dir: ${master.devfsDir} is not there; lithos mkdev ${master.devfsDir} makes it`);
-  }
-  const folders = [master.runtimeDir, master.stateDir, master.logDir, master.stdioLogDir, master.configLogDir];
-  for (const folder of folders) if (folder !== null) mkdirSync(folder, { recursive: true });
+  const wrong = folderProblems(master);
+  if (wrong.length > 0) throw new Error(wrong.map(formatProblem).join('\n'));
+  for (const [, folder] of foldersOf(master)) mkdirSync(folder, { recursive: true });
   const lock = takeLock(master.runtimeDir);
   // Cantal finds the metrics by the environment of this process, which only a new image can have changed.
   if (process.env.CANTAL_PATH === undefined) {
@@ -79,6 +81,9 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
   const before = readJournal(join(master.runtimeDir, 'journal.json'));
   const sockets = listeners();
   sockets.adopt(containerAddon().ownSockets());
+  // From here on there are cgroups to remove. The handler runs after the start, which does not wait for anything.
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => tree.shutdown());
+  const programs = execs({ master, log, entranceOf: (name) => tree.entranceOf(name) });
   const tree = supervisor({
     master,
     log,
@@ -87,27 +92,36 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
     journal: { ...before, treeStarts: before.treeStarts + 1 },
     node: process.env.STELLWERK_NODE ?? null,
     nowMs: Date.now,
+    otherChildren: () => programs.pids(),
     stopped: () => finish('stopped'),
   });
+  // A tree has nothing to tell at intervals: its unit has no watchdog.
+  const manager = serviceManager(process.env, 0, (text) => log.warn(text));
   const again = (): void => {
     log.info('starts again in place');
+    manager.reloading('starts again in place');
     tree.remember();
     const failure = startAgain(environment);
     log.error(`${failure}; the configs are read all the same`);
     tree.reload();
+    manager.ready(greeting);
   };
+  const greeting = `supervises ${master.path}; what runs: lithos ps`;
   const socketPath = join(master.runtimeDir, 'tree.sock');
   let server: Server | null = null;
   try {
     tree.start();
-    server = await serveSocket(socketPath, master.controlUsers, socketHandlers(tree, again));
-    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => tree.shutdown());
+    server = await serveSocket(socketPath, master.controlUsers, {
+      ...socketHandlers(tree, again),
+      exec: programs.open,
+    });
     for (const signal of ['SIGHUP', 'SIGQUIT'] as const) process.on(signal, again);
     process.on('SIGUSR1', () => tree.reopenLogs());
     process.on('SIGUSR2', () => finish('left'));
     process.on('SIGCHLD', () => setImmediate(() => tree.reap()));
     containerAddon().unblockSignals();
     log.info(`tree ${process.pid} supervises ${master.path}`);
+    manager.ready(greeting);
     const reason = await finished;
     log.info(reason === 'stopped' ? 'all containers have ended' : 'the tree ends, containers run on');
     if (reason === 'stopped') tree.clean();
@@ -138,6 +152,9 @@ function socketHandlers(tree: Supervisor, again: () => void) {
   };
 }
 
+/** Which of the two is to go, a person has to say. */
+class OtherTree extends Error {}
+
 /** Until an answer has left this process. */
 const answerMs = 100;
 
@@ -158,7 +175,7 @@ function takeLock(runtimeDir: string): number {
   } catch {
     // It has only just started.
   }
-  throw new Error(`Master pid is ${pid}. And there is alive process with that pid: it holds ${path}`);
+  throw new OtherTree(`Master pid is ${pid}. And there is alive process with that pid: it holds ${path}`);
 }
 
 function isOpen(fd: number, path: string): boolean {

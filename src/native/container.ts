@@ -1,7 +1,7 @@
 /**
- * Typed face of the `container` addon (native/container).
+ * TypeScript interface of the `container` addon (native/container).
  *
- * Kernel documents: clone(2), pidfd_open(2), user_namespaces(7), mount_setattr(2), pivot_root(2), seccomp(2),
+ * Kernel documentation: clone(2), pidfd_open(2), user_namespaces(7), mount_setattr(2), pivot_root(2), seccomp(2),
  * capabilities(7), cgroups(7), unix(7).
  */
 import { loadAddon } from './load.ts';
@@ -12,20 +12,24 @@ export interface IdMapping {
   readonly count: number;
 }
 
-/** Mount points are absolute paths inside the new root; sources are host paths. Applied in order. */
+/** Targets are absolute paths in the new root; sources are paths on the host. Mounts are applied in order. */
 export type Mount =
-  /** Recursive bind; the flags apply to submounts too (mount_setattr AT_RECURSIVE). nosuid and nodev always hold. */
+  /**
+   * A recursive bind mount. The flags also apply to submounts (mount_setattr with AT_RECURSIVE). nosuid is always set.
+   */
   | {
       readonly kind: 'bind';
       readonly source: string;
       readonly target: string;
       readonly readonly: boolean;
       readonly exec: boolean;
-      /** `source` lies at or below it, and no symbolic link between the two is followed (openat2 RESOLVE_BENEATH). */
+      /**
+       * `source` must be this path or lie below it, without symbolic links in between (openat2 with RESOLVE_BENEATH).
+       */
       readonly base?: string;
-      /** Device files work; default: nodev. */
+      /** Device files can be used; default: nodev. */
       readonly devices?: boolean;
-      /** What the disk says is id N is id N inside the user namespace (MOUNT_ATTR_IDMAP); default: ids as they are. */
+      /** Id N on disk appears as id N inside the user namespace (MOUNT_ATTR_IDMAP); default: ids are not mapped. */
       readonly idMapped?: boolean;
     }
   | {
@@ -36,18 +40,21 @@ export type Mount =
       /** Read-only. */
       readonly sealed?: boolean;
     }
-  /** A new proc of the new pid namespace, nosuid,nodev,noexec; sensitive entries masked, unless `unmasked`. */
+  /**
+   * A new proc for the new pid namespace with nosuid, nodev and noexec. Sensitive files are masked unless `unmasked` is
+   * set.
+   */
   | { readonly kind: 'proc'; readonly target: string; readonly unmasked?: boolean }
-  /** A tmpfs with null, zero, full, random, urandom, tty bound from the host, pts, shm and the usual links. */
+  /** A tmpfs with null, zero, full, random, urandom and tty of the host, pts, shm and the usual links. */
   | { readonly kind: 'dev'; readonly target: string }
   /** A new devpts, for a /dev that is bound from the host. */
   | { readonly kind: 'pts'; readonly target: string }
-  /** The host's /sys bound read-only (recursively). */
+  /** The host's /sys, bound read-only with its submounts. */
   | { readonly kind: 'sys'; readonly target: string };
 
-/** What is done between mounts, in their order. */
+/** Changes to the new file tree between the mounts, in order. */
 export type Filling =
-  /** Makes a folder, its parent being there; one that is there gets this mode and owner. */
+  /** Creates a folder, whose parent must exist. An existing folder gets this mode and owner. */
   | {
       readonly kind: 'folder';
       readonly target: string;
@@ -55,11 +62,11 @@ export type Filling =
       readonly uid?: number;
       readonly gid?: number;
     }
-  /** Makes a file with this text. Without a text one that is there stays as it is. */
+  /** Creates a file with this text. Without a text, an existing file is not changed. */
   | { readonly kind: 'file'; readonly target: string; readonly mode: number; readonly text?: string }
   /**
-   * Fills the folder `target` with what the folder `source` holds, and gives it its mode and owner. Sockets and
-   * devices are left out. `uid` and `gid` instead of the owners that the files have.
+   * Copies the content of the folder `source` into the folder `target`, which gets the mode and owner of `source`.
+   * Skips sockets and devices. `uid` and `gid` replace the owners of the files.
    */
   | {
       readonly kind: 'copy';
@@ -67,11 +74,11 @@ export type Filling =
       readonly target: string;
       readonly uid?: number;
       readonly gid?: number;
-      /** `target` is an empty file system of its own: an overlay of it does, where the kernel makes one. */
+      /** `target` is a separate, empty file system. If the kernel supports it, an overlay replaces the copy. */
       readonly overlay?: boolean;
     };
 
-/** Descriptors of namespaces; `user` owns the others, unless those belong to this process's own. */
+/** Descriptors of namespaces. `user` owns the others, unless they belong to this process's user namespace. */
 export interface JoinedNamespaces {
   readonly user?: number;
   readonly net?: number;
@@ -79,19 +86,22 @@ export interface JoinedNamespaces {
 }
 
 export interface ContainerSpec {
-  /** argv[0] is an absolute path inside the root. */
+  /** argv[0] must be an absolute path in the root, unless `programs` is set. */
   readonly argv: readonly string[];
-  /** Paths inside the root, the first that is there is executed with `argv`, whose first word is then any name. */
+  /** Paths in the root. The first one that exists is executed with `argv`, whose first element may then be any name. */
   readonly programs?: readonly string[];
-  /** The whole environment. */
+  /** The complete environment. */
   readonly env: Readonly<Record<string, string>>;
   readonly cwd: string;
-  /** Host folder that becomes `/`; bound read-only unless `writableRoot`. Absent: the host's own root, no pivot. */
+  /**
+   * The folder on the host that becomes `/`; read-only unless `writableRoot` is set. Absent: the host's root without
+   * pivot_root.
+   */
   readonly root?: string;
   readonly writableRoot?: boolean;
   /**
-   * The root can be written to, and what is written goes to the folder `upper` (overlayfs.rst). Both are empty, of one
-   * file system. Where the kernel refuses, the failure's step is "mount overlay". Needs a user namespace.
+   * Makes the root writable. Changes go to the folder `upper` (overlayfs.rst). Both folders must be empty and on the
+   * same file system. If the kernel refuses, the failure's step is "mount overlay". Needs a user namespace.
    */
   readonly overlay?: { readonly upper: string; readonly work: string };
   readonly namespaces: {
@@ -103,45 +113,57 @@ export interface ContainerSpec {
     readonly cgroup: boolean;
     readonly net: boolean;
   };
-  /** Namespaces that are there already: it is started in them, and what `namespaces` says is made within them. */
+  /** Existing namespaces to join. The new namespaces in `namespaces` are created within them. */
   readonly join?: JoinedNamespaces;
-  /** `outside`: ids of the host, or of `join.user` where that is given. */
+  /** `outside`: ids of the host, or of `join.user` if it is set. */
   readonly uidMap: readonly IdMapping[];
   readonly gidMap: readonly IdMapping[];
-  /** Ids inside the user namespace (or on the host without one) of the program. */
+  /** The program's ids inside the user namespace, or on the host if there is none. */
   readonly uid: number;
   readonly gid: number;
   /** Default: none. */
   readonly supplementaryGroups?: readonly number[];
-  /** Of the program; default: 0o022. */
+  /** The program's umask; default: 0o022. */
   readonly umask?: number;
   readonly hostname?: string;
   readonly mounts: readonly (Mount | Filling)[];
-  /** Soft = hard. Names as in getrlimit(2) without RLIMIT_, lower case: nofile, nproc, core, memlock … */
+  /**
+   * Sets the soft and the hard limit. Names as in getrlimit(2) in lower case without RLIMIT_: nofile, nproc, core,
+   * memlock …
+   */
   readonly rlimits: Readonly<Record<string, number>>;
-  /** Capabilities that stay (bounding, permitted, effective, ambient), e.g. ["NET_BIND_SERVICE"]; empty = none. */
+  /**
+   * Capabilities that the program keeps (bounding, permitted, effective, ambient), such as ["NET_BIND_SERVICE"]; empty:
+   * none.
+   */
   readonly keepCapabilities: readonly string[];
   readonly noNewPrivileges: boolean;
-  /** The default filter (deny list documented in docs/seccomp.md) or none. */
+  /** The default filter of denied system calls (docs/seccomp.md), or none. */
   readonly seccomp: 'default' | 'off';
-  /** cgroup folders to join, one per hierarchy (v1) or one (v2); they must exist. */
+  /** Existing cgroup folders to join: one for each hierarchy (v1), or one (v2). */
   readonly cgroups: readonly string[];
-  /** Host fd numbers for 0, 1, 2; -1 = /dev/null. */
+  /** Descriptors of this process for 0, 1 and 2; -1 means /dev/null. */
   readonly stdio: readonly [number, number, number];
-  /** With a pid namespace: a small init is pid 1, reaps orphans, forwards signals, and dies with its starter. */
+  /**
+   * With a pid namespace: a small init becomes process 1. It reaps orphans, forwards signals, and is killed when its
+   * starter ends.
+   */
   readonly init: boolean;
   /**
-   * The program leads a process group of its own, whose id (on the host) is `programPid`. The init then forwards no
-   * signals: they are for the starter to send. `Started.stops` tells of stops.
+   * The program leads its own process group, whose id on the host is `programPid`. The init then forwards no signals,
+   * because the starter sends them. `Started.stops` reports stops.
    */
   readonly ownGroup?: boolean;
-  /** With ownGroup: fd of the controlling terminal, whose foreground group the program's becomes. */
+  /** With ownGroup: descriptor of the controlling terminal, whose foreground group becomes the program's group. */
   readonly terminal?: number;
-  /** Descriptors of the starter that the program gets, from number 3 on. */
+  /** Descriptors of the starter that the program gets, with numbers from 3 on. */
   readonly passedFds?: readonly { readonly from: number; readonly to: number }[];
 }
 
-/** What failed, made in the child where it happened; `message` words it: "bind: openat2: /x: No such file or directory". */
+/**
+ * An error with its context, recorded where it happened. `message` is the text: "bind: openat2: /x: No such file or
+ * directory".
+ */
 export interface NativeFailure {
   readonly step: string;
   readonly call: string;
@@ -152,13 +174,13 @@ export interface NativeFailure {
 }
 
 export interface Started {
-  /** Host pid of the namespace's first process (the init, or the program itself without one). */
+  /** Pid on the host of the first process in the namespace: the init, or the program if there is no init. */
   readonly pid: number;
-  /** Host pid of the program; equal to `pid` without an init. */
+  /** Pid of the program on the host; equal to `pid` without an init. */
   readonly programPid: number;
-  /** Owned by the caller, close with closeFd. */
+  /** The caller owns it and must close it with closeFd. */
   readonly pidfd: number;
-  /** With ownGroup and an init: read end of a pipe that gets a wait status (native int) each time the program stops. */
+  /** With ownGroup and an init: a pipe that receives a wait status (native int) each time the program stops. */
   readonly stops?: number;
 }
 
@@ -167,34 +189,34 @@ export interface ExitStatus {
   readonly signal: number | null;
 }
 
-/** A node's end of a pair of interfaces whose other end is plugged into a bridge of this process's network. */
+/** The node's side of a pair of interfaces. The other side belongs to a bridge in this process's network. */
 export interface GuestNetwork {
   readonly bridge: string;
-  /** The interfaces' names, at the bridge and in the node. */
+  /** Names of the interfaces at the bridge and in the node. */
   readonly outer: string;
   readonly inner: string;
   readonly address: string;
-  /** Bits. */
+  /** Prefix length. */
   readonly prefix: number;
   readonly gateway: string;
 }
 
-/** In this order: addresses accepted, addresses dropped, a share of the packets that is lost, and the rest. */
+/** The rules apply in this order: accepted addresses, dropped addresses, random loss, everything else. */
 export interface PacketChain {
   readonly accept: readonly string[];
   readonly drop: readonly string[];
-  /** 0 to 100, whole. */
+  /** An integer from 0 to 100. */
   readonly lossPercent: number;
   readonly pass: boolean;
 }
 
-/** Of IPv4, by source; `lo` is always open. */
+/** Filters IPv4 packets by their source; `lo` is always open. */
 export interface PacketFilter {
   readonly input: PacketChain;
   readonly forward: PacketChain;
 }
 
-/** A TCP socket that listens. */
+/** A listening TCP socket. */
 export interface ListeningSocket {
   readonly host: string;
   readonly port: number;
@@ -202,43 +224,52 @@ export interface ListeningSocket {
 }
 
 export interface ContainerAddon {
-  /** Returns only after the program's execve succeeded; otherwise what failed. Never throws for kernel errors. */
+  /** Returns after the program's execve has succeeded, or the failure. Never throws for errors of the kernel. */
   start(spec: ContainerSpec): Started | NativeFailure;
   /**
-   * Makes those of the user, net and uts namespaces that `namespaces` has, within `join`: the descriptors keep them, to be
-   * joined by several containers; the caller closes them. lo is up.
+   * Creates the user, net and uts namespaces selected by `namespaces`, within `join`, so that several containers can
+   * join them. They exist while the descriptors are open, which the caller must close. `lo` is up.
    */
   makeNamespaces(
     spec: Pick<ContainerSpec, 'namespaces' | 'uidMap' | 'gidMap' | 'hostname' | 'join'>,
   ): JoinedNamespaces | NativeFailure;
   /**
-   * The network that a process is in, `user` that owns it, and `uts` where `user` owns that too. Descriptors that are the
-   * caller's to close.
+   * Opens the network namespace of a process and `user`, which owns it. Also opens `uts` if it has the same owner. The
+   * caller must close the descriptors.
    */
   openNamespaces(pid: number): JoinedNamespaces | NativeFailure;
-  /** Resolves when the process behind the pidfd has ended; for own children with status, else both null. */
+  /**
+   * Resolves when the process behind the pidfd has ended. Both fields are null if it was not a child of this process.
+   */
   waitPidfd(pidfd: number): Promise<ExitStatus>;
   pidfdOpen(pid: number): number | NativeFailure;
   pidfdSendSignal(pidfd: number, signal: number): true | NativeFailure;
   closeFd(fd: number): void;
-  /** pipe2(2): both ends belong to the caller, and no process that it starts gets them unless it is told to. */
+  /** pipe2(2): the caller owns both ends. Child processes do not inherit them by default. */
   makePipe(): { readonly read: number; readonly write: number } | NativeFailure;
-  /** flock(2) LOCK_EX|LOCK_NB on a file made if need be (0600). fd; null where another process holds it. */
+  /**
+   * flock(2) with LOCK_EX|LOCK_NB. Creates the file with mode 0600 if needed. Returns the descriptor, or null if
+   * another process holds the lock.
+   */
   tryLock(path: string): number | null | NativeFailure;
   /** SO_PEERCRED of a connected unix socket. */
   peerCredentials(fd: number): { readonly pid: number; readonly uid: number; readonly gid: number } | NativeFailure;
-  /** A bridge that is up, in this process's network. */
+  /** Creates a bridge in this process's network and brings it up. */
   createBridge(name: string, address: string, prefix: number): true | NativeFailure;
   /**
-   * Connects the network namespace `net`, which has only lo, with a bridge of this process's network. It has IPv4 alone,
-   * routes nothing, and lets every user use every port and send pings. Needs CAP_SYS_ADMIN here and there.
+   * Connects the network namespace `net`, which must have only `lo`, to a bridge in this process's network. The
+   * namespace gets IPv4 only, forwards nothing, and lets every user bind every port and send pings. Needs CAP_SYS_ADMIN
+   * in both namespaces.
    */
   plugGuest(net: number, guest: GuestNetwork): true | NativeFailure;
-  /** The one filter of a network namespace, replaced as a whole (nf_tables). */
+  /** Replaces the filter of a network namespace as a whole (nf_tables). */
   filterPackets(net: number, filter: PacketFilter): true | NativeFailure;
-  /** What this process's network forwards out of the interface has the interface's own address as its source (nf_tables). */
+  /**
+   * Packets that this process's network forwards to the interface get the interface's own address as their source
+   * (nf_tables).
+   */
   masquerade(interfaceName: string): true | NativeFailure;
-  /** Opens a listening TCP socket, close-on-exec. The host is a literal address; IPv6 sockets take IPv6 only. */
+  /** Opens a listening TCP socket with close-on-exec. The host must be an IP address. IPv6 sockets accept only IPv6. */
   listen(socket: {
     readonly host: string;
     readonly port: number;
@@ -247,49 +278,64 @@ export interface ContainerAddon {
     readonly reusePort: boolean;
     readonly nonBlock: boolean;
   }): number | NativeFailure;
-  /** This process's own listening TCP sockets, from 3 on. */
+  /**
+   * Calls `taken` with the descriptor of each connection to a listening socket, which then belongs to the addon.
+   * Returns a function that stops this and closes the socket.
+   */
+  acceptOn(fd: number, taken: (connection: number) => void): () => void;
+  /** sd_notify(3) with descriptors. `path` is the value of NOTIFY_SOCKET. */
+  notifyWithFds(path: string, text: string, fds: readonly number[]): true | NativeFailure;
+  /** The listening TCP sockets of this process, from descriptor 3 on. */
   ownSockets(): readonly ListeningSocket[];
-  /** Copies of another process's (pidfd_getfd(2)). */
+  /** Duplicates the listening sockets of another process (pidfd_getfd(2)). */
   takeSockets(pid: number, pidfd: number): readonly ListeningSocket[] | NativeFailure;
   /**
-   * execve(2) in this process; returns only what went wrong. Descriptors of keepFd stay open. SIGHUP, SIGQUIT, SIGINT,
-   * SIGTERM, SIGUSR1 and SIGUSR2 wait until the next image calls unblockSignals.
+   * execve(2) in this process; returns only on failure. Descriptors passed to keepFd stay open. SIGHUP, SIGQUIT,
+   * SIGINT, SIGTERM, SIGUSR1 and SIGUSR2 are blocked until the new image calls unblockSignals.
    */
   replaceImage(program: string, argv: readonly string[], env: readonly string[]): NativeFailure;
-  /** The same when the process crashes (SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT), instead of its end. */
+  /** Starts this image when the process crashes (SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT), instead of ending it. */
   replaceOnCrash(program: string, argv: readonly string[], env: readonly string[]): true | NativeFailure;
   unblockSignals(): void;
-  /** Whether replaceImage leaves it open. The processes that this one starts never get it. */
+  /** Sets whether replaceImage leaves the descriptor open. Child processes never inherit it. */
   keepFd(fd: number, keep: boolean): void;
-  /** tcgetpgrp(3): the process group in the foreground of the terminal. */
+  /** tcgetpgrp(3): the foreground process group of the terminal. */
   foregroundGroup(terminal: number): number | NativeFailure;
-  /** tcsetpgrp(3), allowed from the background too (SIGTTOU is held back meanwhile). */
+  /** tcsetpgrp(3). Also works from the background, because SIGTTOU is blocked during the call. */
   setForegroundGroup(terminal: number, group: number): true | NativeFailure;
   /** getpgrp(2) */
   ownGroup(): number;
-  /** waitpid(2) of one child, without waiting: true where it had ended. */
+  /** waitpid(2) for one child without blocking; true if it had ended. */
   reap(pid: number): boolean;
-  /** openlog(3); the facility as its plain number, 3 for daemon. */
+  /** openlog(3). The facility is its plain number, such as 3 for daemon. */
   openSyslog(name: string, facility: number): void;
   /** syslog(3); priorities from 0 (emerg) to 7 (debug). */
   syslog(priority: number, text: string): void;
-  /** Makes `path` below `base` where it is absent, following no symbolic link; a new one gets mode and owner. */
+  /**
+   * Creates `path` below `base` if it is missing, without following symbolic links. A new folder gets the mode and
+   * owner.
+   */
   makeFolder(base: string, path: string, mode: number, uid: number, gid: number): true | NativeFailure;
-  /** lsetxattr(2): an extended attribute of the file at `path`, of a symbolic link itself. */
+  /** lsetxattr(2): sets an extended attribute of the file at `path`, or of a symbolic link itself. */
   setXattr(path: string, name: string, value: Buffer): true | NativeFailure;
   /**
-   * Mounts the overlay of folders (`lowers`: the uppermost first, at most 150) over `target`, as root of a user
-   * namespace (overlayfs.rst, userxattr). `upper` and `work` are of one file system, `work` is empty.
+   * Mounts an overlay over `target` as root of a user namespace (overlayfs.rst, userxattr). `lowers`: uppermost first,
+   * at most 150. `upper` and `work` must be on the same file system, and `work` must be empty.
    */
   mountOverlay(lowers: readonly string[], upper: string, work: string, target: string): true | NativeFailure;
   unmount(target: string): true | NativeFailure;
-  /** Fills the empty folder `target` with hard links to what upper folders of overlays (the uppermost first) show together. */
+  /** Fills the empty folder `target` with hard links to the merged content of overlay layers, uppermost first. */
   mergeLayers(layers: readonly string[], target: string): true | NativeFailure;
-  /** All below a folder; bytes as the disk has them. The fingerprint moves when one of the files is written to. */
+  /**
+   * Measures everything below a folder; `bytes` is the used disk space. The fingerprint changes when a file is written.
+   */
   measureTree(
     folder: string,
   ): { readonly entries: number; readonly bytes: number; readonly fingerprint: string } | NativeFailure;
-  /** Which kernel features are there, by probe: clone3, cloneIntoCgroup, pidfd, newMountApi, mountSetattr, userNamespaces, seccomp … with a reason where not. */
+  /**
+   * Probes kernel features: clone3, cloneIntoCgroup, pidfd, newMountApi, mountSetattr, userNamespaces, seccomp … If one
+   * is missing, `detail` gives the reason.
+   */
   probe(): readonly { readonly feature: string; readonly available: boolean; readonly detail: string }[];
 }
 

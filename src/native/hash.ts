@@ -1,76 +1,80 @@
-/** Typed face of the `hash` addon (native/hash). */
+/** TypeScript interface of the `hash` addon (native/hash). */
 
 import type { NativeFailure } from './container.ts';
 import { loadAddon } from './load.ts';
 
-/** Ids outside, from `outside` on, are ids inside from `inside` on; `count` of them. */
+/** Maps the `count` ids from `outside` on to the ids from `inside` on. */
 export interface IdSpan {
   readonly inside: number;
   readonly outside: number;
   readonly count: number;
 }
 
-/** Files to be hashed, and what of each (vagga 4, File list). */
+/** The files to hash, and which of their attributes are included. */
 export interface FileRequest {
   /** Absolute. */
   readonly root: string;
-  /** Folder in `root` that the entries are relative to; empty for `root`. Symbolic links on the way stay within `root`. */
+  /**
+   * The folder in `root` to which the entries are relative; empty for `root`. Symbolic links on the way may not leave
+   * `root`.
+   */
   readonly below: string;
-  /** Each ends with NUL; in the order of the hash. `.` is the folder itself. */
+  /** Entries in hashing order, each followed by NUL. `.` is the folder itself. */
   readonly entries: Buffer;
-  /** Stands before `/` and the entry in what is hashed. */
+  /** Hashed before `/` and the entry. */
   readonly prefix: string;
   readonly form: 'copy' | 'depends' | 'content';
-  /** Of copy: modes as they are, or by `umask`. */
+  /** For the form `copy`: keeps the modes; otherwise `umask` determines them. */
   readonly preserveModes: boolean;
   readonly umask: number;
-  /** Of copy: -1 is the file's own. */
+  /** For the form `copy`: -1 keeps the owner of the file. */
   readonly ownerUid: number;
   readonly ownerGid: number;
-  /** Empty: ids as they are. */
+  /** Empty: ids are not mapped. */
   readonly uidMap: readonly IdSpan[];
   readonly gidMap: readonly IdSpan[];
 }
 
-/** An opaque list of files as they were when they were looked at. */
+/** An opaque list of files with the state that they had when the list was made. */
 export type FileList = object & { readonly __fileList: unique symbol };
 
 export interface LookedAt {
   readonly list: FileList;
-  /** BLAKE2b-512 over the request and path, device, inode, mode, owner, size and times of each entry. */
+  /** BLAKE2b-512 of the request, and of path, device, inode, mode, owner, size and times of each entry. */
   readonly fingerprint: Buffer;
   /** The latest ctime of a file or symbolic link, ns since the epoch. */
   readonly newestChangeNs: bigint;
   readonly entries: number;
-  /** Of all files' contents. */
+  /** Total size of the files' contents. */
   readonly bytes: number;
 }
 
 export interface HashedFile {
   /** Relative to the request's folder. */
   readonly path: string;
-  /** Keys and values as they went into the hash, each with NUL behind it. */
+  /** The hashed keys and values, each followed by NUL. */
   readonly head: string;
   readonly size: number;
-  /** BLAKE2b-256 of a file's content, as `b2sum -l 256`; null for folders and symbolic links. */
+  /** BLAKE2b-256 of the file content, as printed by `b2sum -l 256`; null for folders and symbolic links. */
   readonly digest: Buffer | null;
-  /** Of a symbolic link; null for others. */
+  /** Target of a symbolic link; null for other entries. */
   readonly target: string | null;
 }
 
-/** ESTALE stands for a file that changed while it was read. Nothing here throws for what the kernel refuses. */
+/** ESTALE means that a file changed while it was read. No function throws for errors of the kernel. */
 export interface HashAddon {
-  /** The state of a BLAKE2b whose digest has so many bytes (1 to 64). */
+  /** The initial state of a BLAKE2b with a digest of this many bytes (1 to 64). */
   initial(digestSize: number): Buffer;
   update(state: Buffer, bytes: Buffer): Buffer;
   digest(state: Buffer): Buffer;
   /**
-   * What is in each folder, in the order of the names' bytes: a kind (d folder, f file, l symbolic link, o else), the
-   * name, NUL; behind each folder one more NUL. Folders (each with NUL behind it) are relative to `below` in `root`.
+   * Lists the content of each folder, ordered by the bytes of the names: a type (d folder, f file, l symbolic link, o
+   * other), the name, NUL. One more NUL ends each folder. `folders` are relative to `below` in `root`, each followed by
+   * NUL.
    */
   listFolders(root: string, below: string, folders: Buffer, threads: number): Promise<Buffer | NativeFailure>;
   lookAtFiles(request: FileRequest, threads: number): Promise<LookedAt | NativeFailure>;
-  /** Feeds the list to the hash. `files` is there where `withDetails` was wanted and the list is not empty. */
+  /** Feeds the list to the hash. `files` is set if `withDetails` is true and the list is not empty. */
   hashFiles(
     list: FileList,
     state: Buffer,

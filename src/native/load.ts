@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** The folder that holds package.json: the same from `src/` (tests) and from the bundle in `dist/`. */
+/** The folder that contains package.json. It is the same for `src/` (tests) and for the bundle in `dist/`. */
 export function packageRoot(): string {
   let folder = dirname(fileURLToPath(import.meta.url));
   while (!existsSync(join(folder, 'package.json'))) {
@@ -13,11 +13,31 @@ export function packageRoot(): string {
   return folder;
 }
 
-/** Loads `build/Release/NAME.node`; the error says how to build it. */
-export function loadAddon(name: 'container' | 'hash' | 'scanner'): unknown {
-  const file = join(packageRoot(), 'build', 'Release', `${name}.node`);
-  if (!existsSync(file)) throw new Error(`stellwerk: ${file} is missing; build it with: npm run install`);
-  // What require does in the end, without looking for package.json on the way: a person may be waiting.
+/** Compiled programs and addons for this architecture. */
+export type NativeFile =
+  | `${'container' | 'hash' | 'scanner' | 'ffi-napi' | 'ref-napi'}.node`
+  | `uws_${string}.node`
+  | 'knot'
+  | 'early-signals.so'
+  | 'vagga'
+  | 'vagga-network';
+
+/** The path of a compiled file for this architecture, the same in a checkout and in all packages. */
+export function nativeFile(name: NativeFile): string {
+  return join(packageRoot(), 'prebuilds', `linux-${process.arch}`, name);
+}
+
+export type Addon = 'container' | 'hash' | 'scanner';
+
+/** In a worker thread: descriptors of the addons that the process has loaded (thread-program.ts). */
+export const keptAddons: unique symbol = Symbol.for('stellwerk.addons');
+
+/** Loads `prebuilds/linux-ARCH/NAME.node`. If it is missing, the error says how to build it. */
+export function loadAddon(name: Addon): unknown {
+  const kept = (globalThis as { readonly [keptAddons]?: Partial<Record<Addon, string>> })[keptAddons];
+  const file = kept?.[name] ?? nativeFile(`${name}.node`);
+  if (!existsSync(file)) throw new Error(`stellwerk: ${file} is missing; in a checkout, build it with: npm run build`);
+  // Does what require does in the end, but does not search for package.json, which would delay short commands.
   const loaded = { exports: {} };
   process.dlopen(loaded, file);
   return loaded.exports;

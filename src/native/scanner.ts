@@ -1,35 +1,34 @@
 /**
- * Typed face of the `scanner` addon (native/scanner, native/history).
+ * TypeScript interface of the `scanner` addon (native/scanner, native/history).
  *
- * The scan runs on its own thread with its own store; nothing here waits for it longer than a pointer swap.
- * Times are milliseconds since the epoch. Sources: proc(5), cgroups(7), Documentation/admin-guide/cgroup-v2.rst,
- * spec/cantal.md sections 3 to 5.
+ * The scan runs on its own thread with its own data. Calls wait for it no longer than a pointer swap. Times are
+ * milliseconds since the epoch. Kernel documentation: proc(5), cgroups(7), Documentation/admin-guide/cgroup-v2.rst.
  */
 import { endianness } from 'node:os';
-import { addressText } from '../http/address.ts';
+import { addressText } from '../base/address.ts';
 import { loadAddon } from './load.ts';
 
 export interface ScannerOptions {
-  /** Scan period; default 2000. */
+  /** Time between two scans; default 2000. */
   readonly intervalMs: number;
   /** Default 3 600 000. */
   readonly keepHistoryMs: number;
   readonly procRoot: string;
   readonly sysRoot: string;
-  /** Default 100 000 (spec 5.4): beyond it new series are refused and counted. */
+  /** Default 100 000. Further series are refused and counted. */
   readonly maxSeries: number;
   /**
-   * Series of single processes: `true` by pid, `by-name` those of one name and cgroup together, `false` none. What the
-   * processes of a cgroup add up to (`processes.rss` and so on) is there in any case.
+   * Series for the metrics of single processes: `true` for each process, `by-name` for each name and cgroup, `false`
+   * none. Sums for each cgroup (`processes.rss` and so on) always exist.
    */
   readonly processMetrics: boolean | 'by-name';
-  /** Ticks of each processor also where there are more than 64; default false. */
+  /** Includes the processor time of each processor even if there are more than 64; default false. */
   readonly perCpu: boolean;
-  /** `psi.….avg10`, `.avg60`, `.avg300` beside the totals; default false. */
+  /** Includes `psi.….avg10`, `.avg60` and `.avg300` in addition to the totals; default false. */
   readonly pressureAverages: boolean;
 }
 
-/** Bytes of `kinds` in a snapshot. */
+/** The values of `kinds` in a snapshot. */
 export const SeriesKind = { counter: 0, integer: 1, float: 2, state: 3 } as const;
 
 export interface SeriesKey {
@@ -40,13 +39,15 @@ export interface SeriesKey {
 }
 
 /**
- * Views over the newest finished scan, no copy per value: index = series id. Valid until the scan after the next;
- * `generation` tells whether it is still the same. Values are raw 64-bit words: u64 for counters, i64 for integers,
- * f64 for floats (three views over the same bytes). `fresh[id]` = 1 where the series was seen in this very scan.
+ * Views of the newest finished scan without a copy, indexed by series id. They are valid until the next call of
+ * snapshot(). `generation` shows whether the scan is still the same. Values are raw 64-bit words: u64 for counters, i64
+ * for integers, f64 for floats (three views of the same bytes). `fresh[id]` is 1 if this scan has seen the series.
  */
 export interface Snapshot {
   readonly generation: number;
   readonly timestamp: number;
+  /** How far the clock was set since the first scan. All time stamps were moved by it, also those in the history. */
+  readonly movedMs: number;
   readonly seriesCount: number;
   readonly unsigned: BigUint64Array;
   readonly signed: BigInt64Array;
@@ -55,11 +56,11 @@ export interface Snapshot {
   readonly fresh: Uint8Array;
 }
 
-/** One series, newest first, aligned with the shared timestamps: `values[i]` belongs to `timestamps[i]`; NaN = missing. */
+/** One series, newest sample first: `values[i]` belongs to `timestamps[i]`. NaN means missing. */
 export interface SeriesHistory {
   readonly kind: number;
   readonly timestamps: Float64Array;
-  /** Counters and integers beyond 2^53 lose precision here; `exact` has them. */
+  /** Counters and integers beyond 2^53 lose precision here, but not in `exact`. */
   readonly values: Float64Array;
   readonly exact: BigInt64Array;
 }
@@ -73,7 +74,7 @@ export interface ProcessRow {
   readonly state: string;
   readonly cmdline: string;
   readonly cgroup: string | null;
-  /** The first 12 digits of the container's id; null: in no container that has one. */
+  /** The first 12 digits of the container id; null: not in a container with an id. */
   readonly container: string | null;
   /** docker, containerd, cri-o, podman, systemd-nspawn, lxc, lithos, libvirt. */
   readonly runtime: string | null;
@@ -81,7 +82,7 @@ export interface ProcessRow {
   readonly rss: number;
   readonly swap: number;
   readonly threads: number;
-  /** Clock ticks since boot (proc(5) stat field 22): with the pid, a process's identity. */
+  /** Clock ticks since boot (field 22 of /proc/PID/stat). Together with the pid it identifies a process. */
   readonly startTime: number;
   readonly startTimestamp: number;
   /** Clock ticks. */
@@ -91,30 +92,30 @@ export interface ProcessRow {
   readonly childSystemTime: number;
   readonly readBytes: number | null;
   readonly writeBytes: number | null;
-  /** Open files, counted at each fifth scan; null for threads of the kernel. */
+  /** Number of open files, counted every fifth scan; null for kernel threads. */
   readonly fds: number | null;
   /** Context switches of the main thread; proc_pid_status(5). */
   readonly voluntarySwitches: number | null;
   readonly involuntarySwitches: number | null;
-  /** 0 to 2000, read once a minute; proc_pid_oom_score(5). */
+  /** 0 to 2000, read about once a minute; proc_pid_oom_score(5). */
   readonly oomScore: number | null;
 }
 
 export interface StateValue {
   readonly labels: Readonly<Record<string, string>>;
   readonly timestamp: number;
-  /** When the state was entered; 0 = left. */
+  /** When the state was entered; 0: it has ended. */
   readonly since: number;
   readonly text: string;
 }
 
-/** A series that does not do what it did in its hour. */
+/** A series that behaves differently from its recent past. */
 export interface AnomalyRow {
-  /** Of the series. */
+  /** Id of the series. */
   readonly id: number;
-  /** Standard deviations from its mean; below 0: less than usual. */
+  /** Distance from its mean in standard deviations; negative: lower than usual. */
   readonly score: number;
-  /** Time stamp of the scan in which it began. */
+  /** Time stamp of the scan in which the anomaly began. */
   readonly since: number;
 }
 
@@ -128,22 +129,28 @@ export interface ScannerHealth {
   readonly historyBytes: number;
   readonly historySamples: number;
   readonly filesRead: number;
-  /** By how much the newest time stamp is ahead of the clock, which was set back; 0: it is not. */
+  /**
+   * How far the newest time stamp is ahead of the clock. Usually 0, because time stamps follow the clock; it may differ
+   * briefly after a start.
+   */
   readonly clockAheadMs: number;
-  /** Scans since the start whose stamps were ahead of the clock: they lie up to a tenth closer than they were made. */
+  /** Number of scans since the start with time stamps ahead of the clock. */
   readonly scansAhead: number;
-  /** Reason → count, for values files that were refused, with the newest message of each. */
+  /** How often the clock was set since the first scan, and how far in total. */
+  readonly clockSteps: number;
+  readonly clockMovedMs: number;
+  /** Refused values files by reason: their number and the newest message. */
   readonly rejected: Readonly<Record<string, { readonly count: number; readonly message: string }>>;
   /**
-   * What this user may not read, as of the last scan: file of /proc/PID (`io`, `environ`) or `cgroup` → of how many
-   * processes or groups, and the system's word for why.
+   * Data that this user could not read in the last scan, by file in /proc/PID (`io`, `environ`) or `cgroup`: the number
+   * of processes or groups, and the system's reason.
    */
   readonly denied: Readonly<Record<string, { readonly count: number; readonly reason: string }>>;
   /** Processor time of saveHistory(), µs. */
   readonly storageUs: { readonly user: number; readonly system: number };
 }
 
-/** A number that the program tells of itself. Counters and integers are whole, up to 2^53. */
+/** A metric that the program reports of itself. Counters and integers must be integers up to 2^53. */
 export interface OwnMetric {
   /** Default: cantal. */
   readonly group?: string;
@@ -152,7 +159,7 @@ export interface OwnMetric {
   readonly value: number;
 }
 
-/** Bytes; of a page that n processes share, each has one nth. proc_pid_smaps(5). */
+/** In bytes. A page that n processes share counts as one nth for each (proc_pid_smaps(5)). */
 export interface MemoryShare {
   readonly pss: number;
   readonly pssAnon: number;
@@ -162,43 +169,75 @@ export interface MemoryShare {
 }
 
 export interface RestoredHistory {
-  /** Why nothing was taken; null: all that is young enough was. */
+  /** Why nothing was restored; null: all samples that are recent enough were restored. */
   readonly problem: string | null;
   readonly series: number;
   readonly samples: number;
-  /** Scans left out because they are newer than now: the clock was set back since. */
-  readonly newerScans: number;
+  /** How far the clock was set since the snapshot was saved. The time stamps were moved by it. 0 if it is not known. */
+  readonly movedMs: number;
+}
+
+/** Recorded scans (native/history/journal.hpp). */
+export interface JournalBytes {
+  readonly bytes: Buffer;
+  /** Offset from which the records can be read without earlier ones; null: none. */
+  readonly stretchAt: number | null;
+}
+
+export interface RestoredJournal {
+  /** Size of the valid records. Everything after them is damaged. */
+  readonly bytes: number;
+  /** Number of scans that the history did not have. */
+  readonly scans: number;
+  readonly samples: number;
 }
 
 export interface Scanner {
-  /** Starts the thread; the callback runs on the event loop after each scan (merged when the loop is behind). */
+  /**
+   * Starts the scanning thread. The callback runs on the event loop after each scan; if the loop is late, once for
+   * several scans.
+   */
   start(onScan: (generation: number) => void): void;
   stop(): void;
-  /** One scan on the calling thread, for `--once`, tests and the bench. Returns its duration in ms. */
+  /** Runs one scan on the calling thread, for `--once`, tests and benchmarks. Returns its duration in ms. */
   scanOnce(): number;
   snapshot(): Snapshot;
-  /** Keys of series with id >= from, to follow the growing table. An id whose series expired may be reused: then `keyGeneration` rises. */
+  /**
+   * The keys of the series with id >= from, to follow the growing table. The id of an expired series may be reused;
+   * `keyGeneration` then increases.
+   */
   keysSince(from: number): readonly SeriesKey[];
   keyGeneration(): number;
-  /** The newest `samples` scans of one series (at most what is kept), or null for an unknown id. */
+  /** The last `samples` scans of a series (at most those kept); null if the id is unknown. */
   history(id: number, samples: number): SeriesHistory | null;
   /**
-   * Puts the samples from the scan stamped `newestMs` back, newest first, into all of `into`; NaN = missing. False, and
-   * `into` is not to be used: there is no such series or scan, or a whole number is beyond what a number holds exactly.
+   * Fills `into` with the samples from the scan stamped `newestMs` backwards, newest first; NaN means missing. Returns
+   * false, and leaves `into` undefined, if the series or scan does not exist or a number cannot represent an integer
+   * exactly.
    */
   floats(id: number, newestMs: number, into: Float64Array): boolean;
   processes(): readonly ProcessRow[];
   states(): readonly StateValue[];
-  /** Of the newest scan (native/history/watch.hpp). */
+  /** The anomalies in the newest scan (native/history/watch.hpp). */
   anomalies(): readonly AnomalyRow[];
   health(): ScannerHealth;
-  /** The kept history as bytes (native/history/snapshot.hpp), copied on another thread. */
+  /** Returns the history as bytes (native/history/snapshot.hpp), copied on another thread. */
   saveHistory(): Promise<Buffer>;
-  /** Takes what saveHistory() gave, before the first scan. Any bytes may be given. */
+  /** Restores the result of saveHistory(). Must be called before the first scan. Accepts any bytes. */
   restoreHistory(bytes: Buffer, nowMs: number): RestoredHistory;
-  /** Puts numbers into each scan from the next one on, as `{"group":GROUP,"metric":NAME}`; told anew, they change. */
+  /**
+   * The scans since the last call; recording starts with the first call. A new stretch begins after each saveHistory().
+   */
+  takeJournal(): JournalBytes;
+  /** Adds scans that are newer than the restored history. Must be called before the first scan. Accepts any bytes. */
+  restoreJournal(bytes: Buffer, nowMs: number): RestoredJournal;
+  /** Time since the newest finished scan began, on a monotonic clock; Infinity: there was none. */
+  scanAgeMs(): number;
+  /** The times of the kept scans in milliseconds since the epoch, newest first. */
+  scanTimes(): Float64Array;
+  /** Adds metrics to each scan from the next one on, as `{"group":GROUP,"metric":NAME}`. A later call updates them. */
   report(metrics: readonly OwnMetric[]): void;
-  /** Messages since the last call ("refused /x.meta line 3: …"), each said once per file generation. */
+  /** Messages since the last call ("refused /x.meta line 3: …"), one for each version of a file. */
   messages(): readonly string[];
 }
 
@@ -223,7 +262,10 @@ export interface SocketRow {
 const socketRecordBytes = 56;
 const ipprotoUdp = 17;
 
-/** Asks the kernel by sock_diag(7), on another thread. Rejects where it does not answer, with the call and the reason. */
+/**
+ * Reads the sockets through sock_diag(7) on another thread. If the kernel refuses, rejects with the system call and the
+ * reason.
+ */
 export async function readSockets(): Promise<readonly SocketRow[]> {
   const bytes = await (loadAddon('scanner') as ScannerAddon).readSockets();
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -234,7 +276,7 @@ export async function readSockets(): Promise<readonly SocketRow[]> {
 
 const littleEndian = endianness() === 'LE';
 
-/** Of 200 000 sockets a thousand are shown: an address becomes text where somebody looks at it. */
+/** Formats addresses only on access, because of 200 000 sockets only a thousand are shown. */
 function socketRow(bytes: Buffer, view: DataView, at: number): SocketRow {
   const family = bytes[at + 36] === 6 ? 6 : 4;
   const localPort = view.getUint16(at + 32, littleEndian);
@@ -257,29 +299,33 @@ function socketRow(bytes: Buffer, view: DataView, at: number): SocketRow {
   };
 }
 
-const hostPort = (address: Buffer, family: 4 | 6, port: number): string =>
-  family === 4 ? `${addressText(address.subarray(0, 4))}:${port}` : `[${addressText(address)}]:${port}`;
+function hostPort(address: Buffer, family: 4 | 6, port: number): string {
+  return family === 4 ? `${addressText(address.subarray(0, 4))}:${port}` : `[${addressText(address)}]:${port}`;
+}
 
-/** How much memory is a process's own; asks the kernel on another thread. Rejects with the call and the reason. */
+/**
+ * Reads the memory of a process including its share of shared pages, on another thread. Rejects with the system call
+ * and the reason.
+ */
 export function readPss(pid: number, procRoot = '/proc'): Promise<MemoryShare> {
   return (loadAddon('scanner') as ScannerAddon).readPss(procRoot, pid);
 }
 
-/** Of a thread that ends the process when `beat` is not called for the time that was given. */
+/** A thread that ends the process if `beat` is not called in time. */
 export interface StallWatch {
   beat(): void;
   stop(): void;
 }
 
 /**
- * Without a beat for `limitMs` the process says so on standard error and exits at once with `exitCode`. While the process
- * or the machine is suspended, that time stands still too.
+ * If there is no beat for `limitMs`, the process prints a message to standard error and exits at once with `exitCode`.
+ * The time does not count while the process or the machine is suspended.
  */
 export function watchEventLoop(limitMs: number, exitCode: number): StallWatch {
   return (loadAddon('scanner') as ScannerAddon).watchEventLoop(limitMs, exitCode);
 }
 
-interface NativeScanner extends Omit<Scanner, 'report'> {
+export interface NativeScanner extends Omit<Scanner, 'report'> {
   reportNumbers(
     metrics: readonly {
       readonly group: string;
@@ -299,17 +345,22 @@ interface ScannerAddon {
 
 export function createScanner(options: Partial<ScannerOptions> = {}): Scanner {
   const addon = loadAddon('scanner') as ScannerAddon;
-  const native = addon.createScanner({
-    intervalMs: 2000,
-    keepHistoryMs: 3_600_000,
-    procRoot: '/proc',
-    sysRoot: '/sys',
-    maxSeries: 100_000,
-    processMetrics: true,
-    perCpu: false,
-    pressureAverages: false,
-    ...options,
-  });
+  return typedScanner(
+    addon.createScanner({
+      intervalMs: 2000,
+      keepHistoryMs: 3_600_000,
+      procRoot: '/proc',
+      sysRoot: '/sys',
+      maxSeries: 100_000,
+      processMetrics: true,
+      perCpu: false,
+      pressureAverages: false,
+      ...options,
+    }),
+  );
+}
+
+export function typedScanner(native: NativeScanner): Scanner {
   return Object.assign(native, {
     report: (metrics: readonly OwnMetric[]) =>
       native.reportNumbers(

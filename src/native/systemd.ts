@@ -1,15 +1,17 @@
 /**
- * What a service tells systemd: sd_notify(3), sd_watchdog_enabled(3). libsystemd is called by its C interface, because
- * it may be absent at run time, and only where NOTIFY_SOCKET says that somebody listens.
+ * Reports the state of a service to systemd: sd_notify(3), sd_watchdog_enabled(3). Loads libsystemd at run time,
+ * because it may be missing, and only if NOTIFY_SOCKET is set.
  */
 import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { packageRoot } from './load.ts';
 
 export interface ServiceManager {
-  /** Everything is up. `status` is shown by systemctl. */
+  /** The service is ready. systemctl shows `status`. */
   ready(status: string): void;
-  /** A sign of life: to be given more often than the unit's WatchdogSec. */
+  /** Reports that the service is alive. Must be called more often than the unit's WatchdogSec. */
   alive(): void;
-  /** The configuration is read anew; followed by `ready`. */
+  /** The configuration is being reloaded; `ready` must follow. */
   reloading(status: string): void;
   stopping(status: string): void;
 }
@@ -17,14 +19,14 @@ export interface ServiceManager {
 type SdNotify = (unsetEnvironment: number, state: string) => number;
 
 const nobody: ServiceManager = { ready() {}, alive() {}, reloading() {}, stopping() {} };
-/** The interface that every libsystemd has: sd_notify is in version 0 since systemd 209. */
+/** The interface that every libsystemd has: sd_notify has been in version 0 since systemd 209. */
 const library = 'libsystemd.so.0';
-/** A watchdog shorter than this many scans would end an agent that misses one. */
+/** With a watchdog shorter than this many scans, one missed scan would end the agent. */
 const scansPerWatchdog = 3;
 
 /**
- * Talks to the service manager that started this process; to nobody where there is none, or where it cannot be talked
- * to, which `log` is told: a unit of Type=notify would wait in vain.
+ * Reports to the service manager that started this process, if there is one. If it cannot be reached, logs that,
+ * because a unit with Type=notify would wait in vain.
  */
 export function serviceManager(
   env: Readonly<Record<string, string | undefined>>,
@@ -39,7 +41,7 @@ export function serviceManager(
     const [reason] = (error as Error).message.split('\n');
     log(
       `NOTIFY_SOCKET is set, but libsystemd cannot be called, so systemd will not learn that this service is up ` +
-        `(${reason}); do: npm rebuild ffi-napi @2060.io/ref-napi, or use Type=simple without WatchdogSec`,
+        `(${reason}); use Type=simple without WatchdogSec`,
     );
     return nobody;
   }
@@ -59,7 +61,10 @@ export function serviceManager(
   };
 }
 
-/** A unit's watchdog that is too short for this period is made longer, or a slow scan would be taken for a hang. */
+/**
+ * Extends the unit's watchdog if it is too short for this interval. Otherwise a slow scan would look like a blocked
+ * process.
+ */
 function longerWatchdog(env: Readonly<Record<string, string | undefined>>, intervalMs: number): readonly string[] {
   const given = Number(env.WATCHDOG_USEC);
   const needed = scansPerWatchdog * intervalMs * 1000;
@@ -67,13 +72,17 @@ function longerWatchdog(env: Readonly<Record<string, string | undefined>>, inter
 }
 
 function load(): SdNotify {
-  const ffi = createRequire(import.meta.url)('ffi-napi') as {
+  const ffi = createRequire(import.meta.url)(join(packageRoot(), 'dist', 'ffi.cjs')) as {
     Library(name: string, functions: object): { readonly sd_notify: SdNotify };
   };
   return ffi.Library(library, { sd_notify: ['int', ['int', 'string']] }).sd_notify;
 }
 
-/** CLOCK_MONOTONIC, as libuv's clock on Linux. */
-const monotonicUs = (): bigint => process.hrtime.bigint() / 1000n;
-/** A line feed would begin another assignment. */
-const oneLine = (text: string): string => text.replaceAll('\n', ' ');
+/** CLOCK_MONOTONIC, which libuv uses on Linux. */
+function monotonicUs(): bigint {
+  return process.hrtime.bigint() / 1000n;
+}
+/** A line feed would start another assignment. */
+function oneLine(text: string): string {
+  return text.replaceAll('\n', ' ');
+}

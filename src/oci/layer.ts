@@ -18,6 +18,7 @@ import { containerAddon, isFailure } from '../native/container.ts';
 import type { Folders } from './folders.ts';
 import { partsOf, placeIn } from './place.ts';
 import { Refusal } from './refusal.ts';
+import { wholeTar } from './whole-tar.ts';
 
 /** What could not be kept, and how often. */
 export interface Losses {
@@ -44,7 +45,7 @@ export async function applyLayer(tar: Readable, context: LayerContext): Promise<
   const unpack = extract();
   const written = new Set<string>();
   const aboveWritten = new Set<string>();
-  const feeding = pipeline(tar, unpack);
+  const feeding = pipeline(Readable.from(wholeTar(tar, false), { objectMode: false }), unpack);
   feeding.catch(() => {}); // told below, where the reading ends
   for await (const entry of unpack) {
     const { header } = entry;
@@ -106,7 +107,25 @@ function hide(
   if (!isWritten(path)) remove(path);
 }
 
+/** Ids of user namespaces end below the last of 32 bits, which means none (chown(2)). */
+const greatestId = 2 ** 32 - 2;
+
+function refuseDamaged({ name, uid = 0, gid = 0, mode = 0, mtime }: Header): void {
+  const isId = (id: number): boolean => Number.isInteger(id) && id >= 0 && id <= greatestId;
+  const damaged = !isId(uid)
+    ? 'owner'
+    : !isId(gid)
+      ? 'group'
+      : Number.isNaN(mode)
+        ? 'mode'
+        : Number.isNaN(mtime?.getTime())
+          ? 'time'
+          : null;
+  if (damaged !== null) throw new Refusal(`${name}: the field of its ${damaged} is damaged`);
+}
+
 async function put(context: LayerContext, header: Header, path: string, content: Readable): Promise<void> {
+  refuseDamaged(header);
   const there = lstatSync(path, { throwIfNoEntry: false });
   const { type } = header;
   if (there !== undefined && !(type === 'directory' && there.isDirectory())) {

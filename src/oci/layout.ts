@@ -1,3 +1,4 @@
+import { parseShallowJson } from '../base/shallow-json.ts';
 import { isFor, type Platform, platformName, type Wanted } from './platform.ts';
 import { Refusal } from './refusal.ts';
 import { type Source, sha256 } from './source.ts';
@@ -39,6 +40,10 @@ const indexTypes = [
   'application/vnd.oci.image.index.v1+json',
   'application/vnd.docker.distribution.manifest.list.v2+json',
 ];
+const manifestTypes = [
+  'application/vnd.oci.image.manifest.v1+json',
+  'application/vnd.docker.distribution.manifest.v2+json',
+];
 /** An index of indexes of …: nobody needs more. */
 const deepest = 4;
 
@@ -76,14 +81,17 @@ async function choose(source: Source, { platform, tag, digest }: Wanted): Promis
 }
 
 function fitting(all: readonly Fields[], platform: Platform): Fields {
-  const fits = all.filter((each) => each.platform === undefined || isFor(record(each.platform, 'platform'), platform));
-  const [chosen, ...more] = fits;
+  const fits = all.filter(
+    (each) => (each.platform ?? null) === null || isFor(record(each.platform, 'platform'), platform),
+  );
+  // Of several the first counts (image-index.md). Other tags are other images: there nobody can know which is meant.
+  const [chosen] = fits;
   const name = platformName(platform);
   if (chosen === undefined) throw new Refusal(`no manifest for ${name} in it`);
-  if (more.length > 0) {
-    const tags = fits.flatMap((each) => tagOf(each) ?? []);
+  const tags = new Set(fits.flatMap((each) => tagOf(each) ?? []));
+  if (tags.size > 1) {
     throw new Refusal(
-      `${fits.length} images for ${name} in it; expected one${tags.length < 2 ? '' : `: name one of the tags ${tags.join(', ')}`}`,
+      `${fits.length} images for ${name} in it; expected one: name one of the tags ${[...tags].join(', ')}`,
     );
   }
   return chosen;
@@ -100,9 +108,14 @@ async function manifestOf(source: Source, chosen: Fields, platform: Platform, de
 }
 
 function manifestsOf(index: Fields): readonly Fields[] {
-  const all = list(index.manifests, 'manifests').filter((each) => !isAttestation(each));
+  const all = list(index.manifests, 'manifests').filter((each) => isImage(each) && !isAttestation(each));
   if (all.length === 0) throw new Refusal('its index names no manifest');
   return all;
+}
+
+/** What else an index may name is to be ignored (image-index.md). */
+function isImage({ mediaType }: Fields): boolean {
+  return mediaType === undefined || [...indexTypes, ...manifestTypes].includes(String(mediaType));
 }
 
 function tagOf({ annotations }: Fields): string | null {
@@ -111,11 +124,13 @@ function tagOf({ annotations }: Fields): string | null {
 }
 
 /** Some write the whole reference where the tag alone should be. */
-const hasTag = (descriptor: Fields, tag: string): boolean =>
-  tagOf(descriptor) === tag || tagOf(descriptor)?.endsWith(`:${tag}`) === true;
+function hasTag(descriptor: Fields, tag: string): boolean {
+  return tagOf(descriptor) === tag || tagOf(descriptor)?.endsWith(`:${tag}`) === true;
+}
 
-const isAttestation = ({ annotations }: Fields): boolean =>
-  record(annotations ?? {}, 'annotations')['vnd.docker.reference.type'] !== undefined;
+function isAttestation({ annotations }: Fields): boolean {
+  return record(annotations ?? {}, 'annotations')['vnd.docker.reference.type'] !== undefined;
+}
 
 async function fromManifest(source: Source, named: string, manifest: Fields): Promise<Image> {
   const { digest } = record(manifest.config, 'config');
@@ -186,7 +201,9 @@ export function digestOf(value: unknown): string {
   return hex;
 }
 
-export const blobName = (digest: unknown): string => `blobs/sha256/${digestOf(digest)}`;
+export function blobName(digest: unknown): string {
+  return `blobs/sha256/${digestOf(digest)}`;
+}
 
 async function json(source: Source, name: string, digest: string | null = null): Promise<Fields> {
   const bytes = await source.read(name);
@@ -196,7 +213,7 @@ async function json(source: Source, name: string, digest: string | null = null):
 
 function parse(bytes: Buffer, name: string): unknown {
   try {
-    return JSON.parse(bytes.toString('utf8'));
+    return parseShallowJson(bytes.toString('utf8'));
   } catch {
     throw new Refusal(`${name}: no JSON`);
   }

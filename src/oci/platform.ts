@@ -16,12 +16,16 @@ export interface Wanted {
 
 const architectures: Readonly<Record<string, string>> = { x64: 'amd64', ia32: '386', mipsel: 'mipsle' };
 
-export const machinePlatform = (arch: string = process.arch): Platform => ({
-  architecture: architectures[arch] ?? arch,
-  variant: null,
-});
+export function machinePlatform(arch: string = process.arch): Platform {
+  return {
+    architecture: architectures[arch] ?? arch,
+    variant: null,
+  };
+}
 
-export const anyOf = (platform: Platform): Wanted => ({ platform, tag: null, digest: null });
+export function anyOf(platform: Platform): Wanted {
+  return { platform, tag: null, digest: null };
+}
 
 /** `linux/arm/v7`, `linux/amd64` or `amd64`; null: neither. */
 export function parsePlatform(text: string): Platform | null {
@@ -29,9 +33,20 @@ export function parsePlatform(text: string): Platform | null {
   return architecture === undefined || architecture === 'linux' ? null : { architecture, variant: variant ?? null };
 }
 
-export const platformName = ({ architecture, variant }: Platform): string =>
-  `linux/${architecture}${variant === null ? '' : `/${variant}`}`;
+export function platformName({ architecture, variant }: Platform): string {
+  return `linux/${architecture}${variant === null ? '' : `/${variant}`}`;
+}
+
+/** Every arm64 is v8: many leave that out. */
+function variantOf(architecture: string, variant: unknown): unknown {
+  return architecture === 'arm64' ? (variant ?? 'v8') : variant;
+}
 
 /** Whether a descriptor's `platform` is this one. */
-export const isFor = (of: Readonly<Record<string, unknown>>, { architecture, variant }: Platform): boolean =>
-  of.os === 'linux' && of.architecture === architecture && (variant === null || of.variant === variant);
+export function isFor(of: Readonly<Record<string, unknown>>, { architecture, variant }: Platform): boolean {
+  return (
+    of.os === 'linux' &&
+    of.architecture === architecture &&
+    (variant === null || variantOf(architecture, of.variant || null) === variant)
+  );
+}

@@ -22,7 +22,11 @@ export type ImageReference =
     };
 
 /** The registry that images without one come from, and where its API is. */
-const hub = { name: 'docker.io', api: 'registry-1.docker.io' } as const;
+const hub = {
+  name: 'docker.io',
+  others: ['index.docker.io'] as readonly string[],
+  api: 'registry-1.docker.io',
+} as const;
 
 const repositoryPattern = /^[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*(?:\/[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*)*$/;
 const hostPattern = /^(?:[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\])(?::\d{1,5})?$/;
@@ -54,16 +58,20 @@ export function parseReference(text: string): ImageReference | { readonly proble
   const first = name.slice(0, Math.max(slash, 0));
   const hasHost = scheme === 'http' || /[.:]/.test(first) || first === 'localhost' || named !== rest;
   if (hasHost && slash < 0) return bad('expected a repository behind the registry');
-  const host = hasHost ? first : hub.name;
-  const repository = hasHost ? name.slice(slash + 1) : slash < 0 ? `library/${name}` : name;
+  const host = hasHost && !hub.others.includes(first) ? first : hub.name;
+  const path = hasHost ? name.slice(slash + 1) : name;
+  const repository = host === hub.name && !path.includes('/') ? `library/${path}` : path;
   if (!hostPattern.test(host)) return bad(`${JSON.stringify(host)} is no registry`);
   if (!repositoryPattern.test(repository) || repository.length > longestRepository) {
     return bad(`${JSON.stringify(repository)} is no repository: expected lower-case letters, digits, . _ - and /`);
   }
   return {
-    ...{ kind: 'registry', scheme: scheme === 'http' ? 'http' : 'https' },
-    ...{ host: host === hub.name ? hub.api : host, repository },
-    ...{ tag: tag ?? (digest === null ? 'latest' : null), digest },
+    kind: 'registry',
+    scheme: scheme === 'http' ? 'http' : 'https',
+    host: host === hub.name ? hub.api : host,
+    repository,
+    tag: tag ?? (digest === null ? 'latest' : null),
+    digest,
   };
 }
 
@@ -76,9 +84,11 @@ function splitTag(text: string): { readonly name: string; readonly tag: string |
 }
 
 /** Whether it comes from another machine, and so may be another one tomorrow. */
-export const isRemote = (reference: ImageReference): boolean =>
-  reference.kind === 'registry' || /^https?:\/\//.test(reference.place);
+export function isRemote(reference: ImageReference): boolean {
+  return reference.kind === 'registry' || /^https?:\/\//.test(reference.place);
+}
 
 /** The same reference, at this digest. */
-export const atDigest = (text: string, digest: string): string =>
-  text.includes('@') ? text : `${text}@sha256:${digest}`;
+export function atDigest(text: string, digest: string): string {
+  return text.includes('@') ? text : `${text}@sha256:${digest}`;
+}

@@ -68,4 +68,6 @@ function folderSource(dir: string, links: ReadonlyMap<string, string>): Source {
   };
 }
 
-export const sha256 = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex');
+export function sha256(bytes: Buffer): string {
+  return createHash('sha256').update(bytes).digest('hex');
+}

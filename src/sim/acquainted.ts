@@ -1,9 +1,9 @@
 import type { Peer } from '../cluster/gossip/state.ts';
-import type { World } from './world.ts';
+import type { World } from './model.ts';
 
 /**
- * Starts all nodes of a world as if they had long known each other: joining is not what is to be seen. The world's
- * clocks must begin at zero, as every node has the same word about a peer.
+ * Starts all nodes of a world as if they had known each other for long, for tests that are not about joining. The
+ * world's clocks must start at zero, because all nodes share the same record of a peer.
  */
 export function acquaint(world: World): void {
   if (world.options.clocksFromZero !== true) throw new Error('clocks that are apart cannot share what they know');

@@ -2,14 +2,14 @@ import { neededVotes } from '../cluster/election/quorum.ts';
 import type { Role } from '../cluster/election/state.ts';
 import { type NodeState, stepNode } from '../cluster/node.ts';
 import { gossipOnly } from './gossip-only.ts';
-import type { StepNode } from './world.ts';
+import type { StepNode } from './model.ts';
 
 /**
- * Copies of the machine with one mistake each. A simulator that passes these would pass anything; its tests demand that
- * each is caught, by the invariant that it breaks.
+ * Copies of the cluster's state machine with one fault each. The simulator's tests check that each fault is detected by
+ * the invariant that it violates.
  */
 
-/** Forgets that it voted in this epoch whenever another candidate asks. */
+/** Forgets its vote in this epoch when another candidate asks. */
 export const votesTwice: StepNode = (state, event, env) => {
   const { role, epoch } = state.election;
   if (event.kind !== 'packet' || event.packet.channel !== 'election') return stepNode(state, event, env);
@@ -35,7 +35,7 @@ export const leadsWithoutQuorum: StepNode = (state, event, env) => {
   return { ...result, state: withElection(result.state, { role }) };
 };
 
-/** Votes right after its start, when it cannot know whether it voted before. */
+/** Votes right after its start, although it may have voted before the restart. */
 export const votesAtOnce: StepNode = (state, event, env) => {
   const patient = state.election.config;
   const hasty = withElection(state, { startedMs: state.election.startedMs - patient.intervalMs[1] });
@@ -43,7 +43,7 @@ export const votesAtOnce: StepNode = (state, event, env) => {
   return { ...result, state: withElection(result.state, { startedMs: state.election.startedMs }) };
 };
 
-/** Holds its lease for renewed whatever it hears. */
+/** Renews its lease whatever it hears. */
 export const keepsLeading: StepNode = (state, event, env) => {
   const { role, peers } = state.election;
   if (role.kind !== 'leader') return stepNode(state, event, env);
@@ -51,7 +51,7 @@ export const keepsLeading: StepNode = (state, event, env) => {
   return stepNode(withElection(state, { role: { ...role, heardMs } }), event, env);
 };
 
-/** Follows for ever whom it has followed once. */
+/** Follows its first leader for ever. */
 export const neverGivesUp: StepNode = (state, event, env) => {
   const { role } = state.election;
   if (role.kind !== 'follower') return stepNode(state, event, env);
@@ -59,7 +59,7 @@ export const neverGivesUp: StepNode = (state, event, env) => {
   return stepNode(withElection(state, { role: { ...role, deadlineMs } }), event, env);
 };
 
-/** Asks nobody for a vote. */
+/** Never asks for votes. */
 export const neverAsks: StepNode = (state, event, env) => {
   const result = stepNode(state, event, env);
   const effects = result.effects.filter(
@@ -68,14 +68,14 @@ export const neverAsks: StepNode = (state, event, env) => {
   return { ...result, effects };
 };
 
-/** Begins at the first epoch again whenever it begins again. */
+/** Starts again at the first epoch after each restart of the election. */
 export const forgetsItsEpoch: StepNode = (state, event, env) => {
   const result = stepNode(state, event, env);
   const again = result.state.election.role.kind === 'starting' && state.election.role.kind !== 'starting';
   return again ? { ...result, state: withElection(result.state, { epoch: 0 }) } : result;
 };
 
-/** Takes who asks for who leads. */
+/** Follows nodes that only ask for pre-votes. */
 export const followsWhoAsks: StepNode = (state, event, env) => {
   const result = stepNode(state, event, env);
   if (event.kind !== 'packet' || event.packet.channel !== 'election') return result;
@@ -86,7 +86,7 @@ export const followsWhoAsks: StepNode = (state, event, env) => {
   return { ...result, state: withElection(result.state, { role, epoch: message.epoch }) };
 };
 
-/** Meets itself in what others tell of it. */
+/** Adds itself to its peers when others report it. */
 export const meetsItself: StepNode = (state, event, env) => {
   const result = stepNode(state, event, env);
   const { gossip } = result.state;
@@ -96,7 +96,7 @@ export const meetsItself: StepNode = (state, event, env) => {
   return { ...result, state: { ...result.state, gossip: { ...gossip, peers } } };
 };
 
-/** Takes a dead node's return for granted: raises the other's incarnation in its name. */
+/** Raises the incarnation of a dead node on its behalf. */
 export const speaksForOthers: StepNode = (state, event, env) => {
   const result = stepNode(state, event, env);
   const peers = new Map(result.state.gossip.peers);
@@ -110,7 +110,7 @@ export const speaksForOthers: StepNode = (state, event, env) => {
   return { ...result, state: { ...result.state, gossip: { ...result.state.gossip, peers } } };
 };
 
-/** Does not hear what others say of it: memberlist's fault, where a mass restart did not heal. */
+/** Ignores what others report of it. memberlist had this fault, so clusters did not recover from a mass restart. */
 export const neverObjects: StepNode = (state, event, env) => {
   if (event.kind !== 'packet' || event.packet.channel !== 'gossip') return stepNode(state, event, env);
   const { message } = event.packet;
@@ -123,14 +123,14 @@ function withElection(state: NodeState, part: Partial<NodeState['election']>): N
   return { ...state, election: { ...state.election, ...part } };
 }
 
-/** Forgets that others have more than one address. */
+/** Forgets that other nodes have several addresses. */
 export const knowsOneAddress: StepNode = (state, event, env) => {
   if (event.kind !== 'packet' || event.packet.channel !== 'gossip') return gossipOnly.step(state, event, env);
   const { me } = event.packet;
   return gossipOnly.step(state, { ...event, packet: { ...event.packet, me: { ...me, otherAddrs: [] } } }, env);
 };
 
-/** Keeps to itself whom it knows: all meet only those whom they were told to join. */
+/** Never tells others about the nodes that it knows, so that nodes meet only those they were told to join. */
 export const tellsOfNobody: StepNode = (state, event, env) => {
   const result = gossipOnly.step(state, event, env);
   const effects = result.effects.map((effect) => {
@@ -143,17 +143,26 @@ export const tellsOfNobody: StepNode = (state, event, env) => {
   return { ...result, effects };
 };
 
-/** Never knocks at the dead. */
+/** Never pings dead nodes. */
 export const leavesTheDead: StepNode = (state, event, env) => {
   const later = { ...state.gossip, nextDeadProbeMs: Number.POSITIVE_INFINITY };
   return gossipOnly.step({ ...state, gossip: later }, event, env);
 };
 
-/** Hears all about others, nothing about itself: memberlist's fault without an election. */
+/** Handles reports about others, but not about itself: the fault of memberlist, without an election. */
 export const neverRefutes: StepNode = (state, event, env) => {
   if (event.kind !== 'packet' || event.packet.channel !== 'gossip') return gossipOnly.step(state, event, env);
   const { message } = event.packet;
   if (!('news' in message)) return gossipOnly.step(state, event, env);
   const news = message.news.filter((rumour) => rumour.id !== state.gossip.self.id);
   return gossipOnly.step(state, { ...event, packet: { ...event.packet, message: { ...message, news } } }, env);
+};
+
+/** Votes for candidates that do not know all removed nodes. */
+export const votesForOutdated: StepNode = (state, event, env) => {
+  if (event.kind !== 'packet' || event.packet.channel !== 'election') return stepNode(state, event, env);
+  const { message } = event.packet;
+  if (message.kind !== 'ask' && message.kind !== 'vote') return stepNode(state, event, env);
+  const { forgotten: _, ...old } = message;
+  return stepNode(state, { ...event, packet: { ...event.packet, message: old } }, env);
 };

@@ -1,11 +1,11 @@
+import { type Random, seeded } from '../base/random.ts';
+import type { World } from './model.ts';
 import type { Weather } from './network.ts';
-import { type Random, seeded } from './random.ts';
-import type { World } from './world.ts';
 
-/** What may happen to a cluster, as data: a plan can be printed, read and played again. */
+/** The faults of a run as data, so that a plan can be printed and replayed. */
 export type Fault =
   | { readonly kind: 'crash'; readonly node: number; readonly forMs: number }
-  /** Of the whole cluster at once; it comes back node by node. */
+  /** All nodes crash at once and return one by one. */
   | { readonly kind: 'blackout'; readonly backAfterMs: readonly number[] }
   | { readonly kind: 'pause'; readonly node: number; readonly forMs: number }
   | { readonly kind: 'partition'; readonly groups: readonly number[]; readonly forMs: number }
@@ -21,7 +21,7 @@ export interface PlannedFault {
   readonly fault: Fault;
 }
 
-/** Faults at random moments, several at a time; memory is lost in every crash. */
+/** Random faults at random times, several at once. Every crash loses all memory. */
 export function randomPlan(seed: number, nodes: number, fromMs: number, toMs: number): PlannedFault[] {
   const random = seeded(seed ^ 0xfa17);
   const plan: PlannedFault[] = [];
@@ -36,7 +36,7 @@ export function randomPlan(seed: number, nodes: number, fromMs: number, toMs: nu
 function randomFault(random: Random, nodes: number): Fault {
   const below = (most: number): number => Math.floor(random() * most);
   const node = below(nodes);
-  // Mostly about as long as the protocol's own timers, where mistakes live.
+  // Mostly about as long as the protocol's timers, because errors are most likely there.
   const forMs = Math.round(100 + random() ** 3 * 20_000);
   switch (below(10)) {
     case 0:
@@ -57,28 +57,28 @@ function randomFault(random: Random, nodes: number): Fault {
         ? { kind: 'slow', node, lagMs: Math.round(random() * 300), forMs }
         : { kind: 'skew', node, byMs: Math.round((random() - 0.5) * 7_200_000) };
     case 8:
-      // Rarely: after it there is nothing left to go wrong for a while.
+      // Rare, because for a while after it nothing else can fail.
       if (random() < 0.2) {
         return { kind: 'blackout', backAfterMs: Array.from({ length: nodes }, () => Math.round(random() * 8_000)) };
       }
       return { kind: 'partition', groups: partition(random, nodes), forMs };
     default: {
       const loss = random() * 0.5;
-      // Now and then packets of a time that is long over: a queue on the way that fills.
+      // Sometimes packets arrive seconds late, as from a congested queue.
       const most = random() < 0.15 ? random() * 5_000 : 1 + random() * 200;
       return { kind: 'weather', weather: { loss, duplication: random() * 0.1, delayMs: [0.2, most] }, forMs };
     }
   }
 }
 
-/** Mostly in two; at times of few against many, at times in four. */
+/** Mostly two groups, sometimes few nodes against many, sometimes four groups. */
 function partition(random: Random, nodes: number): number[] {
   const parts = random() < 0.7 ? 2 : 3 + Math.floor(random() * 2);
   const share = random() < 0.5 ? 1 / parts : 0.2 + random() * 0.6;
   return Array.from({ length: nodes }, () => (random() < share ? 0 : 1 + Math.floor(random() * (parts - 1))));
 }
 
-/** Puts a plan's faults and their ends into the world's queue. */
+/** Puts the faults of a plan and their ends into the world's queue. */
 export function apply(world: World, plan: readonly PlannedFault[]): void {
   for (const { atMs, fault } of plan) world.at(atMs, () => strike(world, fault));
 }
@@ -104,7 +104,7 @@ function strike(world: World, fault: Fault): void {
       const { groups } = fault;
       net.groups = groups;
       world.at(endMs, () => {
-        // A later partition has its own end.
+        // A later partition ends by itself.
         if (net.groups === groups) net.groups = null;
       });
       return;
@@ -150,7 +150,7 @@ function strike(world: World, fault: Fault): void {
   }
 }
 
-/** Ends every fault at once: from here on the cluster has to come to rest. */
+/** Ends all faults at once. From here on, the cluster must become stable. */
 export function calmDown(world: World, weather: Weather): void {
   const { net } = world;
   net.groups = null;

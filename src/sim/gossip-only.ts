@@ -1,11 +1,11 @@
-import type { Env } from '../cluster/env.ts';
+import type { Env } from '../base/env.ts';
 import type { GossipEffect } from '../cluster/gossip/edit.ts';
 import type { GossipState } from '../cluster/gossip/state.ts';
 import { type GossipEvent, stepGossip } from '../cluster/gossip/step.ts';
 import { type NodeEffect, type NodeEvent, type NodeState, type NodeStep, startNode } from '../cluster/node.ts';
-import type { Machine } from './world.ts';
+import type { Machine } from './model.ts';
 
-/** Nodes that find and watch each other and elect nobody: for what is about membership, and for a thousand of them. */
+/** Nodes with gossip but without an election, for tests of membership with up to a thousand nodes. */
 export const gossipOnly: Machine = {
   start: startNode,
   wakeMs: ({ gossip }) => gossip.wakeMs,

@@ -1,11 +1,11 @@
 import type { ElectionConfig } from '../cluster/election/config.ts';
 import { quorum } from '../cluster/election/quorum.ts';
 import { VersionedMap } from '../cluster/gossip/versioned-map.ts';
-import type { NodeEffect, NodeEvent, NodeState } from '../cluster/node.ts';
+import type { NodeState } from '../cluster/node.ts';
+import type { Checker, SimNode, World } from './model.ts';
 import { reachOf } from './reach.ts';
-import type { SimNode, World } from './world.ts';
 
-/** A promise of the protocol was broken: the run's seed shows how. */
+/** An invariant of the protocol was violated. The run's seed reproduces it. */
 export class InvariantBroken extends Error {
   readonly invariant: string;
 
@@ -16,38 +16,23 @@ export class InvariantBroken extends Error {
   }
 }
 
-/** Of a node that is slow to read and slow to act: faults.ts; and clocks that run apart by half a percent. */
+/** The longest delay of a slow node (faults.ts), and of clocks that differ by half a percent. */
 const mostLagMs = 700;
 
-/** One leadership as it was won. */
+/** A won election. */
 interface Won {
   readonly node: SimNode;
   readonly life: number;
   readonly votes: ReadonlySet<string>;
-  /** Starts of each voter so far: an earlier life's vote is not this life's. */
+  /** Number of starts of each voter, because a vote from an earlier life does not count. */
   readonly lives: ReadonlyMap<string, number>;
-  /** All that the winner knew of, itself included. */
+  /** All nodes known to the winner, including itself, those it knew before a restart, and removed ones. */
   readonly known: ReadonlySet<string>;
+  /** Version of its list of removed nodes. */
+  readonly removed: number;
 }
 
-export interface Checker {
-  started(node: SimNode): void;
-  /** Nodes or the network between them may be other than before. */
-  moved(): void;
-  observe(
-    world: World,
-    node: SimNode,
-    before: NodeState,
-    event: NodeEvent,
-    after: NodeState,
-    effects: readonly NodeEffect[],
-  ): void;
-  /** Pairs of leaders of one epoch that the specification allows, by reason. */
-  readonly allowed: Map<string, number>;
-  readonly checks: { steps: number };
-}
-
-/** Looks at every step of every node. Knows more than any node does, and trusts none of them. */
+/** Checks every step of every node. Uses information that no single node has. */
 export function checker(config: ElectionConfig): Checker {
   const won = new Map<number, Won[]>();
   /** "id life epoch" → target. */
@@ -57,17 +42,18 @@ export function checker(config: ElectionConfig): Checker {
   const allowed = new Map<string, number>();
   const checks = { steps: 0 };
   const reach = reachOf();
-  /** By index: how many a node knows, itself included, and since when. */
+  /** By node index: how many nodes it knows, including itself, and since when. */
   const knows: { readonly size: number; readonly sinceMs: number }[] = [];
-  /** By index: whom a node follows, in which epoch and life, and since when. */
+  /** By node index: whom it follows, in which epoch and life, and since when. */
   const follows: { readonly whom: string; readonly sinceMs: number }[] = [];
 
   const electedIn = (world: World, node: SimNode, state: NodeState): void => {
     const { epoch, role } = state.election;
     if (role.kind !== 'leader') return;
     const lives = new Map(world.nodes.map((other) => [other.id, other.life]));
-    const known = new Set([node.id, ...state.election.peers.keys()]);
-    const now: Won = { node, life: node.life, votes: role.votes, lives, known };
+    const { peers, forgotten } = state.election;
+    const known = new Set([node.id, ...peers.keys(), ...node.remembered, ...forgotten.ids]);
+    const now: Won = { node, life: node.life, votes: role.votes, lives, known, removed: forgotten.version };
     const earlier = won.get(epoch) ?? [];
     for (const other of earlier) {
       const reason = excuse(config, world, epoch, other, now);
@@ -84,7 +70,7 @@ export function checker(config: ElectionConfig): Checker {
     won.set(epoch, [...earlier, now]);
   };
 
-  /** What who is cut off must have found out by itself: spec/verwalter.md 4.5. */
+  /** Checks what a node that is cut off must have noticed: without a quorum there is no leader. */
   const alone = (world: World, node: SimNode, { election }: NodeState): [invariant: string, detail: string] | null => {
     reach.look(world);
     const nowMs = world.nowMs();
@@ -98,8 +84,8 @@ export function checker(config: ElectionConfig): Checker {
       const whom = `${role.leader} ${election.epoch} ${node.life}`;
       if (follows[node.index]?.whom !== whom) follows[node.index] = { whom, sinceMs: nowMs };
       const sinceMs = nowMs - (config.intervalMs[1] + slackMs);
-      // Who cannot hear it may be told of it by others, and follows it for one interval; who stood still reads what the
-      // leader sent meanwhile.
+      // A node that cannot hear the leader may learn of it from others, and follows it for one interval. A node that
+      // was paused still reads the leader's earlier packets.
       if (Math.max(follows[node.index]?.sinceMs ?? nowMs, node.pausedUntilMs) > sinceMs) return null;
       if (reach.wasWhole()) return null;
       const leader = world.nodes.find(({ id }) => id === role.leader);
@@ -108,7 +94,7 @@ export function checker(config: ElectionConfig): Checker {
     }
     if (role.kind !== 'leader' || config.forceLeader || config.allowMinority || config.expectedPeers !== null)
       return null;
-    // Nobody has to know better about what it has just heard of.
+    // A node may be wrong about what it has just learned.
     const sinceMs = nowMs - (config.leaseMs + config.heartbeatMs + slackMs);
     const needed = quorum(size);
     const most = reach.mostTalking(node.index, sinceMs);
@@ -142,6 +128,9 @@ export function checker(config: ElectionConfig): Checker {
         }
       }
 
+      if (election.forgotten.ids.has(node.id) && (election.role.kind === 'leader' || election.role.kind === 'voted')) {
+        throw broken('a removed node neither leads nor votes', `is ${election.role.kind} in epoch ${election.epoch}`);
+      }
       const problem = alone(world, node, after);
       if (problem !== null) throw broken(...problem);
 
@@ -168,7 +157,7 @@ export function checker(config: ElectionConfig): Checker {
           throw broken('one vote per epoch', `epoch ${message.epoch}: for ${earlier} and for ${message.target}`);
         }
         votes.set(key, message.target);
-        // Both on the node's own clock.
+        // Both times are on the node's own clock.
         const age = world.nowMs() * node.clock.rate + node.clock.zeroMs - (startedAtMs.get(node.id) ?? 0);
         if (age < config.intervalMs[1]) {
           throw broken('no vote in the first election interval', `${age.toFixed(0)} ms after its start`);
@@ -178,23 +167,27 @@ export function checker(config: ElectionConfig): Checker {
   };
 }
 
-/** Ids whose peers may differ; all, where the maps do not know. */
+/** Ids whose peers may differ; all ids if the maps cannot tell. */
 function touched<V>(before: ReadonlyMap<string, V>, after: ReadonlyMap<string, V>): Iterable<string> {
   return (before instanceof VersionedMap ? before.touchedUntil(after) : null) ?? after.keys();
 }
 
-/** Why the specification allows these two leaders of one epoch; null: it does not. */
+/** Why the protocol allows these two leaders of one epoch; null: it does not. */
 function excuse(config: ElectionConfig, world: World, epoch: number, first: Won, second: Won): string | null {
   if (config.forceLeader) return 'forced leader';
-  // spec/verwalter.md 4.3: a node that knows of nobody leads itself.
+  // A node that knows no others is a quorum by itself.
   if (first.known.size === 1 || second.known.size === 1) return 'one of them knew nobody';
   const shared = [...first.votes].filter((id) => second.votes.has(id));
   const sameLife = shared.filter((id) => first.lives.get(id) === second.lives.get(id));
   if (sameLife.length > 0) return null;
-  // Votes are kept in memory only: a voter that restarted may vote again. By then the first must be gone, unless the
-  // voter, who forgot the others too, now counts a majority of fewer nodes.
+  // Votes are kept in memory only, so a restarted voter may vote again. The first leader must have stepped down by
+  // then. An exception is a voter that also forgot other nodes, and now counts a majority of fewer nodes.
   if (shared.length > 0 && !isLeading(world, first, epoch))
     return 'a voter forgot in a restart, the first leader was gone';
+  // Later majorities need not contain one of the first voters if nodes were removed since. Epochs are not stored, so
+  // nodes that restarted may use one again.
+  if (shared.length === 0 && second.removed > first.removed && !isLeading(world, first, epoch))
+    return 'nodes were removed since, the first leader was gone';
   if (shared.length === 0 && config.allowMinority) return 'minority clusters';
   if (config.expectedPeers !== null) return null;
   const sameView = first.known.size === second.known.size && [...first.known].every((id) => second.known.has(id));
@@ -207,8 +200,9 @@ function isLeading(world: World, won: Won, epoch: number): boolean {
   return node.state.election.role.kind === 'leader' && node.state.election.epoch === epoch;
 }
 
-const names = (world: World, ids: ReadonlySet<string>): string =>
-  world.nodes
+function names(world: World, ids: ReadonlySet<string>): string {
+  return world.nodes
     .filter((node) => ids.has(node.id))
     .map((node) => node.index)
     .join(',');
+}

@@ -15,7 +15,7 @@ interface SimOptions {
   readonly replay?: number;
 }
 
-/** Every `step`th seed from `from` to below `end`. */
+/** Every `step`th seed in [from, end). */
 interface Share {
   readonly from: number;
   readonly end: number;
@@ -23,19 +23,19 @@ interface Share {
   readonly run: RunOptions;
 }
 
-/** Failures beyond it are counted, not told. */
+/** Further failures are only counted. */
 const mostTold = 5;
 const terminalEveryMs = 1_000;
 const linesEveryMs = 30_000;
-/** A cluster of more is possible, and takes minutes a seed. */
+/** Larger clusters would work, but need minutes for each seed. */
 const largestCluster = 1_000;
 
-const whole =
-  (least: number, most: number) =>
-  (text: string): number => {
+function whole(least: number, most: number) {
+  return (text: string): number => {
     if (/^\d{1,10}$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
     throw new InvalidArgumentError(`A whole number from ${least} to ${most}.`);
   };
+}
 
 function sizes(text: string): Sizes {
   const [, first, last] = /^(\d{1,4})(?:(?:-|\.\.)(\d{1,4}))?$/.exec(text) ?? [];

@@ -1,30 +1,30 @@
-import type { Random } from './random.ts';
+import type { Random } from '../base/random.ts';
 
-/** Weather of the whole network. Shares are probabilities of each packet. */
+/** Conditions of the whole network. Shares are probabilities for each packet. */
 export interface Weather {
   readonly loss: number;
   readonly duplication: number;
-  /** One way; uniform in [from, to): packets overtake each other. */
+  /** One-way delay, uniform in [from, to). Packets can overtake each other. */
   readonly delayMs: readonly [number, number];
 }
 
 export const calm: Weather = { loss: 0, duplication: 0, delayMs: [0.2, 2] };
 export const rough: Weather = { loss: 0.05, duplication: 0.01, delayMs: [0.5, 40] };
 
-/** Which packets get through, and when. Nodes are numbers. */
+/** Decides which packets arrive, and when. Nodes are numbers. */
 export interface Network {
   weather: Weather;
-  /** Group of each node; packets pass within one group only. Null: all in one. */
+  /** Group of each node. Packets pass only within a group. Null: there is one group. */
   groups: readonly number[] | null;
-  /** Receive nothing, send everything. */
+  /** These nodes receive nothing, but can send. */
   readonly deaf: Set<number>;
-  /** Send nothing that arrives, receive everything. */
+  /** These nodes can receive, but nothing they send arrives. */
   readonly mute: Set<number>;
-  /** "from>to" pairs that do not work. */
+  /** Broken connections, as "from>to". */
   readonly cut: Set<string>;
-  /** Addresses from and to which nothing goes: an interface that died while its host lives on. */
+  /** Addresses that neither send nor receive, as after the failure of a single interface. */
   readonly silent: Set<string>;
-  /** Delays of the copies that arrive: none, one, or two. */
+  /** Delays of the copies that arrive: none, one or two. */
   pass(from: number, to: number): number[];
 }
 

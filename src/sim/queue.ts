@@ -1,4 +1,4 @@
-/** Events in order of time; of one time, in the order they were put in. A binary heap. */
+/** A binary heap of events in order of time. Events with equal times keep the order in which they were added. */
 export interface Queue<T> {
   push(atMs: number, item: T): void;
   /** Null when empty. */

@@ -1,11 +1,14 @@
-import type { SimNode, World } from './world.ts';
+import type { SimNode, World } from './model.ts';
 
-export const running = (world: World): SimNode[] => world.nodes.filter((node) => node.state !== null);
+export function running(world: World): SimNode[] {
+  return world.nodes.filter((node) => node.state !== null);
+}
 
-export const leaders = (world: World): SimNode[] =>
-  running(world).filter((node) => node.state?.election.role.kind === 'leader');
+export function leaders(world: World): SimNode[] {
+  return running(world).filter((node) => node.state?.election.role.kind === 'leader');
+}
 
-/** What is not as it should be in one group of nodes that can talk; null: one leader, followed by all. */
+/** Returns what is wrong in a group of nodes that can communicate, or null if they have one leader that all follow. */
 export function leadershipProblem(group: readonly SimNode[]): string | null {
   const leading = group.filter((node) => node.state?.election.role.kind === 'leader');
   const [leader] = leading;
@@ -20,7 +23,7 @@ export function leadershipProblem(group: readonly SimNode[]): string | null {
   return null;
 }
 
-/** Null: in the group all see each other alive and of `others` none. */
+/** Returns null if all nodes of the group see each other alive and none of `others`. */
 export function membershipProblem(group: readonly SimNode[], others: readonly SimNode[] = []): string | null {
   for (const node of group) {
     const peers = node.state?.gossip.peers;
@@ -39,7 +42,7 @@ export function membershipProblem(group: readonly SimNode[], others: readonly Si
   return null;
 }
 
-/** What keeps the cluster from rest, when nothing is broken any more. */
+/** Returns what prevents the cluster from being stable after all faults have ended, or null. */
 export function restProblem(world: World): string | null {
   const live = running(world);
   const gone = world.nodes.filter((node) => node.state === null);

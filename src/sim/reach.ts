@@ -1,18 +1,21 @@
-import type { World } from './world.ts';
+import type { World } from './model.ts';
 
-/** How far each node's packets get and come back, as it was over the last while: what no node can know of itself. */
+/** Records which nodes could exchange packets in the recent past, which no node can know itself. */
 export interface Reach {
-  /** Something may be other than before. */
+  /** Must be called when connections may have changed. */
   moved(): void;
-  /** At every step; takes a look where something moved. */
+  /** Called at every step. Records the state after a change. */
   look(world: World): void;
-  /** The most nodes, itself included, that this one could talk with both ways at any moment since `sinceMs`. */
+  /**
+   * The largest number of nodes, including itself, with which this node could communicate in both directions at any
+   * time since `sinceMs`.
+   */
   mostTalking(index: number, sinceMs: number): number;
-  /** As far back as is remembered, nothing was partitioned. */
+  /** Whether there was no partition in the recorded time. */
   wasWhole(): boolean;
-  /** Whether two nodes were on the same side of every partition at any moment since `sinceMs`. */
+  /** Whether two nodes were on the same side of every partition at some time since `sinceMs`. */
   together(a: number, b: number, sinceMs: number): boolean;
-  /** The longest time that a packet may have been on its way so far. */
+  /** The longest time that a packet may have been under way so far. */
   mostDelayMs(): number;
 }
 
@@ -21,7 +24,7 @@ interface Moment {
   readonly count: number;
 }
 
-/** Beyond it nothing is asked. */
+/** Older states are not needed. */
 const keptMs = 60_000;
 
 export function reachOf(): Reach {
@@ -69,11 +72,11 @@ export function reachOf(): Reach {
       dirty = true;
     },
     look,
-    // With one after the other it may have talked with enough.
+    // It may have communicated with enough nodes one after another.
     mostTalking: (index, sinceMs) => (pathsMs > sinceMs ? Number.POSITIVE_INFINITY : most(talking[index], sinceMs)),
     wasWhole: () => sides.length === 1 && sides[0]?.groups === null,
     together(a, b, sinceMs) {
-      // Without a word about that time, everything was possible.
+      // Without a record of that time, assumes that the nodes could communicate.
       if ((sides[0]?.atMs ?? Number.POSITIVE_INFINITY) > sinceMs) return true;
       return sides.some(({ groups }, number) => {
         const ended = (sides[number + 1]?.atMs ?? Number.POSITIVE_INFINITY) <= sinceMs;
@@ -92,7 +95,10 @@ function note(all: Moment[][], index: number, atMs: number, count: number): void
   while (own.length > 1 && (own[1]?.atMs ?? 0) < atMs - keptMs) own.shift();
 }
 
-/** The count that held at `sinceMs`, and all later ones; without a word about that time, everything was possible. */
+/**
+ * The largest number recorded at or after `sinceMs`. Without a record of that time, assumes that all nodes could
+ * communicate.
+ */
 function most(moments: readonly Moment[] | undefined, sinceMs: number): number {
   let largest = Number.POSITIVE_INFINITY;
   for (const { atMs, count } of moments ?? []) largest = atMs <= sinceMs ? count : Math.max(largest, count);

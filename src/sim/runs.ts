@@ -1,26 +1,27 @@
+import { seeded } from '../base/random.ts';
 import type { ElectionConfig } from '../cluster/election/config.ts';
 import { quorum } from '../cluster/election/quorum.ts';
 import { apply, calmDown, type PlannedFault, randomPlan } from './faults.ts';
 import { InvariantBroken } from './invariants.ts';
+import type { SimNode, StepNode, World } from './model.ts';
 import { rough } from './network.ts';
 import { leaders, leadershipProblem, restProblem, running } from './quiet.ts';
-import { seeded } from './random.ts';
 import { askAtRandom, awaitOneSchedule, mergeApart } from './schedule-runs.ts';
 import type { Decide } from './scheduler.ts';
 import { type Sizes, sizeOf } from './sizes.ts';
 import { type StepVerwalter, type Verwalters, verwalters } from './verwalters.ts';
-import { type SimNode, type StepNode, type World, world } from './world.ts';
+import { world } from './world.ts';
 
 export interface RunOptions {
-  /** Fixed size, or the sizes of which each seed draws one; default: 3 to 7. */
+  /** A fixed size, or a range from which each seed chooses; default: 3 to 7. */
   readonly nodes?: number | Sizes;
-  /** Virtual time under faults. */
+  /** Virtual time with faults. */
   readonly faultsForMs?: number;
-  /** Virtual time within which a healed cluster must be at rest. */
+  /** Virtual time within which the cluster must become stable after the faults. */
   readonly restWithinMs?: number;
   readonly election?: Partial<ElectionConfig>;
   readonly step?: StepNode;
-  /** Verwalter's machine beside the election: verwalters.ts; default false. Every other seed lets minorities lead. */
+  /** Also runs verwalter's state machine (verwalters.ts); default false. Every other seed lets minorities lead. */
   readonly schedules?: boolean;
   readonly stepVerwalter?: StepVerwalter;
   readonly decide?: Decide;
@@ -31,33 +32,36 @@ const minuteMs = 60_000;
 export interface RunResult {
   readonly seed: number;
   readonly nodes: number;
-  /** Null: every invariant held at every step, and the cluster came to rest. */
+  /** Null: all invariants held at every step, and the cluster became stable. */
   readonly failure: { readonly invariant: string; readonly message: string } | null;
-  /** From the end of the faults; null if it never came. */
+  /** Time from the end of the faults until the cluster was stable; null: never. */
   readonly restMs: number | null;
-  /** From each moment at which a majority could talk again to its leader, followed by all of it. */
+  /** Times from the moment at which a majority could communicate again until it followed one leader. */
   readonly leaderMs: readonly number[];
   readonly epoch: number;
   readonly steps: number;
-  /** Virtual time of all nodes together. */
+  /** Sum of the virtual time of all nodes. */
   readonly nodeMs: number;
   /** Equal for equal runs. */
   readonly digest: string;
   readonly plan: readonly PlannedFault[];
-  /** Pairs of leaders of one epoch that the specification allows, by reason. */
+  /** Number of pairs of leaders of one epoch that the protocol allows, by reason. */
   readonly allowed: Readonly<Record<string, number>>;
 }
 
 /**
- * From the moment at which a majority can talk to its leader, followed by all that can. Nodes that have just started
- * wait 6.6 to 9 s before they ask for votes; then comes an election, with one packet in twenty lost and candidates that
- * tie. Three nodes that start together have theirs within 12 s (spec/verwalter.md 9, row 4).
+ * The longest time from the moment at which a majority can communicate until all its nodes follow one leader. Nodes
+ * wait 6.6 to 9 s after their start before they ask for votes. The election may be delayed by packet loss (one in
+ * twenty) and by candidates with equal votes. Three nodes that start together have a leader within 12 s.
  */
 export const leaderWithinMs = 15_000;
-/** A cut off leader holds out for 3 s, its followers for 4 s more; packets and slow clocks take their time. */
+/**
+ * A leader that is cut off steps down after 3 s, and its followers give up 4 s later. Packet delays and slow clocks add
+ * to that.
+ */
 const aloneWithinMs = 12_000;
 
-/** One cluster through one random plan of faults. The same seed and options give the same run, step for step. */
+/** Runs one cluster through a random plan of faults. Equal seeds and options give the same run, step by step. */
 export function runSeed(seed: number, options: RunOptions = {}): RunResult {
   const nodes = typeof options.nodes === 'number' ? options.nodes : sizeOf(seed, options.nodes ?? { from: 3, to: 7 });
   const faultsForMs = options.faultsForMs ?? minuteMs;
@@ -122,8 +126,8 @@ export function runSeed(seed: number, options: RunOptions = {}): RunResult {
 }
 
 /**
- * Throws unless these nodes come to have one leader that they follow; by default all that know of a majority: who came
- * back alone first has to find the others. Returns how long it took.
+ * Throws unless these nodes agree on one leader and follow it. By default these are all nodes that know a majority,
+ * because a node that restarted alone must first find the others. Returns how long it took.
  */
 function awaitLeader(sim: World, group = (): readonly SimNode[] => acquainted(sim)): number {
   const took = sim.runUntil(() => leadershipProblem(group()) === null, leaderWithinMs);
@@ -132,10 +136,14 @@ function awaitLeader(sim: World, group = (): readonly SimNode[] => acquainted(si
   throw new InvariantBroken('a majority that can talk has a leader in time', sim.nowMs(), problem);
 }
 
-const acquainted = (sim: World): readonly SimNode[] =>
-  running(sim).filter(({ state }) => (state?.gossip.peers.size ?? 0) + 1 >= quorum(sim.nodes.length));
+function acquainted(sim: World): readonly SimNode[] {
+  return running(sim).filter(({ state }) => (state?.gossip.peers.size ?? 0) + 1 >= quorum(sim.nodes.length));
+}
 
-/** The last act of each run, as the faults seldom leave a cluster in peace for long: few against many, and healed. */
+/**
+ * The last part of each run: a partition of few nodes against many, which then heals. Random faults rarely leave a
+ * cluster undisturbed for long enough to check this.
+ */
 function splitOnce(sim: World, config: Partial<ElectionConfig>, beside: Verwalters | null): number[] {
   const counts =
     config.forceLeader === true || config.allowMinority === true || (config.expectedPeers ?? null) !== null;
@@ -165,7 +173,7 @@ function splitOnce(sim: World, config: Partial<ElectionConfig>, beside: Verwalte
   return [took, awaitLeader(sim)];
 }
 
-/** Who is cut off keeps what it has rendered, and says that it has no leader. */
+/** A node that is cut off must keep what it has rendered, and report that it has no leader. */
 function keepsSchedules(sim: World, beside: Verwalters, alone: readonly SimNode[]): void {
   const before = alone.map((node) => beside.of(node)?.rendered?.hash);
   sim.runTo(sim.nowMs() + 5_000);
@@ -196,7 +204,7 @@ export interface SeedsResult {
   readonly allowed: Readonly<Record<string, number>>;
 }
 
-/** Many seeds in a row: what `npm run sim` calls. */
+/** Runs many seeds; used by `npm run sim`. */
 export function runSeeds(options: SeedsOptions): SeedsResult {
   const failures: RunResult[] = [];
   const allowed: Record<string, number> = {};
@@ -215,13 +223,13 @@ export function runSeeds(options: SeedsOptions): SeedsResult {
   return { runs: options.count, steps, failures, slowestRest: slowest, allowed };
 }
 
-/** What `npm run sim` has to be told to play the same run again. */
+/** The command that repeats this run. */
 export function replayCommand({ seed, nodes }: RunResult, { faultsForMs = minuteMs, schedules }: RunOptions): string {
   const minutes = faultsForMs === minuteMs ? '' : ` --minutes ${faultsForMs / minuteMs}`;
   return `npm run sim -- --replay ${seed} --nodes ${nodes}${minutes}${schedules === true ? ' --with-schedules' : ''}`;
 }
 
-/** A failed run in words: what broke, how to see it again, and what was done to the cluster. */
+/** Describes a failed run: the violated invariant, how to repeat the run, and its faults. */
 export function describeFailure(result: RunResult, options: RunOptions = {}): string {
   const lines = [
     `seed ${result.seed}, ${result.nodes} nodes: ${result.failure?.message ?? 'no failure'}`,

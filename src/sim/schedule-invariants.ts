@@ -1,11 +1,11 @@
 import { hashJson, type JsonObject } from '../verwalter/canonical.ts';
+import type { Effect, Event, State } from '../verwalter/decide/state.ts';
 import type { ScheduleStamp } from '../verwalter/ports.ts';
-import type { Effect, Event, State } from '../verwalter/state.ts';
 import { InvariantBroken } from './invariants.ts';
+import type { SimNode, World } from './model.ts';
 import { type Choice, doneIn } from './scheduler.ts';
-import type { SimNode, World } from './world.ts';
 
-/** Something that a person asked of a node. */
+/** An action that a user requested from a node. */
 interface Asked {
   readonly choice: Choice;
   readonly life: number;
@@ -18,20 +18,20 @@ export interface ScheduleChecker {
   started(node: SimNode): void;
   asked(node: SimNode, ticket: number, choice: Choice): void;
   observe(world: World, node: SimNode, before: State, event: Event, after: State, effects: readonly Effect[]): void;
-  /** Throws where somebody was told that his wish is accepted, and heard nothing of it although the node lives on. */
+  /** Throws if a user was told that an action is accepted, but got no result although the node kept running. */
   finish(world: World): void;
-  /** SHA-256 of what was hashed before is known. */
+  /** The SHA-256 of the data. Results are cached. */
   hashOf(data: JsonObject): string;
-  /** Hashes of the parents of each round that began, the last one last. */
+  /** Each round with the hashes of its parents, last round last. */
   readonly rounds: { readonly atMs: number; readonly node: number; readonly parents: readonly string[] }[];
   readonly counts: { answered: number; refused: number; rounds: number; merges: number; rendered: number };
 }
 
-/** Of a quiet cluster: a round comes every few seconds, and takes them all. */
+/** In a stable cluster a round runs every few seconds and handles all actions. */
 const answeredWithinMs = 15_000;
 
 export function scheduleChecker(): ScheduleChecker {
-  /** "epoch origin timestamp hash" of what leaders have made. */
+  /** "epoch origin timestamp hash" of the schedules that leaders have made. */
   const made = new Set<string>();
   const hashes = new WeakMap<JsonObject, string>();
   const asked = new Map<string, Map<number, Asked>>();
@@ -54,7 +54,7 @@ export function scheduleChecker(): ScheduleChecker {
     counts,
     hashOf,
     started(node) {
-      // Who waited at a node that crashed has seen his connection break.
+      // The connections of waiting users broke when the node crashed.
       asked.delete(node.id);
     },
     asked(node, ticket, choice) {
@@ -65,7 +65,7 @@ export function scheduleChecker(): ScheduleChecker {
     observe(world, node, before, event, after, effects) {
       const broken = (invariant: string, detail: string): InvariantBroken =>
         new InvariantBroken(invariant, world.nowMs(), `node ${node.index}: ${detail}`);
-      if (event.type === 'cluster' && event.leadership.role === 'none' && after.phase.kind !== 'unstable') {
+      if (event.kind === 'cluster' && event.leadership.role === 'none' && after.phase.kind !== 'unstable') {
         throw broken('without a leader a node says that it is unstable', `is ${after.phase.kind}`);
       }
       if (after.leadership.role === 'none' && after.lastKnown !== before.lastKnown) {
@@ -75,7 +75,7 @@ export function scheduleChecker(): ScheduleChecker {
         );
       }
       for (const effect of effects) {
-        switch (effect.type) {
+        switch (effect.kind) {
           case 'start-round': {
             counts.rounds += 1;
             if (effect.parents.length > 1) counts.merges += 1;
@@ -118,7 +118,7 @@ export function scheduleChecker(): ScheduleChecker {
           case 'action-refused': {
             const one = asked.get(node.id)?.get(effect.ticket);
             if (one === undefined) break;
-            if (effect.type === 'action-queued')
+            if (effect.kind === 'action-queued')
               Object.assign(one, { id: effect.id, status: 'queued', atMs: world.nowMs() });
             else one.status = 'refused';
             break;

@@ -1,19 +1,19 @@
+import { seeded } from '../base/random.ts';
 import { InvariantBroken } from './invariants.ts';
+import type { SimNode, World } from './model.ts';
 import { leadershipProblem } from './quiet.ts';
-import { seeded } from './random.ts';
 import { type Chosen, choiceIn, isNewer } from './scheduler.ts';
 import type { Verwalters } from './verwalters.ts';
-import type { SimNode, World } from './world.ts';
 
-/** A leader gathers for up to 75 s (spec/verwalter.md 4.7); after a calm, for 2 to 15 s. */
+/** A leader collects schedules for up to 75 s; in a stable cluster for 2 to 15 s. */
 const quietWithinMs = 90_000;
-/** Members count as reported for 75 s; then an election, and a leader that gathers. */
+/** Members count as reported for 75 s. Then follow an election and the time in which the leader collects schedules. */
 const twoLeadersWithinMs = 120_000;
-/** 10 s to one leader, 15 s to gather, and a round. */
+/** 10 s until there is one leader, 15 s to collect schedules, and a round. */
 const mergedWithinMs = 40_000;
 const second = 1_000;
 
-/** People ask for things all the while, of any node. */
+/** Requests random actions from random nodes. */
 export function askAtRandom(world: World, verwalters: Verwalters, untilMs: number): void {
   const random = seeded(world.options.seed ^ 0xac7);
   let number = 0;
@@ -30,7 +30,7 @@ export function askAtRandom(world: World, verwalters: Verwalters, untilMs: numbe
   }
 }
 
-/** What keeps these nodes, which can talk, from holding and having rendered one schedule; null: nothing. */
+/** Returns why these nodes, which can communicate, do not hold and render the same schedule, or null. */
 export function scheduleProblem(verwalters: Verwalters, group: readonly SimNode[]): string | null {
   const leaderProblem = leadershipProblem(group);
   if (leaderProblem !== null) return leaderProblem;
@@ -50,7 +50,7 @@ export function scheduleProblem(verwalters: Verwalters, group: readonly SimNode[
   return hashes.size > 1 ? `${hashes.size} schedules are held` : null;
 }
 
-/** Throws unless these nodes come to hold one schedule. Returns how long it took. */
+/** Throws unless these nodes agree on one schedule. Returns how long it took. */
 export function awaitOneSchedule(world: World, verwalters: Verwalters, group: readonly SimNode[]): number {
   const took = world.runUntil(() => scheduleProblem(verwalters, group) === null, quietWithinMs);
   if (took !== null) return took;
@@ -61,19 +61,20 @@ export function awaitOneSchedule(world: World, verwalters: Verwalters, group: re
   );
 }
 
-/** What each node holds may not change while it is alone. */
+/** The schedule of each node, which must not change while the node is alone. */
 export function heldBy(verwalters: Verwalters, nodes: readonly SimNode[]): readonly (string | null)[] {
   return nodes.map((node) => verwalters.of(node)?.state.lastKnown?.hash ?? null);
 }
 
 /**
- * Two halves that both lead (minorities may), in each of which somebody chooses, and which meet again: one round must
- * get both schedules as parents, and the newest choice of each role must survive.
+ * Splits the cluster into two halves that both have a leader, because minorities may lead. A user changes something in
+ * each half, and the partition ends. One round must then get both schedules as parents, and the newest change of each
+ * role must survive.
  */
 export function mergeApart(world: World, verwalters: Verwalters): void {
   const random = seeded(world.options.seed ^ 0x3e47);
   const side = world.nodes.map(() => (random() < 0.5 ? 1 : 0));
-  // Neither side is empty.
+  // Ensures that neither side is empty.
   side[0] = 0;
   side[world.nodes.length - 1] = 1;
   const halves = [0, 1].map((half) => world.nodes.filter(({ index }) => side[index] === half));
@@ -96,7 +97,7 @@ export function mergeApart(world: World, verwalters: Verwalters): void {
     }
   }
   settle('an accepted action is in a schedule or refused', 20 * second, apart);
-  // A follower knows of the new one by a ping of its leader, and the other half by its gossip.
+  // A follower learns of the new schedule from a ping of its leader, and the other half from gossip.
   for (const half of halves) {
     const data = verwalters.of(half[0] as SimNode)?.state.lastKnown?.data ?? {};
     for (const role of ['web', 'db', 'cache']) {

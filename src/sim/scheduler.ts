@@ -1,9 +1,9 @@
 import type { Json, JsonObject } from '../verwalter/canonical.ts';
 import { isObject } from '../verwalter/canonical.ts';
-import type { Schedule } from '../verwalter/schedule.ts';
-import type { QueuedAction } from '../verwalter/state.ts';
+import type { QueuedAction } from '../verwalter/decide/state.ts';
+import type { Schedule } from '../verwalter/schedule/schedule.ts';
 
-/** What a person asks of the simulated cluster: a version of a role. `key` is the request's own. */
+/** A user's action in the simulated cluster: the version of a role. `key` identifies the request. */
 export interface Choice {
   readonly key: string;
   readonly role: string;
@@ -22,11 +22,11 @@ export interface Chosen {
   readonly stamp: number;
 }
 
-/** Nobody's choice, which any person's choice is newer than. */
+/** The default, which is older than any user's choice. */
 const byDefault: Chosen = { version: 'v1', stamp: 0 };
 const roles = ['web', 'db', 'cache'] as const;
 
-/** The smallest scheduler with something to lose: merges as spec/verwalter.md 4.7 says, the newest choice wins. */
+/** A minimal scheduler that merges its parents: for each role, the newest choice counts. */
 export const mergeByStamp: Decide = (parents, actions, nowMs) => {
   const chosen = new Map<string, Chosen>(roles.map((role) => [role, byDefault]));
   const done = new Set<string>();
@@ -50,9 +50,10 @@ export const mergeByStamp: Decide = (parents, actions, nowMs) => {
   return { data: { state: { choices, done: [...done].sort() } }, answers };
 };
 
-/** Of two choices in one millisecond, any will do, as long as all take the same. */
-export const isNewer = (a: Chosen, b: Chosen): boolean =>
-  a.stamp > b.stamp || (a.stamp === b.stamp && a.version > b.version);
+/** If two choices were made in the same millisecond, all nodes must choose the same one. */
+export function isNewer(a: Chosen, b: Chosen): boolean {
+  return a.stamp > b.stamp || (a.stamp === b.stamp && a.version > b.version);
+}
 
 export function choiceIn(data: JsonObject, role: string): Chosen {
   const choice = member(member(member(data, 'state'), 'choices'), role);
@@ -66,4 +67,6 @@ export function doneIn(data: JsonObject): readonly string[] {
   return Array.isArray(done) ? (done as string[]) : [];
 }
 
-const member = (value: Json | undefined, key: string): Json | undefined => (isObject(value) ? value[key] : undefined);
+function member(value: Json | undefined, key: string): Json | undefined {
+  return isObject(value) ? value[key] : undefined;
+}

@@ -1,8 +1,8 @@
-import { seeded } from './random.ts';
+import { seeded } from '../base/random.ts';
 
 /**
- * How many nodes a seed's cluster has. A run's price grows with the square of it, and most mistakes need few nodes: of
- * ten thousand seeds some fifty have more than forty.
+ * The distribution of cluster sizes. The time of a run grows with the square of the size, and most faults appear with
+ * few nodes. So of ten thousand seeds only about fifty have more than forty nodes.
  */
 const classes = [
   { share: 0.9, from: 3, to: 7 },
@@ -14,7 +14,7 @@ const classes = [
 export const leastNodes = classes[0].from;
 export const mostNodes = classes[3].to;
 
-/** Both ends included. */
+/** Both limits are included. */
 export interface Sizes {
   readonly from: number;
   readonly to: number;
@@ -25,7 +25,7 @@ export function sizeOf(seed: number, { from, to }: Sizes): number {
   const fitting = classes
     .map((each) => ({ ...each, from: Math.max(each.from, from), to: Math.min(each.to, to) }))
     .filter((each) => each.from <= each.to);
-  // Beyond the classes, sizes are alike.
+  // Outside these classes, all sizes are equally likely.
   if (fitting.length === 0) return from + Math.floor(random() * (to - from + 1));
   let left = random() * fitting.reduce((sum, { share }) => sum + share, 0);
   for (const each of fitting) {

@@ -1,12 +1,12 @@
 import type { RunResult } from './runs.ts';
 
-/** What many runs have in common to tell. */
+/** Combines the results of many runs. */
 export interface Summary {
   take(result: RunResult): { readonly failures: number };
   failures(): number;
-  /** One line while it goes on. */
+  /** One line for the current progress. */
   progress(of: number, seconds: number): string;
-  /** Some lines at the end. */
+  /** A few lines with the final result. */
   inWords(seconds: number): string;
 }
 
@@ -57,7 +57,7 @@ export function summaryOf(): Summary {
         `${runs} seeds, clusters of up to ${most} nodes, ${faults} faults, ${steps} steps, ${Math.round(nodeMs / 3_600_000)} node-hours in ${clock(seconds)}`,
         `a leader after healing: median ${at(0.5)} ms, 99 % ${at(0.99)} ms, slowest ${told(slowLeader)}; at rest: slowest ${told(rest)} (virtual)`,
         ...[...allowed].map(
-          ([reason, times]) => `two leaders of one epoch as the specification allows, ${reason}: ${times}`,
+          ([reason, times]) => `two leaders of one epoch, allowed by the protocol (${reason}): ${times}`,
         ),
         failed.length === 0
           ? 'every promise held'
@@ -71,10 +71,13 @@ export function summaryOf(): Summary {
   };
 }
 
-const slower = (known: Slowest | null, seed: number, ms: number): Slowest | null =>
-  ms > (known?.ms ?? -1) ? { seed, ms } : known;
+function slower(known: Slowest | null, seed: number, ms: number): Slowest | null {
+  return ms > (known?.ms ?? -1) ? { seed, ms } : known;
+}
 
-const told = (slowest: Slowest | null): string => (slowest === null ? '-' : `${slowest.ms} ms (seed ${slowest.seed})`);
+function told(slowest: Slowest | null): string {
+  return slowest === null ? '-' : `${slowest.ms} ms (seed ${slowest.seed})`;
+}
 
 function clock(seconds: number): string {
   const whole = Math.round(seconds);

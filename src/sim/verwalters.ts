@@ -1,33 +1,33 @@
+import { type Random, seeded } from '../base/random.ts';
 import { leadershipOf } from '../cluster/leadership.ts';
 import type { NodeEffect } from '../cluster/node.ts';
 import { memberOf } from '../cluster/views.ts';
 import type { Json } from '../verwalter/canonical.ts';
+import { type Effect, type Env, type Event, initialState, type State, type Step } from '../verwalter/decide/state.ts';
+import { step as stepVerwalter } from '../verwalter/decide/step.ts';
 import type { ScheduleStamp } from '../verwalter/ports.ts';
-import type { Schedule } from '../verwalter/schedule.ts';
-import { type Effect, type Env, type Event, initialState, type State, type Step } from '../verwalter/state.ts';
-import { step as stepVerwalter } from '../verwalter/step.ts';
-import { type Random, seeded } from './random.ts';
+import type { Schedule } from '../verwalter/schedule/schedule.ts';
+import type { Companion, SimNode, World } from './model.ts';
 import { type ScheduleChecker, scheduleChecker } from './schedule-invariants.ts';
 import { type Choice, type Decide, mergeByStamp } from './scheduler.ts';
-import type { Companion, SimNode, World } from './world.ts';
 
 export type StepVerwalter = (state: State, event: Event, env: Env) => Step;
 
-/** Verwalter of one simulated node: its machine, its disk, and what it last rendered. */
+/** Verwalter on a simulated node: its state machine, its disk, and its last rendered schedule. */
 export interface SimVerwalter {
   readonly state: State;
-  /** Outlives a crash. */
+  /** Survives a crash. */
   readonly disk: Schedule | null;
   readonly rendered: Schedule | null;
 }
 
 export interface Verwalters extends Companion {
   readonly checker: ScheduleChecker;
-  /** Null: the node does not run. */
+  /** Null if the node does not run. */
   of(node: SimNode): SimVerwalter | null;
-  /** A person's word to a node, leader or not. */
+  /** Requests an action from a node, whether or not it leads. */
   act(world: World, index: number, choice: Choice): void;
-  /** Whether rounds fail and bodies are damaged now and then; from the start they do. */
+  /** Sets whether rounds fail and bodies are damaged at random; initially they do. */
   faults(on: boolean): void;
 }
 
@@ -35,16 +35,16 @@ export interface VerwaltersOptions {
   readonly seed: number;
   readonly step?: StepVerwalter;
   readonly decide?: Decide;
-  /** What a node's disk holds at its first start; default: nothing. */
+  /** The content of a node's disk at its first start; default: empty. */
   readonly disk?: (index: number) => Schedule | null;
-  /** False: this node gossips, and answers nobody who asks it for a body. */
+  /** False: this node takes part in gossip, but does not answer requests for bodies. */
   readonly serves?: (index: number) => boolean;
 }
 
-/** As in the shell of verwalter. */
+/** The same interval as in verwalter's shell. */
 const tickMs = 100;
 const fetchTimeoutMs = 3_000;
-/** TCP sends again what is lost. */
+/** Delays after which TCP sends a lost segment again. */
 const resendsMs = [0, 200, 600, 1_400];
 
 interface Mutable {
@@ -85,7 +85,7 @@ export function verwalters({
   };
 
   const perform = (world: World, node: SimNode, own: Mutable, effect: Effect): void => {
-    switch (effect.type) {
+    switch (effect.kind) {
       case 'fetch':
         fetchBody(world, node, effect);
         return;
@@ -94,11 +94,11 @@ export function verwalters({
         world.later(node.index, 20 + random() * 300, () => {
           const { round } = effect;
           if (fails) {
-            dispatch(world, node, { type: 'round-failed', round, error: 'the dice said so' });
+            dispatch(world, node, { kind: 'round-failed', round, error: 'the dice said so' });
             return;
           }
           const { data, answers } = decide(effect.parents, effect.actions, world.envOf(node.index).wallMs);
-          dispatch(world, node, { type: 'round-done', round, data, hash: checker.hashOf(data), answers });
+          dispatch(world, node, { kind: 'round-done', round, data, hash: checker.hashOf(data), answers });
         });
         return;
       }
@@ -123,7 +123,7 @@ export function verwalters({
     }
   };
 
-  /** How long a segment and its repetitions take; null: none arrives. */
+  /** The time that a segment takes including retransmissions; null: it never arrives. */
   const travels = (world: World, from: SimNode, to: SimNode): number | null => {
     for (const sentMs of resendsMs) {
       const [delay] = world.net.pass(from.index, to.index);
@@ -135,7 +135,7 @@ export function verwalters({
   const fetchBody = (
     world: World,
     node: SimNode,
-    { request, addr, hash }: Extract<Effect, { type: 'fetch' }>,
+    { request, addr, hash }: Extract<Effect, { kind: 'fetch' }>,
   ): void => {
     let over = false;
     const end = (event: Event): void => {
@@ -143,7 +143,7 @@ export function verwalters({
       over = true;
       dispatch(world, node, event);
     };
-    world.later(node.index, fetchTimeoutMs, () => end({ type: 'fetch-failed', request, error: 'no answer in time' }));
+    world.later(node.index, fetchTimeoutMs, () => end({ kind: 'fetch-failed', request, error: 'no answer in time' }));
     const to = world.nodes.find((other) => other.addr === addr);
     const there = to === undefined ? null : travels(world, node, to);
     if (to === undefined || there === null || !serves(to.index)) return;
@@ -153,8 +153,8 @@ export function verwalters({
       const back = travels(world, to, node);
       if (back === null) return;
       world.later(node.index, back, () => {
-        if (body === null) end({ type: 'fetch-failed', request, error: '404' });
-        else end({ type: 'fetched', request, body: faulty && random() < 0.1 ? damaged(body, random) : body });
+        if (body === null) end({ kind: 'fetch-failed', request, error: '404' });
+        else end({ kind: 'fetched', request, body: faulty && random() < 0.1 ? damaged(body, random) : body });
       });
     });
   };
@@ -163,12 +163,12 @@ export function verwalters({
     if (node.state === null) return;
     const { nowMs, wallMs } = world.envOf(node.index);
     const members = [...node.state.gossip.peers.values()].map((peer) => memberOf(peer, wallMs - nowMs));
-    dispatch(world, node, { type: 'cluster', leadership: leadershipOf(node.state.election), members });
+    dispatch(world, node, { kind: 'cluster', leadership: leadershipOf(node.state.election), members });
   };
 
   const tick = (world: World, node: SimNode): void => {
     if (all.get(node.id)?.state.phase.kind === 'gathering') look(world, node);
-    dispatch(world, node, { type: 'tick' });
+    dispatch(world, node, { kind: 'tick' });
     world.later(node.index, tickMs, () => tick(world, node));
   };
 
@@ -183,9 +183,9 @@ export function verwalters({
       all.set(node.id, own);
       checker.started(node);
       world.tell(node.index, { kind: 'willing', willing: false });
-      // Loading a scheduler takes its time.
+      // Loading a scheduler takes time.
       world.later(node.index, 100 + random() * 2_000, () => {
-        dispatch(world, node, { type: 'changed', reason: 'scheduler' });
+        dispatch(world, node, { kind: 'changed', reason: 'scheduler' });
       });
       look(world, node);
       world.later(node.index, random() * tickMs, () => tick(world, node));
@@ -194,7 +194,7 @@ export function verwalters({
       const own = all.get(node.id);
       if (own === undefined || own.looks || own.life !== node.life) return;
       if (!effects.some(({ kind }) => kind === 'changed')) return;
-      // Once after each turn of changes, as the cluster's shell tells of them.
+      // Called once per turn of the event loop, as by the cluster's shell.
       own.looks = true;
       world.later(node.index, 0, () => {
         own.looks = false;
@@ -209,7 +209,7 @@ export function verwalters({
       if (node === undefined || node.state === null || node.pausedUntilMs > world.nowMs()) return;
       ticket += 1;
       checker.asked(node, ticket, choice);
-      dispatch(world, node, { type: 'action', ticket, value: { ...choice } as unknown as Json });
+      dispatch(world, node, { kind: 'action', ticket, value: { ...choice } as unknown as Json });
     },
     faults(on) {
       faulty = on;
@@ -217,7 +217,7 @@ export function verwalters({
   };
 }
 
-/** What a broken disk or a broken program may send in place of a schedule. */
+/** A damaged body, as a broken disk or program may send it. */
 function damaged(body: Schedule, random: Random): unknown {
   const kind = Math.floor(random() * 3);
   if (kind === 0) return { ...body, data: { ...body.data, damaged: true } };

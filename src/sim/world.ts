@@ -1,130 +1,14 @@
+import type { Env } from '../base/env.ts';
+import { type Random, seeded } from '../base/random.ts';
 import { type ElectionConfig, election as electionDefaults } from '../cluster/election/config.ts';
-import type { Env } from '../cluster/env.ts';
 import { type GossipConfig, lan } from '../cluster/gossip/config.ts';
-import type { ScheduleStamp } from '../cluster/member.ts';
-import {
-  type NodeEffect,
-  type NodeEvent,
-  type NodeOptions,
-  type NodeState,
-  type NodeStep,
-  nodeWakeMs,
-  startNode,
-  stepNode,
-} from '../cluster/node.ts';
-import type { Packet } from '../cluster/packet.ts';
-import { type Checker, checker } from './invariants.ts';
-import { type Network, network, rough, type Weather } from './network.ts';
+import { type NodeEffect, type NodeEvent, nodeWakeMs, startNode, stepNode } from '../cluster/node.ts';
+import { checker } from './invariants.ts';
+import type { Call, Machine, PacketThere, SimNode, World, WorldOptions } from './model.ts';
+import { network, rough } from './network.ts';
 import { eventQueue } from './queue.ts';
-import { type Random, seeded } from './random.ts';
-
-export type StepNode = (state: NodeState, event: NodeEvent, env: Env) => NodeStep;
-
-/** What runs on each node. */
-export interface Machine {
-  start(options: NodeOptions, env: Env): NodeState;
-  readonly step: StepNode;
-  wakeMs(state: NodeState): number;
-}
 
 const wholeNode: Machine = { start: startNode, step: stepNode, wakeMs: nodeWakeMs };
-
-export interface SimNode {
-  readonly index: number;
-  readonly id: string;
-  readonly addr: string;
-  /** One in each of the world's networks, the first one first. */
-  readonly addrs: readonly string[];
-  /** Null while it does not run. */
-  state: NodeState | null;
-  /** Counts starts. */
-  life: number;
-  /** Its own monotonic clock: zero and rate differ from node to node. */
-  readonly clock: { readonly zeroMs: number; readonly rate: number };
-  /** Its wall clock minus the true one. */
-  skewMs: number;
-  /** Everything it does comes late by up to this. */
-  lagMs: number;
-  pausedUntilMs: number;
-  /** What came while it was paused: the socket keeps it. */
-  readonly backlog: (PacketThere | Call)[];
-  wakeAtMs: number;
-}
-
-interface PacketThere {
-  readonly kind: 'packet';
-  readonly from: number;
-  readonly addr: string;
-  readonly to: number;
-  readonly packet: Packet;
-}
-
-interface Call {
-  readonly kind: 'call';
-  readonly node: number;
-  readonly life: number;
-  readonly act: () => void;
-}
-
-/** What runs on each node beside the cluster's machine. */
-export interface Companion {
-  started(world: World, node: SimNode): void;
-  /** The cluster's machine took a step. */
-  stepped(world: World, node: SimNode, effects: readonly NodeEffect[]): void;
-}
-
-export interface WorldOptions {
-  readonly seed: number;
-  readonly nodes: number;
-  readonly weather?: Weather;
-  readonly gossip?: Partial<GossipConfig>;
-  readonly election?: Partial<ElectionConfig>;
-  /** Indices of the nodes that every node is told to join by; default: 0 and 1. */
-  readonly seeds?: readonly number[];
-  /** The same for each node by itself. */
-  readonly seedsOf?: (index: number) => readonly number[];
-  /** How many networks there are, in each of which every node has an address; default 1. */
-  readonly networks?: number;
-  /** The machine; a broken copy shows what the checker can see. */
-  readonly step?: StepNode;
-  /** Whether the clocks of all nodes begin at 0 with the world, so that what they know may be shared; default false. */
-  readonly clocksFromZero?: boolean;
-  /** Default: gossip and election, as a node runs them. */
-  readonly machine?: Machine;
-  /** False: no invariant is looked at, for measuring; default true. */
-  readonly checked?: boolean;
-  readonly companion?: Companion;
-  /** Sees each packet as it leaves, whether or not it arrives. */
-  readonly onSend?: (from: SimNode, packet: Packet) => void;
-}
-
-export interface World {
-  readonly options: WorldOptions;
-  readonly nodes: readonly SimNode[];
-  readonly net: Network;
-  readonly checker: Checker;
-  nowMs(): number;
-  /** Runs until this moment of virtual time. Throws InvariantBroken. */
-  runTo(atMs: number): void;
-  /** Runs until the predicate holds, looked at every 50 ms; returns how long that took, null if not within `limitMs`. */
-  runUntil(holds: () => boolean, limitMs: number): number | null;
-  at(atMs: number, act: () => void): void;
-  /** On this node: not while it is paused, never where it has crashed meanwhile. */
-  later(index: number, delayMs: number, act: () => void): void;
-  start(index: number): void;
-  crash(index: number): void;
-  pause(index: number, forMs: number): void;
-  /** Before its pause is over. */
-  resume(index: number): void;
-  /** Something that happens to one node from outside, as a person's word. */
-  tell(index: number, event: NodeEvent): void;
-  announce(index: number, schedule: ScheduleStamp | null, errors: number): void;
-  /** The node's own clocks and dice. */
-  envOf(index: number): Env;
-  stats(): { readonly steps: number; readonly packets: number; readonly lost: number };
-  /** Of all that happened so far, in order: equal digests, equal runs. */
-  digest(): string;
-}
 
 type Happening =
   | { readonly kind: 'wake'; readonly node: number; readonly life: number }
@@ -133,11 +17,11 @@ type Happening =
   | Call
   | { readonly kind: 'act'; readonly act: () => void };
 
-/** 2001-09-09: any moment would do. */
+/** 2001-09-09. The value has no meaning. */
 const epochMs = 1_000_000_000_000;
 
 export function simId(index: number): string {
-  // Spread over the id space as machine ids are.
+  // Spread over the whole range, like machine ids.
   const random = seeded(0x1d0 + index);
   return Array.from({ length: 4 }, () =>
     Math.floor(random() * 0x1_0000_0000)
@@ -146,7 +30,9 @@ export function simId(index: number): string {
   ).join('');
 }
 
-export const simAddr = (index: number, net = 0): string => `10.${net}.${index >> 8}.${index & 255}:8379`;
+export function simAddr(index: number, net = 0): string {
+  return `10.${net}.${index >> 8}.${index & 255}:8379`;
+}
 
 export function world(options: WorldOptions): World {
   const machine = options.machine ?? wholeNode;
@@ -171,7 +57,8 @@ export function world(options: WorldOptions): World {
     addrs: Array.from({ length: options.networks ?? 1 }, (__, net) => simAddr(index, net)),
     state: null,
     life: 0,
-    // Clocks of different hosts have nothing in common but their pace, and that only to half a percent.
+    remembered: [],
+    // Monotonic clocks of different hosts start at different values, and their rates differ by up to half a percent.
     clock: { zeroMs: chance() * (options.clocksFromZero === true ? 0 : 1e9), rate: 1 + (chance() - 0.5) / 100 },
     skewMs: 0,
     lagMs: 0,
@@ -199,7 +86,7 @@ export function world(options: WorldOptions): World {
   const schedule = (node: SimNode): void => {
     if (node.state === null) return;
     const local = machine.wakeMs(node.state);
-    // Never before it is due by the node's own clock, whatever the rounding.
+    // Never earlier than due on the node's own clock, even with rounding errors.
     const due = Math.max(now, (local - node.clock.zeroMs) / node.clock.rate + 1e-6) + node.lagMs * chance();
     const atMs = Math.max(due, node.pausedUntilMs);
     if (atMs >= node.wakeAtMs) return;
@@ -215,7 +102,7 @@ export function world(options: WorldOptions): World {
       const { to } = found;
       counts.packets += 1;
       options.onSend?.(node, effect.packet);
-      // As a kernel does it: from the address that is in the network of the receiver's.
+      // As in a kernel, the source address is the one in the receiver's network.
       const addr = node.addrs[found.net] ?? node.addr;
       const delays = net.silent.has(addr) || net.silent.has(effect.addr) ? [] : net.pass(node.index, to.index);
       if (delays.length === 0) counts.lost += 1;
@@ -338,7 +225,12 @@ export function world(options: WorldOptions): World {
       const names = { hostname: `n${index}`, name: `n${index}.example`, version: '0.1.0' };
       const self = { id: node.id, addr: node.addr, otherAddrs: node.addrs.slice(1), ...names };
       const life = node.life * 1000 + index;
-      node.state = machine.start({ self, life, seeds: seedsOf(index), gossip, election }, envOf(node));
+      const { remembered } = node;
+      const known = nodes.filter(({ id }) => remembered.includes(id)).map(({ addr }) => addr);
+      const seeds = [...new Set([...seedsOf(index), ...known])];
+      const elects =
+        remembered.length === 0 ? election : { ...election, remembered: remembered.length, rememberedIds: remembered };
+      node.state = machine.start({ self, life, seeds, gossip, election: elects }, envOf(node));
       check.started(node);
       check.moved();
       schedule(node);
@@ -346,7 +238,13 @@ export function world(options: WorldOptions): World {
     },
     crash(index) {
       const node = nodes[index];
-      if (node !== undefined) node.state = null;
+      if (node === undefined) return;
+      if (options.remembers === true && node.state !== null) {
+        const { gossip: known, election: voting } = node.state;
+        const still = node.remembered.filter((id) => !voting.forgotten.ids.has(id));
+        if (known.peers.size >= still.length) node.remembered = [...known.peers.keys()];
+      }
+      node.state = null;
     },
     pause(index, forMs) {
       const node = nodes[index];

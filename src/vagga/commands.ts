@@ -1,30 +1,35 @@
 import { existsSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { version } from '../base/version.ts';
 import { readRegularFile } from '../config/load.ts';
 import { formatProblem } from '../config/problem.ts';
 import { suggestion } from '../config/suggest.ts';
-import { version } from '../version.ts';
-import { ownCapsule } from './capsule/own-capsule.ts';
+import { exitCodes } from './base/exit-codes.ts';
+import { isTold, logLevel } from './base/log-level.ts';
+import { notedInputs, noteInput, noteObstacle } from './base/noted-inputs.ts';
+import { Refusal } from './base/refusal.ts';
+import { containersOf } from './build/ready.ts';
+import type { Workplace } from './build/workplace.ts';
 import { findCommand } from './command-line/find-command.ts';
-import { globalCommand, parseGlobal } from './command-line/global-options.ts';
+import { type GlobalOptions, globalCommand, parseGlobal } from './command-line/global-options.ts';
 import { overview } from './command-line/listing.ts';
+import { findProject } from './config/find-project.ts';
 import { loadProject, localFiles, mainFiles, type Project } from './config/project.ts';
 import { containersOfCommand } from './config/references.ts';
+import { readSettings, type Settings } from './config/settings.ts';
 import { compatibleVersion } from './config/vagga-version.ts';
-import { exitCodes } from './exit-codes.ts';
-import { findProject } from './find-project.ts';
-import { isTold, logLevel } from './log-level.ts';
-import { perform } from './perform.ts';
-import { notedInputs, noteInput, noteObstacle } from './plan/inputs.ts';
-import { findConfig, keepConfig } from './plan/kept-config.ts';
-import { containersOf, type Workplace } from './ready.ts';
-import { Refusal } from './refusal.ts';
-import { readSettings, type Settings } from './settings.ts';
+import { findConfig, keepConfig } from './fast-path/kept-config.ts';
+import { perform } from './perform/perform.ts';
+import { ownCapsule } from './run/own-capsule.ts';
 import type { Store } from './store/layout.ts';
 import { storeOf } from './store/place.ts';
 
-const print = (text: string): void => void process.stdout.write(text);
-const complain = (text: string): void => void process.stderr.write(text);
+function print(text: string): void {
+  process.stdout.write(text);
+}
+function complain(text: string): void {
+  process.stderr.write(text);
+}
 
 /** `vagga …`. Sets the exit code. */
 export async function vagga(args: readonly string[]): Promise<void> {
@@ -58,7 +63,7 @@ async function main(args: readonly string[], symlink: string | null): Promise<nu
     return exitCodes.nothing;
   }
   // Each of them brings much that a plain command does without: they are loaded when one is named.
-  const named = words[0]?.startsWith('_') === true ? await import('./command-line/built-ins.ts') : null;
+  const named = words[0]?.startsWith('_') === true ? await import('./built-ins/built-ins.ts') : null;
   const anywhere = named?.projectlessOf(words[0] ?? '');
   if (named && anywhere) return named.runProjectless(anywhere, print, words.slice(1), complain);
   const loaded = load(process.cwd());
@@ -66,7 +71,7 @@ async function main(args: readonly string[], symlink: string | null): Promise<nu
   const { project, settings } = loaded;
   if (symlink !== null) {
     if (!settings.runSymlinksAsCommands) return main(args, null);
-    const { commandOfSymlink } = await import('./command-line/symlinks.ts');
+    const { commandOfSymlink } = await import('./built-ins/symlinks.ts');
     const command = commandOfSymlink(project, symlink);
     if (command === null) {
       complain(`vagga: ${symlink}: no command of ${project.root} has this symlink-name\n`);
@@ -75,6 +80,32 @@ async function main(args: readonly string[], symlink: string | null): Promise<nu
     words = [command, ...args];
   }
   const cwd = process.cwd();
+  const place = workplaceOf(project, settings);
+  const [word, ...rest] = words;
+  if (word === undefined) {
+    complain(overview(project));
+    return exitCodes.nothing;
+  }
+  const builtIn = named?.builtInOf(word);
+  if (named && builtIn && !options.runMulti) {
+    const workDir = relative(project.root, cwd);
+    return refusable(() => named.runBuiltIn(builtIn, { project, workDir, print, place, options, cwd }, rest, complain));
+  }
+  const isKnown = (each: string): boolean =>
+    findCommand(project, each) !== null || project.mistakes.has(`commands.${each}`);
+  const unknown = (options.runMulti ? words : [word]).find((each) => !isKnown(each));
+  if (unknown !== undefined) {
+    const { builtInNames } = await import('./built-ins/built-ins.ts');
+    const known = [...project.commands.keys(), ...builtInNames()];
+    complain(`vagga: command ${unknown} not found and is not an alias${suggestion(unknown, known)}\n`);
+    return exitCodes.launcher;
+  }
+  const problem = ownerProblem(project.root, options.ignoreOwnerCheck);
+  if (problem !== null) return problem;
+  return refusable(() => runCommands(place, options, cwd, words));
+}
+
+function workplaceOf(project: Project, settings: Settings): Workplace {
   const { level, problem: strangeLevel } = logLevel(process.env.VAGGA_LOG);
   if (strangeLevel !== null) complain(`WARNING: ${strangeLevel}\n`);
   const debug = (message: () => string): void => {
@@ -82,7 +113,7 @@ async function main(args: readonly string[], symlink: string | null): Promise<nu
   };
   debug(() => `the project is ${project.root}, its file ${project.file}`);
   let store: Store | undefined;
-  const place: Workplace = {
+  return {
     project,
     settings,
     get store() {
@@ -97,41 +128,33 @@ async function main(args: readonly string[], symlink: string | null): Promise<nu
     },
     debug,
   };
-  const [word, ...rest] = words;
-  if (word === undefined) {
-    complain(overview(project));
-    return exitCodes.nothing;
-  }
-  const builtIn = named?.builtInOf(word);
-  if (named && builtIn && !options.runMulti) {
-    const workDir = relative(project.root, cwd);
-    return refusable(() => named.runBuiltIn(builtIn, { project, workDir, print, place, options, cwd }, rest, complain));
-  }
-  const unknown = (options.runMulti ? words : [word]).find((each) => findCommand(project, each) === null);
-  if (unknown !== undefined) {
-    const { builtInNames } = await import('./command-line/built-ins.ts');
-    const known = [...project.commands.keys(), ...builtInNames()];
-    complain(`vagga: command ${unknown} not found and is not an alias${suggestion(unknown, known)}\n`);
-    return exitCodes.launcher;
-  }
-  const problem = ownerProblem(project.root, options.ignoreOwnerCheck);
-  if (problem !== null) return problem;
+}
+
+/** Commands of vagga.yaml; with `--run-multi` each word is one. Throws a Refusal. */
+async function runCommands(
+  place: Workplace,
+  options: GlobalOptions,
+  cwd: string,
+  words: readonly string[],
+): Promise<number> {
   const { build, versionCheck, imageDownload } = options;
-  return refusable(async () => {
-    const performance = {
-      ...{ place, options, cwd, print },
-      containers: containersOf(place, { force: false, build, versionCheck, imageDownload }),
-      done: new Set<string>(),
-    };
-    if (!options.runMulti) return perform(performance, word, rest);
-    const commands = words.flatMap((each) => findCommand(project, each) ?? []);
-    await performance.containers.allReady(commands.flatMap(({ command }) => containersOfCommand(command)));
-    for (const each of words) {
-      const code = await perform(performance, each, []);
-      if (code !== exitCodes.ok) return code;
-    }
-    return exitCodes.ok;
-  });
+  const performance = {
+    place,
+    options,
+    cwd,
+    print,
+    containers: containersOf(place, { force: false, build, versionCheck, imageDownload }),
+    done: new Set<string>(),
+  };
+  const [word = '', ...args] = words;
+  if (!options.runMulti) return perform(performance, word, args);
+  const commands = words.flatMap((each) => findCommand(place.project, each) ?? []);
+  await performance.containers.allReady(commands.flatMap(({ command }) => containersOfCommand(command)));
+  for (const each of words) {
+    const code = await perform(performance, each, []);
+    if (code !== exitCodes.ok) return code;
+  }
+  return exitCodes.ok;
 }
 
 /** The project around a folder with the settings that hold for it; or the exit code, with all that is wrong told. */
@@ -196,7 +219,7 @@ async function refusable(run: () => Promise<number>): Promise<number> {
     return await run();
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    complain(`vagga: ${error.message}\n`);
+    complain(error.hasPlace ? `${error.message}\n` : `vagga: ${error.message}\n`);
     return exitCodes[error.code];
   }
 }

@@ -1,19 +1,33 @@
 import { createHash } from 'node:crypto';
+import { isDeeper, mostJsonNesting } from '../base/shallow-json.ts';
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 export type JsonObject = { readonly [key: string]: Json };
 
-export const isObject = (value: unknown): value is JsonObject =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
+export function isObject(value: unknown): value is JsonObject {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
 
 /** A record without a prototype: a key such as `__proto__` in somebody's file is a key like any other. */
-export const emptyRecord = <T>(): Record<string, T> => Object.create(null) as Record<string, T>;
+export function emptyRecord<T>(): Record<string, T> {
+  return Object.create(null) as Record<string, T>;
+}
+
+/**
+ * JSON from outside. What walks a value afterwards is recursive: V8 ends the process where a regular expression is
+ * compiled with little stack left, so deep nesting is refused here. Throws an Error.
+ */
+export function parseJson(text: string, most = mostJsonNesting): Json {
+  const value = JSON.parse(text) as Json;
+  if (isDeeper(value, most)) throw new Error(`nested too deeply; expected at most ${most} levels`);
+  return value;
+}
 
 /**
  * RFC 8785: keys sorted by UTF-16 code units, numbers and strings as ECMAScript writes them, no white space.
  * Throws a RangeError on a number that JSON cannot hold and on a string with half a surrogate pair.
  */
-export const canonicalJson = (value: Json): string => {
+export function canonicalJson(value: Json): string {
   if (inOrder(value)) {
     // A well-formed JSON.stringify writes half a pair, and nothing else, as such an escape.
     const text = JSON.stringify(value);
@@ -26,10 +40,10 @@ export const canonicalJson = (value: Json): string => {
     .sort()
     .map((key) => `${canonicalJson(key)}:${canonicalJson(object[key] ?? null)}`);
   return `{${members.join(',')}}`;
-};
+}
 
 /** JSON.stringify itself would write it canonically: what was read from a canonical text is so, all but keys like "10". */
-const inOrder = (value: Json): boolean => {
+function inOrder(value: Json): boolean {
   switch (typeof value) {
     case 'boolean':
     case 'string':
@@ -54,9 +68,9 @@ const inOrder = (value: Json): boolean => {
     default:
       throw new RangeError(`${typeof value} is not JSON`);
   }
-};
+}
 
-const checkStrings = (value: Json): void => {
+function checkStrings(value: Json): void {
   if (typeof value === 'string') {
     if (/\p{Surrogate}/u.test(value)) throw new RangeError('string with half a surrogate pair');
   } else if (typeof value === 'object' && value !== null) {
@@ -65,9 +79,13 @@ const checkStrings = (value: Json): void => {
       checkStrings(item as Json);
     }
   }
-};
+}
 
 /** SHA-256, 64 hex digits, of the canonical form. */
-export const hashJson = (value: Json): string => hashText(canonicalJson(value));
+export function hashJson(value: Json): string {
+  return hashText(canonicalJson(value));
+}
 
-export const hashText = (text: string | Uint8Array): string => createHash('sha256').update(text).digest('hex');
+export function hashText(text: string | Uint8Array): string {
+  return createHash('sha256').update(text).digest('hex');
+}

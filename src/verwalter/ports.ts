@@ -1,6 +1,6 @@
 /** What verwalter needs of its neighbours. The agent wires them up; the parts do not import each other. */
 
-/** Newest stamp of a schedule as it travels in pings, pongs and votes (spec/verwalter.md 4.1). */
+/** Identifies the newest schedule of a node in pings, pongs and votes. */
 export interface ScheduleStamp {
   readonly timestamp: number;
   readonly hash: string;
@@ -50,7 +50,7 @@ export interface Peers {
   mayLead(allowed: boolean): void;
 }
 
-/** cantal's rules and datasets in their JSON form (spec/cantal.md 7.2); verwalter passes them through. */
+/** cantal's rules and datasets in their JSON form; verwalter passes them through. */
 export type MetricRule = unknown;
 export type Dataset = unknown;
 

@@ -1,23 +1,23 @@
-import { actionDesk } from './action-desk.ts';
-import { settledText } from './action-text.ts';
+import { actionDesk } from './actions/action-desk.ts';
+import { settledText } from './actions/action-text.ts';
 import type { JsonObject } from './canonical.ts';
-import { openConfiguration } from './configuration.ts';
-import { counted, noCounts } from './counts.ts';
-import { defaultMaxShrink } from './guard.ts';
+import { openConfiguration } from './configuration/configuration.ts';
+import { defaultMaxShrink } from './decide/guard.ts';
+import { type Effect, type Event, initialState, type State } from './decide/state.ts';
+import { step } from './decide/step.ts';
 import { defaultLogKeep } from './log/retention.ts';
-import { type CollectedMetrics, metricsCollector } from './metrics.ts';
 import type { ScheduleStamp } from './ports.ts';
-import { queries, queryLimits } from './query.ts';
 import { defaultRecordKeep } from './recording/record-keep.ts';
 import { planRoles } from './render/plan.ts';
 import { type Renderer, startRenderer } from './render/renderer.ts';
-import { performRound, type RoundSummary } from './round.ts';
-import { maxScheduleBytes } from './schedule.ts';
+import { counted, noCounts } from './round/counts.ts';
+import { type CollectedMetrics, metricsCollector } from './round/metrics.ts';
+import { queries, queryLimits } from './round/query.ts';
+import { performRound, type RoundSummary } from './round/round.ts';
+import { maxScheduleBytes } from './schedule/schedule.ts';
+import { loadSchedule, saveSchedule } from './schedule/storage.ts';
 import { startRunner } from './scheduler/runner.ts';
-import { type Effect, type Event, initialState, type State } from './state.ts';
-import { step } from './step.ts';
-import { loadSchedule, saveSchedule } from './storage.ts';
-import { openTimeTravel, type TimeTravel } from './time-travel.ts';
+import { openTimeTravel, type TimeTravel } from './time-travel/time-travel.ts';
 import type { ErrorKind, Verwalter, VerwalterOptions, VerwalterStatus } from './verwalter.ts';
 
 /** Deadlines of the machine are at least this long; a tick costs microseconds. */
@@ -26,7 +26,7 @@ const fetchTimeoutMs = 3000;
 /** Of the debug log of a round that failed. */
 const loggedLines = 100;
 
-export const startVerwalter = (options: VerwalterOptions): Verwalter => {
+export function startVerwalter(options: VerwalterOptions): Verwalter {
   const { peers, configDir, storageDir, logDir } = options;
   const log = options.log ?? (() => {});
   const runner = startRunner({
@@ -43,7 +43,10 @@ export const startVerwalter = (options: VerwalterOptions): Verwalter => {
     sources: () => configuration.sources(),
     hostname: peers.self.hostname,
   });
-  const collectMetrics = metricsCollector(options.metrics, () => Date.now());
+  const collectMetrics = metricsCollector(options.metrics, {
+    nowMs: () => performance.now(),
+    wallMs: Date.now,
+  });
   const listeners = new Set<() => void>();
   const errors = new Map<ErrorKind, string>();
   let warnings: readonly string[] = [];
@@ -141,11 +144,11 @@ export const startVerwalter = (options: VerwalterOptions): Verwalter => {
     dispatch,
     isUnderWay,
     onSettled: (settled) => renderer.noteChange(state.lastKnown?.hash ?? '', settledText(settled)),
-    nowMs: Date.now,
+    nowMs: () => performance.now(),
   });
 
   const perform = (effect: Effect): void => {
-    switch (effect.type) {
+    switch (effect.kind) {
       case 'fetch':
         void fetchSchedule(effect);
         return;
@@ -182,15 +185,15 @@ export const startVerwalter = (options: VerwalterOptions): Verwalter => {
     }
   };
 
-  const fetchSchedule = async ({ request, addr, hash }: Extract<Effect, { type: 'fetch' }>): Promise<void> => {
+  const fetchSchedule = async ({ request, addr, hash }: Extract<Effect, { kind: 'fetch' }>): Promise<void> => {
     const get = (path: string): Promise<unknown> =>
       options.peerHttp.getJson(addr, path, fetchTimeoutMs, maxScheduleBytes);
     try {
       // A peer that keeps no store of bodies may still have the one wanted as its last.
       const body = await get(`/v1/schedule/${hash}`).catch(() => get('/v1/schedule'));
-      dispatch({ type: 'fetched', request, body });
+      dispatch({ kind: 'fetched', request, body });
     } catch (error) {
-      dispatch({ type: 'fetch-failed', request, error: (error as Error).message });
+      dispatch({ kind: 'fetch-failed', request, error: (error as Error).message });
     }
   };
 
@@ -206,7 +209,7 @@ export const startVerwalter = (options: VerwalterOptions): Verwalter => {
       },
     );
 
-  const runRound = async (effect: Extract<Effect, { type: 'start-round' }>): Promise<void> => {
+  const runRound = async (effect: Extract<Effect, { kind: 'start-round' }>): Promise<void> => {
     const { round } = effect;
     const sources = configuration.sources();
     try {
@@ -219,6 +222,7 @@ export const startVerwalter = (options: VerwalterOptions): Verwalter => {
         members: () => peers.members(),
         metrics: await collect(effect.parents[0]?.data ?? null),
         runtime: configuration.runtime(),
+        drained: options.drained?.() ?? {},
         lastKnown: state.lastKnown,
         lastRound,
         strictScheduler: options.strictScheduler ?? false,
@@ -234,15 +238,15 @@ export const startVerwalter = (options: VerwalterOptions): Verwalter => {
         const unasked = Object.keys(outcome.answers).filter((id) => !asked.has(id));
         if (unasked.length > 0)
           log(`scheduler: answers to actions that it was not given: ${unasked.slice(0, 10).join(', ')}`);
-        dispatch({ type: 'round-done', round, data: outcome.data, hash: outcome.hash, answers: outcome.answers });
+        dispatch({ kind: 'round-done', round, data: outcome.data, hash: outcome.hash, answers: outcome.answers });
       } else {
         // Once for each error: it comes again every second.
         if (state.errors.scheduler !== outcome.error) logTail(result.log);
-        dispatch({ type: 'round-failed', round, error: outcome.error });
+        dispatch({ kind: 'round-failed', round, error: outcome.error });
       }
       timeTravel.roundEnded(effect, sources, result);
     } catch (error) {
-      dispatch({ type: 'round-failed', round, error: (error as Error).message });
+      dispatch({ kind: 'round-failed', round, error: (error as Error).message });
     }
   };
 
@@ -262,7 +266,7 @@ export const startVerwalter = (options: VerwalterOptions): Verwalter => {
     },
     tryOut: (next) => timeTravel.tryOut(next),
     onChange(reason) {
-      dispatch({ type: 'changed', reason });
+      dispatch({ kind: 'changed', reason });
       // query.lua may tell of other roles.
       if (reason === 'scheduler') renderer.recheck();
     },
@@ -272,12 +276,12 @@ export const startVerwalter = (options: VerwalterOptions): Verwalter => {
       changed();
     },
   });
-  const look = (): void => dispatch({ type: 'cluster', leadership: peers.leadership(), members: peers.members() });
+  const look = (): void => dispatch({ kind: 'cluster', leadership: peers.leadership(), members: peers.members() });
   const unsubscribe = peers.onChange(look);
   const ticker = setInterval(() => {
     // That a peer was heard is no change worth telling, but a gathering leader waits for just that.
     if (state.phase.kind === 'gathering') look();
-    dispatch({ type: 'tick' });
+    dispatch({ kind: 'tick' });
   }, tickMs);
   look();
   changed();
@@ -325,7 +329,7 @@ export const startVerwalter = (options: VerwalterOptions): Verwalter => {
       const held = state.phase.kind === 'leading' ? state.phase.held : null;
       if (held === null) return 'the guard of this node holds no schedule';
       if (held.hash !== hash) return `the guard holds ${held.hash}`;
-      dispatch({ type: 'guard', decision, hash });
+      dispatch({ kind: 'guard', decision, hash });
       return null;
     },
     async rolesData() {
@@ -353,9 +357,9 @@ export const startVerwalter = (options: VerwalterOptions): Verwalter => {
       await Promise.all([renderer.stop(), runner.stop(), queryRunner.stop(), timeTravel.stop()]);
     },
   };
-};
+}
 
-const scheduleStatus = ({ phase, stable }: State): VerwalterStatus['scheduleStatus'] => {
+function scheduleStatus({ phase, stable }: State): VerwalterStatus['scheduleStatus'] {
   switch (phase.kind) {
     case 'unstable':
       return 'unstable';
@@ -369,4 +373,4 @@ const scheduleStatus = ({ phase, stable }: State): VerwalterStatus['scheduleStat
     default:
       return phase satisfies never;
   }
-};
+}

@@ -1,15 +1,15 @@
-import type { ActionRequest, DeskReply } from './action-desk.ts';
+import type { ActionRequest, DeskReply } from './actions/action-desk.ts';
 import type { Json, JsonObject } from './canonical.ts';
-import type { Counts } from './counts.ts';
+import type { QueuedAction, State } from './decide/state.ts';
 import type { LogKeep } from './log/retention.ts';
 import type { Leadership, MetricSource, PeerHttp, Peers, ScheduleStamp } from './ports.ts';
 import type { RecordKeep } from './recording/record-keep.ts';
 import type { RoleStatus } from './render/renderer.ts';
-import type { RoundSummary } from './round.ts';
-import type { Schedule } from './schedule.ts';
+import type { Counts } from './round/counts.ts';
+import type { RoundSummary } from './round/round.ts';
+import type { Schedule } from './schedule/schedule.ts';
 import type { SchedulerLimits } from './scheduler/engine.ts';
-import type { QueuedAction, State } from './state.ts';
-import type { TimeTravel } from './time-travel.ts';
+import type { TimeTravel } from './time-travel/time-travel.ts';
 
 // What the running verwalter of a node takes and offers.
 
@@ -39,6 +39,8 @@ export interface VerwalterOptions {
   readonly strictSchedule?: boolean;
   /** Part of all instances that one round may stop unasked, 0 to 1; by default a half. */
   readonly maxShrink?: number;
+  /** Hostname and reason of nodes that get no work; default: none. */
+  readonly drained?: () => Readonly<Record<string, string>>;
   /** The bundled scheduler/worker.ts, by default beside the program's own bundle. */
   readonly workerUrl?: URL;
   /** One line for the operator. */

@@ -6,8 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { packageRoot } from '../../src/native/load.ts';
+import { nativeFile, packageRoot } from '../../src/native/load.ts';
+import { freePort } from '../free-port.ts';
 import { skipped } from '../skipped.ts';
+import { until } from '../until.ts';
 
 const program = join(packageRoot(), 'bin/stellwerk.js');
 let folder = '';
@@ -25,7 +27,7 @@ interface Agent {
   readonly child: ChildProcess;
   said(): string;
   get(path: string, host?: string): Promise<Response>;
-  /** Exit code after a signal. */
+  /** Sends a signal and resolves with the exit code. */
   end(signal: NodeJS.Signals): Promise<number | null>;
 }
 
@@ -58,38 +60,25 @@ async function launch(words: readonly string[], env: Readonly<Record<string, str
   };
 }
 
-async function until(what: () => boolean, tell: () => string = () => ''): Promise<void> {
-  for (let attempt = 0; attempt < 1500 && !what(); attempt++) await sleep(20);
-  expect(what(), tell()).toBe(true);
-}
-
-function freePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, '127.0.0.1', () => {
-      const address = server.address();
-      server.close(() => resolve(typeof address === 'object' && address !== null ? address.port : 0));
-    });
-  });
-}
-
-const run = (...words: readonly string[]) =>
-  spawnSync(process.execPath, [program, 'cantal', 'agent', ...words], {
+function run(...words: readonly string[]) {
+  return spawnSync(process.execPath, [program, 'cantal', 'agent', ...words], {
     encoding: 'utf8',
     maxBuffer: 64 * 1024 * 1024,
   });
+}
 
-/** Node has no datagram sockets of this kind; Python has. */
+/** Uses Python, because Node has no unix datagram sockets. */
 const listener = `
 import socket, sys
 s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM); s.bind(sys.argv[1]); print("bound", flush=True)
 while True: print(s.recv(4096).decode().replace("\\n", " "), flush=True)
 `;
 const canNotify =
-  existsSync(join(packageRoot(), 'node_modules/ffi-napi/build/Release/ffi_bindings.node')) &&
+  existsSync(nativeFile('ffi-napi.node')) &&
   spawnSync('sh', ['-c', 'ldconfig -p | grep -q libsystemd.so.0 && python3 --version']).status === 0;
 
 describe('cantal-agent', () => {
-  it('watches alone: no UDP socket, no folder; a snapshot where it may; receivers anew at SIGHUP', async () => {
+  it('monitors without a UDP socket or a folder, writes snapshots if allowed, and reads receivers again on SIGHUP', async () => {
     const storage = join(folder, 'storage');
     const config = join(folder, 'config');
     mkdirSync(config);
@@ -115,7 +104,7 @@ describe('cantal-agent', () => {
     expect(readdirSync(storage)).not.toContain('peers.json');
   });
 
-  it('of one cluster find each other, never lead, and remember each other where they may', async () => {
+  it('of one cluster find each other, never lead, and store each other if they have a folder', async () => {
     const first = await launch(['--cluster-name', 'c', '--override-machine-id', '1'.repeat(32)]);
     const more = ['--join', `127.0.0.1:${first.port}`, '-d', folder];
     const second = await launch(['--cluster-name', 'c', '--override-machine-id', '2'.repeat(32), ...more]);
@@ -129,42 +118,49 @@ describe('cantal-agent', () => {
     expect(JSON.stringify(election)).not.toContain('"leader":"1');
     expect(await second.end('SIGTERM')).toBe(0);
     const remembered = JSON.parse(readFileSync(join(folder, 'peers.json'), 'utf8')) as object;
-    expect(remembered).toEqual({ ip_addresses: [`127.0.0.1:${first.port}`], nodes: 1 });
+    expect(remembered).toEqual({ ip_addresses: [`127.0.0.1:${first.port}`], nodes: 1, ids: ['1'.repeat(32)] });
   });
 
-  it.skipIf(skipped(canNotify, 'systemd’s notifications', 'libsystemd, ffi-napi or python3 is missing'))(
-    'tells systemd that it is up, of each finished scan, and of its end',
-    async () => {
-      const path = join(folder, 'notify');
-      const python = spawn('python3', ['-c', listener, path], { stdio: ['ignore', 'pipe', 'inherit'] });
-      cleanups.push(() => python.kill('SIGKILL'));
-      let heard = '';
-      python.stdout.on('data', (bytes) => {
-        heard += bytes;
-      });
-      await until(() => heard.includes('bound'));
-      const agent = await launch([], { NOTIFY_SOCKET: path, WATCHDOG_USEC: '100000' });
-      const told = () => heard.split('\n').slice(1, -1);
-      await until(
-        () => told().filter((line) => line === 'WATCHDOG=1').length >= 5,
-        () => heard + agent.said(),
-      );
-      // A watchdog of 0.1 s would end an agent that scans each 0.2 s.
-      expect(told()[0]).toMatch(/^READY=1 STATUS=cantal-agent .* WATCHDOG_USEC=600000$/);
-      const { health } = (await (await agent.get('/status')).json()) as { health: { scans: number } };
-      expect(told().filter((line) => line === 'WATCHDOG=1').length).toBeLessThanOrEqual(health.scans + 1);
-      agent.child.kill('SIGHUP');
-      await until(() => told().some((line) => /^RELOADING=1 MONOTONIC_USEC=\d+ /.test(line)));
-      await until(() => told().filter((line) => line.startsWith('READY=1')).length === 2);
-      expect(await agent.end('SIGTERM')).toBe(0);
-      await until(
-        () => told().at(-1)?.startsWith('STOPPING=1') === true,
-        () => heard,
-      );
-    },
-  );
+  it.skipIf(
+    skipped(
+      canNotify,
+      'systemd’s notifications',
+      'libsystemd, ffi-napi or python3 is missing (apt-get install libsystemd0 python3)',
+    ),
+  )('tells systemd that it is up, of each finished scan, and of its end', async () => {
+    const path = join(folder, 'notify');
+    const python = spawn('python3', ['-c', listener, path], { stdio: ['ignore', 'pipe', 'inherit'] });
+    cleanups.push(() => python.kill('SIGKILL'));
+    let heard = '';
+    python.stdout.on('data', (bytes) => {
+      heard += bytes;
+    });
+    await until(() => heard.includes('bound'));
+    const agent = await launch([], { NOTIFY_SOCKET: path, WATCHDOG_USEC: '100000' });
+    const told = () => heard.split('\n').slice(1, -1);
+    await until(
+      () => told().filter((line) => line === 'WATCHDOG=1').length >= 5,
+      () => heard + agent.said(),
+    );
+    // The agent must extend a watchdog of 0.1 s, because it scans only every 0.2 s.
+    expect(told()[0]).toMatch(/^READY=1 STATUS=cantal-agent .* WATCHDOG_USEC=600000$/);
+    const { health } = (await (await agent.get('/status')).json()) as { health: { scans: number } };
+    expect(told().filter((line) => line === 'WATCHDOG=1').length).toBeLessThanOrEqual(health.scans + 1);
+    agent.child.kill('SIGHUP');
+    await until(() => told().some((line) => /^RELOADING=1 MONOTONIC_USEC=\d+ /.test(line)));
+    await until(() => told().filter((line) => line.startsWith('READY=1')).length === 2);
+    expect(await agent.end('SIGTERM')).toBe(0);
+    await until(
+      // Scans continue while the last requests are answered.
+      () =>
+        told()
+          .findLast((line) => line !== 'WATCHDOG=1')
+          ?.startsWith('STOPPING=1') === true,
+      () => heard,
+    );
+  });
 
-  it('ends with 2 for what it cannot start with, and 3 for a port that is taken', async () => {
+  it('exits with 2 for an invalid configuration, and with 3 for a port in use', async () => {
     expect(run('--interval', '50')).toMatchObject({ status: 2, stderr: expect.stringContaining('from 100 to 60000') });
     expect(run('--http-token-file', join(folder, 'none'))).toMatchObject({
       status: 2,
@@ -185,7 +181,7 @@ describe('cantal-agent', () => {
     });
   });
 
-  it('ends with 81 where no snapshot can be made, which nobody tries without a folder for it', async () => {
+  it('exits with 81 if no snapshot can be written, unless it has no folder for snapshots', async () => {
     const preload = join(folder, 'preload.cjs');
     writeFileSync(
       preload,
@@ -209,7 +205,7 @@ describe('cantal-agent', () => {
     expect(await other.end('SIGTERM')).toBe(0);
   });
 
-  it('ends with 83 where its event loop does', async () => {
+  it('exits with 83 if its event loop ends', async () => {
     const preload = join(folder, 'preload.cjs');
     writeFileSync(preload, `process.on('SIGUSR2', () => { throw new Error('a bug, says the test'); });`);
     const agent = await launch([], { NODE_OPTIONS: `--require ${preload}` });
@@ -217,7 +213,7 @@ describe('cantal-agent', () => {
     expect(agent.said()).toMatch(/FATAL the event loop has ended: Error: a bug, says the test/);
   });
 
-  it('prints one scan as JSON with --once, of the tree that it is given', () => {
+  it('prints one scan of the given /proc as JSON with --once', () => {
     const { status, stdout } = run('--once', '--no-process-metrics');
     expect(status).toBe(0);
     const { metrics, processes } = JSON.parse(stdout) as { metrics: [Record<string, string>][]; processes: object[] };
@@ -229,10 +225,10 @@ describe('cantal-agent', () => {
     expect(JSON.parse(recorded).metrics).toContainEqual([{ metric: 'uptime' }, ['Float', 12.5]]);
   });
 
-  it('says with --check-config what a start would stumble over', () => {
+  it('reports with --check-config what would prevent a start', () => {
     writeFileSync(join(folder, 'a.otlp.yaml'), 'url: http://127.0.0.1:4318/v1/metrics\n');
     expect(run('--check-config', '-c', folder)).toMatchObject({ status: 0, stdout: 'fine; receivers: a.otlp\n' });
-    // What is no receiver's file is warned of, as at the start.
+    // The file is not for a receiver, so there is a warning, as at the start.
     writeFileSync(join(folder, 'notes.txt'), '');
     expect(run('--check-config', '-c', folder)).toMatchObject({
       status: 0,

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { lineOf, logWish } from '../../src/log.ts';
+import { lineOf, logWish } from '../../src/base/log.ts';
 
 describe('CANTAL_LOG', () => {
   it.each([
@@ -13,7 +13,7 @@ describe('CANTAL_LOG', () => {
     expect(logWish({ CANTAL_LOG: word }, false)).toMatchObject({ level, problem: null });
   });
 
-  it('that is not understood is said, and info is taken', () => {
+  it('that is invalid causes a warning, and info is used', () => {
     const { level, problem } = logWish({ CANTAL_LOG: 'loud', CANTAL_LOG_STYLE: 'pretty' }, false);
     expect(level).toBe('info');
     expect(problem).toMatch(/CANTAL_LOG=loud: not one of error, .*CANTAL_LOG_STYLE=pretty: not one of auto/);
@@ -21,7 +21,7 @@ describe('CANTAL_LOG', () => {
 });
 
 describe('CANTAL_LOG_STYLE', () => {
-  it('is colours on a terminal, priorities under journald, plain text elsewhere, or what is asked for', () => {
+  it('selects colours on a terminal, priorities under journald and plain text elsewhere, unless it is set', () => {
     expect(logWish({}, true).style).toEqual({ kind: 'text', colours: true });
     expect(logWish({}, false).style).toEqual({ kind: 'text', colours: false });
     expect(logWish({ JOURNAL_STREAM: '8:1' }, false).style).toEqual({ kind: 'journal' });
@@ -30,7 +30,7 @@ describe('CANTAL_LOG_STYLE', () => {
     expect(logWish({ CANTAL_LOG_STYLE: 'json' }, true).style).toEqual({ kind: 'json' });
   });
 
-  it('keeps control characters of a stranger out of the terminal, and each line of the journal with its priority', () => {
+  it('removes control characters, and gives each line in the journal its priority', () => {
     const line = (msg: string) => JSON.stringify({ level: 40, time: '2026-01-01T00:00:00.000Z', msg });
     expect(lineOf({ kind: 'text', colours: false }, line('a\x1b[2J'))).toBe('2026-01-01T00:00:00.000Z WARN  a?[2J\n');
     expect(lineOf({ kind: 'journal' }, line('a\nb'))).toBe('<4>a\n<4>  b\n');

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type AgentOptions, agentCommand } from '../../src/agent/commands.ts';
+import type { AgentOptions } from '../../src/agent/agent-options.ts';
+import { agentCommand } from '../../src/agent/commands.ts';
 import { applyOptionsFile } from '../../src/agent/options-file.ts';
 
 let dir = '';
@@ -15,15 +16,15 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-/** What the agent would start with, or what it would complain of. */
-const read = (text: string | Uint8Array, ...words: readonly string[]): AgentOptions | readonly string[] => {
+/** The options that the agent would use, or its error messages. */
+function read(text: string | Uint8Array, ...words: readonly string[]): AgentOptions | readonly string[] {
   writeFileSync(file, text);
   const command = agentCommand().exitOverride();
   command.action(() => {});
   command.parse(words, { from: 'user' });
   const problems = applyOptionsFile(command, file);
   return problems.length > 0 ? problems : command.opts<AgentOptions>();
-};
+}
 
 describe('verwalter.yaml', () => {
   it('has the long options of the daemon as keys, with - and _ the same', () => {
@@ -35,10 +36,18 @@ log-keep: 90 days, 512 MiB
 round_interval: 2 s
 label: [role=web, rack=b]
 join: 10.0.0.1:8379
+network: wan
+peer-tls: off
 process-metrics: false
 `);
     expect(options).toMatchObject({
-      ...{ port: 8400, allowMinorityCluster: true, maxShrink: 20, roundInterval: 2000, processMetrics: false },
+      port: 8400,
+      network: 'wan',
+      peerTls: 'off',
+      allowMinorityCluster: true,
+      maxShrink: 20,
+      roundInterval: 2000,
+      processMetrics: false,
       logKeep: { ms: 90 * 86_400_000, bytes: 512 * 2 ** 20 },
       label: [
         ['role', 'web'],
@@ -50,7 +59,9 @@ process-metrics: false
 
   it('gives way to the command line, and leaves the rest at its defaults', () => {
     expect(read('port: 8400\nhostname: a\n', '--port', '8500')).toMatchObject({
-      ...{ port: 8500, hostname: 'a', host: '127.0.0.1' },
+      port: 8500,
+      hostname: 'a',
+      host: '127.0.0.1',
     });
     expect(read('join: [10.0.0.1:1, 10.0.0.2:1]\n', '--join', '10.0.0.3:1')).toMatchObject({
       join: [{ addr: '10.0.0.3:1' }],

@@ -3,25 +3,28 @@ import type { NodeReport } from '../../src/agent/api.ts';
 import { collectOverview, type OverviewSources } from '../../src/agent/overview.ts';
 import type { Leadership, Member } from '../../src/verwalter/ports.ts';
 
-const report = (id: string, hostname: string): NodeReport => ({
-  id,
-  hostname,
-  version: '1',
-  scanMs: 1,
-  cpuShare: 0.5,
-  memoryUsedBytes: 1,
-  memoryTotalBytes: 2,
-  scheduleHash: 'h',
-  renderedHash: 'h',
-  scheduleTimestamp: 1,
-  failedRoles: [],
-  errors: [],
-  treeRunning: true,
-  containers: [],
-});
+function report(id: string, hostname: string): NodeReport {
+  return {
+    id,
+    hostname,
+    version: '1',
+    scanMs: 1,
+    cpuShare: 0.5,
+    memoryUsedBytes: 1,
+    memoryTotalBytes: 2,
+    scheduleHash: 'h',
+    renderedHash: 'h',
+    scheduleTimestamp: 1,
+    failedRoles: [],
+    errors: [],
+    treeRunning: true,
+    containers: [],
+  };
+}
 
-const member = (id: string, hostname: string, liveness: Member['liveness'] = 'alive'): Member =>
-  ({ id, hostname, addr: `${hostname}:1`, liveness }) as Member;
+function member(id: string, hostname: string, liveness: Member['liveness'] = 'alive'): Member {
+  return { id, hostname, addr: `${hostname}:1`, liveness } as Member;
+}
 
 function sources(members: readonly Member[], leadership: Leadership, answers: Set<string>): OverviewSources {
   return {
@@ -39,7 +42,8 @@ function sources(members: readonly Member[], leadership: Leadership, answers: Se
       if (!answers.has(hostname)) throw new Error('no answer');
       return report(members.find((each) => each.hostname === hostname)?.id ?? '', hostname);
     },
-    lastReports: new Map(),
+    lastAnswers: new Map(),
+    problems: () => [],
   };
 }
 
@@ -64,6 +68,34 @@ describe('overview', () => {
     expect(leaderId).toBe('b');
     expect(nodes[0]).toMatchObject({ hostname: 'node1', reachable: false, cpuShare: 0.5, treeRunning: true });
     expect(nodes[2]).toMatchObject({ hostname: 'node3', reachable: false, cpuShare: null, liveness: 'dead' });
+  });
+
+  it('asks a node again that has missed one question, and takes its last problems for a while', async () => {
+    const all = sources([member('a', 'node1')], { role: 'leader', epoch: 1 }, new Set(['node1']));
+    const asked: (string | null)[] = [];
+    let missed = 1;
+    let questions = 0;
+    const busy: OverviewSources = {
+      ...all,
+      reportOf(addr) {
+        questions += 1;
+        missed -= 1;
+        return missed >= 0 ? Promise.reject(new Error('busy')) : all.reportOf(addr);
+      },
+      problems(nodes) {
+        asked.push(nodes[1]?.report?.hostname ?? null);
+        return [];
+      },
+    };
+    expect((await collectOverview(busy)).nodes[0]).toMatchObject({ reachable: true });
+    missed = 100;
+    expect((await collectOverview(busy)).nodes[0]).toMatchObject({ reachable: false });
+    expect([asked, questions]).toEqual([['node1', 'node1'], 4]);
+    await collectOverview(busy);
+    expect(questions).toBe(5);
+    busy.lastAnswers.set('a', { report: null, atMs: 0, isSilent: true });
+    await collectOverview(busy);
+    expect(asked.at(-1)).toBe(null);
   });
 
   it('names no leader where there is none', async () => {

@@ -1,15 +1,29 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assemblePlots, plotRules } from '../../src/agent/plots.ts';
+import { checkRules, mostRules } from '../../src/cantal/query/rule.ts';
 import type { ByHost } from '../../src/cantal/remote/by-host.ts';
+import { type DeclaredPlot, mostPlotLines } from '../../src/verwalter/schedule/plots.ts';
 
-const plots = (byHost: unknown, since = 0, until = 6_000) => assemblePlots(byHost as ByHost['byHost'], since, until);
+const declared: readonly DeclaredPlot[] = [
+  {
+    title: 'Orders',
+    per: 'minute',
+    threshold: 100,
+    lines: [{ title: 'paid', metric: 'orders', labels: { group: 'shop', state: 'paid' } }],
+  },
+  { title: 'Queue', per: null, threshold: null, lines: [{ title: 'length', metric: 'queue', labels: {} }] },
+];
+
+function plots(byHost: unknown, since = 0, until = 6_000) {
+  return assemblePlots(declared, byHost as ByHost['byHost'], since, until);
+}
 
 describe('plots', () => {
   it('add up what each host says of itself, per minute', () => {
     const { timestamps, series } = plots({
-      a1: { requests: ['SingleSeries', { node: 'node1' }, ['Float', [3, 2, 1]], [5_100, 3_100, 1_100]] },
-      b2: { requests: ['SingleSeries', { node: 'node2' }, ['Float', [30, 20, null]], [4_900, 2_900, 900]] },
+      a1: { 'requests of nodes': ['SingleSeries', { node: 'node1' }, ['Float', [3, 2, 1]], [5_100, 3_100, 1_100]] },
+      b2: { 'requests of nodes': ['SingleSeries', { node: 'node2' }, ['Float', [30, 20, null]], [4_900, 2_900, 900]] },
     });
     expect(timestamps).toEqual([0, 2_000, 4_000, 6_000]);
     expect(series.requestsPerMinute).toEqual([60, 22 * 60, 33 * 60, 33 * 60]);
@@ -21,22 +35,45 @@ describe('plots', () => {
       [{ node: 'node2', metric: 'processes.quickstart.web.running' }, ['Integer', [3]], [4_000]],
       [{ node: 'node2', metric: 'processes.quickstart.work.er.running' }, ['Integer', [1]], [4_000]],
     ];
-    const { series } = plots({ a1: { running: ['MultiSeries', both] }, b2: { running: ['MultiSeries', both] } }, 4_000);
-    expect(series.instances).toEqual({ web: [7, 7], 'work.er': [1, 1] });
+    const answer = { 'running of nodes': ['MultiSeries', both] };
+    expect(plots({ a1: answer, b2: answer }, 4_000).series.instances).toEqual({ web: [7, 7], 'work.er': [1, 1] });
+  });
+
+  it('count series without a label for the node on the host that has them', () => {
+    const queue = (length: number) => ({
+      'plot 1 line 0 of hosts': ['SingleSeries', { metric: 'queue' }, ['Integer', [length]], [4_000]],
+    });
+    const running = { metric: 'processes.shop.web.running' };
+    const { series, plots: figures } = plots(
+      { a1: queue(4), b2: { ...queue(3), 'running of hosts': ['SingleSeries', running, ['Integer', [2]], [4_000]] } },
+      4_000,
+    );
+    expect(figures[1]).toEqual({
+      title: 'Queue',
+      per: null,
+      threshold: null,
+      lines: [{ title: 'length', values: [7, 7] }],
+    });
+    expect(series.instances).toEqual({ web: [2, 2] });
   });
 
   it('keep the past of a node whose agent has forgotten it, as long as another one saw it', () => {
     const key = { node: 'node2' };
     const { series } = plots({
-      a1: { requests: ['SingleSeries', key, ['Float', [3, 2, 1]], [5_100, 3_100, 1_100]] },
-      b2: { requests: ['SingleSeries', key, ['Float', [3]], [5_100]] },
+      a1: { 'requests of nodes': ['SingleSeries', key, ['Float', [3, 2, 1]], [5_100, 3_100, 1_100]] },
+      b2: { 'requests of nodes': ['SingleSeries', key, ['Float', [3]], [5_100]] },
     });
     expect(series.requestsPerMinute).toEqual([60, 120, 180, 180]);
   });
 
   it('are empty, not wrong, where hosts have nothing to say', () => {
-    const { series } = plots({ a1: { requests: ['Empty'], running: ['Incompatible', 'CantDerive'] }, unknown: {} });
-    expect(series).toEqual({ requestsPerMinute: [null, null, null, null], instances: {} });
+    const { series, plots: figures } = plots({
+      a1: { 'requests of nodes': ['Empty'], 'running of nodes': ['Incompatible', 'CantDerive'] },
+      unknown: {},
+    });
+    const none = [null, null, null, null];
+    expect(series).toEqual({ requestsPerMinute: none, instances: {} });
+    expect(figures.map(({ lines }) => lines[0]?.values)).toEqual([none, none]);
   });
 
   it('survive any answer of a peer', () => {
@@ -48,13 +85,35 @@ describe('plots', () => {
     );
     fc.assert(
       fc.property(dataset, dataset, (requests, running) => {
-        const { timestamps, series } = plots({ a1: { requests, running } });
+        const { timestamps, series } = plots({ a1: { 'requests of nodes': requests, 'running of nodes': running } });
         expect(series.requestsPerMinute).toHaveLength(timestamps.length);
       }),
     );
   });
 
-  it('ask for the span that is missing and a margin', () => {
-    expect(plotRules(10_000).requests).toMatchObject({ extract: ['HistoryByTime', 16_000] });
+  it('ask cantal for the labels of each line, for the span that is missing and a margin', () => {
+    const rules = plotRules(declared, 10_000);
+    expect(checkRules(rules)).toMatchObject({ kind: 'ok' });
+    expect(rules['plot 0 line 0 of hosts']).toMatchObject({
+      series: {
+        condition: [
+          'And',
+          ['And', ['And', ['Eq', 'metric', 'orders'], ['Eq', 'group', 'shop']], ['Eq', 'state', 'paid']],
+          ['Not', ['Has', 'node']],
+        ],
+      },
+      extract: ['HistoryByTime', 16_000],
+    });
+  });
+
+  it('of a schedule with as many lines as it may have are one query', () => {
+    const lines = Array.from({ length: mostPlotLines }, (_, index) => ({
+      title: `${index}`,
+      metric: `m${index}`,
+      labels: {},
+    }));
+    const rules = plotRules([{ title: 'all', per: null, threshold: null, lines }], 3_600_000);
+    expect(Object.keys(rules).length).toBeLessThanOrEqual(mostRules);
+    expect(checkRules(rules)).toMatchObject({ kind: 'ok' });
   });
 });

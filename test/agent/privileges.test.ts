@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
-import { freePort } from '../cantal/prometheus.ts';
+import { freePort } from '../free-port.ts';
 import { skipped } from '../skipped.ts';
 
 const program = join(packageRoot(), 'bin/stellwerk.js');
 const nobody = 65_534;
-/** Of the program that is watched: neither ours nor the agent's. */
+/** The user of the observed program: neither the test's nor the agent's. */
 const stranger = 54_321;
 const capabilities = ['sys_ptrace', 'dac_read_search'];
 const mayTry =
@@ -42,7 +42,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** As the unit starts it: an ordinary user, these capabilities, and no way to others. */
+/** Starts a program as the unit does: as an ordinary user with these capabilities, and without a way to get more. */
 function asUser(kept: readonly string[]): readonly string[] {
   const caps = ['-all', ...kept.map((name) => `+${name}`)].join(',');
   return [
@@ -97,7 +97,8 @@ describe.skipIf(
         child.kill('SIGKILL');
       }
     };
-    // One that vanishes under the scan may be counted, or the first one of a sandbox; root's are many.
+    // A process that ends during the scan may be counted, or the first one of a sandbox. Processes of root are many
+    // more.
     expect(await hidden(capabilities)).toBeLessThan(5);
     expect(await hidden([])).toBeGreaterThan(5);
   }, 60_000);
@@ -126,7 +127,7 @@ describe('the units', () => {
     'are what systemd understands',
     () => {
       const units = ['cantal-agent.service', 'stellwerk-agent.service'].map((name) => {
-        // Programs, users and documents are there only where the package is installed.
+        // Programs, users and documentation exist only if the package is installed.
         const text = readFileSync(join(systemd, name), 'utf8')
           .replace(/=\/usr\/bin\/\S+/, '=/bin/true')
           .replace(/^(User|Group|Documentation)=.*\n/gm, '');

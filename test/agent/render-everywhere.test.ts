@@ -1,32 +1,37 @@
 import { describe, expect, it } from 'vitest';
-import { renderEverywhere } from '../../src/agent/render-everywhere.ts';
-import { type HttpRequest, json, type Route } from '../../src/http/route.ts';
+import { renderEverywhere, renderPeerRoute } from '../../src/agent/render-everywhere.ts';
+import { type HttpRequest, json } from '../../src/http/route.ts';
+import type { OtherNodes } from '../../src/verwalter/api/other-nodes.ts';
+import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
+import type { StatusContext, StatusViewer } from '../../src/verwalter/api/status-view.ts';
 import type { Member } from '../../src/verwalter/ports.ts';
+import type { Verwalter } from '../../src/verwalter/verwalter.ts';
 
-const member = (hostname: string, liveness: Member['liveness']): Member =>
-  ({ hostname, addr: `${hostname}:1`, liveness }) as Member;
+function member(hostname: string, liveness: Member['liveness']): Member {
+  return { hostname, addr: `${hostname}:1`, liveness } as Member;
+}
 
 function nodeWith(members: readonly Member[]) {
   let rendered = 0;
   const asked: string[] = [];
-  const own: Route = {
-    ...{ method: 'POST', path: '/v1/force_render_all', access: 'act', summary: '' },
-    handle() {
+  const verwalter = {
+    forceRender() {
       rendered += 1;
-      return json('ok');
+    },
+  } as Verwalter;
+  const peers = { self: { id: 'a', addr: 'a:1', hostname: 'a', name: 'a' }, members: () => members };
+  const http = {
+    async postOnce(addr: string, path: string) {
+      asked.push(`${addr} ${path}`);
+      if (addr.startsWith('deaf')) throw new Error('no answer');
+      return 'ok';
     },
   };
-  const routes = renderEverywhere({
-    routes: [own],
-    peers: { self: { id: 'a', addr: 'a:1', hostname: 'a', name: 'a' }, members: () => members },
-    http: {
-      async postOnce(addr, path) {
-        asked.push(`${addr} ${path}`);
-        if (addr.startsWith('deaf')) throw new Error('no answer');
-        return 'ok';
-      },
-    },
-  });
+  const others: OtherNodes = { askLeader: () => null, renderAll: () => renderEverywhere({ peers, http }) };
+  const routes = [
+    ...verwalterRoutes(verwalter, {} as StatusContext, {} as StatusViewer, others),
+    renderPeerRoute(() => verwalter.forceRender()),
+  ];
   const call = (path: string, query = '', principal = 'cluster') => {
     const route = routes.find((each) => each.path === path);
     return route?.handle({ query: new URLSearchParams(query), principal } as HttpRequest);
@@ -35,7 +40,7 @@ function nodeWith(members: readonly Member[]) {
 }
 
 describe('a forced render', () => {
-  it('is of this node alone, unless all are asked for', async () => {
+  it('concerns only this node unless all nodes are requested', async () => {
     const node = nodeWith([member('b', 'alive')]);
     expect(await node.call('/v1/force_render_all')).toEqual(json('ok'));
     expect([node.count(), node.asked]).toEqual([1, []]);
@@ -43,7 +48,7 @@ describe('a forced render', () => {
     expect([node.count(), node.asked]).toEqual([2, ['b:1 /v1/peer/force_render_all']]);
   });
 
-  it('says which nodes did not take it', async () => {
+  it('reports which nodes have refused it', async () => {
     const node = nodeWith([member('b', 'dead'), member('deaf', 'suspect')]);
     expect(await node.call('/v1/force_render_all', 'nodes=all')).toEqual(
       json({
@@ -53,13 +58,13 @@ describe('a forced render', () => {
     );
   });
 
-  it('that another node passed on is not passed on again', async () => {
+  it('that another node has forwarded is not forwarded again', async () => {
     const node = nodeWith([member('b', 'alive')]);
     expect(await node.call('/v1/peer/force_render_all', 'nodes=all')).toEqual(json('ok'));
     expect([node.count(), node.asked]).toEqual([1, []]);
   });
 
-  it('that anybody on the machine says another node passed on is refused', async () => {
+  it('that only claims to be forwarded is refused', async () => {
     const node = nodeWith([]);
     expect(await node.call('/v1/peer/force_render_all', '', 'loopback')).toMatchObject({ status: 403 });
     expect(node.count()).toBe(0);

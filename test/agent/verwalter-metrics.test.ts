@@ -12,7 +12,7 @@ const status = {
 const counts = { actionsExecuted: 3, errorsOccurred: 4, rolesFailed: 5, roundsSucceeded: 6, roundsFailed: 7 };
 
 describe('verwalter’s own numbers', () => {
-  it('tell of actions, errors, rounds and peers, and of each step of an election how often and when', () => {
+  it('include actions, errors, rounds and peers, and the count and time of each step of an election', () => {
     const election = { asked: 2, elections: 1, won: 0, steppedDown: 0 };
     let nowMs = 1000;
     const metrics = verwalterMetrics({
@@ -23,11 +23,23 @@ describe('verwalter’s own numbers', () => {
     const byName = (all: readonly OwnMetric[]) =>
       Object.fromEntries(all.map(({ group, name, value }) => [`${group}.${name}`, value]));
     expect(byName(metrics())).toEqual({
-      ...{ 'global.actions_executed': 3, 'global.errors_occured': 4, 'global.roles_failed': 5 },
-      ...{ 'global.current_errors': 2, 'global.current_failing': 1, 'peers.known': 2 },
-      ...{ 'scheduler.scheduling_time': 12, 'scheduler.scheduler_succeeded': 6, 'scheduler.scheduler_failed': 7 },
-      ...{ 'election.asked_no': 2, 'election.asked_tm': 1000, 'election.started_no': 1, 'election.started_tm': 1000 },
-      ...{ 'election.won_no': 0, 'election.won_tm': 0, 'election.stepped_down_no': 0, 'election.stepped_down_tm': 0 },
+      'global.actions_executed': 3,
+      'global.errors_occured': 4,
+      'global.roles_failed': 5,
+      'global.current_errors': 2,
+      'global.current_failing': 1,
+      'peers.known': 2,
+      'scheduler.scheduling_time': 12,
+      'scheduler.scheduler_succeeded': 6,
+      'scheduler.scheduler_failed': 7,
+      'election.asked_no': 2,
+      'election.asked_tm': 1000,
+      'election.started_no': 1,
+      'election.started_tm': 1000,
+      'election.won_no': 0,
+      'election.won_tm': 0,
+      'election.stepped_down_no': 0,
+      'election.stepped_down_tm': 0,
     });
     nowMs = 5000;
     election.won = 1;

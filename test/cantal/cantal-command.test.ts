@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
+import { until } from '../until.ts';
 
 const program = join(packageRoot(), 'bin/stellwerk.js');
 let folder = '';
@@ -31,11 +32,6 @@ function write(requests: bigint): void {
 
 const cantal = (...words: readonly string[]) =>
   spawnSync(process.execPath, [program, 'cantal', ...words], { encoding: 'utf8' });
-
-async function until(what: () => boolean, tell: () => string): Promise<void> {
-  for (let attempt = 0; attempt < 1000 && !what(); attempt++) await sleep(20);
-  expect(what(), tell()).toBe(true);
-}
 
 describe('cantal FILE_OR_PID', () => {
   it('is the short form of `cantal values`: PREFIX: JSON VALUE', () => {
@@ -64,7 +60,7 @@ describe('cantal FILE_OR_PID', () => {
     expect(status).toBe(1);
   });
 
-  it('says its version with -V, and what is wrong with 2', () => {
+  it('prints its version with -V, and exits with 2 after an error', () => {
     expect(cantal('-V')).toMatchObject({ status: 0, stdout: expect.stringMatching(/^\d+\.\d+\.\d+\n$/) });
     expect(cantal('--nonsense', base)).toMatchObject({ status: 2 });
     expect(cantal()).toMatchObject({ status: 2, stderr: expect.stringContaining('FILE_OR_PID') });
@@ -90,7 +86,7 @@ describe('cantal --watch', () => {
     return { child, out: () => out, err: () => err };
   };
 
-  it('writes lines where there is no terminal, says a problem once, and ends with 0 at SIGTERM', async () => {
+  it('prints lines without a terminal, reports a problem once, and exits with 0 on SIGTERM', async () => {
     const { child, out, err } = watch([base], false);
     await until(() => out().split('"requests"} 7').length > 3, err);
     rmSync(`${base}.values`);
@@ -112,7 +108,7 @@ describe('cantal --watch', () => {
     await until(() => out().includes('"requests"} 9\x1b[K'), err);
   });
 
-  it('ends quietly when nobody reads any more', () => {
+  it('ends without a message when the reader has gone', () => {
     const words = ['--watch', '--interval', '0.1', base].map((word) => `'${word}'`).join(' ');
     const script = `'${process.execPath}' '${program}' cantal ${words} | head -n 1`;
     const { status, stdout, stderr } = spawnSync('bash', ['-o', 'pipefail', '-c', script], {

@@ -31,7 +31,7 @@ function host(node: string, value: number): MemoryScanner {
 }
 
 describe('cantal', () => {
-  test('answers rules, or says which part it cannot answer', () => {
+  test('answers rules, or names the part that it cannot answer', () => {
     const cantal = cantalOf(host('a', 5));
     expect(cantal.query({ r: requests })).toEqual({
       kind: 'values',
@@ -43,10 +43,10 @@ describe('cantal', () => {
     });
   });
 
-  test('lists anomalies with their labels, the oddest first', () => {
+  test('lists anomalies with their labels, largest score first', () => {
     const anomalies = [
       { id: 0, score: -12, since: 1000 },
-      { id: 7, score: 99, since: 1000 }, // expired since
+      { id: 7, score: 99, since: 1000 }, // has expired
       { id: 1, score: 11, since: 3000 },
       { id: 2, score: -50, since: 3000 },
     ];
@@ -59,7 +59,7 @@ describe('cantal', () => {
     ]);
   });
 
-  test('tells of each scan until one unsubscribes, and of messages', () => {
+  test('reports each scan until the listener unsubscribes, and messages', () => {
     const scanner = host('a', 5);
     const said: string[] = [];
     const cantal = cantalOf({ ...scanner, messages: () => ['refused /x.meta line 3: bad JSON'] }, (text) =>
@@ -75,7 +75,7 @@ describe('cantal', () => {
     cantal.stop();
   });
 
-  test('is healthy while the newest scan is young', () => {
+  test('is healthy while the newest scan is recent', () => {
     const scanner = memoryScanner();
     const cantal = cantalOf(scanner);
     scanner.scan(Date.now() - 7000, {});
@@ -86,13 +86,15 @@ describe('cantal', () => {
 
   test('knows when the machine booted', () => {
     const { boot_time } = cantalOf(memoryScanner()).status();
-    expect(boot_time).toBeLessThan(Date.now());
-    expect(boot_time % 1000).toBe(0);
+    expect(boot_time).toBeLessThan(Date.now() / 1000);
+    expect(boot_time).toBeGreaterThan(1e9);
   });
 });
 
 describe('usage of a container', () => {
-  /** tree (10) has its own cgroup; the container is 20 with children 21 and 22; 30 is somebody else. */
+  /**
+   * The tree (10) has its own cgroup. The container is process 20 with the children 21 and 22. Process 30 is unrelated.
+   */
   function machine(cgroupOfContainer: string | null) {
     const scanner = memoryScanner();
     const group = (cgroup: string, metric: string, kind: number) => scanner.series({ cgroup, metric }, kind);
@@ -104,7 +106,7 @@ describe('usage of a container', () => {
       scanner.series({ metric: 'user_time', pid: String(pid), cgroup: 'x' }, counter),
     );
     const system = scanner.series({ metric: 'system_time', pid: '21' }, counter);
-    // An application that wants to look like its own process.
+    // An application that exports a metric with the name of a process metric.
     const fake = scanner.series({ metric: 'user_time', pid: '20', group: 'fake' }, counter);
     for (let n = 0; n < 4; n++) {
       scanner.scan(n * 2000, {
@@ -131,7 +133,7 @@ describe('usage of a container', () => {
   const ask = (cantal: ReturnType<typeof machine>, cgroup: string | null, pid: number | null = 20) =>
     cantal.usageOfContainers([{ name: 'quick/web.0', pid, cgroup }])[0];
 
-  test('is what its cgroup says, by path or name, in either version of cgroups', () => {
+  test('is read from its cgroup by path or name, in both versions of cgroups', () => {
     const expected = { name: 'quick/web.0', cpuShare: 0.5, memoryBytes: 7_000_000 };
     const cantal = machine('lithos.quick:web.0');
     expect(ask(cantal, '/lithos.slice/quick:web.0.scope')).toEqual(expected);
@@ -140,18 +142,18 @@ describe('usage of a container', () => {
     expect(ask(cantal, 'quick:web.0')).toEqual(expected);
   });
 
-  test('without a cgroup of its own is what its processes add up to, not what its tree uses', () => {
+  test('without its own cgroup is the sum of its processes, not the usage of its tree', () => {
     const byProcesses = { name: 'quick/web.0', cpuShare: 0.8, memoryBytes: 135 };
     expect(ask(machine('system.stellwerk'), null)).toEqual(byProcesses);
     expect(ask(machine('system.stellwerk'), '/lithos/other:gone.0')).toEqual(byProcesses);
   });
 
-  test('of one that does not run is unknown', () => {
+  test('is unknown if it is not running', () => {
     expect(ask(machine(null), null, null)).toEqual({ name: 'quick/web.0', cpuShare: null, memoryBytes: null });
     expect(ask(machine(null), null, 99)).toEqual({ name: 'quick/web.0', cpuShare: null, memoryBytes: null });
   });
 
-  test('survives a circle of parents', () => {
+  test('accepts circular parents', () => {
     const scanner = memoryScanner();
     scanner.scan(0, {});
     scanner.setProcesses([processRow({ pid: 5, ppid: 6, rss: 1 }), processRow({ pid: 6, ppid: 5, rss: 2 })]);
@@ -159,7 +161,7 @@ describe('usage of a container', () => {
   });
 });
 
-test('usage of the machine is busy over all ticks, and total less available memory', () => {
+test('usage of the machine is the busy share of all ticks, and total minus available memory', () => {
   const scanner = memoryScanner();
   const ids = ['user', 'system', 'idle', 'iowait'].map((field) => scanner.series({ metric: `cpu.${field}` }, counter));
   const total = scanner.series({ metric: 'memory.MemTotal' }, integer);
@@ -196,14 +198,14 @@ describe('routes', () => {
     }) as HttpReply;
   }
 
-  test('/status has what it always had', () => {
+  test('/status has all fields of earlier versions', () => {
     expect(call(host('a', 1), 'GET', '/status')).toMatchObject({
       status: 200,
       json: { version: '1.2.3', scan_duration: 1.5, num_peers: 0, num_stale: 0, storage: null },
     });
   });
 
-  test('/query answers, or says what is wrong', () => {
+  test('/query answers, or reports the error', () => {
     expect(call(host('a', 1), 'POST', '/query', { rules: { r: requests } })).toMatchObject({
       status: 200,
       json: { values: { r: ['SingleSeries', { node: 'a' }, ['Counter', [2, 1]], [3000, 1000]] } },
@@ -239,7 +241,7 @@ describe('routes', () => {
     expect(call(scanner, 'GET', '/v1/metrics', undefined, 'pattern=(')).toMatchObject({ status: 400 });
   });
 
-  test('/all_processes uses the names of the specification', () => {
+  test('/all_processes has the field names of the original', () => {
     const scanner = host('a', 1);
     scanner.setProcesses([processRow({ pid: 7, startTime: 250, threads: 3, cmdline: 'a\0b' })]);
     expect(call(scanner, 'GET', '/all_processes')).toMatchObject({
@@ -298,8 +300,13 @@ describe('cluster-wide', () => {
       http: client(),
       keys: [key],
       host: {
-        ...{ id: 'self', hostname: 'self', name: 'self', labels: { role: 'web' } },
-        ...{ addr: '127.0.0.1:1', clusterName: 'test', version: '1' },
+        id: 'self',
+        hostname: 'self',
+        name: 'self',
+        labels: { role: 'web' },
+        addr: '127.0.0.1:1',
+        clusterName: 'test',
+        version: '1',
       },
       intervalMs: 2000,
       log() {},
@@ -315,7 +322,7 @@ describe('cluster-wide', () => {
   const values = (answer: ByHost) =>
     Object.fromEntries(Object.entries(answer.byHost).map(([id, rules]) => [id, rules.r?.[2]]));
 
-  test('every live host answers over HTTP, the one that is down is named, the dead is not asked', async () => {
+  test('every live host answers over HTTP, one that is down is listed, and dead ones are not asked', async () => {
     const a = await serve(host('a', 20));
     const remote = remoteOf([
       member('a', a.port),
@@ -328,7 +335,7 @@ describe('cluster-wide', () => {
     expect(answer.missing).toEqual(['down', 'late']);
   });
 
-  test('a host that is slower than the deadline is missing, the others are there in time', async () => {
+  test('a host that is slower than the deadline is missing, and does not delay the others', async () => {
     const a = await serve(host('a', 20));
     const http = client();
     const remote = remoteOf([member('slow', 9), member('a', a.port)], {
@@ -341,7 +348,7 @@ describe('cluster-wide', () => {
     expect(answer.missing).toEqual(['slow']);
   });
 
-  test('an answer that is none counts as missing', async () => {
+  test('an invalid answer counts as missing', async () => {
     for (const reply of [
       null,
       {},
@@ -355,14 +362,14 @@ describe('cluster-wide', () => {
     }
   });
 
-  test('bad rules are an error of who asks, not of the hosts', async () => {
+  test('invalid rules are an error of the client, not of the hosts', async () => {
     await expect(remoteOf([member('a', 1)]).queryByHost({ r: {} }, 500)).rejects.toMatchObject({
       name: 'RefusedQuery',
       path: 'rules.r.series',
     });
   });
 
-  test('hundreds of hosts are asked some at a time', async () => {
+  test('hundreds of hosts are asked in groups', async () => {
     let now = 0;
     let most = 0;
     const members = Array.from({ length: 300 }, (_, n) => member(`h${n}`, n + 1));
@@ -381,7 +388,7 @@ describe('cluster-wide', () => {
     expect(most).toBeLessThanOrEqual(64);
   });
 
-  test('over HTTP: hosts alone as ever, or with the missing ones', async () => {
+  test('over HTTP: only the hosts, or also the missing ones', async () => {
     const remote = started([member('down', 1), { ...member('busy', 2), liveness: 'dead', hasRemote: true }]);
     const server = await startHttp({
       host: '127.0.0.1',
@@ -413,7 +420,7 @@ describe('cluster-wide', () => {
     expect(status).toMatchObject({ num_peers: 2, num_stale: 1, labels: { role: 'web' } });
   });
 
-  test('it is what verwalter takes its metrics from, and verwalter’s peers are what it asks', async () => {
+  test('verwalter gets its metrics from it, and it asks verwalter’s peers', async () => {
     const peers: Pick<Peers, 'self' | 'members'> = {
       self: { id: 'self', addr: '', hostname: '', name: '' },
       members: () => [],

@@ -1,22 +1,25 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePort } from '../free-port.ts';
 
 export const hasCarbon =
   spawnSync('carbon-cache', ['--version']).error === undefined && spawnSync('whisper-fetch').error === undefined;
 export const withoutCarbon = 'graphite-carbon is missing (apt-get install graphite-carbon)';
 
-/** Debian's carbon-cache with a retention of a second, in a folder of its own. */
+/** Debian's carbon-cache with a resolution of one second and its own folder. */
 export interface CarbonCache {
   readonly port: number;
   start(): Promise<void>;
   kill(): Promise<void>;
-  /** Value at a time in seconds, as whisper has it on disk; null: none. */
+  /** The value that whisper has stored for a time in seconds; null: none. */
   valueAt(path: string, seconds: number): Promise<number | null>;
+  /** The values that are stored already for times after this one. */
+  valuesSince(path: string, seconds: number): readonly number[];
   remove(): Promise<void>;
 }
 
@@ -54,44 +57,38 @@ CARBON_METRIC_INTERVAL = 0
     await gone;
     child = null;
   };
+  const stored = (path: string, from: number, to: number): ReadonlyMap<number, number> => {
+    const file = join(dir, 'storage/whisper', `${path.replaceAll('.', '/')}.wsp`);
+    const words = [`--from=${from}`, `--until=${to}`, file];
+    const lines = spawnSync('whisper-fetch', words, { encoding: 'utf8' }).stdout.trim().split('\n');
+    const values = lines.map((line) => line.split('\t').map(Number) as [number, number]);
+    return new Map(values.filter(([, value]) => Number.isFinite(value)));
+  };
   return {
     port,
     kill,
     async start() {
       const words = [`--config=${dir}/conf/carbon.conf`, '--nodaemon', 'start'];
       child = spawn('carbon-cache', words, { stdio: 'ignore', env: { ...process.env, GRAPHITE_ROOT: dir } });
-      for (let attempt = 0; attempt < 200; attempt++) {
+      for (let attempt = 0; attempt < 600; attempt++) {
         if (await listens(port)) return;
         await sleep(100);
       }
       throw new Error('carbon-cache does not listen');
     },
     async valueAt(path, seconds) {
-      const file = join(dir, 'storage/whisper', `${path.replaceAll('.', '/')}.wsp`);
-      for (let attempt = 0; attempt < 100; attempt++) {
-        const { stdout } = spawnSync('whisper-fetch', [`--from=${seconds - 1}`, `--until=${seconds}`, file], {
-          encoding: 'utf8',
-        });
-        const value = new RegExp(`^${seconds}\\t(\\S+)$`, 'm').exec(stdout)?.[1];
-        if (value !== undefined && value !== 'None') return Number(value);
-        await sleep(100);
+      for (const end = Date.now() + 30_000; Date.now() < end; await sleep(100)) {
+        const value = stored(path, seconds - 1, seconds).get(seconds);
+        if (value !== undefined) return value;
       }
       return null;
     },
+    valuesSince: (path, seconds) => [...stored(path, seconds, Math.ceil(Date.now() / 1000)).values()],
     async remove() {
       await kill();
       rmSync(dir, { recursive: true, force: true });
     },
   };
-}
-
-function freePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, '127.0.0.1', () => {
-      const address = server.address();
-      server.close(() => resolve(typeof address === 'object' && address !== null ? address.port : 0));
-    });
-  });
 }
 
 function listens(port: number): Promise<boolean> {

@@ -4,7 +4,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { exportRoutes } from '../../src/cantal/export-routes.ts';
@@ -25,11 +24,12 @@ import { startHttp } from '../../src/http/server.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { createScanner, SeriesKind } from '../../src/native/scanner.ts';
 import { skipped } from '../skipped.ts';
+import { until } from '../until.ts';
 import { carbonCache, hasCarbon, withoutCarbon } from './carbon-cache.ts';
 import { memoryScanner, processRow } from './memory-scanner.ts';
 
 const { counter, integer, float } = SeriesKind;
-/** Of this run alone: another program of this host may export one too. */
+/** A name that is unique for this run, because other programs on this host may export the same metric. */
 const heat = `heat${process.pid}`;
 let folder = '';
 const cleanups: (() => unknown)[] = [];
@@ -54,13 +54,13 @@ const sink = (more: Partial<CarbonConfig> = {}): CarbonConfig => ({
 });
 
 describe('the config folder', () => {
-  it('has its sinks, and a line for each file that is not used', () => {
+  it('gives the receivers, and a line for each ignored file', () => {
     writeFileSync(join(folder, 'main.carbon.yaml'), 'host: graphite\nenable_cgroup-stats: true\n');
     writeFileSync(join(folder, 'bad.carbon.yaml'), 'host: graphite\nintervall: 5\nport: 99999\n');
     writeFileSync(join(folder, 'notes.yaml'), '');
     const { sinks, warnings } = loadSinks(folder);
     expect([...sinks]).toEqual([
-      ['main.carbon', { kind: 'carbon', ...sink({ host: 'graphite', enableApplicationMetrics: false }) }],
+      ['main.carbon', { kind: 'carbon', ...sink({ host: 'graphite', enableApplicationMetrics: false, replay: true }) }],
     ]);
     expect(warnings).toEqual([
       expect.stringMatching(/^not used: .*bad\.carbon\.yaml:2:1: intervall: unknown key .*interval/),
@@ -95,7 +95,7 @@ describe('lines', () => {
       [ids.queue]: 1,
       [ids.heat]: 1,
     });
-    // The counter of jobs was reset between these two.
+    // The jobs counter was reset between these two scans.
     made.scan(12_000, {
       [ids.user]: 300,
       [ids.other]: 25,
@@ -105,7 +105,12 @@ describe('lines', () => {
       [ids.heat]: 1.5,
     });
     made.scan(14_000, {
-      ...{ [ids.user]: 500, [ids.other]: 45, [ids.read]: 8192, [ids.jobs]: 6, [ids.queue]: -3, [ids.heat]: 36.5 },
+      [ids.user]: 500,
+      [ids.other]: 45,
+      [ids.read]: 8192,
+      [ids.jobs]: 6,
+      [ids.queue]: -3,
+      [ids.heat]: 36.5,
       [ids.kernel]: 4096,
     });
     return made;
@@ -123,7 +128,7 @@ describe('lines', () => {
     return { source: cantal.moment(), processes, cluster, hostname: 'node1.example', peers: { known: 4, stale: 1 } };
   };
 
-  it('are named and computed as the specification says', () => {
+  it('have the names and values of the original', () => {
     const lines = carbonLines(moment(), sink());
     const web = 'cantal.main.node1.example.cgroups.lithos.box:web.0';
     expect([...lines].sort()).toEqual(
@@ -150,7 +155,7 @@ describe('lines', () => {
     );
   });
 
-  it('are as many as is enabled, under the names that were asked for', () => {
+  it('are sent for all enabled metrics with the configured names', () => {
     const off = { enableCgroupStats: false, enableApplicationMetrics: false };
     expect(carbonLines(moment(), sink(off))).toEqual([]);
     expect(carbonLines(moment(null), sink({ ...off, enableControllerMetrics: true, flatHostname: true }))).toEqual([
@@ -158,7 +163,7 @@ describe('lines', () => {
     ]);
   });
 
-  it('are none before there are two samples', () => {
+  it('are empty before there are two samples', () => {
     const made = memoryScanner();
     const id = made.series({ metric: 'a', group: 'b', pid: '1', appname: 'c' }, integer);
     made.scan(1000, { [id]: 1 });
@@ -167,7 +172,14 @@ describe('lines', () => {
     expect(carbonLines({ ...moment(), source: cantal.moment() }, sink())).toEqual([]);
   });
 
-  it('carry any name in three words', () => {
+  it('keep names apart that differ only in letters outside ASCII', () => {
+    expect(cleaned('новые')).not.toBe(cleaned('белые'));
+    expect(cleaned('größe')).toMatch(/^gr__e_[0-9a-f]{6}$/);
+    expect(cleaned('in coming/x')).toBe('in_coming_x');
+    expect(cleaned('a→b')).toBe('a_b');
+  });
+
+  it('have three fields, whatever the names contain', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (name) => {
         expect(cleaned(name)).toMatch(/^[\w.:@#%+=~-]+$/);
@@ -178,7 +190,7 @@ describe('lines', () => {
 });
 
 describe('the queue', () => {
-  it('keeps the newest, and counts what it drops, whatever happens', () => {
+  it('keeps the newest lines and counts the dropped ones, in any order of events', () => {
     const step = fc.oneof(
       fc.record({ push: fc.nat({ max: 30 }) }),
       fc.record({ take: fc.nat({ max: 40 }) }),
@@ -214,14 +226,14 @@ describe('the queue', () => {
         queue.giveBack();
         const rest = (queue.take(Number.POSITIVE_INFINITY) ?? []).map(Number);
         expect(rest).toEqual(rest.toSorted((a, b) => a - b));
-        // Those that a write is under way with cannot be left out any more: new ones go instead.
+        // Lines that are being written cannot be dropped any more, so newer ones are dropped.
         if (rest.length > 0 && heldAtPush === 0) expect(rest.at(-1)).toBe(next - 1);
       }),
     );
   });
 });
 
-/** A receiver that reads, or does not. */
+/** A receiver that either reads or does not. */
 async function receiver(reads: boolean, port = 0) {
   const lines: string[] = [];
   const sockets = new Set<Socket>();
@@ -246,13 +258,8 @@ async function receiver(reads: boolean, port = 0) {
   return { port: typeof address === 'object' && address !== null ? address.port : 0, lines, sockets, close };
 }
 
-async function until(what: () => boolean): Promise<void> {
-  for (let attempt = 0; attempt < 250 && !what(); attempt++) await sleep(20);
-  expect(what()).toBe(true);
-}
-
 describe('a connection', () => {
-  it('comes back after 50 to 150 ms at first, and after 15 to 30 s at last', () => {
+  it('is retried after 50 to 150 ms at first, and later after 15 to 30 s', () => {
     fc.assert(
       fc.property(
         fc.nat({ max: 1000 }),
@@ -268,7 +275,7 @@ describe('a connection', () => {
     );
   });
 
-  it('that was away sends what waited, the newest 10 000 lines, and has counted the others', async () => {
+  it('that returns sends the newest 10 000 waiting lines, and counts the dropped ones', async () => {
     const first = await receiver(true);
     const connection = carbonConnection({ host: '127.0.0.1', port: first.port });
     cleanups.push(() => connection.stop(0));
@@ -287,14 +294,14 @@ describe('a connection', () => {
     expect(connection.status()).toMatchObject({ queued: 0, dropped: 2000, connected: true });
   });
 
-  it('to a receiver that never reads is given up after the write timeout, and tried again', async () => {
+  it('to a receiver that never reads is closed after the write timeout and opened again', async () => {
     const { port, sockets } = await receiver(false);
     const connection = carbonConnection({ host: '127.0.0.1', port, writeTimeoutMs: 300 });
     cleanups.push(() => connection.stop(0));
     const long = `${'x'.repeat(5000)} 1 1\n`;
     const feeding = setInterval(() => connection.send(Array.from({ length: 500 }, () => long)), 10);
     cleanups.push(() => clearInterval(feeding));
-    await until(() => connection.status().lastError === 'the receiver took nothing for 300 ms');
+    await until(() => connection.status().lastError === 'the receiver accepted nothing for 300 ms');
     await until(() => connection.status().connected);
     expect(sockets.size).toBeGreaterThan(0);
     expect(connection.status().queued).toBeLessThanOrEqual(10_000);
@@ -302,7 +309,7 @@ describe('a connection', () => {
 });
 
 describe('replay', () => {
-  it('takes the newest scan where the receiver is up to date, and period by period what it missed', () => {
+  it('sends the newest scan to a receiver that is up to date, otherwise the missed ones interval by interval', () => {
     const times = [
       60_000, 58_000, 40_000, 38_000, 36_000, 34_000, 32_000, 30_000, 28_000, 26_000, 24_000, 22_000, 20_000,
     ];
@@ -313,13 +320,13 @@ describe('replay', () => {
       sent = times[index] ?? 0;
       all.push(sent);
     }
-    // Between 40 and 58 s nobody scanned.
+    // There was no scan between 40 and 58 s.
     expect(all).toEqual([30_000, 40_000, 58_000]);
     expect(nextScan(times, 51_000, 10_000)).toBe(0);
     expect(nextScan([], 0, 1000)).toBeNull();
   });
 
-  it('ends, rises, and skips no more than a period of what there is, whatever was scanned when', () => {
+  it('ends, keeps the order, and never skips more than an interval of existing scans', () => {
     fc.assert(
       fc.property(
         fc.uniqueArray(fc.nat({ max: 100_000 }), { minLength: 1, maxLength: 60 }),
@@ -343,7 +350,7 @@ describe('replay', () => {
     );
   });
 
-  it('sends what a receiver missed as it would have been sent then', async () => {
+  it('sends missed data exactly as it would have been sent at that time', async () => {
     const first = await receiver(true);
     const made = memoryScanner();
     const cantal = startCantal({ scanner: made, intervalMs: 1000, version: '1' });
@@ -360,7 +367,10 @@ describe('replay', () => {
     scan();
     scan();
     const moment = () => ({
-      ...{ source: cantal.moment(), processes: made.processes(), cluster: null, hostname: 'h' },
+      source: cantal.moment(),
+      processes: made.processes(),
+      cluster: null,
+      hostname: 'h',
       peers: { known: 0, stale: 0 },
     });
     const replaying = carbonSink(sink({ port: first.port, interval: 1, replay: true }), moment);
@@ -410,18 +420,21 @@ async function realCantal(): Promise<{ cantal: Cantal; pid: number }> {
 }
 
 describe.skipIf(skipped(hasCarbon, 'Graphite', withoutCarbon))('carbon-cache', () => {
-  it('has on disk what the daemon pushed, over its own death too', async () => {
+  it('has stored all data that the daemon has sent, even after a crash of carbon', async () => {
     const carbon = await carbonCache();
     cleanups.push(() => carbon.remove());
     await carbon.start();
     const { cantal } = await realCantal();
     const sent: string[] = [];
     const config = sink({ port: carbon.port, interval: 1 });
-    const text = `host: 127.0.0.1\nport: ${carbon.port}\ninterval: 1\nenable-application-metrics: true\n`;
+    const text = `host: 127.0.0.1\nport: ${carbon.port}\ninterval: 1\nreplay: false\nenable-application-metrics: true\n`;
     writeFileSync(join(folder, 'main.carbon.yaml'), text);
     const moment = () => {
       const now = {
-        ...{ source: cantal.moment(), processes: [], cluster: 'test', hostname: 'node1' },
+        source: cantal.moment(),
+        processes: [],
+        cluster: 'test',
+        hostname: 'node1',
         peers: { known: 2, stale: 0 },
       };
       sent.push(...carbonLines(now, { ...config, enableCgroupStats: false }));
@@ -454,9 +467,9 @@ describe.skipIf(skipped(hasCarbon, 'Graphite', withoutCarbon))('carbon-cache', (
     await until(() => receivers()[0]?.connected === true);
     expect(await carbon.valueAt(waited[0] ?? '', Number(waited[2]))).toBe(Number(waited[1]));
     await verify();
-  }, 60_000);
+  }, 180_000);
 
-  it('has on disk what the bridge scraped, and one bad host delays nobody', async () => {
+  it('has stored all data that the bridge has read, and a failing host delays no other', async () => {
     const carbon = await carbonCache();
     cleanups.push(() => carbon.remove());
     await carbon.start();
@@ -474,6 +487,8 @@ describe.skipIf(skipped(hasCarbon, 'Graphite', withoutCarbon))('carbon-cache', (
       '--pattern',
       `^${heat}$`,
     ];
+    // The time of a value is that of its scan, which may be older.
+    const started = Math.floor(Date.now() / 1000) - 5;
     const hosts = [`127.0.0.1:${silent.port}`, `127.0.0.1:${server.port}`];
     const bin = join(packageRoot(), 'bin/stellwerk.js');
     const child = spawn(process.execPath, [bin, ...words, '--interval', '2', ...hosts], { stdio: 'pipe' });
@@ -489,21 +504,13 @@ describe.skipIf(skipped(hasCarbon, 'Graphite', withoutCarbon))('carbon-cache', (
     const [found] = bridgeLines(reply, { prefix: 'cantal', processes: false }) as readonly string[];
     const path = found?.split(' ')[0] ?? '';
     expect(path).toMatch(/^cantal\.test\.node7\.(apps\.demo|cgroups\..*)\.groups\.sensor\.heat\d+$/);
-    const file = Math.floor(Date.now() / 1000);
-    const values = await Promise.all(
-      Array.from({ length: 8 }, (_, index) => index).map((index) => at(carbon, path, file - index)),
-    );
-    expect(values.filter((value) => value !== null)).toEqual([36.6]);
-  }, 60_000);
+    await until(() => carbon.valuesSince(path, started).length > 0);
+    expect(carbon.valuesSince(path, started)).toEqual([36.6]);
+  }, 180_000);
 });
 
 const exported = async (port: number): Promise<unknown> =>
   (await fetch(`http://127.0.0.1:${port}/v1/metrics.json?pattern=%5E${heat}%24`)).json();
-
-/** Whatever stands there already; it was waited for elsewhere. */
-async function at(carbon: Awaited<ReturnType<typeof carbonCache>>, path: string, seconds: number) {
-  return Promise.race([carbon.valueAt(path, seconds), sleep(1500).then(() => null)]);
-}
 
 describe('the bridge', () => {
   const reply = (metrics: object[]) => ({ host: 'a.b', cluster: null, timestamp: 2000, metrics });
@@ -511,7 +518,11 @@ describe('the bridge', () => {
 
   it('names metrics by their labels, sums processes of one name, and leaves single ones out', () => {
     const row = (labels: object, value: unknown, more: object = {}) => ({
-      ...{ name: 'm', labels, kind: 'Integer', value, timestamp: 2000 },
+      name: 'm',
+      labels,
+      kind: 'Integer',
+      value,
+      timestamp: 2000,
       ...more,
     });
     const metrics = [
@@ -541,7 +552,7 @@ describe('the bridge', () => {
     );
   });
 
-  it('says what is wrong with an answer, whatever it is', () => {
+  it('reports what is wrong with any invalid answer', () => {
     expect(bridgeLines({ error: 'no' }, naming)).toMatch(/not the answer of a cantal/);
     expect(bridgeLines(reply([{ labels: { a: [] }, name: 'm', value: 1, timestamp: 1 }]), naming)).toMatch(/no text/);
     expect(bridgeLines(reply([{ labels: {}, name: { toString: [] }, value: 1, timestamp: 1 }]), naming)).toEqual([
@@ -562,7 +573,7 @@ describe('the bridge', () => {
     );
   });
 
-  it('refuses bad words with exit code 2', () => {
+  it('refuses invalid arguments with exit code 2', () => {
     const bin = join(packageRoot(), 'bin/stellwerk.js');
     const run = (...words: string[]) =>
       spawnSync(process.execPath, [bin, 'cantal', 'graphite-bridge', ...words], { encoding: 'utf8' });

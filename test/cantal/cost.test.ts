@@ -6,7 +6,7 @@ import type { HttpReply, HttpRequest } from '../../src/http/route.ts';
 import { SeriesKind } from '../../src/native/scanner.ts';
 import { memoryScanner } from './memory-scanner.ts';
 
-test('a client that asked for a lot at once waits until its debt is paid, and nobody else does', () => {
+test('a client that has requested too much must wait, and no other client', () => {
   let now = 0;
   const limit = costLimit(() => now);
   for (let query = 0; query < 12; query++) {
@@ -20,7 +20,7 @@ test('a client that asked for a lot at once waits until its debt is paid, and no
   expect(limit.refusal('10.0.0.1')).toBeNull();
 });
 
-test('clients that owe nothing are forgotten', () => {
+test('clients without debt are removed', () => {
   let now = 0;
   const limit = costLimit(() => now);
   for (let client = 0; client < 5000; client++) {
@@ -31,7 +31,7 @@ test('clients that owe nothing are forgotten', () => {
   expect(limit.refusal('big')).toBe(5);
 });
 
-test('POST /query is 429 with the time to wait, for the client that asked too much', () => {
+test('POST /query gives 429 with the time to wait to a client that has requested too much', () => {
   const scanner = memoryScanner();
   const id = scanner.series({ metric: 'm' }, SeriesKind.counter);
   scanner.scan(1000, { [id]: 1 });

@@ -11,13 +11,13 @@ import { SeriesKind } from '../../src/native/scanner.ts';
 import { ask } from '../http/ask.ts';
 import { memoryScanner } from './memory-scanner.ts';
 
-/** As a client reads it. */
+/** The dataset as a client decodes it. */
 const travelled = (dataset: Dataset): unknown => decode(toCbor(datasetToCbor(dataset)), { useMaps: true });
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 const key = Uint8Array.from(keyToCbor({ pid: '17', metric: 'rss' }));
 
 describe('a key', () => {
-  test('is the map of spec 3.5 to the byte, sorted by name', () => {
+  test('is a CBOR map, sorted by name', () => {
     expect(hex(key)).toBe(`a2${hex(Buffer.from('fmetriccrsscpidb17'))}`);
     expect(hex(keyToCbor({ b: '', aa: '' }))).toBe('a2626161606162' + '60');
     expect(keyToCbor({})).toHaveLength(0);
@@ -37,7 +37,7 @@ describe('a key', () => {
 });
 
 describe('a dataset', () => {
-  test('has the numeric tags of spec 7.2', () => {
+  test('has numbers instead of the names of variants', () => {
     expect(travelled(['SingleSeries', { metric: 'rss', pid: '17' }, ['Integer', [2, null]], [3000, 1000]])).toEqual([
       ...[100, key, [2, [2, null]], [3000, 1000]],
     ]);
@@ -68,7 +68,7 @@ describe('a dataset', () => {
       -(2n ** 63n),
     ]);
     const floats = ['SingleSeries', {}, ['Float', [1, null, 'Infinity', '-Infinity']], [4, 3, 2, 1]] as const;
-    // f9 begins a float of two bytes, RFC 8949, 3.
+    // A float of two bytes starts with f9 (RFC 8949, section 3).
     expect(toCbor(datasetToCbor(floats)).toString('hex')).toContain('84f93c00f6f97c00f9fc00');
     expect(valueToCbor(['Float', null])).toEqual([3, null]);
   });
@@ -84,7 +84,13 @@ test('POST /query takes its rules in CBOR and answers in it', async () => {
   const question = { port: server.port, method: 'POST', headers: { 'content-type': 'application/cbor' } };
   const answer = await ask({ ...question, path: '/query.cbor', body: Buffer.from(encode({ rules })) });
   const own = Uint8Array.from(keyToCbor({ metric: 'm' }));
-  expect(decode(answer.bytes)).toEqual({ values: { r: [200, own, [1, 2n ** 64n - 1n], [1000, 1000]] } });
+  expect(decode(answer.bytes)).toEqual({ values: { r: [201, [[own, [1, 2n ** 64n - 1n], [1000, 1000]]]] } });
+  // What `curl -d` sends, whatever it calls it.
+  const form = { 'content-type': 'application/x-www-form-urlencoded' };
+  const plain = await ask({ ...question, headers: form, path: '/query.json', body: JSON.stringify({ rules }) });
+  expect(JSON.parse(plain.bytes.toString())).toEqual({
+    values: { r: ['SingleTip', { metric: 'm' }, ['Counter', String(2n ** 64n - 1n)], [1000, 1000]] },
+  });
   expect(decode((await ask({ port: server.port, path: '/all_metrics.cbor' })).bytes)).toEqual({
     metrics: [[own, 1000, [1, 2n ** 64n - 1n]]],
   });

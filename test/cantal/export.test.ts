@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { exposition } from '../../bench/yardsticks/exposition.ts';
 import { exportRoutes } from '../../src/cantal/export-routes.ts';
-import { exposition } from '../../src/cantal/openmetrics/exposition.ts';
 import { cantalRoutes } from '../../src/cantal/routes.ts';
 import { type Cantal, type MetricTip, startCantal } from '../../src/cantal/shell.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
@@ -23,7 +23,7 @@ let cantal: Cantal;
 let server: HttpServer;
 let app: ReturnType<typeof spawn>;
 
-/** The real scanner on this host, with a program that exports values of every kind and awkward names. */
+/** The real scanner on this host, and a program that exports values of all kinds with unusual names. */
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'export-'));
   const values = Buffer.alloc(48 + 24);
@@ -51,7 +51,7 @@ beforeAll(async () => {
   app = spawn('/bin/sleep', ['1000'], { env: { CANTAL_PATH: join(folder, 'app') }, stdio: 'ignore' });
   await once(app, 'spawn');
   cantal = startCantal({ scanner: createScanner({ intervalMs }), intervalMs, version: 'test' });
-  // With those that the agent has beside them.
+  // Includes the other routes of the agent.
   const routes = [...cantalRoutes(cantal, null), ...exportRoutes(cantal, { hostname: 'host1', cluster: 'test' })];
   server = await startHttp({ host: '127.0.0.1', port: 0, routes });
   await new Promise<void>((resolve) => {
@@ -90,7 +90,7 @@ describe('/metrics', () => {
     has(`cantal_state_since_seconds{pid="${pid}",state="worker.one"} 1700000000.5`);
   });
 
-  it('leaves single processes out until it is asked for them, and narrows by a pattern', async () => {
+  it('omits single processes by default, and selects by a pattern', async () => {
     const named = async (path: string) => (await get(path)).text.match(/^cantal_(rss|vsize)\{/gm)?.length ?? 0;
     expect(await named('/metrics')).toBe(0);
     expect(await named('/metrics?processes=true')).toBeGreaterThan(10);
@@ -108,7 +108,7 @@ describe('/metrics', () => {
     expect(await get('/v1/anomalies?pattern=%28')).toMatchObject({ status: 400 });
   });
 
-  it('is OpenMetrics for whoever asks for it', async () => {
+  it('is OpenMetrics on request', async () => {
     const { headers, text } = await get('/metrics', 'application/openmetrics-text; version=1.0.0,text/plain;q=0.5');
     expect(headers['content-type']).toBe('application/openmetrics-text; version=1.0.0; charset=utf-8');
     expect(text).toContain('# TYPE cantal_cpu_user counter\ncantal_cpu_user_total ');
@@ -117,7 +117,7 @@ describe('/metrics', () => {
 
   it.skipIf(skipped(hasPrometheus, 'promtool on /metrics', without))('passes promtool check metrics', async () => {
     const { text } = await get('/metrics?processes=true');
-    // What a program calls its metrics is its own business: only ours must be without remarks.
+    // promtool may complain about the names that programs choose, but not about ours.
     const own = text.split(/^(?=# HELP )/m).filter((family) => !/jobs|queue|bound|body/.test(family));
     const { status, stderr } = spawnSync('promtool', ['check', 'metrics'], { input: own.join(''), encoding: 'utf8' });
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
@@ -142,12 +142,12 @@ describe('/metrics', () => {
       );
       const text = exposition(tips, 'text');
       const { status, stderr } = spawnSync('promtool', ['check', 'metrics'], { input: text, encoding: 'utf8' });
-      // 3: remarks on names; 1: it cannot be read.
+      // Status 3 means remarks on names, status 1 an unreadable file.
       expect({ status, stderr: status === 1 ? stderr : '' }).toEqual({ status: 3, stderr: '' });
     },
   );
 
-  it('never has one sample twice, nor a family in two pieces', () => {
+  it('never repeats a sample or splits a family', () => {
     const label = fc.constantFrom('a', 'A', 'a-', 'b', 'le', '1');
     const tip = fc.record({
       labels: fc.tuple(fc.dictionary(label, fc.constantFrom('x', 'y')), fc.constantFrom('m', 'M', 'm.', 'm_total')),
@@ -248,7 +248,7 @@ describe('/v1/metrics.json', () => {
     expect(Math.abs((rows[0]?.timestamp ?? 0) - timestamp)).toBeLessThan(5000);
   });
 
-  it('has every sample after the time that a scraper saw last, none twice and none left out', async () => {
+  it('has each sample since the last time of a scraper exactly once', async () => {
     const first = await metrics('?pattern=%5Euptime%24&since=0');
     const known = first.metrics[0]?.samples ?? [];
     expect(known.length).toBeGreaterThan(2);
@@ -259,6 +259,23 @@ describe('/v1/metrics.json', () => {
     const joined = [...known, ...(next.metrics[0]?.samples ?? [])];
     expect(all.metrics[0]?.samples?.slice(0, joined.length)).toEqual(joined);
     expect((await metrics(`?since=${Date.now() + 60_000}`)).metrics).toEqual([]);
+  });
+
+  it('is compressed on request, and has the same scan in other formats', async () => {
+    const url = `http://127.0.0.1:${server.port}/v1/metrics.json`;
+    for (const path of ['', '.pretty', '.cbor', '.gron']) {
+      for (const encoding of ['gzip', 'identity']) {
+        const reply = await fetch(url + path, { headers: { 'accept-encoding': encoding } });
+        const packed = encoding === 'gzip' ? 'gzip' : null;
+        expect([reply.status, reply.headers.get('content-encoding')]).toEqual([200, packed]);
+        const bytes = Buffer.from(await reply.arrayBuffer());
+        if (path === '' || path === '.pretty') expect(JSON.parse(bytes.toString())).toMatchObject({ host: 'host1' });
+        else expect(bytes.includes('host1')).toBe(true);
+      }
+    }
+    const text = await fetch(`http://127.0.0.1:${server.port}/metrics`, { headers: { 'accept-encoding': 'gzip' } });
+    expect(text.headers.get('content-encoding')).toBe('gzip');
+    expect(await text.text()).toMatch(/^cantal_anomalous_series \d+$/m);
   });
 
   it('says what is wrong with what it was asked', async () => {

@@ -16,23 +16,26 @@ interface Kept {
 }
 
 export interface MemoryScanner extends Scanner {
-  /** Adds a series and returns its id; before its first value it counts as missing. */
+  /** Adds a series and returns its id. Samples before its first value are missing. */
   series(labels: Readonly<Record<string, string>>, kind: number): number;
-  /** One scan: values by id; what is not named is missing. */
+  /** Adds a scan with the values of some series by id. All others are missing in it. */
   scan(timestamp: number, values: Readonly<Record<number, Value>>): void;
-  /** The series expired and its id now belongs to another. */
+  /** Sets the clock by `ms`. The next scan moves all time stamps. */
+  setClock(ms: number): void;
+  /** Lets the series expire and gives its id to another one. */
   reuse(id: number, labels: Readonly<Record<string, string>>): void;
   setStates(states: readonly StateValue[]): void;
   setProcesses(rows: readonly ProcessRow[]): void;
-  /** Runs before each history() call: lets a scan end in the middle of a query. */
+  /** Called before each history(), to let a scan end in the middle of a query. */
   beforeHistory: (() => void) | null;
 }
 
-/** The scanner's contract (src/native/scanner.ts) in memory, with scans that the test makes up. */
+/** Implements the interface of src/native/scanner.ts in memory, with scans that the test defines. */
 export function memoryScanner(): MemoryScanner {
   const kept: Kept[] = [];
   const times: number[] = [];
   let keyGeneration = 0;
+  let movedMs = 0;
   let states: readonly StateValue[] = [];
   let processes: readonly ProcessRow[] = [];
   let listener: ((generation: number) => void) | null = null;
@@ -56,6 +59,10 @@ export function memoryScanner(): MemoryScanner {
       for (const { key, values: own } of kept) own.push(values[key.id] ?? null);
       listener?.(times.length);
     },
+    setClock(ms) {
+      movedMs += ms;
+      for (const index of times.keys()) times[index] = (times[index] ?? 0) + ms;
+    },
     reuse(id, labels) {
       kept[id] = { key: { id, kind: kept[id]?.key.kind ?? 0, labels }, values: times.map(() => null) };
       keyGeneration += 1;
@@ -78,6 +85,7 @@ export function memoryScanner(): MemoryScanner {
       return {
         generation: times.length,
         timestamp: times.at(-1) ?? 0,
+        movedMs,
         seriesCount: kept.length,
         signed,
         unsigned: new BigUint64Array(signed.buffer),
@@ -129,6 +137,8 @@ export function memoryScanner(): MemoryScanner {
       filesRead: 0,
       clockAheadMs: 0,
       scansAhead: 0,
+      clockSteps: 0,
+      clockMovedMs: movedMs,
       rejected: {},
       denied: {},
       storageUs: { user: 0, system: 0 },
@@ -136,7 +146,11 @@ export function memoryScanner(): MemoryScanner {
     report: () => {},
     messages: () => [],
     saveHistory: () => Promise.reject(new Error('this scanner has nothing to save')),
-    restoreHistory: () => ({ problem: 'this scanner takes no snapshot', series: 0, samples: 0, newerScans: 0 }),
+    restoreHistory: () => ({ problem: 'this scanner takes no snapshot', series: 0, samples: 0, movedMs: 0 }),
+    takeJournal: () => ({ bytes: Buffer.alloc(0), stretchAt: null }),
+    restoreJournal: () => ({ bytes: 0, scans: 0, samples: 0 }),
+    scanTimes: () => Float64Array.from(times).reverse(),
+    scanAgeMs: () => (times.length === 0 ? Number.POSITIVE_INFINITY : Date.now() - (times.at(-1) ?? 0)),
   };
   return scanner;
 }

@@ -1,21 +1,21 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePort } from '../free-port.ts';
 
 export const hasPrometheus = spawnSync('prometheus', ['--version']).error === undefined;
 export const withoutPrometheus = 'prometheus is missing (apt-get install prometheus)';
 
-/** Debian's Prometheus as a receiver of remote-write, with a database of its own. */
+/** Debian's Prometheus with its own database, as a receiver of remote-write. */
 export interface Prometheus {
-  /** Where to push. */
+  /** The URL to which samples are sent. */
   readonly url: string;
   start(): Promise<void>;
   kill(): Promise<void>;
-  /** Raw samples of the one series that a selector names, oldest first. */
+  /** The stored samples of the series that a selector matches, oldest first. */
   samples(selector: string): Promise<readonly (readonly [timeMs: number, value: number])[]>;
   remove(): Promise<void>;
 }
@@ -64,13 +64,4 @@ export async function prometheus(): Promise<Prometheus> {
       rmSync(dir, { recursive: true, force: true });
     },
   };
-}
-
-export function freePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, '127.0.0.1', () => {
-      const address = server.address();
-      server.close(() => resolve(typeof address === 'object' && address !== null ? address.port : 0));
-    });
-  });
 }

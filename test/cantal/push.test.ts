@@ -4,7 +4,6 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
@@ -18,9 +17,11 @@ import { type PushStatus, retryAfterMs, startPusher } from '../../src/cantal/sin
 import { namer, remoteWrite, writeRequest } from '../../src/cantal/sinks/remote-write/encode.ts';
 import { startSinks } from '../../src/cantal/sinks/sinks.ts';
 import { createScanner, SeriesKind } from '../../src/native/scanner.ts';
+import { freePort } from '../free-port.ts';
 import { skipped } from '../skipped.ts';
+import { until } from '../until.ts';
 import { memoryScanner } from './memory-scanner.ts';
-import { freePort, hasPrometheus, prometheus, withoutPrometheus } from './prometheus.ts';
+import { hasPrometheus, prometheus, withoutPrometheus } from './prometheus.ts';
 
 const { integer, float } = SeriesKind;
 let folder = '';
@@ -33,11 +34,6 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-async function until(what: () => boolean, tell: () => unknown = () => ''): Promise<void> {
-  for (let attempt = 0; attempt < 1000 && !what(); attempt++) await sleep(20);
-  expect(what(), JSON.stringify(tell())).toBe(true);
-}
-
 const everything = { passes: () => true, processes: true };
 
 function memorySource() {
@@ -47,7 +43,7 @@ function memorySource() {
   return { scanner, source: () => cantal.moment() };
 }
 
-/** prometheus/prompb/{remote,types}.proto, as far as it is used. */
+/** The used part of prometheus/prompb/{remote,types}.proto. */
 const { WriteRequest } = protobuf.parse(`syntax = "proto3";
   message WriteRequest { repeated TimeSeries timeseries = 1; }
   message TimeSeries { repeated Label labels = 1; repeated Sample samples = 2; }
@@ -72,7 +68,7 @@ describe('a batch', () => {
         fc.integer({ min: 1, max: 12 }),
         (table, sentScans, most) => {
           const { scanner, source } = memorySource();
-          // The machine's own series are there in each scan; they tell which scans there were.
+          // The machine's own series have a sample in each scan, so they show which scans there were.
           const up = scanner.series({ metric: 'uptime' }, integer);
           const ids = table.map((_, index) => scanner.series({ metric: `m${index}` }, integer));
           for (let scan = 0; scan < 5; scan++) {
@@ -93,7 +89,7 @@ describe('a batch', () => {
             );
             for (const { labels, samples } of series)
               found.push(...samples.map((sample) => [labels.metric, ...sample]));
-            // What comes while a batch is under way belongs to the next.
+            // A scan that ends during a batch belongs to the next batch.
             if (requests === 0) scanner.scan(9000, { [up]: 1, ...Object.fromEntries(ids.map((id) => [id, 77])) });
             batch = rest;
           }
@@ -108,7 +104,7 @@ describe('a batch', () => {
     );
   });
 
-  it('leaves single processes out where they are not asked for', () => {
+  it('omits single processes unless they are requested', () => {
     const { scanner, source } = memorySource();
     const id = scanner.series({ metric: 'rss', pid: '1', cgroup: 'a' }, integer);
     const own = scanner.series({ metric: 'rss', pid: '1', group: 'mine' }, integer);
@@ -150,7 +146,31 @@ describe('a remote-write request', () => {
     ]);
   });
 
-  it('is what a decoder of the protocol reads back, whatever the numbers and names', async () => {
+  it('marks the end of a series, in the batch that has its last sample or in the next one', () => {
+    const { scanner, source } = memorySource();
+    const up = scanner.series({ metric: 'uptime' }, integer);
+    const job = scanner.series({ metric: 'job' }, integer);
+    for (const [index, value] of [1, null, 3, 4, null, null].entries()) {
+      scanner.scan(1000 * (index + 1), { [up]: 1, [job]: value });
+    }
+    const endsAfter = (afterMs: number) => {
+      const batch = newBatch(source().scanTimes, afterMs);
+      if (batch === null) throw new Error('nothing new');
+      const { series } = nextPart(source(), batch, { ...everything, ends: true });
+      return series.find(({ labels }) => labels.metric === 'job')?.endsMs;
+    };
+    expect([0, 2000, 4000, 5000].map(endsAfter)).toEqual([[2000, 5000], [5000], [5000], undefined]);
+    const ended: FreshSeries = { labels: { metric: 'job' }, kind: 'Integer', samples: [[4000, 4]], endsMs: [5000] };
+    const body = Buffer.from(writeRequest([namer([])(ended)]));
+    // Little-endian, after the field number.
+    expect(body.includes(Buffer.from('09020000000000f07f', 'hex'))).toBe(true);
+    expect(decodeWrite(body).timeseries[0]?.samples).toEqual([
+      { timestamp: 4000, value: 4 },
+      { timestamp: 5000, value: Number.NaN },
+    ]);
+  });
+
+  it('can be decoded to the same values, whatever the numbers and names', async () => {
     const anyNumber = fc.oneof(fc.double(), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 64n - 1n }));
     await fc.assert(
       fc.asyncProperty(
@@ -187,7 +207,7 @@ interface Received {
   readonly body: Buffer;
 }
 
-/** An HTTP receiver that answers as it is told. */
+/** An HTTP receiver with answers that the test defines. */
 async function receiver(answer: () => { status: number; headers?: Record<string, string>; body?: Uint8Array } | null) {
   const received: Received[] = [];
   const server: Server = createServer((request, reply) => {
@@ -213,7 +233,7 @@ describe('a pusher', () => {
   const samplesIn = ({ body }: Received) =>
     decodeWrite(uncompress(body)).timeseries.flatMap(({ samples }) => samples.map(({ value }) => value));
 
-  it('tries again what the receiver had trouble with, and gives up what it refuses', async () => {
+  it('repeats requests after errors of the receiver, and drops refused ones', async () => {
     const { scanner, source } = memorySource();
     const id = scanner.series({ metric: 'm' }, integer);
     scanner.scan(1000, { [id]: 0 });
@@ -226,8 +246,14 @@ describe('a pusher', () => {
     const { url, received } = await receiver(() => answers.shift() ?? { status: 204 });
     writeFileSync(join(folder, 'token'), 'secret\n');
     const pusher = startPusher({
-      ...{ url, tokenFile: join(folder, 'token'), protocol: remoteWrite([]), source, chosen: everything },
-      ...{ longestLagMs: 60_000, userAgent: 'cantal/1', random: () => 0 },
+      url,
+      tokenFile: join(folder, 'token'),
+      protocol: remoteWrite([]),
+      source,
+      chosen: everything,
+      longestLagMs: 60_000,
+      userAgent: 'cantal/1',
+      random: () => 0,
     });
     cleanups.push(() => pusher.stop(0));
     scanner.scan(2000, { [id]: 1 });
@@ -266,15 +292,13 @@ describe('a pusher', () => {
         return { status: there ? 204 : 500 };
       });
       const pusher = startPusher({
-        ...{
-          url,
-          tokenFile: null,
-          protocol: remoteWrite([]),
-          source,
-          chosen: everything,
-          userAgent: 'c',
-          random: () => 0,
-        },
+        url,
+        tokenFile: null,
+        protocol: remoteWrite([]),
+        source,
+        chosen: everything,
+        userAgent: 'c',
+        random: () => 0,
         longestLagMs: replay ? null : 60_000,
       });
       cleanups.push(() => pusher.stop(0));
@@ -292,7 +316,7 @@ describe('a pusher', () => {
     },
   );
 
-  it('waits for no receiver longer than it is told, and stops in time', async () => {
+  it('never waits longer than its time limit for a receiver', async () => {
     const { scanner, source } = memorySource();
     const id = scanner.series({ metric: 'm' }, integer);
     scanner.scan(1000, { [id]: 0 });
@@ -314,7 +338,7 @@ describe('a pusher', () => {
   });
 });
 
-/** opentelemetry/proto/metrics/v1 and what it uses, field by field as far as it is sent. */
+/** The used part of opentelemetry/proto/metrics/v1 and its dependencies. */
 const otlpProto = protobuf.parse(`syntax = "proto3";
   message Request { repeated ResourceMetrics resource_metrics = 1; }
   message ResourceMetrics { Resource resource = 1; repeated ScopeMetrics scope_metrics = 2; }
@@ -332,7 +356,7 @@ const otlpProto = protobuf.parse(`syntax = "proto3";
   message Partial { int64 rejected_data_points = 1; string error_message = 2; }`).root;
 
 describe('an OTLP request', () => {
-  it('says what counts since when, in which unit, and whose numbers they are', () => {
+  it('contains the start of counters, the units, and the owners of the metrics', () => {
     const series: FreshSeries[] = [
       {
         labels: { metric: 'cpu.user' },
@@ -411,7 +435,7 @@ describe('an OTLP request', () => {
     });
   });
 
-  it('has names that the specification allows, whatever ours are', () => {
+  it('has names that OpenTelemetry allows, whatever the original names are', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (name) => {
         expect(metricName(name)).toMatch(/^[a-zA-Z][\w.\-/]{0,254}$/);
@@ -419,7 +443,7 @@ describe('an OTLP request', () => {
     );
   });
 
-  it('that is taken in part is counted so, and no answer of any bytes does harm', () => {
+  it('counts partly refused samples, and accepts answers of any bytes', () => {
     const type = otlpProto.lookupType('Response');
     const body = type
       .encode(type.fromObject({ partialSuccess: { rejectedDataPoints: 3, errorMessage: 'too old' } }))
@@ -438,7 +462,11 @@ describe('receivers of files', () => {
     const { url, received } = await receiver(() => ({ status: 200 }));
     writeFileSync(join(folder, 'main.otlp.yaml'), `url: ${url}\ninterval: 1\n`);
     const moment = (): Moment => ({
-      ...{ source: source(), processes: [], cluster: 'c', hostname: 'node1', peers: { known: 0, stale: 0 } },
+      source: source(),
+      processes: [],
+      cluster: 'c',
+      hostname: 'node1',
+      peers: { known: 0, stale: 0 },
     });
     const sinks = startSinks({ folder, moment, version: '1', log: () => {} });
     cleanups.push(() => sinks.stop());
@@ -457,11 +485,11 @@ describe('receivers of files', () => {
 
 const collector = process.env.STELLWERK_OTELCOL;
 
-/** A build of the collector with the components `otlp` and `file`: its own configuration language, its own decoder. */
+/** Uses a build of the OpenTelemetry collector with the components `otlp` and `file`. */
 describe.skipIf(skipped(collector !== undefined, 'the OpenTelemetry collector', 'STELLWERK_OTELCOL names no program'))(
   'the OpenTelemetry collector',
   () => {
-    it('has written what was pushed', async () => {
+    it('has stored all sent data', async () => {
       const port = await freePort();
       const out = join(folder, 'out.json');
       writeFileSync(
@@ -483,7 +511,10 @@ service:
       const begun = cantal.moment().scanTimes[0] ?? 0;
       const moment = (): Moment => ({
         source: cantal.moment(),
-        ...{ processes: [], cluster: 'test', hostname: 'node1', peers: { known: 0, stale: 0 } },
+        processes: [],
+        cluster: 'test',
+        hostname: 'node1',
+        peers: { known: 0, stale: 0 },
       });
       const sinks = startSinks({ folder, moment, version: '1', log: () => {} });
       cleanups.push(() => sinks.stop());
@@ -544,7 +575,7 @@ service:
 );
 
 describe.skipIf(skipped(hasPrometheus, 'remote-write', withoutPrometheus))('Prometheus', () => {
-  it('answers queries with what was pushed, over its own death too', async () => {
+  it('answers queries with all sent data, even after its own crash', async () => {
     const server = await prometheus();
     cleanups.push(() => server.remove());
     await server.start();
@@ -555,14 +586,17 @@ describe.skipIf(skipped(hasPrometheus, 'remote-write', withoutPrometheus))('Prom
     writeFileSync(join(folder, 'main.remote-write.yaml'), text);
     const moment = (): Moment => ({
       source: cantal.moment(),
-      ...{ processes: [], cluster: 'test', hostname: 'node1', peers: { known: 0, stale: 0 } },
+      processes: [],
+      cluster: 'test',
+      hostname: 'node1',
+      peers: { known: 0, stale: 0 },
     });
     const sinks = startSinks({ folder, moment, version: '1', log: () => {} });
     cleanups.push(() => sinks.stop());
     const status = () => sinks.status()[0] as unknown as PushStatus;
     const begun = cantal.moment().scanTimes[0] ?? 0;
 
-    /** Every sample of the history since the start, up to the newest that was sent, is there with its value. */
+    /** Checks that all samples from the start up to the newest one sent have arrived with their values. */
     const verify = async () => {
       for (const [metric, name] of [
         ['uptime', 'cantal_uptime'],

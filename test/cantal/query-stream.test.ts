@@ -22,9 +22,17 @@ interface Message {
   readonly error?: string;
 }
 
-const idleSocket = { subprotocol: null, remoteAddress: '127.0.0.1', backlog: () => 0, post: () => {}, close: () => {} };
+const idleSocket = {
+  subprotocol: null,
+  remoteAddress: '127.0.0.1',
+  path: '/v1/query',
+  principal: 'loopback',
+  backlog: () => 0,
+  post: () => {},
+  close: () => {},
+};
 
-/** A client whose network takes messages only when it is told to, as a slow one does. */
+/** A client that accepts messages only when the test allows it, like a slow one. */
 function connected(cantal: Cantal, cost?: CostLimit): { client: StreamClient; take(): Message | null } {
   let waiting: (() => unknown) | null = null;
   const send = (message: unknown) => {
@@ -53,7 +61,7 @@ const seriesOf = (dataset: Dataset | undefined): readonly SeriesJson[] => {
   return [];
 };
 
-it('answers at once, and then with what is new', () => {
+it('answers at once, and then with the changes', () => {
   const { scanner, cantal } = start();
   const id = scanner.series({ metric: 'requests' }, SeriesKind.counter);
   scanner.scan(1000, { [id]: 10 });
@@ -84,7 +92,7 @@ it('answers at once, and then with what is new', () => {
   expect(take()).toBeNull();
 });
 
-it('a reader of any pace holds in the end what one question at the end would give', () => {
+it('a reader of any speed finally has the same data as a single query', () => {
   const functions = fc.constantFrom<unknown[]>(
     [],
     [['NonNegativeDerivative']],
@@ -101,7 +109,7 @@ it('a reader of any pace holds in the end what one question at the end would giv
       const { scanner, cantal } = start();
       const a = scanner.series({ metric: 'requests', host: 'a' }, SeriesKind.counter);
       const b = scanner.series({ metric: 'requests', host: 'b' }, SeriesKind.counter);
-      // As on a real host, something is there in each scan.
+      // As on a real host, each scan has at least one series.
       const up = scanner.series({ metric: 'uptime' }, SeriesKind.counter);
       const { client, take } = connected(cantal);
       const asked = { x: rule(['HistoryByNum', 1000], folds) };
@@ -141,7 +149,7 @@ it('a reader of any pace holds in the end what one question at the end would giv
   );
 });
 
-it('says what is wrong with a question and goes on listening', () => {
+it('reports an invalid query and accepts further ones', () => {
   const { scanner, cantal } = start();
   const id = scanner.series({ metric: 'requests' }, SeriesKind.counter);
   scanner.scan(1000, { [id]: 10 });
@@ -160,7 +168,7 @@ it('says what is wrong with a question and goes on listening', () => {
   expect(take()?.timestamp).toBe(2000);
 });
 
-it('any text is refused or answered, never an exception', () => {
+it('any text is refused or answered, without an exception', () => {
   const { cantal } = start();
   const { client, take } = connected(cantal);
   fc.assert(
@@ -183,7 +191,7 @@ it('ends with its client', () => {
   expect(take()).toBeNull();
 });
 
-it('waits while its client owes, and then misses nothing', () => {
+it('waits while its client has used up its budget, and then omits nothing', () => {
   let owes = false;
   const scanner = memoryScanner();
   const cost = { refusal: () => (owes ? 1 : null), charge: () => {} };

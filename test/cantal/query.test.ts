@@ -10,13 +10,13 @@ import { type MemoryScanner, memoryScanner } from './memory-scanner.ts';
 
 const { counter, integer, float, state } = SeriesKind;
 
-/** Asks one rule in its JSON form, through the same way as a request. */
+/** Evaluates a rule in its JSON form in the same way as a request. */
 function ask(scanner: MemoryScanner, rule: unknown): Dataset | undefined {
   const rules = checkRules(JSON.parse(JSON.stringify({ r: rule })));
   if (rules.kind === 'bad') throw new Error(`${rules.path}: ${rules.reason}`);
   const answer = evaluate(rules.value, scannerSource(scanner).now());
   if (answer.kind === 'tooMuch') throw new Error(answer.reason);
-  // As it travels.
+  // The answer as clients receive it.
   return JSON.parse(JSON.stringify(answer.values.r));
 }
 
@@ -26,7 +26,7 @@ const fine = (condition: unknown, extract: unknown, ...functions: unknown[]) => 
   functions,
 });
 
-/** Two requests counters and a gauge, six scans, 2 s apart; the second counter restarts and then goes away. */
+/** Two counters and a gauge in six scans at intervals of 2 s. The second counter restarts and then disappears. */
 function example(): MemoryScanner {
   const scanner = memoryScanner();
   const a = scanner.series({ metric: 'requests', group: 'web', node: 'n1', pid: '7' }, counter);
@@ -73,7 +73,7 @@ describe('extracts', () => {
     expect(ask(memoryScanner(), fine(['Has', 'metric'], ['HistoryByNum', 5]))).toEqual(['Empty']);
   });
 
-  test('HistoryByTime reaches back so many milliseconds', () => {
+  test('HistoryByTime reaches back the given number of milliseconds', () => {
     expect(ask(example(), fine(['Eq', 'metric', 'load'], ['HistoryByTime', 4000]))).toEqual([
       'SingleSeries',
       { metric: 'load' },
@@ -84,21 +84,69 @@ describe('extracts', () => {
     expect(all?.[3]).toEqual(times);
   });
 
-  test('more history than there is, is what there is', () => {
+  test('a request for more history than exists gives all of it', () => {
     expect(ask(example(), fine(['Eq', 'metric', 'load'], ['HistoryByNum', 1800]))?.[3]).toEqual(times);
   });
 
-  test('Tip is the newest scan, null for what it did not see', () => {
+  test('Tip is the newest value, of an ended series the last one with its time', () => {
     expect(ask(example(), fine(web, ['Tip']))).toEqual([
       'MultiTip',
       [
         [n1, ['Counter', 130], [11_000, 11_000]],
-        [n2, ['Counter', null], [11_000, 11_000]],
+        [n2, ['Counter', 5], [7_000, 7_000]],
       ],
     ]);
   });
 
-  test('DiffToAtMost takes the oldest there is within reach', () => {
+  test('sums do not add processors to their total', () => {
+    const scanner = memoryScanner();
+    const keys = [{ metric: 'cpu.user' }, { metric: 'cpu.user', cpu: '0' }, { metric: 'cpu.user', cpu: '1' }];
+    const ids = keys.map((key) => scanner.series(key, counter));
+    const [total = 0, first = 0, second = 0] = ids;
+    for (const time of [1, 2, 3])
+      scanner.scan(time * 1000, { [total]: 30 * time, [first]: 10 * time, [second]: 20 * time });
+    const all = ['Has', 'metric'];
+    expect(ask(scanner, fine(all, ['Tip'], ['Sum', 'Ignore']))?.[2]).toEqual(['Counter', 90]);
+    expect(ask(scanner, fine(all, ['HistoryByNum', 2], ['SumBy', 'metric', 'Ignore']))?.[2]).toEqual([
+      'Counter',
+      [90, 60],
+    ]);
+    const derived = fine(all, ['HistoryByNum', 2], ['NonNegativeDerivative'], ['SumBy', 'metric', 'Ignore']);
+    expect(ask(scanner, derived)?.[2]).toEqual(['Float', [30]]);
+    expect(ask(scanner, fine(['Has', 'cpu'], ['Tip'], ['Sum', 'Ignore']))?.[2]).toEqual(['Counter', 90]);
+    expect(ask(scanner, fine(all, ['Tip'], ['SumBy', 'cpu', 'Ignore', false]))?.[1]).toHaveLength(2);
+  });
+
+  test('sums of processor times add neither guests twice nor context switches', () => {
+    const scanner = memoryScanner();
+    const names = ['user', 'idle', 'guest', 'ctxt', 'forks'];
+    const ids = names.map((name) => scanner.series({ metric: `cpu.${name}` }, counter));
+    for (const time of [1, 2]) {
+      scanner.scan(time * 1000, Object.fromEntries(ids.map((id, index) => [id, time * 10 ** index])));
+    }
+    const cpu = ['RegexLike', 'metric', '^cpu\\.'];
+    const byMetric = fine(cpu, ['HistoryByNum', 2], ['NonNegativeDerivative'], ['SumBy', 'metric', 'Ignore', true]);
+    const series = (ask(scanner, byMetric)?.[1] ?? []) as unknown as readonly unknown[];
+    expect(series).toHaveLength(names.length + 1);
+    expect(series.at(-1)).toEqual([{}, ['Float', [11]], [2000]]);
+    const switches = ['Or', ['Eq', 'metric', 'cpu.ctxt'], ['Eq', 'metric', 'cpu.forks']];
+    expect(ask(scanner, fine(switches, ['Tip'], ['Sum', 'Ignore']))?.[2]).toEqual(['Counter', 22_000]);
+  });
+
+  test('sums over disks add neither partitions nor what is stacked on them', () => {
+    const total = (devices: readonly string[]) => {
+      const scanner = memoryScanner();
+      const ids = devices.map((device) => scanner.series({ metric: 'disk.read.bytes', device }, counter));
+      scanner.scan(1000, Object.fromEntries(ids.map((id, index) => [id, 10 ** index])));
+      return ask(scanner, fine(['Has', 'device'], ['Tip'], ['Sum', 'Ignore']))?.[2]?.[1];
+    };
+    expect(total(['sda', 'sda1', 'sda2', 'dm-0', 'md0', 'sdb'])).toBe(100_001);
+    expect(total(['nvme0n1', 'nvme0n1p1', 'nvme1n1'])).toBe(101);
+    expect(total(['sda1', 'sda2'])).toBe(11);
+    expect(total(['dm-0', 'dm-1'])).toBe(11);
+  });
+
+  test('DiffToAtMost uses the oldest sample in range', () => {
     const diff = (metric: string, n: number) => ask(example(), fine(['Eq', 'metric', metric], ['DiffToAtMost', n]));
     expect(diff('queue', 2)).toEqual(['SingleTip', expect.anything(), ['Integer', -5], [11_000, 7_000]]);
     expect(diff('load', 3)).toEqual(['SingleTip', { metric: 'load' }, ['Float', -1], [11_000, 7_000]]);
@@ -153,7 +201,7 @@ describe('extracts', () => {
     ]);
   });
 
-  test('series of states are no number series', () => {
+  test('series of states are not numeric series', () => {
     const scanner = memoryScanner();
     scanner.series({ metric: 'x', state: 'http' }, state);
     const id = scanner.series({ metric: 'x' }, float);
@@ -169,7 +217,7 @@ describe('conditions', () => {
     return dataset?.[0] === 'MultiTip' ? dataset[1].map(([key]) => key) : [];
   };
 
-  test('NotEq wants the label to exist, Not does not', () => {
+  test('NotEq needs the label to exist, Not does not', () => {
     expect(found(['NotEq', 'node', 'n1'])).toEqual([n2]);
     expect(found(['Not', ['Eq', 'node', 'n1']])).toEqual([n2, { metric: 'load' }]);
   });
@@ -208,7 +256,7 @@ describe('conditions', () => {
     );
   });
 
-  test('the index follows new series, and ids that are given out again', () => {
+  test('the index follows new series and reused ids', () => {
     const scanner = memoryScanner();
     const source = scannerSource(scanner);
     const first = scanner.series({ metric: 'a', pid: '1' }, integer);
@@ -243,7 +291,7 @@ describe('conditions', () => {
 });
 
 describe('functions', () => {
-  test('NonNegativeDerivative is per second, null on a reset and beside a gap', () => {
+  test('NonNegativeDerivative is per second, and null after a reset or a gap', () => {
     expect(ask(example(), fine(web, ['HistoryByNum', 6], ['NonNegativeDerivative']))).toEqual([
       'MultiSeries',
       [
@@ -287,7 +335,7 @@ describe('functions', () => {
     expect(ask(scanner, states(['StateChart', 3], ['Sum', 'Ignore']))).toEqual(['Incompatible', 'CantSumChart']);
   });
 
-  test('SumBy groups, on tips too, and drops what lacks the label', () => {
+  test('SumBy groups series and tips, and drops those without the label', () => {
     const all = ['Or', web, ['Eq', 'metric', 'requests']];
     expect(ask(example(), fine(all, ['HistoryByNum', 3], ['SumBy', 'node', 'Ignore']))).toEqual([
       'MultiSeries',
@@ -305,7 +353,7 @@ describe('functions', () => {
     expect(ask(example(), fine(['Eq', 'metric', 'load'], ['Tip'], ['SumBy', 'node', 'Ignore']))).toEqual(['Empty']);
   });
 
-  test('SumBy over several labels, with a total behind several groups', () => {
+  test('SumBy uses several labels, and adds a total after several groups', () => {
     expect(ask(example(), fine(web, ['HistoryByNum', 1], ['SumBy', ['group', 'node'], 'Ignore', true]))).toEqual([
       'MultiSeries',
       [
@@ -340,13 +388,13 @@ describe('functions', () => {
     ]);
   });
 
-  test('Expect passes what it expects and refuses the rest', () => {
+  test('Expect accepts the expected type and refuses others', () => {
     const rule = (name: string) => fine(['Eq', 'metric', 'load'], ['Tip'], ['Expect', name]);
     expect(ask(example(), rule('SingleTip'))?.[0]).toBe('SingleTip');
     expect(ask(example(), rule('MultiTip'))).toEqual(['Incompatible', 'Unexpected']);
   });
 
-  test('StateChart counts texts of states that were not left', () => {
+  test('StateChart counts the texts of current states', () => {
     const scanner = memoryScanner();
     const states = ['b', 'a', 'b', 'c', 'left'].map((text, index) => ({
       labels: { state: 'http', pid: String(index) },
@@ -370,7 +418,7 @@ describe('functions', () => {
     fc.assert(
       fc.property(shape, (series) => {
         const scanner = memoryScanner();
-        // There is always something of the machine itself.
+        // The machine always has some series of its own.
         const uptime = scanner.series({ metric: 'uptime' }, float);
         const ids = series.map(([g], n) => scanner.series({ metric: 'm', g, n: String(n) }, integer));
         for (let scan = 0; scan < 5; scan++) {
@@ -392,7 +440,7 @@ describe('functions', () => {
   });
 });
 
-describe('a bad rule', () => {
+describe('an invalid rule', () => {
   const good = fine(['Has', 'metric'], ['Tip']);
   const complaint = (rule: unknown): string => {
     const result = checkQuery({ rules: { load: rule } });
@@ -462,7 +510,7 @@ describe('a bad rule', () => {
     );
   });
 
-  test('a query for more than the event loop can bear is refused before it reads', () => {
+  test('a query for too much data is refused before it reads anything', () => {
     const scanner = memoryScanner();
     const ids = Array.from({ length: 3000 }, (_, n) => scanner.series({ metric: 'm', n: String(n) }, float));
     const values = Object.fromEntries(ids.map((id) => [id, 1]));
@@ -478,7 +526,7 @@ describe('a bad rule', () => {
 describe('functions beyond the original', () => {
   const grown = [web, ['HistoryByNum', 6], ['NonNegativeDerivative']] as const;
 
-  test('AvgBy, MinBy, MaxBy and CountBy fold by labels as SumBy does', () => {
+  test('AvgBy, MinBy, MaxBy and CountBy group by labels like SumBy', () => {
     const by = (name: string) => ask(example(), fine(web, ['HistoryByNum', 2], [name, 'group', 'Ignore']));
     expect(by('AvgBy')).toEqual(['SingleSeries', { group: 'web' }, ['Float', [130, 110]], times.slice(0, 2)]);
     expect(by('MaxBy')).toEqual(['SingleSeries', { group: 'web' }, ['Counter', [130, 110]], times.slice(0, 2)]);
@@ -512,7 +560,7 @@ describe('functions beyond the original', () => {
     });
   });
 
-  test('Step keeps smallest, mean and largest of each stretch', () => {
+  test('Step keeps the minimum, mean and maximum of each step', () => {
     expect(ask(example(), fine(['Eq', 'metric', 'load'], ['HistoryByNum', 6], ['Step', 4000]))).toEqual([
       'MultiSeries',
       [
@@ -524,7 +572,7 @@ describe('functions beyond the original', () => {
     expect(ask(example(), fine(web, ['Tip'], ['Step', 4000]))).toEqual(['Incompatible', 'CantDerive']);
   });
 
-  test('Step and Quantile stay between the extremes of what went in, with the same gaps', () => {
+  test('Step and Quantile stay between the extremes of their input and keep its gaps', () => {
     const sample = fc.option(fc.integer({ min: -1000, max: 1000 }), { nil: null });
     const columns = fc
       .integer({ min: 1, max: 5 })

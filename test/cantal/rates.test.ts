@@ -18,7 +18,7 @@ const real = fc.oneof(
   { weight: 1, arbitrary: fc.constantFrom(Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY, -0) },
 );
 const { counter, integer, float } = SeriesKind;
-/** Most often of one kind: what is not has no sum. */
+/** Usually all of one kind, because others cannot be summed. */
 const kindsOfThem = fc.oneof(
   fc.constantFrom([counter], [integer], [float]),
   fc.array(fc.constantFrom(counter, integer, float), { minLength: 4, maxLength: 4 }),
@@ -32,7 +32,7 @@ const joining: fc.Arbitrary<readonly (readonly unknown[])[]> = fc.oneof(
   fc.constant([['SumBy', 'n', 'Ignore', true]]),
 );
 
-test('rates and sums on plain numbers are those on exact ones, for any series', () => {
+test('rates and sums of plain numbers equal those of exact ones, for any series', () => {
   fc.assert(
     fc.property(
       fc.array(fc.tuple(twelve(value), twelve(real)), { minLength: 1, maxLength: 4 }),
@@ -51,7 +51,7 @@ test('rates and sums on plain numbers are those on exact ones, for any series', 
         for (let at = 0; at < 11; at++) scan(at);
         const source = scannerSource(scanner).now();
         const exact = scannerSource({ ...scanner, floats: () => false }).now();
-        // One that ends in the middle of the query must not shift anything.
+        // A scan that ends in the middle of the query must not shift the samples.
         if (scanBetween) scan(11);
         const rules = checkRules({
           r: {

@@ -8,7 +8,9 @@ import { SeriesKind } from '../../src/native/scanner.ts';
 import { memoryScanner } from './memory-scanner.ts';
 
 const rule = (condition: unknown, extract: unknown, ...functions: unknown[]) => ({
-  ...{ series: { source: 'Fine', condition }, extract, functions },
+  series: { source: 'Fine', condition },
+  extract,
+  functions,
 });
 const is = (metric: string) => ['Eq', 'metric', metric];
 
@@ -30,7 +32,7 @@ function ask(rules: unknown) {
   return answer.kind === 'values' ? answer.values : answer;
 }
 
-test('a ratio divides by key, and is missing where a side is missing or the divisor 0', () => {
+test('a ratio matches series by key, and is missing if a side is missing or the divisor is 0', () => {
   const by = (metric: string, ...more: unknown[]) =>
     rule(is(metric), ['HistoryByNum', 2], ['SumBy', 'node', 'Ignore'], ...more);
   expect(ask({ share: by('used', ['Ratio', 'size']), size: by('size') })).toMatchObject({
@@ -44,14 +46,14 @@ test('a ratio divides by key, and is missing where a side is missing or the divi
   });
 });
 
-test('a single divisor goes for all, of tips too, and functions go on behind', () => {
+test('a single divisor applies to all series and tips, and further functions can follow', () => {
   const whole = rule(is('used'), ['Tip'], ['Sum', 'Ignore']);
   expect(ask({ whole, share: rule(is('used'), ['Tip'], ['Ratio', 'whole'], ['TopK', 1]) })).toMatchObject({
     share: ['SingleTip', { metric: 'used', node: 'c' }, ['Float', 0.625], [3000, 3000]],
   });
 });
 
-test('what does not fit says so', () => {
+test('incompatible results give an error', () => {
   const one = rule(is('used'), ['HistoryByNum', 2], ['Sum', 'Ignore']);
   const short = rule(is('used'), ['HistoryByNum', 1], ['Sum', 'Ignore']);
   const tip = rule(is('used'), ['Tip'], ['Sum', 'Ignore']);
@@ -68,18 +70,22 @@ test('what does not fit says so', () => {
   expect(ratioOf(rule(is('nothing'), ['Tip']))).toEqual(['Empty']);
 });
 
-test('a rule that is not there, or needs itself, is named by its path', () => {
+test('a rule that is missing or depends on itself is named by its path', () => {
   const by = (other: string) => rule(is('used'), ['Tip'], ['Ratio', other]);
   expect(ask({ r: by('x') })).toEqual({
-    ...{ kind: 'bad', path: 'rules.r.functions[0][1]', reason: 'there is no rule "x"' },
+    kind: 'bad',
+    path: 'rules.r.functions[0][1]',
+    reason: 'there is no rule "x"',
   });
   expect(ask({ r: by('r') })).toMatchObject({ kind: 'bad', path: 'rules.r.functions[0][1]' });
   expect(ask({ a: by('b'), b: by('c'), c: by('a') })).toMatchObject({
-    ...{ kind: 'bad', path: 'rules.c.functions[0][1]', reason: '"a" needs this rule itself' },
+    kind: 'bad',
+    path: 'rules.c.functions[0][1]',
+    reason: '"a" needs this rule itself',
   });
 });
 
-test('any net of ratios is answered or refused, and never goes round in circles', () => {
+test('any combination of ratios is answered or refused, and never loops', () => {
   const ids = ['a', 'b', 'c', 'd'];
   const net = fc.dictionary(fc.constantFrom(...ids), fc.array(fc.constantFrom(...ids), { maxLength: 3 }), {
     minKeys: 1,
@@ -103,7 +109,7 @@ test('any net of ratios is answered or refused, and never goes round in circles'
   );
 });
 
-test('a followed ratio keeps what it divides by as long as itself', () => {
+test('a followed ratio has as many samples of its divisor as of itself', () => {
   const scanner = machine();
   const cantal = startCantal({ scanner, intervalMs: 2000, version: 'test' });
   const sum = (metric: string, ...more: unknown[]) => rule(is(metric), ['HistoryByNum', 2], ['Sum', 'Ignore'], ...more);

@@ -8,8 +8,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Cantal, startCantal } from '../../src/cantal/shell.ts';
 import { createScanner } from '../../src/native/scanner.ts';
 
-/** The real scanner, on this machine, fast enough for a test. */
+/** The real scanner on this machine, with an interval that is short enough for a test. */
 const intervalMs = 200;
+/** The scanner also reads the programs of tests that run at the same time. */
+const metric = `requests-${process.pid}`;
 let folder: string;
 let cantal: Cantal;
 let app: ReturnType<typeof spawn>;
@@ -30,16 +32,16 @@ beforeAll(async () => {
   writeValues(1000);
   writeFileSync(
     join(folder, 'app.meta'),
-    'counter 8: {"metric":"requests","group":"web","node":"n1"}\nstate 16: {"state":"http"}',
+    `counter 8: {"metric":"${metric}","group":"web","node":"n1"}\nstate 16: {"state":"${metric}"}`,
   );
-  // A busy program: its processor time must show.
+  // A busy program, so that its processor time is measurable.
   app = spawn('/bin/sh', ['-c', 'while :; do :; done'], { env: { CANTAL_PATH: join(folder, 'app') }, stdio: 'ignore' });
   cleanups.push(() => app.kill('SIGKILL'));
   await once(app, 'spawn');
   cantal = startCantal({ scanner: createScanner({ intervalMs }), intervalMs, version: 'test' });
   cleanups.push(() => cantal.stop());
 });
-// One by one and newest first: a busy loop must not outlive a test that failed early.
+// Runs each step even if another fails, in reverse order, so that the busy loop always ends.
 afterAll(async () => {
   for (const clean of cleanups.reverse()) await clean();
 });
@@ -54,7 +56,7 @@ const scans = (n: number) =>
     });
   });
 
-test('a counter of a program is seen, and its rate summed by node, from growth between scans', async () => {
+test('a program’s counter is found, and its rate is summed by node', async () => {
   await scans(2);
   for (let step = 1; step <= 4; step++) {
     writeValues(1000 + 50 * step);
@@ -62,11 +64,11 @@ test('a counter of a program is seen, and its rate summed by node, from growth b
   }
   const answer = cantal.query({
     rate: {
-      series: { source: 'Fine', condition: ['And', ['Eq', 'metric', 'requests'], ['Eq', 'group', 'web']] },
+      series: { source: 'Fine', condition: ['And', ['Eq', 'metric', metric], ['Eq', 'group', 'web']] },
       extract: ['HistoryByNum', 6],
       functions: [['NonNegativeDerivative'], ['SumBy', 'node', 'Ignore']],
     },
-    state: { series: { source: 'Tip', condition: ['Eq', 'state', 'http'] } },
+    state: { series: { source: 'Tip', condition: ['Eq', 'state', metric] } },
   });
   if (answer.kind === 'refused') throw new Error(answer.reason);
   const { rate, state } = answer.values;
@@ -74,7 +76,7 @@ test('a counter of a program is seen, and its rate summed by node, from growth b
   expect(rate[1]).toEqual({ node: 'n1' });
   const points = rate[2][1].map(Number).filter((point) => point > 0);
   expect(points.length).toBeGreaterThan(0);
-  // 200 in all; each point is per second over some 200 ms.
+  // The counter grows by 200 in total. Each point is a rate over about 200 ms.
   const grown = rate[2][1].reduce<number>((sum, point, index) => {
     const ms = index + 1 < rate[3].length ? (rate[3][index] ?? 0) - (rate[3][index + 1] ?? 0) : intervalMs;
     return sum + (Number(point ?? 0) * ms) / 1000;
@@ -85,7 +87,7 @@ test('a counter of a program is seen, and its rate summed by node, from growth b
   expect(state?.[2]).toEqual(['State', [expect.any(Number), 'busy']]);
 });
 
-test('the machine and a process without a cgroup of its own use what they use', async () => {
+test('the machine and a process without its own cgroup have their usage', async () => {
   await scans(4);
   const machine = cantal.machineUsage();
   expect(machine.memoryTotalBytes).toBe(totalmem());
@@ -98,7 +100,7 @@ test('the machine and a process without a cgroup of its own use what they use', 
   expect(usage?.cpuShare).toBeLessThan(1.5);
 });
 
-test('it is healthy, knows its processes, and serves everything at once', async () => {
+test('it is healthy, knows its processes, and answers all routes', async () => {
   await scans(1);
   expect(cantal.healthy()).toBe(true);
   expect(cantal.processes().find(({ pid }) => pid === process.pid)?.name).toBeTruthy();
@@ -116,7 +118,7 @@ test('`cantal once --json` prints a scan', async () => {
     bundle: true,
     platform: 'node',
     format: 'esm',
-    // Beside package.json, as the program finds its addon from there.
+    // Next to package.json, because the program searches for its addon from there.
     outfile: join(process.cwd(), 'build', 'once-test.mjs'),
     banner: { js: "import { createRequire as c } from 'node:module'; const require = c(import.meta.url);" },
     logLevel: 'silent',

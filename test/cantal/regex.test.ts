@@ -65,7 +65,7 @@ describe('a regular expression', () => {
     const wild = fc.string({ unit: fc.constantFrom(...'ab\\()[]{}|*+?^$.,-12dwx:=<!'), maxLength: 10 });
     fc.assert(
       fc.property(wild, (source) => {
-        // Other dialects escape it outside brackets, too.
+        // Other dialects accept this escape outside brackets too.
         fc.pre(!source.includes('\\-'));
         if (compileRegex(source).kind === 'regex') expect(() => new RegExp(source, 'u')).not.toThrow();
       }),
@@ -73,7 +73,7 @@ describe('a regular expression', () => {
     );
   });
 
-  test('takes time in proportion to the text where others explode', () => {
+  test('takes linear time for patterns that are exponential elsewhere', () => {
     const since = performance.now();
     expect(matches('^(a+)+$', `${'a'.repeat(5000)}b`)).toBe(false);
     expect(matches('(a|a)*b', 'a'.repeat(5000))).toBe(false);
@@ -81,7 +81,7 @@ describe('a regular expression', () => {
     expect(performance.now() - since).toBeLessThan(1500);
   });
 
-  test('is refused with a reason where it could not be linear or is too large', () => {
+  test('is refused with a reason if it is too large or cannot be linear', () => {
     expect(reason('(a)\\1')).toContain('back-references');
     expect(reason('(?=a)')).toContain('look-around');
     expect(reason('(?<!a)b')).toContain('look-around');
@@ -99,7 +99,7 @@ describe('a regular expression', () => {
     expect(matches('^[😀-😂]{2}$', '😁😂')).toBe(true);
   });
 
-  test('is unanchored, and plain text is just looked for', () => {
+  test('is unanchored, and plain text is searched directly', () => {
     expect(matches('lithos', 'system.lithos.web')).toBe(true);
     expect(matches('^lithos\\.', 'system.lithos.web')).toBe(false);
     expect(matches('\\.(web|worker)$', 'lithos.worker')).toBe(true);

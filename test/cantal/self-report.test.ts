@@ -17,7 +17,7 @@ const reading = (own: Partial<SelfReading>): SelfReading => ({
 });
 
 describe('the report of a process', () => {
-  it('has rates over the time between two readings, and levels of the second', () => {
+  it('has rates between two readings, and gauges of the second', () => {
     const report = selfReport(
       reading({}),
       reading({
@@ -55,13 +55,13 @@ describe('the report of a process', () => {
     });
   });
 
-  it('leaves out what may not be read', () => {
+  it('omits unreadable values', () => {
     const report = selfReport(reading({ io: '', stat: '' }), reading({ at: 2000, io: '', stat: '' }), 0);
     expect([report.disk_read, report.io_write_ops, report.global_cpu_usage]).toEqual([null, null, null]);
     expect(report.process_cpu_usage).toBe(0);
   });
 
-  it('is the same for two questions in one moment', () => {
+  it('is the same for two requests at the same moment', () => {
     const readings = [reading({}), reading({ at: 1000, cpuMs: 100 }), reading({ at: 1001, cpuMs: 101 })];
     const report = selfReporter(() => readings.shift() ?? reading({ at: 3001, cpuMs: 301 }));
     expect(report().process_cpu_usage).toBe(10);
@@ -69,7 +69,7 @@ describe('the report of a process', () => {
     expect(report().process_cpu_usage).toBeCloseTo((100 * 201) / 2001);
   });
 
-  it('of this process is made of the kernel’s own files', () => {
+  it('of this process uses the kernel’s own files', () => {
     const report = selfReporter()();
     expect(report.memory_rss).toBeGreaterThan(10_000_000);
     expect(report.memory_rss_peak).toBeGreaterThanOrEqual(report.memory_rss);
@@ -80,7 +80,7 @@ describe('the report of a process', () => {
 });
 
 describe('the report of threads', () => {
-  it('adds threads of one name, and starts those that are new at nothing', () => {
+  it('sums threads with equal names, and counts new ones from zero', () => {
     const before: ThreadReading = {
       at: 0,
       threads: [
@@ -104,7 +104,7 @@ describe('the report of threads', () => {
 });
 
 describe('the scanner’s time for the storage', () => {
-  it('is counted, although threads that come and go do the work', async () => {
+  it('is counted, although short-lived threads do the work', async () => {
     const scanner = createScanner();
     scanner.scanOnce();
     expect(scanner.health().storageUs).toEqual({ user: 0, system: 0 });

@@ -11,8 +11,9 @@ import { startStorage } from '../../src/cantal/storage.ts';
 import { startHttp } from '../../src/http/server.ts';
 import { createScanner } from '../../src/native/scanner.ts';
 import { skipped } from '../skipped.ts';
+import { until } from '../until.ts';
 
-/** What a disk that hangs does to the processes that write to it: fsfreeze(8) on a file system in a file. */
+/** Tests processes that write to a hanging disk: fsfreeze(8) on a file system in a file. */
 const disk = mkdtempSync(join(tmpdir(), 'slow-disk-'));
 const mounted = join(disk, 'mounted');
 const does = (program: string, ...args: readonly string[]): boolean =>
@@ -32,7 +33,7 @@ function mountDisk(): boolean {
 const hasDisk = mountDisk();
 let thaw: ChildProcess | null = null;
 beforeAll(() => {
-  // Whatever happens to this test, the disk must not stay frozen.
+  // Ensures that the disk is unfrozen, whatever happens to this test.
   if (hasDisk) thaw = spawn('sh', ['-c', `sleep 50; fsfreeze -u ${mounted}`], { stdio: 'ignore', detached: true });
 });
 afterAll(() => {
@@ -40,18 +41,13 @@ afterAll(() => {
   try {
     if (thaw?.pid !== undefined) process.kill(-thaw.pid, 'SIGKILL');
   } catch {
-    // It has done its work.
+    // Nothing more to do.
   }
   spawnSync('umount', [mounted], { stdio: 'ignore' });
   rmSync(disk, { recursive: true, force: true });
 });
 
-async function until(what: () => boolean): Promise<void> {
-  for (let attempt = 0; attempt < 1500 && !what(); attempt++) await sleep(20);
-  expect(what()).toBe(true);
-}
-
-it.skipIf(skipped(hasDisk, 'a disk that hangs', 'needs root, a loop device and mkfs.ext4'))(
+it.skipIf(skipped(hasDisk, 'a disk that hangs', 'needs root, a loop device and mkfs.ext4 (apt-get install e2fsprogs)'))(
   'a disk that hangs delays neither scans nor answers, leaves the old snapshot, and no snapshots queue',
   async () => {
     const scanner = createScanner({ intervalMs: 50 });
@@ -59,6 +55,8 @@ it.skipIf(skipped(hasDisk, 'a disk that hangs', 'needs root, a loop device and m
     const counted = {
       snapshot: () => scanner.snapshot(),
       restoreHistory: () => scanner.restoreHistory(Buffer.alloc(0), 0),
+      takeJournal: () => scanner.takeJournal(),
+      restoreJournal: () => scanner.restoreJournal(Buffer.alloc(0), 0),
       saveHistory: () => {
         saves += 1;
         return scanner.saveHistory();
@@ -82,8 +80,8 @@ it.skipIf(skipped(hasDisk, 'a disk that hangs', 'needs root, a loop device and m
       expect(freeze).toBe(0);
       const frozen = { status: storage.status(), saves, scans: scans() };
       const old = readFileSync(join(folder, 'current.history'));
-      // Were anything held up by the disk, none of this would come to an end before it thaws.
-      // One snapshot may have been under way; by now another was due many times.
+      // If anything waited for the disk, these conditions would not become true before it is unfrozen. One snapshot may
+      // have been in progress, and others have been due many times since.
       await until(() => scans() > frozen.scans + 40);
       const stuck = saves;
       expect(stuck).toBeLessThanOrEqual(frozen.saves + 1);

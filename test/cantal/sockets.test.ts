@@ -18,7 +18,7 @@ const socket = (local: string, remote: string, state: number, more: Partial<Sock
   ...more,
 });
 
-it('tells those who serve from those who ask', () => {
+it('distinguishes servers from clients', () => {
   const table = socketTable([
     socket('0.0.0.0:80', '0.0.0.0:0', 10),
     socket('10.0.0.1:80', '10.0.0.2:5000', 1, { receiveQueue: 12 }),
@@ -35,13 +35,13 @@ it('tells those who serve from those who ask', () => {
   expect(table.passive['7']?.['80']?.listeners).toHaveLength(1);
   expect(table.passive['7']?.['80']?.clients).toMatchObject([{ remote_address: '10.0.0.2:5000', rx_queue: 12 }]);
   expect(table.passive['7']?.['53']?.listeners).toMatchObject([{ protocol: 'udp', state: 'LISTEN' }]);
-  // Listened at 127.0.0.1 only: a connection from 10.0.0.1 has nothing to do with it.
+  // The listener accepts only 127.0.0.1, so a connection from 10.0.0.1 does not belong to it.
   expect(table.passive['7']?.['8379']?.clients).toEqual([]);
   expect(table.active['7']?.['1234']?.connections).toHaveLength(1);
   expect(table.active['9']?.['5432']?.connections).toMatchObject([{ tx_queue: 3 }]);
 });
 
-it('of more than a thousand sockets in one place only the statistics stay', () => {
+it('keeps only statistics for more than a thousand sockets in one place', () => {
   const many = Array.from({ length: 1001 }, (_, index) => socket('10.0.0.1:80', `10.0.0.2:${index + 1000}`, 1));
   const table = socketTable([socket('0.0.0.0:80', '0.0.0.0:0', 10), ...many]);
   expect(table.passive['7']?.['80']?.clients).toBeNull();

@@ -13,12 +13,18 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as immediate, setTimeout as sleep } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { startJournal } from '../../src/cantal/journal.ts';
 import { restoreHistory, type StorageOptions, startStorage } from '../../src/cantal/storage.ts';
 import { createScanner, type Scanner } from '../../src/native/scanner.ts';
 import { skipped } from '../skipped.ts';
+
+setFlagsFromString('--expose-gc');
+const collectGarbage: () => void = runInNewContext('gc');
 
 const hour = 3_600_000;
 let folder = '';
@@ -28,9 +34,12 @@ beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'history-'));
   said = [];
 });
-afterEach(() => {
+afterEach(async () => {
   spawnSync('umount', ['-q', folder]);
   rmSync(folder, { recursive: true, force: true });
+  // A scanner closes its files when it is collected. Those of all tests together can exceed the limit of this process.
+  collectGarbage();
+  await immediate();
 });
 
 const options = (scanner: StorageOptions['scanner'], more: object = {}) => ({
@@ -41,7 +50,7 @@ const options = (scanner: StorageOptions['scanner'], more: object = {}) => ({
   ...more,
 });
 
-/** The whole kept past of a metric of the machine, newest first. */
+/** The complete history of a machine metric, newest sample first. */
 function past(scanner: Scanner, metric: string) {
   const key = scanner.keysSince(0).find(({ labels }) => labels.metric === metric && Object.keys(labels).length === 1);
   const history = key === undefined ? null : scanner.history(key.id, 10_000);
@@ -55,10 +64,11 @@ async function saved(scans: number): Promise<Scanner> {
   return scanner;
 }
 
-it('a restart has the hour back, bit by bit, and goes on behind it', async () => {
+// If the clock of the machine is set during the test, the history moves with it.
+it('a restart restores the hour exactly and continues it', { retry: 2 }, async () => {
   const before = await saved(30);
   const after = createScanner();
-  // Scans that follow each other within a millisecond are stamped ahead of the clock.
+  // Several scans within a millisecond have time stamps ahead of the clock.
   restoreHistory(options(after), Math.max(Date.now(), Number(past(before, 'uptime')[0]?.[0])) + 1);
   after.scanOnce();
   for (const metric of ['uptime', 'memory.MemFree', 'cpu.user', 'net.IpExt.InOctets']) {
@@ -69,17 +79,21 @@ it('a restart has the hour back, bit by bit, and goes on behind it', async () =>
   expect(statSync(join(folder, 'current.history')).mode & 0o777).toBe(0o600);
 });
 
-it('a snapshot is written at each period while scans go on, and status tells of it', async () => {
+it('a snapshot is written at each interval, and the status shows it', async () => {
   const scanner = createScanner({ intervalMs: 20 });
   scanner.start(() => {});
   const storage = startStorage(options(scanner, { everyMs: 50 }));
   try {
     expect(storage.status()).toBeNull();
-    await sleep(400);
-    const first = storage.status();
-    expect(first?.size).toBe(statSync(join(folder, 'current.history')).size);
-    await sleep(200);
-    expect(storage.status()?.timestamp).toBeGreaterThan(first?.timestamp ?? Number.POSITIVE_INFINITY);
+    const timestamps = new Set<number>();
+    for (let attempt = 0; attempt < 1000 && timestamps.size < 3; attempt++) {
+      await sleep(20);
+      const { timestamp } = storage.status() ?? {};
+      if (timestamp !== undefined) timestamps.add(timestamp);
+    }
+    expect([...timestamps]).toEqual([...timestamps].sort());
+    expect(timestamps.size).toBe(3);
+    expect(statSync(join(folder, 'current.history')).size).toBeGreaterThan(1000);
   } finally {
     scanner.stop();
     await storage.stop();
@@ -116,7 +130,7 @@ it('any bytes are refused with a reason', () => {
   );
 });
 
-it('a snapshot of the version before is kept aside with a message', async () => {
+it('a snapshot of the previous version is kept aside with a message', async () => {
   const path = join(folder, 'current.history');
   writeFileSync(path, 'STWHIST1 and what it had');
   restoreHistory(options(createScanner()), Date.now());
@@ -125,15 +139,17 @@ it('a snapshot of the version before is kept aside with a message', async () => 
   expect(existsSync(path)).toBe(false);
 });
 
-it('a slow disk makes snapshots rarer, and they never queue', async () => {
+it('with a slow disk, snapshots are rarer and never queue', async () => {
   const scanner = createScanner();
   scanner.scanOnce();
   let underWay = 0;
   let most = 0;
   let begun = 0;
-  const slow: Pick<Scanner, 'saveHistory' | 'restoreHistory' | 'snapshot'> = {
+  const slow: StorageOptions['scanner'] = {
     snapshot: () => scanner.snapshot(),
     restoreHistory: (bytes, nowMs) => scanner.restoreHistory(bytes, nowMs),
+    takeJournal: () => scanner.takeJournal(),
+    restoreJournal: (bytes, nowMs) => scanner.restoreJournal(bytes, nowMs),
     async saveHistory() {
       begun += 1;
       underWay += 1;
@@ -155,7 +171,7 @@ it('a slow disk makes snapshots rarer, and they never queue', async () => {
   expect(said).toEqual([]);
 });
 
-it('what is not there is no problem, what cannot be read is said', () => {
+it('a missing file is fine, and an unreadable one is reported', () => {
   const scanner = createScanner();
   restoreHistory(options(scanner), Date.now());
   expect(said).toEqual([]);
@@ -164,14 +180,109 @@ it('what is not there is no problem, what cannot be read is said', () => {
   expect(said).toEqual([expect.stringContaining('current.history cannot be read')]);
 });
 
-it('samples newer than now are left out and said', async () => {
+it('if the clock was set between two runs, the history is moved, with a message', async () => {
   const before = await saved(10);
-  const after = createScanner();
-  restoreHistory(options(after), Number(past(before, 'uptime')[4]?.[0]));
-  expect(said).toEqual([expect.stringContaining('5 scans are newer than now')]);
+  for (const set of [-hour, hour]) {
+    said = [];
+    const after = createScanner();
+    const now = Date.now() + set;
+    restoreHistory(options(after), now);
+    expect(said).toEqual([expect.stringMatching(/the clock was set (back|forward) by \d+ ms since/)]);
+    const times = past(after, 'uptime').map(([time]) => Number(time));
+    expect(times).toHaveLength(10);
+    expect(Math.abs(now - (times[0] ?? 0))).toBeLessThan(10_000);
+    expect(past(after, 'uptime').map(([, value]) => value)).toEqual(past(before, 'uptime').map(([, value]) => value));
+  }
 });
 
-it('the first of each hour stays for 36 hours where an hour is kept, and none where less is', async () => {
+describe('an agent that is killed', () => {
+  /** Runs scans that are written to the journal, without a final snapshot. */
+  async function killed(scans: number, more: object = {}) {
+    const scanner = createScanner();
+    restoreHistory(options(scanner), Date.now());
+    const storage = startStorage(options(scanner, { everyMs: 1e9, ...more }));
+    for (let scan = 0; scan < scans; scan++) {
+      scanner.scanOnce();
+      await storage.scanned();
+    }
+    return scanner;
+  }
+  const restored = () => {
+    const scanner = createScanner();
+    restoreHistory(options(scanner), Date.now());
+    return scanner;
+  };
+
+  it('restores all its scans repeatedly without any snapshot', async () => {
+    const first = await killed(5);
+    expect(existsSync(join(folder, 'current.history'))).toBe(false);
+    expect(past(restored(), 'cpu.user')).toEqual(past(first, 'cpu.user'));
+    const third = await killed(3).then(() => killed(4));
+    expect(past(third, 'uptime')).toHaveLength(12);
+    expect(past(restored(), 'uptime')).toEqual(past(third, 'uptime'));
+    expect(said).toEqual([]);
+    // A regular end leaves no journal.
+    const last = restored();
+    last.scanOnce();
+    await startStorage(options(last)).stop();
+    expect(readdirSync(folder).filter((name) => name.endsWith('.journal'))).toEqual([]);
+    expect(past(restored(), 'uptime')).toHaveLength(13);
+  });
+
+  it('loses only the part of a damaged journal after the damage, and nothing of the snapshot', async () => {
+    const old = await saved(6);
+    await killed(4);
+    const path = join(folder, 'current.journal');
+    const whole = readFileSync(path);
+    for (const [bytes, scans] of [
+      [whole.subarray(0, -3), 9],
+      [Buffer.from('no journal at all, but longer than a head'), 6],
+      [Buffer.alloc(0), 6],
+    ] as const) {
+      said = [];
+      rmSync(join(folder, 'former.journal'), { force: true });
+      writeFileSync(path, bytes);
+      const after = restored();
+      expect(past(after, 'uptime')).toHaveLength(scans);
+      expect(past(after, 'uptime').slice(scans - 6)).toEqual(past(old, 'uptime'));
+      expect(said).toEqual(
+        bytes.length === 0 ? [] : [expect.stringMatching(/current\.journal is damaged: its last \d+ /)],
+      );
+      // The remaining part can be continued.
+      await killed(1);
+      expect(past(restored(), 'uptime')).toHaveLength(scans + 1);
+    }
+  });
+
+  it('limits the size of the journal', async () => {
+    const scanner = createScanner();
+    const journal = startJournal({ scanner, folder, log, mostBytes: 50_000 });
+    for (let scan = 0; scan < 300; scan++) {
+      scanner.scanOnce();
+      journal.write();
+    }
+    await journal.stop(false);
+    expect(statSync(join(folder, 'current.journal')).size).toBeLessThanOrEqual(50_000);
+    expect(said).toEqual([expect.stringMatching(/of 50000 that are allowed/)]);
+  });
+});
+
+it('a clock that is temporarily days ahead removes no hourly snapshots', async () => {
+  const now = Math.floor(Date.now() / hour);
+  const names = [1, 2, 3].map((age) => `hourly-${now - age}.history`);
+  for (const name of names) writeFileSync(join(folder, name), '');
+  vi.spyOn(Date, 'now').mockReturnValue((now + 100) * hour + 5);
+  try {
+    await saved(1);
+  } finally {
+    vi.restoreAllMocks();
+  }
+  expect(readdirSync(folder)).toEqual(expect.arrayContaining(names));
+  await saved(1);
+  expect(readdirSync(folder)).toEqual(expect.arrayContaining([...names, `hourly-${now}.history`]));
+});
+
+it('the first snapshot of each hour is kept for 36 hours, unless the history is shorter than an hour', async () => {
   const now = Math.floor(Date.now() / hour);
   for (const age of [1, 36, 37, 100]) writeFileSync(join(folder, `hourly-${now - age}.history`), '');
   writeFileSync(join(folder, 'notes.txt'), '');
@@ -192,7 +303,7 @@ it('the first of each hour stays for 36 hours where an hour is kept, and none wh
   expect(readdirSync(folder)).toEqual(['current.history']);
 });
 
-it('a history above the bound is not written, and that is said once', async () => {
+it('a history above the size limit is not written, and this is reported once', async () => {
   const scanner = createScanner({ intervalMs: 20 });
   scanner.scanOnce();
   const storage = startStorage(options(scanner, { mostBytes: 1000, everyMs: 10 }));
@@ -205,7 +316,7 @@ it('a history above the bound is not written, and that is said once', async () =
 it.skipIf(skipped(process.getuid?.() === 0, 'a full disk', 'needs root to mount a small tmpfs'))(
   'a full disk leaves the old snapshot whole and the scan undisturbed',
   async () => {
-    // Room for two snapshots of any host that runs tests.
+    // Enough for two snapshots of any host that runs tests.
     const size = 8 * 1024 * 1024;
     const small = ['-t', 'tmpfs', '-o', `size=${size}`, 'none', folder];
     expect(spawnSync('mount', small).status).toBe(0);

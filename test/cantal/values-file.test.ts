@@ -68,8 +68,8 @@ describe('a meta file', () => {
       return result.kind === 'bad' ? `${result.line}: ${result.reason}` : 'fine';
     };
     expect(bad('')).toBe('2: an empty line');
-    expect(bad('counter x: {}')).toBe('2: "x" is no size in bytes');
-    expect(bad('counter -8: {}')).toContain('no size');
+    expect(bad('counter x: {}')).toBe('2: "x" is not a size in bytes');
+    expect(bad('counter -8: {}')).toContain('not a size');
     expect(bad('counter 256: {}')).toBe('2: size 256 is above 255');
     expect(bad('pad 65536')).toContain('above 65535');
     expect(bad('level 8: {}')).toBe('2: a level is signed, unsigned or float');
@@ -82,13 +82,13 @@ describe('a meta file', () => {
     });
   });
 
-  test('may hold types of tomorrow, and odd sizes: skipped, with the bytes after them in place', () => {
+  test('may contain unknown types and sizes, which are skipped without moving the following values', () => {
     const meta = metaOf('histogram 64: {"m":"h"}\ncounter 4: {"m":"small"}\nstate 8: {"m":"s"}\ncounter 8: {"m":"c"}');
     expect(meta.entries).toEqual([{ type: 'counter', labels: { m: 'c' }, offset: 76, size: 8 }]);
     expect(meta.skipped.map(({ line }) => line)).toEqual([1, 2, 3]);
   });
 
-  test('loses only the metric whose labels are nested', () => {
+  test('loses only metrics with nested labels', () => {
     const meta = metaOf('counter 8: {"a":{"b":"c"}}\ncounter 8: [1]\ncounter 8: {"n":7,"t":true}');
     expect(meta.entries.map(({ labels, offset }) => [labels, offset])).toEqual([[{ n: '7', t: 'true' }, 16]]);
     expect(meta.skipped).toHaveLength(2);
@@ -133,7 +133,7 @@ describe('a meta file', () => {
     );
   });
 
-  test('written by anyone according to the grammar, gives back what was written', () => {
+  test('written according to the grammar gives the same metrics', () => {
     const entry = fc.oneof(
       fc.record({ head: fc.constant('counter 8'), bits: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }) }),
       fc.record({ head: fc.constant('level 8 signed'), bits: fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }) }),
@@ -173,14 +173,14 @@ describe('reading by path or process', () => {
     }
   });
 
-  test('skipped and refused lines are told with file and line', () => {
+  test('skipped and refused lines are reported with file and line', () => {
     const [skipping] = readFileOrPid(join(folder, 'app.1'), '/proc');
     expect(skipping).toMatchObject({ warnings: [`${folder}/app.1.meta:2: skipped: the type "next" is not known`] });
     const [bad] = readFileOrPid(join(folder, 'bad'), '/proc');
-    expect(bad).toMatchObject({ kind: 'failed', reason: `${folder}/bad.meta:2: "" is no size in bytes` });
+    expect(bad).toMatchObject({ kind: 'failed', reason: `${folder}/bad.meta:2: "" is not a size in bytes` });
   });
 
-  test('what is missing or no file fails in words', () => {
+  test('missing or invalid files give an error message', () => {
     expect(readFileOrPid(join(folder, 'none'), '/proc')).toMatchObject([
       { reason: `${folder}/none.meta does not exist` },
     ]);
@@ -198,7 +198,7 @@ describe('reading by path or process', () => {
     const child = spawn('sleep', ['60'], { env: { CANTAL_PATH: join(folder, 'app.1/') }, stdio: 'ignore' });
     await once(child, 'spawn');
     try {
-      // The environment is that of sleep only after the exec.
+      // The environment belongs to `sleep` only after its exec.
       await expect
         .poll(() => readFileOrPid(String(child.pid), '/proc'))
         .toMatchObject([{ kind: 'values', values: expected }]);

@@ -37,7 +37,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Runs a program until it says that it exports. */
+/** Starts a program and waits until it reports that it exports metrics. */
 async function launch(words: readonly string[], ...more: readonly string[]) {
   const [program = '', ...rest] = words;
   const env = { PATH: process.env.PATH, CANTAL_PATH: join(folder, 'app') };
@@ -108,7 +108,7 @@ describe.each(programs)('the $language client', ({ words }) => {
     expect(result?.kind === 'values' && result.values).toHaveLength(6);
   });
 
-  it('takes its files along when it ends, and a new start replaces those of one that was killed', async () => {
+  it('removes its files when it ends, and replaces those of a killed process at the next start', async () => {
     const first = await launch(words, join(vectors, 'kinds.json'));
     await first.end('SIGKILL');
     expect(readdirSync(folder).sort()).toEqual(['app.meta', 'app.values']);
@@ -156,8 +156,8 @@ describe.skipIf(!hasPython)('the Python client', () => {
     expect(readdirSync(folder).sort()).toEqual(['app.meta', 'app.values']);
   });
 
-  it('lays any metrics out as the one for Node.js does, and refuses what that refuses', async () => {
-    // The package is plain JavaScript with types of its own for the public part only.
+  it('writes all metrics like the Node.js client, and refuses the same ones', async () => {
+    // The package is plain JavaScript and has types only for its public part.
     const node = (await import('../../clients/node/layout.js' as string)) as {
       layout(metrics: readonly object[]): { readonly meta: string; readonly offsets: number[]; readonly size: number };
     };

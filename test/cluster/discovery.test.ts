@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { splitAddr } from '../../src/cluster/addr.ts';
+import { splitAddr } from '../../src/base/address.ts';
 import { parseJoin, parseJoinFile, startDiscovery } from '../../src/cluster/discovery.ts';
+import { until } from '../until.ts';
 
 let folder = '';
 const stops: (() => void)[] = [];
@@ -18,11 +19,6 @@ afterEach(() => {
 });
 
 const timing = { everyMs: 20, aloneEveryMs: 20 };
-
-async function until(what: () => boolean): Promise<void> {
-  for (let attempt = 0; attempt < 200 && !what(); attempt++) await sleep(10);
-  expect(what()).toBe(true);
-}
 
 test('a target is an address, a name or a file', () => {
   expect(parseJoin('10.0.0.1:8379')).toEqual({ kind: 'address', addr: '10.0.0.1:8379' });
@@ -63,7 +59,7 @@ test('any file gives addresses that can be used, names, and the line of each mis
   );
 });
 
-test('a name is all its addresses, each introduced once while others are alive, and new ones as they come', async () => {
+test('a name stands for all its addresses, which are introduced once, and again when they change', async () => {
   const told: string[] = [];
   const addresses = ['10.0.0.1', 'fd00::2'];
   const { stop } = startDiscovery({
@@ -83,7 +79,7 @@ test('a name is all its addresses, each introduced once while others are alive, 
   expect(told[2]).toBe('10.0.0.3:80');
 });
 
-test('whoever is alone goes on knocking', async () => {
+test('a node without peers keeps trying', async () => {
   const told: string[] = [];
   const { stop } = startDiscovery({
     ...timing,
@@ -96,7 +92,7 @@ test('whoever is alone goes on knocking', async () => {
   await until(() => told.length > 3);
 });
 
-test('a file is read again as it changes; what is wrong with it is said once, and again when it is something else', async () => {
+test('a file is read again after changes, and each error is reported once', async () => {
   const told = new Set<string>();
   const said: string[] = [];
   const path = join(folder, 'nodes');
@@ -123,7 +119,7 @@ test('a file is read again as it changes; what is wrong with it is said once, an
   expect(said).toHaveLength(3);
 });
 
-test('a name of the system is found through the system', async () => {
+test('names are resolved by the system', async () => {
   const told: string[] = [];
   const { stop } = startDiscovery({
     ...timing,

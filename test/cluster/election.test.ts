@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
 import { election } from '../../src/cluster/election/config.ts';
 import type { ElectionMessage } from '../../src/cluster/election/message.ts';
+import { knownSize, neededVotes } from '../../src/cluster/election/quorum.ts';
 import { type ElectionState, startElection } from '../../src/cluster/election/state.ts';
-import { stepElection } from '../../src/cluster/election/step.ts';
+import { type ElectionEvent, stepElection } from '../../src/cluster/election/step.ts';
 
 const env = { nowMs: 1_000, wallMs: 1_800_000_000_000, random: () => 0.5 };
 const peers = new Map(['b', 'c'].map((id) => [id, { id, lastReportDirectMs: 900, visible: true }]));
@@ -11,7 +12,7 @@ function told(state: ElectionState, from: string, message: ElectionMessage) {
   return stepElection(state, { kind: 'packet', from, message }, env);
 }
 
-it('a leader that is told that it would not know what to do steps down at once, and asks nobody until it would', () => {
+it('a leader without a working scheduler steps down at once, and stands again only when it has one', () => {
   const at = (nowMs: number) => ({ ...env, nowMs });
   let { state } = stepElection(
     startElection({ ...election, peersFreshMs: 1e9 }, 'a', 1, env),
@@ -21,7 +22,7 @@ it('a leader that is told that it would not know what to do steps down at once, 
   const tick = (nowMs: number) => {
     const result = stepElection(state, { kind: 'tick' }, at(nowMs));
     state = result.state;
-    return result.effects.map(({ message }) => message.kind);
+    return result.effects.map((effect) => (effect.kind === 'send' ? effect.message.kind : effect.kind));
   };
   expect(tick(10_000)).toEqual(['ask', 'ask']);
   for (const kind of ['grant', 'vote'] as const) {
@@ -39,7 +40,7 @@ it('a leader that is told that it would not know what to do steps down at once, 
   expect(tick(30_000)).toEqual(['ask', 'ask']);
 });
 
-it('a forced leader leads on whatever it is told', () => {
+it('a forced leader keeps leading in any case', () => {
   const forced = startElection({ ...election, forceLeader: true }, 'a', 1, env);
   const known = stepElection(forced, { kind: 'peers', peers }, env).state;
   const leading = stepElection(known, { kind: 'tick' }, env).state;
@@ -47,7 +48,7 @@ it('a forced leader leads on whatever it is told', () => {
   expect(stepElection(leading, { kind: 'willing', willing: false }, env).state.role.kind).toBe('leader');
 });
 
-it('a node that knows of its leader by hearsay only does not pass it on', () => {
+it('a node does not report a leader that it knows only from others', () => {
   const started = stepElection(startElection(election, 'a', 1, env), { kind: 'peers', peers }, env).state;
   const { state } = told(started, 'b', { kind: 'current', epoch: 3, leader: 'c' });
   expect(state.role).toMatchObject({ kind: 'follower', leader: 'c' });
@@ -57,4 +58,54 @@ it('a node that knows of its leader by hearsay only does not pass it on', () => 
   const heard = told(state, 'c', { kind: 'ping', epoch: 3, schedule: null }).state;
   const again = told(heard, 'b', { kind: 'ask', epoch: 2, life: 7 });
   expect(again.effects).toEqual([{ kind: 'send', to: 'b', message: { kind: 'current', epoch: 3, leader: 'c' } }]);
+});
+
+it('a removed leader steps down at once and neither votes nor stands again until it is taken back', () => {
+  const quick = { ...election, peersFreshMs: 1e9 };
+  let { state } = stepElection(startElection(quick, 'a', 1, env), { kind: 'peers', peers }, env);
+  const step = (event: ElectionEvent, nowMs: number) => {
+    const result = stepElection(state, event, { ...env, nowMs });
+    state = result.state;
+    return result.effects;
+  };
+  step({ kind: 'tick' }, 10_000);
+  step({ kind: 'packet', from: 'b', message: { kind: 'grant', epoch: 1, life: 1 } }, 10_010);
+  step(
+    { kind: 'packet', from: 'b', message: { kind: 'vote', epoch: 1, target: 'a', life: 1, schedule: null } },
+    10_020,
+  );
+  expect(state.role.kind).toBe('leader');
+  step({ kind: 'forgotten', forgotten: { ids: new Set(['a']), version: 2 } }, 10_030);
+  expect(state).toMatchObject({ role: { kind: 'starting' }, counts: { steppedDown: 1 } });
+  expect(step({ kind: 'tick' }, 30_000)).toEqual([]);
+  const candidacy = { kind: 'vote', epoch: 9, target: 'b', life: 1, schedule: null, forgotten: 2 } as const;
+  expect(step({ kind: 'packet', from: 'b', message: candidacy }, 30_010)).toEqual([]);
+  step({ kind: 'forgotten', forgotten: { ids: new Set(), version: 3 } }, 30_020);
+  expect(step({ kind: 'packet', from: 'b', message: { ...candidacy, forgotten: 3 } }, 30_030)).toHaveLength(1);
+});
+
+it('a node does not vote for a candidate with an older list of removed nodes, but for one of 0.1.0', () => {
+  const started = stepElection(startElection(election, 'a', 1, env), { kind: 'peers', peers }, env).state;
+  const forgotten = { ids: new Set(['d']), version: 5 };
+  const { state } = stepElection(started, { kind: 'forgotten', forgotten }, env);
+  const later = { ...env, nowMs: 9_000 };
+  const asked = (message: ElectionMessage) =>
+    stepElection(state, { kind: 'packet', from: 'b', message }, later).effects.map((effect) =>
+      effect.kind === 'send' ? effect.message.kind : effect.kind,
+    );
+  expect(asked({ kind: 'ask', epoch: 2, life: 7, forgotten: 4 })).toEqual(['outdated']);
+  expect(asked({ kind: 'vote', epoch: 2, target: 'b', life: 7, schedule: null, forgotten: 4 })).toEqual(['outdated']);
+  expect(asked({ kind: 'ask', epoch: 2, life: 7, forgotten: 5 })).toEqual(['grant']);
+  expect(asked({ kind: 'ask', epoch: 2, life: 7 })).toEqual(['grant']);
+});
+
+it('removed nodes do not count among those known before a restart', () => {
+  const remembers = { ...election, remembered: 4, rememberedIds: ['b', 'c', 'd', 'e'] };
+  const { state } = stepElection(
+    startElection(remembers, 'a', 1, env),
+    { kind: 'forgotten', forgotten: { ids: new Set(['d', 'x']), version: 2 } },
+    env,
+  );
+  expect(knownSize(state, 2_000)).toBe(4);
+  expect(neededVotes(state, 2_000)).toBe(3);
 });

@@ -16,7 +16,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-test('a life is later than every one before, also when the clock went back', async () => {
+test('the number of a start always increases, even if the clock was set back', async () => {
   expect((await open(5_000)).life).toBe(5_000);
   expect((await open(9_000)).life).toBe(9_000);
   expect((await open(1_000)).life).toBe(9_001);
@@ -24,7 +24,7 @@ test('a life is later than every one before, also when the clock went back', asy
   expect(lines).toEqual([]);
 });
 
-test('the peers are there after a restart; of many writes the newest stays', async () => {
+test('the peers are restored after a restart, and of several writes the newest one remains', async () => {
   const memory = await open(1);
   expect(memory.peers).toEqual([]);
   const writes = [1, 2, 3, 4].map((port) => memory.remember([`127.0.0.1:${port}`, '[::1]:9'], 2));
@@ -36,13 +36,23 @@ test('the peers are there after a restart; of many writes the newest stays', asy
   expect(readdirSync(folder).sort()).toEqual(['life', 'peers.json']);
 });
 
+test('the ids of the peers are restored, and a list that is none does not count', async () => {
+  const ids = ['1'.repeat(32), '2'.repeat(32)];
+  const memory = await open(1);
+  expect(memory.ids).toBeNull();
+  await memory.remember(['127.0.0.1:1', '127.0.0.1:2'], 2, ids);
+  expect(await open(2)).toMatchObject({ others: 2, ids });
+  writeFileSync(join(folder, 'peers.json'), '{"ip_addresses":["127.0.0.1:1"],"nodes":1,"ids":["node1"]}');
+  expect(await open(3)).toMatchObject({ others: 1, ids: null });
+});
+
 test.each([
   ['life', '', 'not the number of a start'],
   ['life', '12', 'not the number of a start'],
   ['life', '999999999999999\n', 'not the number of a start'],
   ['peers.json', '{"ip_addresses":["127.0.0.1', /JSON/],
   ['peers.json', '[]', 'no list "ip_addresses"'],
-  ['peers.json', '{"ip_addresses":["127.0.0.1:1","node2:1"]}', 'ip_addresses[1] is no IP:PORT'],
+  ['peers.json', '{"ip_addresses":["127.0.0.1:1","node2:1"]}', 'ip_addresses[1] is not IP:PORT'],
 ])('a damaged %s %j is said, and the start goes on without it', async (name, text, reason) => {
   writeFileSync(join(folder, name), text);
   const memory = await open(7_000);
@@ -64,7 +74,7 @@ test.each([
   expect(await open(1)).toMatchObject({ peers: ['127.0.0.1:1'], others });
 });
 
-test('arbitrary bytes in both files never keep a node from its start', async () => {
+test('arbitrary bytes in both files never prevent a start', async () => {
   await fc.assert(
     fc.asyncProperty(fc.uint8Array(), fc.uint8Array(), async (life, peers) => {
       writeFileSync(join(folder, 'life'), life);
@@ -76,7 +86,7 @@ test('arbitrary bytes in both files never keep a node from its start', async () 
   );
 });
 
-test('a folder that cannot be written is said, and the start goes on', async () => {
+test('a folder that is not writable is reported, and the start continues', async () => {
   const file = join(folder, 'file');
   writeFileSync(file, '');
   folder = join(file, 'below');

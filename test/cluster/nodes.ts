@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Cluster, type ClusterOptions, startCluster } from '../../src/cluster/shell.ts';
 
-/** Real nodes on loopback addresses, each with a folder of its own. */
+/** Real nodes on loopback addresses, each with its own folder. */
 export const clusterKey = randomBytes(32);
 export const idOf = (number: number): string => String(number).repeat(32);
 
 export interface Nodes {
   start(number: number, options?: Partial<ClusterOptions>): Promise<Cluster>;
-  /** What node `number` logged. */
+  /** The log lines of node `number`. */
   lines(number: number): readonly string[];
   folder(number: number): string;
   stop(): Promise<void>;
@@ -51,10 +51,10 @@ export function testNodes(): Nodes {
   };
 }
 
-/** A limit is that of an idle machine; what must hold in time is shown in virtual time, by test/sim. */
+/** Limits are for an idle machine, so they are multiplied by this. test/sim checks the exact times in virtual time. */
 const busyMachine = 6;
 
-/** How long it took, in milliseconds; rejects with what was asked for when it does not become true in time. */
+/** Returns how long it took, in milliseconds. Rejects with `what` if the condition does not become true in time. */
 export async function until(what: string, limitMs: number, isTrue: () => boolean): Promise<number> {
   const startedMs = performance.now();
   while (!isTrue()) {
@@ -64,7 +64,7 @@ export async function until(what: string, limitMs: number, isTrue: () => boolean
   return performance.now() - startedMs;
 }
 
-/** All agree on one leader among them, in one epoch; the leader agrees too. */
+/** The leader if all nodes, including the leader, agree on it and on the epoch. */
 export function leaderOf(nodes: readonly Cluster[]): Cluster | null {
   const leaders = nodes.filter((node) => node.leadership().role === 'leader');
   const [leader] = leaders;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { joinAddr } from '../../src/cluster/addr.ts';
+import { joinAddr } from '../../src/base/address.ts';
 import { type InterfaceAddress, ownAddresses } from '../../src/cluster/own-addresses.ts';
 import { ip4Text, ip6Text, packIps, plainIp } from '../../src/cluster/wire/ips.ts';
 
@@ -12,20 +12,20 @@ const host = [
   ...on('eth1', '169.254.3.4', '198.51.100.7'),
 ];
 
-describe('a node tells that it is', () => {
-  test('where it is bound to, and nowhere else', () => {
+describe('a node reports its addresses', () => {
+  test('only the one to which it is bound', () => {
     expect(ownAddresses('192.0.2.7:1', host, 7)).toEqual({ addr: '192.0.2.7:1', otherAddrs: [] });
     expect(ownAddresses('127.0.0.1:1', host, 7)).toEqual({ addr: '127.0.0.1:1', otherAddrs: [] });
   });
 
-  test('at all IPv4 addresses of the host but loopback and link-local ones, containers’ bridges last', () => {
+  test('all IPv4 addresses of the host except loopback and link-local ones, bridges of containers last', () => {
     expect(ownAddresses('0.0.0.0:1', host, 7)).toEqual({
       addr: '192.0.2.7:1',
       otherAddrs: ['198.51.100.7:1', '172.17.0.1:1'],
     });
   });
 
-  test('at those of IPv6 too, behind the others', () => {
+  test('IPv6 addresses too, after the others', () => {
     expect(ownAddresses('[::]:1', host, 7)).toEqual({
       addr: '192.0.2.7:1',
       otherAddrs: ['198.51.100.7:1', '172.17.0.1:1', '[2001:db8::7]:1'],
@@ -33,18 +33,18 @@ describe('a node tells that it is', () => {
     expect(ownAddresses('[::]:1', on('eth0', 'fe80::1', '2001:db8::7'), 7).addr).toBe('[2001:db8::7]:1');
   });
 
-  test('at no more than fit', () => {
+  test('no more than fit into a packet', () => {
     const many = on('eth0', ...Array.from({ length: 20 }, (_, index) => `192.0.2.${index + 1}`));
     expect(ownAddresses('0.0.0.0:1', many, 7).otherAddrs).toHaveLength(7);
     expect(ownAddresses('0.0.0.0:1', many, 0).otherAddrs).toEqual([]);
   });
 
-  test('on loopback while the host has no network', () => {
+  test('loopback while the host has no network', () => {
     expect(ownAddresses('[::]:1', on('lo', '127.0.0.1'), 7)).toEqual({ addr: '127.0.0.1:1', otherAddrs: [] });
   });
 });
 
-test('any IP address goes into a packet and comes out in its one spelling', () => {
+test('any IP address is decoded in its canonical form', () => {
   const unpacked = (ip: string): string => {
     const { ip4, ip6 } = packIps([ip]);
     const [four] = ip4;

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { joinAddr, splitAddr } from '../../src/cluster/addr.ts';
+import { joinAddr, splitAddr } from '../../src/base/address.ts';
 import type { ElectionMessage } from '../../src/cluster/election/message.ts';
 import type { DigestEntry, GossipMessage, Report, Sighting } from '../../src/cluster/gossip/message.ts';
 import type { Liveness, NodeRecord, Rumour, ScheduleStamp } from '../../src/cluster/member.ts';
@@ -7,12 +7,12 @@ import { mostOtherAddrs, mostTextBytes, roomForAddrs } from '../../src/cluster/w
 import type { Envelope } from '../../src/cluster/wire/envelope.ts';
 import { plainIp } from '../../src/cluster/wire/ips.ts';
 
-/** Everything that a node may say, at its longest too. */
+/** Generates all packets that a node may send, including the longest ones. */
 const digits = (count: number) => fc.stringMatching(new RegExp(`^[0-9a-f]{${count}}$`));
 export const anyId = fc.oneof(digits(32), fc.constantFrom('0'.repeat(32), 'f'.repeat(32)));
 const count = fc.oneof(fc.nat(), fc.maxSafeNat());
 const small = fc.nat({ max: 0xffff_ffff });
-// No clock says −0, which FlatBuffers leaves out as it does 0: adding 0 makes it one.
+// FlatBuffers omits −0 like 0, and no clock returns it, so −0 is converted to 0.
 const time = fc.oneof(fc.maxSafeNat(), fc.double({ noDefaultInfinity: true, noNaN: true })).map((ms) => ms + 0);
 const port = fc.integer({ min: 1, max: 65_535 });
 const addr = fc.oneof(
@@ -41,7 +41,7 @@ const sighting: fc.Arbitrary<Sighting> = fc.record({
   roundtrip: fc.option(fc.record({ ageMs: small, tookMs: fc.nat({ max: none - 1 }).map((us) => us / 1_000) })),
 });
 
-/** In the spelling and the order that packets bring back, with the first address's port. */
+/** In the notation and order that decoding gives, with the port of the first address. */
 const addresses = fc
   .tuple(
     addr,
@@ -118,11 +118,27 @@ const gossipWith = (mostNews: number, mostIds: number): fc.Arbitrary<GossipMessa
   );
 };
 
+/** Nodes before 0.2.0 send none. */
+const version = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
+
 const anyElection: fc.Arbitrary<ElectionMessage> = fc.oneof(
   fc.record({ kind: fc.constant('ping' as const), epoch: count, schedule: stamp }),
   fc.record({ kind: fc.constant('pong' as const), epoch: count, schedule: stamp, errors: small }),
-  fc.record({ kind: fc.constant('vote' as const), epoch: count, target: anyId, life: count, schedule: stamp }),
-  fc.record({ kind: fc.constant('ask' as const), epoch: count, life: count }),
+  fc.record(
+    {
+      kind: fc.constant('vote' as const),
+      epoch: count,
+      target: anyId,
+      life: count,
+      schedule: stamp,
+      forgotten: version,
+    },
+    { requiredKeys: ['kind', 'epoch', 'target', 'life', 'schedule'] },
+  ),
+  fc.record(
+    { kind: fc.constant('ask' as const), epoch: count, life: count, forgotten: version },
+    { requiredKeys: ['kind', 'epoch', 'life'] },
+  ),
   fc.record({ kind: fc.constant('grant' as const), epoch: count, life: count }),
   fc.record({ kind: fc.constant('current' as const), epoch: count, leader: fc.option(anyId) }),
 );
@@ -143,7 +159,7 @@ const enveloped = (gossip: fc.Arbitrary<GossipMessage>): fc.Arbitrary<Envelope> 
       sender: rest.packet.channel === 'gossip' ? rest.packet.me.id : stranger,
     }));
 
-/** Fits one datagram whatever the lengths of its texts. */
+/** Fits into one datagram, whatever the length of its texts is. */
 export const shortEnvelope = enveloped(gossipWith(1, 16));
-/** As long as the machines make them, and longer. */
+/** As long as the state machines create them, and longer. */
 export const longEnvelope = enveloped(gossipWith(12, 200));

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createReplayGuard } from '../../src/cluster/replay.ts';
 
-test('a number is taken once, in whatever order', () => {
+test('each number is accepted once, in any order', () => {
   const order = fc.uniqueArray(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 200 });
   fc.assert(
     fc.property(order, (counters) => {
@@ -13,7 +13,7 @@ test('a number is taken once, in whatever order', () => {
   );
 });
 
-test('no number is ever taken twice, however far numbers jump', () => {
+test('no number is ever accepted twice, however large the gaps are', () => {
   const counters = fc.array(fc.oneof(fc.integer({ min: 1, max: 600 }), fc.maxSafeNat()), { maxLength: 300 });
   fc.assert(
     fc.property(counters, (list) => {
@@ -28,34 +28,34 @@ test('no number is ever taken twice, however far numbers jump', () => {
   );
 });
 
-test('too far behind to be known counts as told before', () => {
+test('a number that is too old counts as repeated', () => {
   const guard = createReplayGuard();
   guard.check('a', 1, 1_000, 0);
   expect(guard.check('a', 1, 745, 0)).toBe('new');
   expect(guard.check('a', 1, 744, 0)).toBe('replayed');
 });
 
-test('senders are counted apart', () => {
+test('senders are counted separately', () => {
   const guard = createReplayGuard();
   expect(guard.check('a', 1, 1, 0)).toBe('new');
   expect(guard.check('b', 1, 1, 0)).toBe('new');
 });
 
-test('a later life begins anew, an earlier one is over', () => {
+test('a later life starts again, and an earlier one is refused', () => {
   const guard = createReplayGuard();
   guard.check('a', 10, 500, 0);
   expect(guard.check('a', 11, 1, 0)).toBe('new');
   expect(guard.check('a', 10, 501, 0)).toBe('earlier-life');
 });
 
-test('a node whose clock went back is heard again when its former life was silent for ten minutes', () => {
+test('a node whose clock was set back is accepted again when its former life was silent for ten minutes', () => {
   const guard = createReplayGuard();
   guard.check('a', 10, 500, 0);
   expect(guard.check('a', 9, 1, 599_999)).toBe('earlier-life');
   expect(guard.check('a', 9, 1, 600_000)).toBe('new');
 });
 
-test('the longest silent senders are forgotten first, and memory stays bounded', () => {
+test('senders that were silent longest are removed first, and memory use stays limited', () => {
   const guard = createReplayGuard();
   guard.check('quiet', 1, 1, 0);
   guard.check('busy', 1, 1, 0);

@@ -35,7 +35,7 @@ const meet = () => {
   return until('they know each other', 20_000, () => first.members().length === 1 && second.members().length === 1);
 };
 
-// Tried again where the machine was too busy to be prompt.
+// Retried, because a busy machine may be too slow.
 test('a host is introduced by POST /add_host and both know each other within 2 s', { retry: 3 }, async () => {
   expect(await call(first, 'POST', '/add_host', { addr: second.self.addr })).toEqual({
     status: 200,
@@ -100,7 +100,7 @@ test('GET /v1/peers shows the others with liveness, freshness and times', async 
   expect(peer?.knownSince).toBeGreaterThanOrEqual(beforeMs - 1);
   expect(peer?.lastReportDirect).toBeLessThanOrEqual(Date.now() + 1);
   expect(Math.abs(peer?.skewMs ?? Number.NaN)).toBeLessThan(50);
-  // All of it can be sent.
+  // All of it can be serialised.
   if (!('json' in reply)) throw new Error('no JSON');
   expect(JSON.parse(JSON.stringify(reply.json))).toEqual(reply.json);
 });
@@ -148,7 +148,7 @@ test('GET /all_peers has the record of the original', async () => {
   expect(Math.abs((peer?.report?.at ?? 0) - Date.now())).toBeLessThan(10_000);
 });
 
-test('GET /peers_with_remote has those who tell that they ask everybody', async () => {
+test('GET /peers_with_remote lists nodes with connections to all others', async () => {
   await meet();
   expect(await call(first, 'GET', '/peers_with_remote')).toEqual({ status: 200, json: { peers: [] } });
   second.announceRemote(true);
@@ -156,7 +156,7 @@ test('GET /peers_with_remote has those who tell that they ask everybody', async 
   expect(await call(first, 'GET', '/peers_with_remote')).toMatchObject({ json: { peers: [{ id: idOf(2) }] } });
 });
 
-test('an agent in no cluster knows nobody and says why', async () => {
+test('an agent without a cluster has no peers and reports the reason', async () => {
   const reply = async (path: string) =>
     noClusterRoutes()
       .find((route) => route.path === path)
@@ -169,10 +169,10 @@ test('an agent in no cluster knows nobody and says why', async () => {
   });
 });
 
-test('a peer that is seldom met is known by what others tell of it', async () => {
+test('a peer that is rarely contacted is known through others', async () => {
   const third = await nodes.start(3, { join: [second.self.addr, first.self.addr] });
   third.scanned(3);
-  // Of the third, the first is to hear from the second too.
+  // The first node must also hear of the third one from the second.
   await until('told', 20_000, () => {
     const peer = first.peerViews().find(({ id }) => id === idOf(3));
     return peer !== undefined && peer.hearsayRoundtrip !== null && peer.report?.scanMs === 3;
@@ -214,12 +214,16 @@ test('GET /v1/election shows the state, its timer, the votes needed', async () =
   expect(first.electionView().endsInMs).toBeGreaterThan(0);
 });
 
-test('a forced leader leads at once, says so, and its timeline tells when', async () => {
+test('a forced leader leads at once and shows this in its state and timeline', async () => {
   const forced = await nodes.start(3, { election: { forceLeader: true } });
   await until('it leads', 3_000, () => forced.leadership().role === 'leader');
   const { json } = (await call(forced, 'GET', '/v1/election')) as { json: ReturnType<Cluster['electionView']> };
   expect(json).toMatchObject({
-    ...{ debug_force_leader: true, is_leader: true, is_stable: true, leader: idOf(3), num_votes_for_me: 1 },
+    debug_force_leader: true,
+    is_leader: true,
+    is_stable: true,
+    leader: idOf(3),
+    num_votes_for_me: 1,
     timeline: [{ role: 'none' }, { role: 'leader', leader: idOf(3), epoch: 1 }],
   });
   expect(Math.abs(Date.now() - (json.timeline[1]?.at_ms ?? 0))).toBeLessThan(60_000);

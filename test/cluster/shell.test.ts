@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { joinAddr, splitAddr } from '../../src/cluster/addr.ts';
+import { joinAddr, splitAddr } from '../../src/base/address.ts';
 import type { Cluster } from '../../src/cluster/shell.ts';
 import { clusterKey, idOf, leaderOf, type Nodes, testNodes, until } from './nodes.ts';
 
@@ -17,11 +17,11 @@ const knows = (node: Cluster, count: number): boolean =>
 
 const stamp = (origin: string, timestamp: number) => ({ timestamp, hash: 'ab'.repeat(32), origin });
 
-/** Sooner than specified, so that tests which need a leader and are not about time are short. */
+/** Shorter times than the defaults, for tests that need a leader but do not test the timing. */
 const soon = { startMs: 1_000, intervalMs: [800, 1_600] as const };
 
-describe('three nodes with the times of the specification', () => {
-  test('find each other from one address, elect one leader, replace a killed one, take it back', async () => {
+describe('three nodes with the default timing', () => {
+  test('find each other from one address, elect a leader, replace a killed one, and accept it again', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
     const third = await nodes.start(3, { join: [first.self.addr] });
@@ -34,7 +34,7 @@ describe('three nodes with the times of the specification', () => {
     const survivors = all.filter((node) => node !== leader);
     const number = all.indexOf(leader) + 1;
     const lifeBefore = Number(readFileSync(join(nodes.folder(number), 'life'), 'utf8'));
-    // As SIGKILL: the socket is gone, nobody is told.
+    // Has the same effect as SIGKILL: the socket is closed, and nobody is informed.
     await leader.stop();
     const failoverMs = await until('another leader', 5_000, () => leaderOf(survivors) !== null);
     expect(failoverMs).toBeGreaterThan(500);
@@ -43,11 +43,11 @@ describe('three nodes with the times of the specification', () => {
       survivors.every((node) => node.members().some((m) => m.id === leader.self.id && m.liveness === 'dead')),
     );
 
-    // On another port, without an address to join by: it remembers the others.
+    // On another port and without an address to join, so it must use the stored addresses.
     const again = await nodes.start(number);
     expect(Number(readFileSync(join(nodes.folder(number), 'life'), 'utf8'))).toBeGreaterThan(lifeBefore);
     await until('it leads or follows', 5_000, () => leaderOf([...survivors, again]) !== null);
-    // Whom others hold for dead has to object first, by gossip.
+    // A node that others consider dead must first refute that through gossip.
     await until('it is back', 10_000, () => survivors.every((node) => knows(node, 2)));
     expect(leaderOf([...survivors, again])).not.toBe(again);
     for (const node of survivors) {
@@ -58,7 +58,7 @@ describe('three nodes with the times of the specification', () => {
 });
 
 describe('restarts', () => {
-  test('nodes that were all killed at once find each other by what they remember', async () => {
+  test('nodes that were all killed at once find each other by their stored addresses', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
     const third = await nodes.start(3, { join: [first.self.addr] });
@@ -71,7 +71,7 @@ describe('restarts', () => {
     await until('they know each other again', 3_000, () => again.every((node) => knows(node, 2)));
   });
 
-  test('a node that is restarted where it reaches nobody does not take itself for the whole cluster', async () => {
+  test('a restarted node that reaches nobody does not consider itself the whole cluster', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
     const third = await nodes.start(3, { join: [first.self.addr] });
@@ -87,7 +87,7 @@ describe('restarts', () => {
     await until('one of the two leads', 12_000, () => alone.leadership().role !== 'none');
   }, 120_000);
 
-  test('a node that is back before anybody missed it is not taken for its former self', async () => {
+  test('a node that returns before others miss it is recognised as restarted', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
     await until('they know each other', 2_000, () => knows(first, 1) && knows(second, 1));
@@ -105,7 +105,7 @@ describe('restarts', () => {
 });
 
 describe('announcements', () => {
-  test('reach every node, and each is told of the change', async () => {
+  test('reach every node and trigger a notification there', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
     await until('they know each other', 2_000, () => knows(first, 1) && knows(second, 1));
@@ -125,7 +125,7 @@ describe('announcements', () => {
     expect(told).toBe(before);
   });
 
-  test('that a node holds connections for queries is known to all, and that it does not any more', async () => {
+  test('that a node has or closes connections for queries is known to all', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
     await until('they know each other', 2_000, () => knows(first, 1) && knows(second, 1));
@@ -149,7 +149,7 @@ describe('announcements', () => {
     });
   }, 90_000);
 
-  test('what cannot travel in a packet is refused at once', async () => {
+  test('values that do not fit into a packet are refused at once', async () => {
     const node = await nodes.start(1);
     expect(() =>
       node.announce({ schedule: { timestamp: 1, hash: 'x'.repeat(65), origin: idOf(1) }, errors: 0 }),
@@ -168,7 +168,7 @@ describe('strangers', () => {
       return refused.mac > 0 && refused['other-cluster'] > 0;
     });
     expect([first, wrongKey, elsewhere].map((node) => node.members())).toEqual([[], [], []]);
-    expect(nodes.lines(1).join('\n')).toMatch(/dropped: signed with a key that is not ours/);
+    expect(nodes.lines(1).join('\n')).toMatch(/dropped: signed with another key/);
     expect(nodes.lines(1).join('\n')).toMatch(/dropped: of a cluster with another name/);
     expect(nodes.lines(1)).toHaveLength(2);
   });
@@ -180,17 +180,17 @@ describe('strangers', () => {
     await until('they know each other', 2_000, () => knows(first, 1) && knows(second, 1));
   });
 
-  test('a machine with our own id is not taken for us, and said', async () => {
+  test('another machine with our id is detected and reported', async () => {
     const first = await nodes.start(1);
     const double = await nodes.start(2, { machineId: idOf(1), join: [first.self.addr] });
     await until('noticed', 3_000, () => first.gossipView().packets.refused['own-id'] > 0);
     expect(first.members()).toEqual([]);
     expect(double.members()).toEqual([]);
-    expect(nodes.lines(1).join('\n')).toMatch(/two machines must not share one/);
+    expect(nodes.lines(1).join('\n')).toMatch(/each machine needs its own/);
     expect(first.electionView().twins).toMatchObject([{ id: idOf(1), addr: double.self.addr }]);
   });
 
-  test('two machines with one id are seen by a third one', async () => {
+  test('two machines with the same id are detected by a third one', async () => {
     const third = await nodes.start(3);
     const first = await nodes.start(1, { join: [third.self.addr] });
     await until('they know each other', 3_000, () => knows(third, 1) && knows(first, 1));
@@ -201,7 +201,7 @@ describe('strangers', () => {
   test('a recorded packet sent again is dropped', async () => {
     const first = await nodes.start(1);
     const tap = await openTap('127.0.0.9');
-    // The tap stands in for a node that second joins; what arrives there is what an eavesdropper has.
+    // The second node joins through the tap, which therefore receives what an eavesdropper could see.
     await nodes.start(2, { join: [tap.addr, first.self.addr] });
     const recorded = await tap.first;
     await until('they know each other', 2_000, () => knows(first, 1));
@@ -211,7 +211,7 @@ describe('strangers', () => {
     tap.close();
   });
 
-  test('a flood of rubbish disturbs nobody', async () => {
+  test('a flood of invalid packets has no effect', async () => {
     const first = await nodes.start(1, { election: soon });
     const second = await nodes.start(2, { join: [first.self.addr], election: soon });
     await until('one leader', 12_000, () => leaderOf([first, second]) !== null);
@@ -228,14 +228,14 @@ describe('strangers', () => {
     expect(leaderOf([first, second])?.leadership().epoch).toBe(epoch);
     expect(first.members().map((member) => member.id)).toEqual([second.self.id]);
     expect(first.members()[0]?.liveness).toBe('alive');
-    // One line for each kind, however many there were.
+    // One line for each kind of problem, however many packets there were.
     expect(nodes.lines(1).length).toBeLessThanOrEqual(4);
     tap.close();
   }, 90_000);
 });
 
-describe('trouble at the start and on the way', () => {
-  test('a port in use is said, with what to do', async () => {
+describe('problems at the start and later', () => {
+  test('a port in use is reported with a solution', async () => {
     const first = await nodes.start(1);
     const port = Number(first.self.addr.split(':')[1]);
     await expect(nodes.start(2, { host: '127.0.0.1', port })).rejects.toMatchObject({
@@ -255,15 +255,15 @@ describe('trouble at the start and on the way', () => {
     });
   });
 
-  test('names that cannot travel are refused by option', async () => {
+  test('names that do not fit into packets are refused with the name of the option', async () => {
     await expect(nodes.start(1, { hostname: 'x'.repeat(65) })).rejects.toThrow('hostname: 65 bytes, at most 64');
     await expect(nodes.start(1, { machineId: 'abc' })).rejects.toThrow('machineId: not 32 hex digits');
-    await expect(nodes.start(1, { join: ['node2'] })).rejects.toThrow('join: node2 is no IP:PORT');
+    await expect(nodes.start(1, { join: ['node2'] })).rejects.toThrow('join: node2 is not IP:PORT');
   });
 
-  test('an address that no packet reaches is counted and does no harm', async () => {
+  test('an unreachable address is only counted', async () => {
     const first = await nodes.start(1);
-    // Of another family than the socket.
+    // The address belongs to another family than the socket.
     expect(first.addHost('[::1]:9')).toBeNull();
     await until('counted', 2_000, () => Object.keys(first.gossipView().packets.sendErrors).length > 0);
     const second = await nodes.start(2);
@@ -290,14 +290,14 @@ describe('trouble at the start and on the way', () => {
     expect(first.self.addr).toBe(`192.0.2.7:${port}`);
     const second = await nodes.start(2, { host: from, join: [joinAddr(from, port)] });
     await until('they know each other', 2_000, () => knows(first, 1) && knows(second, 1));
-    // Where its packets come from goes before where it says that it is.
+    // The address from which its packets arrive comes before the reported one.
     expect(second.peerViews()[0]?.addresses).toEqual([
       joinAddr(from, port),
       ...[`192.0.2.7:${port}`, `198.51.100.7:${port}`, ...(host === '::' ? [`[2001:db8::7]:${port}`] : [])],
     ]);
   });
 
-  test('a node that gets another address tells so', async () => {
+  test('a node reports changes of its address', async () => {
     let ip = '192.0.2.7';
     const interfaces = () => [{ interface: 'eth0', ip }];
     const first = await nodes.start(1, { host: '0.0.0.0', interfaces, interfacesEveryMs: 200 });
@@ -309,7 +309,7 @@ describe('trouble at the start and on the way', () => {
     expect(first.self.addr).toBe(`192.0.2.8:${port}`);
   });
 
-  test('a node that comes back under another name is said to', async () => {
+  test('a node that returns under another name is reported', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
     await until('they know each other', 2_000, () => knows(first, 1) && knows(second, 1));
@@ -368,7 +368,7 @@ function openTap(host: string): Promise<Tap> {
   });
 }
 
-/** Of every length; every other one begins as ours do. */
+/** Random bytes of all lengths. Every other packet starts like a valid one. */
 function rubbish(seed: number): Buffer {
   const bytes = Buffer.alloc(1 + ((seed * 37) % 3_000));
   for (let index = 0; index < bytes.length; index += 1) bytes[index] = (seed * 31 + index * 17 + (index >> 3)) & 0xff;

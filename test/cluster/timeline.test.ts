@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { createTimeline } from '../../src/cluster/timeline.ts';
 import { createTwins } from '../../src/cluster/twins.ts';
 
-it('the timeline keeps changes of role only, the last hundred, and when there last was a leader', () => {
+it('the timeline keeps the last hundred changes of role, and when there last was a leader', () => {
   const timeline = createTimeline();
   expect(timeline.lastStableMs(5)).toBeNull();
   timeline.note('me', { role: 'none', epoch: 0 }, 10);
@@ -24,12 +24,14 @@ it('the timeline keeps changes of role only, the last hundred, and when there la
   expect(timeline.changes().at(-1)).toEqual({ at_ms: 29_900, epoch: 299, role: 'follower', leader: 'you' });
 });
 
-it('twins are told of for five minutes, and so many only as a page can show', () => {
+it('duplicate ids are reported for five minutes, in a limited number', () => {
   const twins = createTwins();
   twins.seen('a', '10.0.0.1:1', 1_000);
   twins.seen('a', '10.0.0.1:1', 2_000);
-  expect(twins.now(3_000)).toEqual([{ id: 'a', addr: '10.0.0.1:1', at_ms: 2_000 }]);
-  expect(twins.now(400_000)).toEqual([]);
+  const wallMs = 1_800_000_000_000;
+  expect(twins.now({ nowMs: 3_000, wallMs })).toEqual([{ id: 'a', addr: '10.0.0.1:1', at_ms: wallMs - 1_000 }]);
+  expect(twins.now({ nowMs: 4_000, wallMs: wallMs - 3_600_000 }), 'a clock that was set').toHaveLength(1);
+  expect(twins.now({ nowMs: 400_000, wallMs })).toEqual([]);
   for (let port = 0; port < 500; port += 1) twins.seen('a', `10.0.0.1:${port}`, 500_000);
-  expect(twins.now(500_000)).toHaveLength(100);
+  expect(twins.now({ nowMs: 500_000, wallMs })).toHaveLength(100);
 });

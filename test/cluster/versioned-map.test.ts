@@ -7,12 +7,12 @@ const change = fc.oneof(
   fc.record({ kind: fc.constant('set' as const), key, value: fc.nat() }),
   fc.record({ kind: fc.constant('delete' as const), key }),
 );
-/** From which earlier version, and what is changed in the new one. */
+/** The earlier version on which a new one is based, and the changes in it. */
 const history = fc.array(fc.record({ from: fc.nat(), changes: fc.array(change, { maxLength: 5 }) }), { maxLength: 20 });
 
 const sorted = (map: ReadonlyMap<number, number>): [number, number][] => [...map].sort((a, b) => a[0] - b[0]);
 
-test('every version reads as a copy would, whichever later ones came of it and in whatever order they are read', () => {
+test('every version reads like a copy, whatever later versions exist and in any order of reads', () => {
   fc.assert(
     fc.property(history, fc.array(fc.nat(), { maxLength: 20 }), (steps, reads) => {
       const copies: Map<number, number>[] = [new Map([[1, 1]])];
@@ -41,7 +41,7 @@ test('every version reads as a copy would, whichever later ones came of it and i
   );
 });
 
-test('what was touched between two versions is told, and that of strangers is not', () => {
+test('the changes between two versions are known, but not between unrelated ones', () => {
   const first = VersionedMap.fork(new Map([[1, 'a']]));
   const second = VersionedMap.fork(first).set(2, 'b');
   const third = VersionedMap.fork(second).set(1, 'c');

@@ -23,7 +23,7 @@ function bodyOf(envelope: Envelope): Uint8Array {
 }
 
 describe('encode and decode', () => {
-  test('every message comes out as it went in, and fits one datagram', () => {
+  test('every message is decoded as it was encoded, and fits into one datagram', () => {
     fc.assert(
       fc.property(shortEnvelope, (envelope) => {
         const datagram = seal.seal(bodyOf(envelope));
@@ -36,7 +36,7 @@ describe('encode and decode', () => {
     );
   });
 
-  test('a packet too long for a datagram is split into such as fit and say the same', () => {
+  test('a packet that is too long for a datagram is split into several with the same content', () => {
     fc.assert(
       fc.property(longEnvelope, (envelope) => {
         const parts = fitting(envelope);
@@ -59,13 +59,21 @@ describe('encode and decode', () => {
         { length: roomForAddrs(hostname, name) },
         (_, index) => `[f:f:f:f:1:1:1:${index + 1}]:65535`,
       );
-      // The worst of all: a vector of each family.
+      // The largest possible case has a vector of each address family.
       const otherAddrs = ips.map((ip, index) => (index === 0 ? '255.255.255.255:65535' : ip));
       const schedule = { timestamp: Number.MAX_VALUE, hash, origin: 'c'.repeat(32) };
       const incarnation = Number.MAX_SAFE_INTEGER;
       const me: NodeRecord = {
-        ...{ id: 'a'.repeat(32), addr, otherAddrs, hostname, name, version, incarnation },
-        ...{ liveness: 'alive', schedule, errors: 0xffff_ffff },
+        id: 'a'.repeat(32),
+        addr,
+        otherAddrs,
+        hostname,
+        name,
+        version,
+        incarnation,
+        liveness: 'alive',
+        schedule,
+        errors: 0xffff_ffff,
       };
       const rumour: Rumour = {
         ...me,
@@ -96,14 +104,14 @@ describe('encode and decode', () => {
     );
   });
 
-  test('a packet damaged under a valid MAC is refused by field, or reads as a packet within all bounds', () => {
+  test('a damaged packet with a valid MAC is refused with the field, or is a valid packet', () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { minLength: 1, maxLength: 8 });
     fc.assert(
       fc.property(shortEnvelope, damage, (envelope, changes) => {
         const body = Buffer.from(bodyOf(envelope));
         for (const [at, byte] of changes) body[at % body.length] = byte;
         const read = decode(body);
-        // Whatever was accepted can be sent on: encode() checks the same bounds and throws.
+        // Every accepted packet can be encoded again: encode() checks the same limits and throws.
         if (read.kind === 'envelope') expect(() => encode(read.envelope)).not.toThrow();
         else expect(read.reason).not.toMatch(/cannot be read/);
       }),
@@ -115,14 +123,14 @@ describe('encode and decode', () => {
     fc.assert(
       fc.property(shortEnvelope, fc.nat(), (envelope, cut) => {
         const body = bodyOf(envelope);
-        // The last bytes may be padding of a text, which nobody misses.
+        // The last bytes may be padding, whose loss has no effect.
         expect(decode(body.subarray(0, cut % (body.length - 8)))).toMatchObject({ kind: 'refused' });
       }),
       { numRuns: 500 },
     );
   });
 
-  test('a list that says it is longer than the packet is refused before it is read', () => {
+  test('a list that claims to be longer than the packet is refused before it is read', () => {
     const ids = ['a'.repeat(32), 'b'.repeat(32), 'c'.repeat(32)];
     const me = {
       id: ids[0] as string,
@@ -168,7 +176,7 @@ describe('encode and decode', () => {
     expect(decode(stranger)).toMatchObject({ field: 'me', reason: 'not the sender' });
   });
 
-  test('encode refuses what no bound allows', () => {
+  test('encode refuses values beyond the limits', () => {
     const envelope = fc.sample(shortEnvelope, { numRuns: 1, seed: 1 })[0] as Envelope;
     expect(() => encode({ ...envelope, sender: 'node1' })).toThrow(RangeError);
     expect(() => encode({ ...envelope, life: 1.5 })).toThrow(RangeError);
@@ -200,7 +208,7 @@ describe('seal', () => {
     );
   });
 
-  test('says why: length, magic, format, cluster, key', () => {
+  test('reports the reason: length, magic, format, cluster, key', () => {
     const good = Buffer.from(seal.seal(body));
     const changed = (at: number) => {
       const copy = Buffer.from(good);
@@ -227,7 +235,7 @@ describe('seal', () => {
     expect(seal.open(rotating.seal(body))).toEqual({ kind: 'refused', reason: 'mac' });
   });
 
-  test('without a key, damage and other clusters are still told', () => {
+  test('without a key, damage and other clusters are still detected', () => {
     const open = createSeal('test', []);
     const datagram = Buffer.from(open.seal(body));
     expect(open.open(datagram).kind).toBe('authentic');
@@ -236,7 +244,7 @@ describe('seal', () => {
     expect(open.open(datagram)).toEqual({ kind: 'refused', reason: 'mac' });
   });
 
-  test('the MAC is HMAC-SHA256 of head and body under a key of its own, cut to 16 bytes', () => {
+  test('the MAC is HMAC-SHA256 of header and body with a derived key, truncated to 16 bytes', () => {
     const datagram = Buffer.from(seal.seal(body));
     const derived = createHmac('sha256', key).update('stellwerk packets 1\ntest').digest();
     const mac = createHmac('sha256', derived).update(datagram.subarray(0, 12)).update(body).digest();
@@ -244,7 +252,7 @@ describe('seal', () => {
   });
 });
 
-test('the generated code is what the schema says', () => {
+test('the generated code matches the schema', () => {
   const script = join(import.meta.dirname, '../../scripts/generate-schema.mjs');
   const { status, stderr } = spawnSync(process.execPath, [script, '--check'], { encoding: 'utf8' });
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
@@ -257,7 +265,7 @@ function fitting(envelope: Envelope): Packet[] {
   return parts.flatMap((packet) => fitting({ ...envelope, packet }));
 }
 
-/** All that a list of packets says, however it is cut. */
+/** The content of a list of packets, independent of how it was split. */
 function told(packets: readonly Packet[]): unknown[] {
   return packets.flatMap((packet): unknown[] => {
     if (packet.channel === 'election') return [packet];
@@ -271,7 +279,7 @@ function told(packets: readonly Packet[]): unknown[] {
   });
 }
 
-/** Neighbouring ranges of digests, joined. */
+/** Joins adjacent ranges of digests. */
 function rangesOf(packets: readonly Packet[]): { from: string; to: string | null }[] {
   const ranges: { from: string; to: string | null }[] = [];
   for (const packet of packets) {

@@ -44,7 +44,7 @@ const problemsOf = (source: string, schema: Schema<unknown> = shop): readonly st
 };
 
 describe('a config', () => {
-  it('gives typed values in camelCase, with defaults for what is left out', () => {
+  it('gives typed values in camelCase, with defaults for missing keys', () => {
     expect(valueIn('name: Corner\n')).toEqual({
       name: 'Corner',
       openHours: [],
@@ -56,7 +56,7 @@ describe('a config', () => {
     });
   });
 
-  it('takes - and _ in keys for the same, and does not look at keys that begin with _', () => {
+  it('treats - and _ in keys alike, and ignores keys that begin with _', () => {
     expect(valueIn('name: x\nopen_hours: [8]\nprice-factor: 0.5\n_note: {any: [thing]}')).toMatchObject({
       openHours: [8],
       priceFactor: 0.5,
@@ -100,7 +100,7 @@ describe('a config', () => {
     expect(problemsOf('name: x\npayment: cash\n')).toEqual([
       'shop.yaml:2:10: payment: no tag; expected one of !Cash, !Card',
     ]);
-    expect(problemsOf('name: !Card x\n')).toEqual(['shop.yaml:1:13: name: tag !Card; expected a text']);
+    expect(problemsOf('name: !Card [x]\n')).toEqual(['shop.yaml:1:13: name: tag !Card; expected a text']);
   });
 
   it('tells all mistakes at once, each where it stands', () => {
@@ -139,7 +139,9 @@ loans: 5
     expect(problemsOf('name: x\nopen-hours: []\nopen_hours: []\n')).toEqual([
       'shop.yaml:3:1: open-hours: the key is there twice',
     ]);
-    expect(problemsOf('name: x\nstock: {a: 1, b: 2, a: 3}\n')).toEqual(['shop.yaml:2:21: a: the key is there twice']);
+    expect(problemsOf('name: x\nstock: {a: 1, b: 2, a: 3}\n')).toEqual([
+      'shop.yaml:2:21: stock.a: the key is there twice',
+    ]);
   });
 
   it('says where a damaged file is damaged', () => {
@@ -220,6 +222,8 @@ describe('numbers', () => {
       ['64Mi', 67_108_864n],
       ['1G', 1_000_000_000n],
       ['1Ti', 1_099_511_627_776n],
+      ['1_000', 1000n],
+      ['64 Mi', 67_108_864n],
       ['0x1F', 31n],
       ['0o755', 493n],
     ] as const) {
@@ -228,7 +232,7 @@ describe('numbers', () => {
   });
 
   it('are nothing else', () => {
-    for (const written of ['', '0755', '1.5', '1e3', '1m', '1KB', '1K', '٣', ' 1', '1_000', '9'.repeat(50)]) {
+    for (const written of ['', '0755', '1.5', '1e3', '1m', '1KB', '1K', '٣', ' 1', '1__000', '1_', '9'.repeat(50)]) {
       expect(parseInteger(written)).toBeNull();
     }
     for (const written of ['', 'Infinity', 'NaN', '.inf', '0x1', '1e999', '.5'])

@@ -17,13 +17,13 @@ const schema = record('outer', {
   later: refused('later'),
 });
 
-/** A busy two-core machine; the bound is against work without end, not a measurement. */
+/** Of the processor, however busy the machine is; the bound is against work without end, not a measurement. */
 const deadlineMs = 10_000;
 
 function read(bytes: Uint8Array | string, by: Schema<unknown> = schema): readonly string[] {
-  const started = Date.now();
+  const started = process.cpuUsage();
   const loaded = readConfig('f.yaml', typeof bytes === 'string' ? Buffer.from(bytes) : bytes, by);
-  expect(Date.now() - started).toBeLessThan(deadlineMs);
+  expect(process.cpuUsage(started).user / 1000).toBeLessThan(deadlineMs);
   if (loaded.kind === 'loaded') return [];
   expect(loaded.problems.length).toBeGreaterThan(0);
   expect(loaded.problems.length).toBeLessThanOrEqual(200);

@@ -62,8 +62,8 @@ describe.skipIf(noBusybox)('a container', () => {
     expect(exitCode).toBe(1);
   });
 
-  it('may write to its root when told so', async () => {
-    // The root belongs to the host user; uid 0 inside is somebody else when root started it, so map it to itself.
+  it('may write to its root on request', async () => {
+    // The root folder belongs to the host user. If root runs the test, uid 0 must be mapped to itself to have access.
     const own = isRoot
       ? { uidMap: [{ inside: 0, outside: 0, count: 1 }], gidMap: [{ inside: 0, outside: 0, count: 1 }] }
       : {};
@@ -78,7 +78,7 @@ describe.skipIf(noBusybox)('a container', () => {
     expect((await shell('echo $$', { init: false })).output).toBe('1\n');
   });
 
-  it('gets exactly the environment that was asked for', async () => {
+  it('gets exactly the given environment', async () => {
     expect((await run(['/bin/env'], { env: { ONE: '1', TWO: 'a=b c' } })).output).toBe('ONE=1\nTWO=a=b c\n');
   });
 
@@ -91,7 +91,7 @@ describe.skipIf(noBusybox)('a container', () => {
     expect(output).toMatch(/Seccomp:\t2\n/);
   });
 
-  it('keeps exactly the capabilities it was told to keep', async () => {
+  it('keeps exactly the given capabilities', async () => {
     const { output } = await shell('cat /proc/self/status', { keepCapabilities: ['NET_BIND_SERVICE'] });
     for (const set of ['CapPrm', 'CapEff', 'CapBnd', 'CapAmb']) expect(output).toContain(`${set}:\t0000000000000400`);
   });
@@ -106,7 +106,7 @@ describe.skipIf(noBusybox)('a container', () => {
     expect((await shell('unshare -U true', { seccomp: 'off' })).exitCode).toBe(0);
   });
 
-  it('has a network of nothing but lo, which is up', async () => {
+  it('has a network with only lo, which is up', async () => {
     const { output } = await shell('ip -o link');
     expect(output.trim().split('\n')).toHaveLength(1);
     expect(output).toMatch(/ lo: <LOOPBACK,UP/);
@@ -116,23 +116,23 @@ describe.skipIf(noBusybox)('a container', () => {
     expect((await shell('cat /proc/sys/kernel/hostname')).output).toBe('box\n');
   });
 
-  it('cannot steer the kernel through proc', async () => {
+  it('cannot change kernel settings through proc', async () => {
     const { output } = await shell('echo x > /proc/sys/kernel/hostname; echo b > /proc/sysrq-trigger');
     expect(output).toMatch(/hostname: Read-only file system/);
     expect(output).toMatch(/sysrq-trigger: (Read-only file system|nonexistent|Permission denied)/);
   });
 
-  it('has a dev with the usual nodes and nothing of the host', async () => {
+  it('has a dev with the usual nodes and no devices of the host', async () => {
     const { output } = await shell('ls /dev; echo x > /dev/null && head -c 2 /dev/zero | wc -c; touch /dev/x');
     expect(output).toMatch(/^fd\nfull\nnull\nptmx\npts\nrandom\nshm\nstderr\nstdin\nstdout\ntty\nurandom\nzero\n/);
     expect(output).toContain('Read-only file system');
   });
 
-  it('gets the exit code of the program', async () => {
+  it('returns the exit code of the program', async () => {
     expect(await shell('exit 7')).toMatchObject({ exitCode: 7, signal: null });
   });
 
-  it('gets the signal of the program, though an init stands between', async () => {
+  it('returns the signal that ended the program, even with an init in between', async () => {
     expect(await shell('kill -9 $$')).toMatchObject({ exitCode: null, signal: 9 });
     expect(await shell('exit 137')).toMatchObject({ exitCode: 137, signal: null });
   });
@@ -150,7 +150,7 @@ describe.skipIf(noBusybox)('a container', () => {
     expect(output).toContain('Permission denied');
   });
 
-  it('has the sys of the host, submounts included, that cannot be written to', async () => {
+  it('has the read-only sys of the host with its submounts', async () => {
     const { output } = await shell('cat /proc/mounts', {
       mounts: [
         { kind: 'proc', target: '/proc' },
@@ -171,7 +171,7 @@ describe.skipIf(noBusybox)('a container', () => {
     expect(() => process.kill(started.programPid, 0)).toThrow('ESRCH');
   });
 
-  it('has its program’s pid, as the host sees it', async () => {
+  it('reports its program’s pid on the host', async () => {
     const started = addon.start(fullSpec(root.path, ['/bin/sleep', '1000']));
     if (isFailure(started)) throw new Error(started.message);
     expect(readFileSync(`/proc/${started.programPid}/cmdline`, 'utf8')).toBe('/bin/sleep\x001000\0');
@@ -180,7 +180,7 @@ describe.skipIf(noBusybox)('a container', () => {
     addon.closeFd(started.pidfd);
   });
 
-  it('lets no symlink of the root lead a mount outside', async () => {
+  it('never mounts outside the root because of a symbolic link', async () => {
     const outside = mkdtempSync(join(tmpdir(), 'stellwerk-outside-'));
     symlinkSync(outside, join(root.path, 'trap'));
     symlinkSync('../../../../data', join(root.path, 'inner'));
@@ -188,7 +188,7 @@ describe.skipIf(noBusybox)('a container', () => {
       const target = (path: string): Partial<ContainerSpec> => ({
         mounts: [{ kind: 'tmpfs', target: path, sizeBytes: 4096, mode: 0o755 }],
       });
-      // `outside` does not exist inside the root.
+      // `outside` does not exist within the root.
       expect(failureOf(target('/trap'))).toMatchObject({
         step: 'mount tmpfs',
         call: 'openat2',
@@ -275,7 +275,7 @@ describe.skipIf(noBusybox)('a start that fails', () => {
     expect(failureOf({ keepCapabilities: ['FLY'] }).message).toContain('FLY');
   });
 
-  it('is a TypeError that names the field when the spec itself is wrong', () => {
+  it('is a TypeError that names the field if the spec is invalid', () => {
     const wrong = (change: object) => () =>
       addon.start({ ...fullSpec(root.path, ['/bin/true']), ...change } as ContainerSpec);
     expect(wrong({ argv: 'x' })).toThrow(new TypeError('container: argv: expected an array'));
@@ -308,7 +308,7 @@ describe.skipIf(noBusybox)('locks and peers', () => {
   });
 });
 
-// The same file again as an ordinary user.
+// Runs the same tests again as an ordinary user.
 const nobody = 65_534;
 const setpriv = spawnSync('setpriv', ['--version']).status === 0;
 const noOther = skipped(
@@ -317,7 +317,7 @@ const noOther = skipped(
   'needs root, setpriv and busybox-static',
 );
 describe.skipIf(noOther)('as an ordinary user', () => {
-  it('everything above holds too, with a map of the own id only', () => {
+  it('everything above works too, with a map of only the own id', () => {
     const home = mkdtempSync(join(tmpdir(), 'stellwerk-home-'));
     spawnSync('chown', [`${nobody}`, home]);
     const vitest = join(process.cwd(), 'node_modules/vitest/vitest.mjs');
@@ -340,7 +340,11 @@ describe.skipIf(noOther)('as an ordinary user', () => {
         'verbose',
         'test/container/container.test.ts',
       ],
-      { encoding: 'utf8', env: { ...process.env, HOME: home, TMPDIR: home, VITE_CACHE_DIR: home } },
+      // That user cannot write to this run's list of skipped tests.
+      {
+        encoding: 'utf8',
+        env: { ...process.env, HOME: home, TMPDIR: home, VITE_CACHE_DIR: home, STELLWERK_SKIPPED: undefined },
+      },
     );
     rmSync(home, { recursive: true, force: true });
     expect(status, stdout + stderr).toBe(0);

@@ -41,7 +41,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('output of a knot',
     );
   });
 
-  it('goes on in a new file once the old one was moved away, and on SIGUSR1', async () => {
+  it('continues in a new file after the old one was moved, and on SIGUSR1', async () => {
     const { pid } = run.start(shell(`n=0; while :; do n=$((n+1)); echo $n; sleep 0.02; done`));
     await run.until('a first line', () => run.output().includes('1\n'));
     const out = join(run.state(), 'out');
@@ -55,7 +55,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('output of a knot',
     expect(numbers).toEqual(numbers.map((_, index) => index + 1));
   });
 
-  it('is rotated at its size, and the oldest file goes', async () => {
+  it('is rotated at its size limit, and the oldest file is removed', async () => {
     run.start(
       shell(`n=0; while [ $n -lt 12 ]; do n=$((n+1)); echo line $n ${'x'.repeat(400)}; sleep 0.02; done; ${forever}`),
       [...['output-most-bytes', '1000', 'output-files', '2']],
@@ -78,7 +78,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('output of a knot',
     await run.until('a new file', () => existsSync(join(data, 'app.log')));
   });
 
-  it('is refused a place inside that the program may not write to', async () => {
+  it('is refused for a path in the container that the program may not write to', async () => {
     const { ended, messages } = run.start(shell(forever), ['output-inside', '/etc/app.log']);
     expect(await ended).toBe(1);
     expect(messages()).toContain('open output: openat2: /etc/app.log: Read-only file system');
@@ -91,7 +91,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('output of a knot',
 });
 
 describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('restart-process-only', () => {
-  it('starts the program again in the same container, not before its time', async () => {
+  it('restarts the program in the same container after the restart timeout', async () => {
     const { pid, ended } = run.start(shell('readlink /proc/self/ns/mnt; exit 3'), ['restart-in-place-ms', '150']);
     const first = await run.until('a restart', () => (run.status()?.restarts ?? 0) >= 1 && run.status());
     const third = await run.until('three', () => (run.status()?.restarts ?? 0) >= 3 && run.status());
@@ -116,7 +116,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('restart-process-on
 });
 
 describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('sockets of a knot', () => {
-  it('are passed to the program under the numbers that it wants, and no others', async () => {
+  it('are passed to the program under the requested numbers, and no others', async () => {
     const server = createServer((socket) => socket.end('from the test'));
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const { fd } = (server as unknown as { _handle: { fd: number } })._handle;
@@ -141,7 +141,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('sockets of a knot'
     await run.until('both', () => (run.output().match(/:0050 \S+ 0A/g) ?? []).length === 2);
   });
 
-  it('name what is in the way', async () => {
+  it('report what prevents them', async () => {
     const line = ['listen', '127.0.0.1', '80', '3', '128', 'reuse-addr', 'no-reuse-port', 'block'];
     const { ended, messages } = run.start(shell('true'), [...line, ...line]);
     expect(await ended).toBe(1);
@@ -150,7 +150,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('sockets of a knot'
 });
 
 describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('a knot itself', () => {
-  it('keeps no capability but that for signals, and may gain none', async () => {
+  it('keeps only the capability for signals, and can get no others', async () => {
     const { pid } = run.start(['/bin/sleep', '1000']);
     await run.running();
     const status = await run.until('confined', () => {
@@ -161,7 +161,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('a knot itself', ()
     expect(Number.parseInt(effective, 16) & ~(1 << 5)).toBe(0);
   });
 
-  it('hands secrets over and keeps no file and no copy of them', async () => {
+  it('passes secrets to the program and keeps neither a file nor a copy', async () => {
     const file = join(run.state(), 'secrets');
     writeFileSync(file, 'TOKEN=gold-and-silver\0OTHER=2', { mode: 0o600 });
     const { pid } = run.start(shell(`echo ${'$'}{#TOKEN} $OTHER; ${forever}`), ['secrets-file', file]);
@@ -173,7 +173,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('a knot itself', ()
     if (isRoot) expect(memoryHolds(pid, 'web/worker.0')).toBe(true);
   });
 
-  it('ends like its program when it runs in the foreground, and shows what it writes', async () => {
+  it('exits like its program in the foreground, and shows its output', async () => {
     const seven = run.start(shell('echo hi; exit 7'), ['foreground', 'output-copy']);
     expect(await seven.ended).toBe(7);
     expect(seven.ownOutput()).toBe('hi\n');
@@ -201,7 +201,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('a knot itself', ()
   );
 });
 
-/** Looks through the readable and writable memory of a process (proc_pid_mem(5)). */
+/** Searches the readable and writable memory of a process (proc_pid_mem(5)). */
 function memoryHolds(pid: number, text: string): boolean {
   const maps = readFileSync(`/proc/${pid}/maps`, 'utf8').matchAll(/^([0-9a-f]+)-([0-9a-f]+) rw/gm);
   const fd = openSync(`/proc/${pid}/mem`, 'r');
@@ -222,6 +222,6 @@ function readAt(fd: number, bytes: Buffer, position: number): void {
   try {
     readSync(fd, bytes, 0, bytes.length, position);
   } catch {
-    // A guard page.
+    // A guard page, which cannot be read.
   }
 }

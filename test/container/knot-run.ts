@@ -3,12 +3,13 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { nativeFile } from '../../src/native/load.ts';
 import { makeRoot, ownMaps } from './root.ts';
 
-export const knotProgram = join(process.cwd(), 'build/knot/knot');
+export const knotProgram = nativeFile('knot');
 const deadlineMs = 5_000; // a busy two-core machine
 
-/** A knot's status file, as far as tests look into it. */
+/** The part of a knot's status file that tests use. */
 export interface Reported {
   readonly phase: string;
   readonly knotPid: number;
@@ -19,7 +20,7 @@ export interface Reported {
   readonly restarts: number;
 }
 
-/** Knots that run one busybox root, each in a state folder of its own. */
+/** Runs knots with the same busybox root, each with its own state folder. */
 export function knotRun() {
   const root = makeRoot();
   const started: ChildProcess[] = [];
@@ -28,7 +29,7 @@ export function knotRun() {
 
   const run = {
     root: root.path,
-    /** The state folder that plans are written for. */
+    /** The state folder of the next plan. */
     state: () => state,
     freshState() {
       state = mkdtempSync(join(tmpdir(), 'stellwerk-knot-'));
@@ -52,7 +53,7 @@ export function knotRun() {
       writeFileSync(file, words.join('\0'));
       return file;
     },
-    /** `fds`: what the knot gets from 3 on. */
+    /** `fds`: descriptors for the knot, from number 3 on. */
     start(argv: readonly string[], more: readonly string[] = [], fds: readonly number[] = []) {
       const child = spawn(knotProgram, ['--plan', run.writePlan(argv, more)], {
         stdio: ['ignore', 'pipe', 'pipe', ...fds],
@@ -67,7 +68,7 @@ export function knotRun() {
     },
     status: (): Reported | null =>
       existsSync(join(state, 'status')) ? (JSON.parse(readFileSync(join(state, 'status'), 'utf8')) as Reported) : null,
-    /** What the program wrote, without the knot's own marks. */
+    /** The program's output, without the lines that the knot adds. */
     output(file = join(state, 'out')): string {
       if (!existsSync(file)) return '';
       return readFileSync(file, 'utf8').replace(/^\S+Z: ----- .* -----\n/gm, '');
@@ -90,7 +91,7 @@ export function knotRun() {
         try {
           return /^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
         } catch {
-          return true; // it ended, perhaps while it was being read
+          return true; // it has ended, perhaps during the read
         }
       }),
     endAll() {

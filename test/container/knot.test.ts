@@ -17,12 +17,12 @@ afterAll(() => run.remove());
 beforeEach(() => run.freshState());
 afterEach(() => run.endAll());
 
-// Says when its trap is set, so that no signal comes too early.
+// Prints a line when its trap is set, so that the test does not send the signal too early.
 const trap = (action: string) => ['/bin/sh', '-c', `trap '${action}' TERM; echo ready; while :; do sleep 0.05; done`];
 const ready = () => run.until('ready', () => run.output().includes('ready'));
 
 describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('knot', () => {
-  it('writes who runs, passes SIGTERM and writes how it ended', async () => {
+  it('records the running program, forwards SIGTERM and records how it ended', async () => {
     const { pid, ended } = run.start(['/bin/sleep', '1000']);
     const now = await run.running();
     expect(now.knotPid).toBe(pid);
@@ -34,7 +34,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('knot', () => {
     expect(run.status()?.endedAtMs).toBeGreaterThanOrEqual(run.status()?.startedAtMs ?? 0);
   });
 
-  it('passes SIGTERM once', async () => {
+  it('forwards SIGTERM once', async () => {
     const { pid, ended } = run.start(
       [
         '/bin/sh',
@@ -80,7 +80,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('knot', () => {
     expect(run.status()).toEqual(before);
   });
 
-  it('takes its container along when it is killed', async () => {
+  it('ends its container when it is killed', async () => {
     const { pid, ended } = run.start(['/bin/sh', '-c', 'sleep 1000 & sleep 1000']);
     const now = await run.running();
     process.kill(pid, 'SIGKILL');
@@ -88,7 +88,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('knot', () => {
     await run.gone(now.pid);
   });
 
-  it('runs on when the one who started it is killed', async () => {
+  it('keeps running when its starter is killed', async () => {
     const plan = run.writePlan(['/bin/sleep', '1000']);
     const starter = spawn('/bin/sh', ['-c', `"${knotProgram}" --plan "${plan}" & wait`], { stdio: 'ignore' });
     const now = await run.running();
@@ -110,7 +110,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('knot', () => {
     });
   });
 
-  it('refuses a plan with a word that it does not know', async () => {
+  it('refuses a plan with an unknown word', async () => {
     const { ended, messages } = run.start(['/bin/true'], ['volume', '/x']);
     expect(await ended).toBe(1);
     expect(messages()).toBe('knot: plan: unknown word volume\n');
@@ -118,7 +118,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('knot', () => {
   });
 
   it(`keeps at most ${privateAimKiB} KiB of private memory, init included`, async () => {
-    // The text is one file for all knots of a host: a neighbour, so that its pages do not count as this one's alone.
+    // All knots of a host share their program text. A second knot ensures that these pages do not count as private.
     run.start(['/bin/sleep', '1000']);
     await run.running();
     run.freshState();

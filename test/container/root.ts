@@ -22,7 +22,7 @@ const applets = [
 export const hasBusybox = existsSync('/bin/busybox');
 export const busyboxMissing = '/bin/busybox is missing (apt-get install busybox-static)';
 
-/** A root folder made from busybox-static, readable by everybody. */
+/** A root folder with busybox-static that everybody can read. */
 export function makeRoot(): { readonly path: string; remove(): void } {
   const path = mkdtempSync(join(tmpdir(), 'stellwerk-root-'));
   chmodSync(path, 0o755);
@@ -42,7 +42,7 @@ export function ownMaps(): { readonly uidMap: IdMapping[]; readonly gidMap: IdMa
   return { uidMap: [{ inside: 0, outside: uid, count: 1 }], gidMap: [{ inside: 0, outside: gid, count: 1 }] };
 }
 
-/** Everything on, so that a test turns off or changes only what it is about. */
+/** A specification with all features enabled, so that a test changes only what it checks. */
 export function fullSpec(root: string, argv: readonly string[], change: Partial<ContainerSpec> = {}): ContainerSpec {
   return {
     argv,

@@ -5,7 +5,7 @@ import { packageRoot } from '../../src/native/load.ts';
 import { skipped } from '../skipped.ts';
 import { missingForRootless, type Project, vaggaHost } from '../system/vagga/host.ts';
 
-// Each project as README.md says, by an ordinary user, from nothing: `npm run test:examples`.
+// Runs each project as README.md describes, as an ordinary user: `npm run test:examples`.
 
 const missing = missingForRootless();
 const noRootless = skipped(missing === null, 'examples of vagga', missing ?? '');
@@ -16,7 +16,7 @@ beforeAll(async () => {
 afterAll(() => host?.remove());
 
 const tenMinutes = 600_000;
-/** Where the way out has an authority of its own, this host trusts it. */
+/** If a proxy uses its own certificate authority, this host trusts it. */
 const bundle = '/etc/ssl/certs/ca-certificates.crt';
 const settings = existsSync(bundle) ? `ca-certificates: ${bundle}` : '';
 
@@ -30,7 +30,7 @@ function example(name: string): Project {
   return host.project('user', files['vagga.yaml'] ?? '', files);
 }
 
-/** What it printed where it ended well. */
+/** The output of a successful command. */
 function run(project: Project, ...words: readonly string[]): string {
   const { status, stdout, stderr } = project.vagga(words, { timeoutMs: tenMinutes, env: { VAGGA_SETTINGS: settings } });
   expect(`${status}\n${status === 0 ? '' : stderr + stdout}`).toBe('0\n');
@@ -42,7 +42,7 @@ describe.skipIf(noRootless)('the example', () => {
     expect(run(example('node-redis'), 'test')).toMatch(/pass 1\n/);
   });
 
-  it('Python with PostgreSQL keeps notes, in a database that is made once', { timeout: tenMinutes }, () => {
+  it('Python with PostgreSQL stores notes in a database that is created once', { timeout: tenMinutes }, () => {
     const project = example('python-postgresql');
     expect(run(project, 'test')).toMatch(/CREATE TABLE[\s\S]*Ran 2 tests[\s\S]*OK/);
     expect(run(project, 'test')).not.toContain('CREATE TABLE');

@@ -1,5 +1,5 @@
 import { type IncomingHttpHeaders, request } from 'node:http';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 
 export interface Reply {
   readonly status: number;
@@ -16,7 +16,7 @@ export interface Question {
   readonly body?: string | Buffer;
 }
 
-/** One request over a connection of its own, with headers that fetch would not let us set. */
+/** Sends a request over a new connection, with headers that fetch does not allow. */
 export function ask({ port, method = 'GET', path, headers = {}, body }: Question): Promise<Reply> {
   return new Promise((resolve, reject) => {
     const sent = request({ host: '127.0.0.1', port, method, path, headers, agent: false }, (reply) => {
@@ -35,7 +35,7 @@ export function ask({ port, method = 'GET', path, headers = {}, body }: Question
 
 export const asJson = { 'content-type': 'application/json' } as const;
 
-/** Sends raw bytes and waits for whatever comes until the other side closes or `waitMs` are over. */
+/** Sends raw bytes and returns what arrives until the connection is closed or `waitMs` have passed. */
 export function throwAt(port: number, bytes: Buffer, waitMs: number): Promise<string> {
   return new Promise((resolve) => {
     let text = '';
@@ -51,16 +51,5 @@ export function throwAt(port: number, bytes: Buffer, waitMs: number): Promise<st
     });
     socket.on('error', done);
     socket.on('close', done);
-  });
-}
-
-/** A port that was free a moment ago. */
-export function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const probe = createServer().on('error', reject);
-    probe.listen(0, '127.0.0.1', () => {
-      const { port } = probe.address() as AddressInfo;
-      probe.close(() => resolve(port));
-    });
   });
 }

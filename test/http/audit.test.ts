@@ -4,19 +4,27 @@ import { answerer, type Incoming } from '../../src/http/answer.ts';
 import type { AuditEntry } from '../../src/http/audit.ts';
 import { json, type Route } from '../../src/http/route.ts';
 import { router } from '../../src/http/router.ts';
+import { keptToken } from '../../src/http/token.ts';
 
 const route = (method: Route['method'], path: string, access: Route['access']): Route => ({
-  ...{ method, path, access, summary: '' },
+  method,
+  path,
+  access,
+  summary: '',
   handle: () => json('done'),
 });
 
-/** An agent that others reach at 10.0.0.1, and a request to it from 10.0.0.9. */
+/** Sends a request from 10.0.0.9 to an agent whose address is 10.0.0.1. */
 const ask = async (more: Partial<Incoming>) => {
   const audited: AuditEntry[] = [];
   const answer = answerer({
     access: accessControl({
-      ...{ host: '10.0.0.1', ownAuthority: () => '10.0.0.1:8379', tokens: ['secret'], hostNames: [] },
-      ...{ clusterKeys: [Buffer.alloc(32, 1)], allowRemoteRead: false },
+      host: '10.0.0.1',
+      ownAuthority: () => '10.0.0.1:8379',
+      tokens: [keptToken('secret')],
+      hostNames: [],
+      clusterKeys: [Buffer.alloc(32, 1)],
+      openTo: 'local',
     }),
     router: router([
       route('POST', '/v1/action', 'act'),
@@ -27,27 +35,38 @@ const ask = async (more: Partial<Incoming>) => {
     files: null,
     audit: (entry) => audited.push(entry),
   });
-  const nothing = { queryText: '', origin: '', authorization: '', contentLength: '', accept: '', acceptEncoding: '' };
+  const nothing = {
+    queryText: '',
+    origin: '',
+    authorization: '',
+    cookie: '',
+    contentLength: '',
+    accept: '',
+    acceptEncoding: '',
+  };
   const incoming: Incoming = {
-    ...{
-      ...nothing,
-      ifNoneMatch: '',
-      ifRange: '',
-      range: '',
-      ifModifiedSince: '',
-      idempotencyKey: '',
-      deadline: '',
-      proof: null,
-    },
-    ...{ method: 'POST', path: '/v1/action', host: '10.0.0.1:8379', contentType: 'application/json' },
-    ...{ remoteAddress: '10.0.0.9', ...more },
+    ...nothing,
+    ifNoneMatch: '',
+    ifRange: '',
+    range: '',
+    ifModifiedSince: '',
+    idempotencyKey: '',
+    deadline: '',
+    proof: null,
+    method: 'POST',
+    path: '/v1/action',
+    host: '10.0.0.1:8379',
+    contentType: 'application/json',
+    remoteAddress: '10.0.0.9',
+    encrypted: false,
+    ...more,
   };
   const reply = await answer(incoming, Promise.resolve({ kind: 'whole', bytes: Buffer.from('{}') }));
   return { status: reply?.status, audited };
 };
 
 describe('a request from another host', () => {
-  it('without a token changes nothing: 401, with a line in the audit log', async () => {
+  it('without a token changes nothing: 401, with an entry in the audit log', async () => {
     const { status, audited } = await ask({});
     expect(status).toBe(401);
     expect(audited).toMatchObject([
@@ -55,17 +74,17 @@ describe('a request from another host', () => {
     ]);
   });
 
-  it('with a token does, with its line', async () => {
+  it('with a token is accepted, with an entry', async () => {
     const { status, audited } = await ask({ authorization: 'Bearer secret' });
     expect([status, audited]).toMatchObject([200, [{ principal: 'token', status: 200, error: null }]]);
   });
 
-  it('that pretends to be a peer is refused, with its line', async () => {
+  it('that pretends to be a peer is refused, with an entry', async () => {
     const { status, audited } = await ask({ path: '/v1/peer/action', authorization: 'Bearer secret' });
     expect([status, audited]).toMatchObject([401, [{ principal: null, path: '/v1/peer/action', status: 401 }]]);
   });
 
-  it('that only reads leaves no line, whether it may or not', async () => {
+  it('that only reads leaves no entry, whether it is allowed or not', async () => {
     const reads = [
       await ask({ method: 'GET', path: '/v1/status' }),
       await ask({ method: 'GET', path: '/v1/status', authorization: 'Bearer secret' }),

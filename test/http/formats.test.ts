@@ -11,7 +11,11 @@ import { asJson, ask } from './ask.ts';
 const state = { name: 'n1', 'odd key': [1, 2.5, null, true], empty: {} };
 let acted = 0;
 const route = (method: 'GET' | 'POST', path: string, handle: Route['handle']): Route => ({
-  ...{ method, path, access: 'read', summary: path, handle },
+  method,
+  path,
+  access: 'read',
+  summary: path,
+  handle,
 });
 let server: HttpServer;
 beforeAll(async () => {
@@ -38,7 +42,7 @@ const get = (path: string, headers = {}) => ask({ port: server.port, path, heade
 const asCbor = { 'content-type': 'application/cbor' };
 
 describe('the suffix', () => {
-  test('chooses the format of whatever answers JSON', async () => {
+  test('selects the format of all JSON answers', async () => {
     expect(JSON.parse((await get('/status')).text)).toEqual(state);
     expect(JSON.parse((await get('/status.json')).text)).toEqual(state);
     const indented = await get('/status.pretty');
@@ -53,7 +57,7 @@ describe('the suffix', () => {
     expect(decode((await get('/v1.cbor')).bytes)).toHaveProperty('routes');
   });
 
-  test('is taken from the last segment, and not from a route that is called so', async () => {
+  test('is taken from the last segment, unless a route has that name', async () => {
     expect(decode((await get('/v1/of/a.b.cbor')).bytes)).toEqual({ name: 'a.b' });
     expect(JSON.parse((await get('/v1/of/a.b')).text)).toEqual({ name: 'a.b' });
     expect(JSON.parse((await get('/v1/metrics.json')).text)).toBe('exactly this');
@@ -66,7 +70,7 @@ describe('the suffix', () => {
     expect((await get('/nothing.xml')).status).toBe(404);
   });
 
-  test('goes for errors and for answers to POST too', async () => {
+  test('applies to errors and to answers to POST too', async () => {
     const gone = await get('/gone.cbor');
     expect([gone.status, decode(gone.bytes)]).toEqual([410, { error: 'gone' }]);
     const body = { port: server.port, method: 'POST', path: '/echo.gron', headers: asJson, body: '[1]' };
@@ -80,7 +84,7 @@ describe('the suffix', () => {
 });
 
 describe('Accept', () => {
-  test('chooses between JSON and CBOR where there is no suffix', async () => {
+  test('selects JSON or CBOR if there is no suffix', async () => {
     expect(decode((await get('/status', { accept: 'application/cbor' })).bytes)).toEqual(state);
     expect(formatAccepted('text/html,application/xhtml+xml,*/*;q=0.8')).toBe('json');
     expect(formatAccepted('application/json;q=0.1, application/cbor;q=0.2')).toBe('cbor');
@@ -89,7 +93,7 @@ describe('Accept', () => {
     expect(formatAccepted('')).toBe('json');
   });
 
-  test('that cannot be had is 406, before anything is done', async () => {
+  test('that is not supported gives 406 before anything is done', async () => {
     expect((await get('/status', { accept: 'text/html' })).status).toBe(406);
     expect((await get('/text', { accept: 'text/plain' })).status).toBe(200);
     const before = acted;
@@ -115,7 +119,7 @@ describe('a body in CBOR', () => {
     expect(JSON.parse((await post(Buffer.from(encode(body)))).text)).toEqual(body);
   });
 
-  test('that is none is 400 with the reason', async () => {
+  test('that is invalid gives 400 with the reason', async () => {
     const cut = await post(Buffer.from([0x82, 0x01]));
     expect(cut.status).toBe(400);
     expect(JSON.parse(cut.text).error).toMatch(/^the body is not CBOR: /);
@@ -164,7 +168,7 @@ test('gron is a program that makes the same value', () => {
   expect(gron({ a: [{ b: 'x' }] })).toBe('json = {};\njson.a = [];\njson.a[0] = {};\njson.a[0].b = "x";\n');
 });
 
-test('each answer says who made it', async () => {
+test('each answer names the software', async () => {
   expect((await get('/status')).headers.server).toBe('cantal/1.2.3');
   expect((await get('/nothing')).headers.server).toBe('cantal/1.2.3');
 });

@@ -56,7 +56,21 @@ describe('front-ends', () => {
     expect(text('/common/assets/main.js')).toBe('built-in script');
   });
 
-  it('answer paths that nothing is at with the page of the default one', () => {
+  it('find files of the original’s page below /common/, unless ours are there', () => {
+    put('frontend/common/js/bundle.js', 'original script');
+    put('frontend/common/index.html', 'original page');
+    put('frontend/common/private.txt', 'SECRET');
+    expect(text('/common/js/bundle.js', 'ops')).toBe('original script');
+    expect(text('/~common/js/bundle.js')).toBe('original script');
+    expect(text('/common/assets/main.js')).toBe('built-in script');
+    expect([text('/common/'), text('/common/private.txt'), text('/common/js/none.js')]).toEqual([
+      'built-in page',
+      null,
+      null,
+    ]);
+  });
+
+  it('answer unknown paths with the page of the default one', () => {
     expect(text('/', 'ops')).toBe('ops page');
     expect(text('/roles/web', 'ops')).toBe('ops page');
     expect(text('/assets/main.js', 'ops')).toBe('built-in script');
@@ -64,7 +78,7 @@ describe('front-ends', () => {
     expect(text('/none.js', 'ops')).toBeNull();
   });
 
-  it('are read anew: a file that was changed is served as it is now, one that was not is not sent again', () => {
+  it('are read at each request: changed files are sent, unchanged ones are not', () => {
     put('frontend/ops/css/style.css', 'a');
     const served = files();
     const first = served.serve('/~ops/css/style.css', plain);
@@ -74,7 +88,7 @@ describe('front-ends', () => {
     expect(served.serve('/~ops/css/style.css', { ...plain, ifNoneMatch: etag })?.body.toString()).toBe('b');
   });
 
-  it('hold nothing that lies elsewhere, by no link and no path', () => {
+  it('serve no files outside their folders, by links or paths', () => {
     expect(text('/~ops/js/link.js')).toBeNull();
     expect(text('/~ops/img/js/key.js')).toBeNull();
     const parts = ['..', '.', '~', '~ops', '~.hidden', 'ops', 'js', 'img', 'files', 'link.js', 'private.txt', 'secret'];

@@ -16,7 +16,10 @@ const released = new Promise<void>((resolve) => {
 });
 const routes: readonly Route[] = [
   {
-    ...{ method: 'POST', path: '/v1/peer/wait', access: 'cluster', summary: '' },
+    method: 'POST',
+    path: '/v1/peer/wait',
+    access: 'cluster',
+    summary: '',
     handle: () => released.then(() => json('released')),
   },
   { method: 'GET', path: '/v1/peer/report', access: 'cluster', summary: '', handle: ({ query }) => json([...query]) },
@@ -45,17 +48,17 @@ describe('a peer with the key', () => {
     expect(await peers.getJson(addr, '/v1/peer/report?a=b%20c', 1000, 1000)).toEqual([['a', 'b c']]);
   });
 
-  test('reads what is open to others too, and can trust the answer', async () => {
+  test('reads data that is open to others too, with a signed answer', async () => {
     expect(await peers.getJson(addr, '/v1/open', 1000, 1000)).toBe('cluster');
   });
 
-  test('posts, and an older key still opens while keys rotate', async () => {
+  test('sends requests, also with an older key while keys are changed', async () => {
     const old = peerHttp({ keys: [older] });
     expect(await old.postJson(addr, '/v1/peer/query', { rules: {} }, 1000, 1000)).toEqual({ body: { rules: {} } });
     old.stop();
   });
 
-  test('sends what must not be done twice once, also where the connection breaks after it was read', async () => {
+  test('never repeats unsafe requests, even if the connection breaks after they were read', async () => {
     let heard = 0;
     const breaking = createServer((socket) => {
       socket.on('error', () => {});
@@ -71,7 +74,7 @@ describe('a peer with the key', () => {
     await new Promise<void>((resolve) => breaking.listen(0, '127.0.0.1', resolve));
     const there = `127.0.0.1:${(breaking.address() as AddressInfo).port}`;
     const unsigned = peerHttp({ keys: [] });
-    // A connection that is kept from before is what the other questions are asked again over.
+    // The other requests may be sent again over an idle connection from before.
     expect(await unsigned.postJson(there, '/v1/ask', {}, 5000, 1000)).toBe(true);
     await expect(unsigned.postOnce(there, '/v1/act', {}, 5000, 1000)).rejects.toBeInstanceOf(PeerError);
     expect(heard).toBe(1);
@@ -79,7 +82,7 @@ describe('a peer with the key', () => {
     await new Promise((resolve) => breaking.close(resolve));
   });
 
-  test('asks on while many answers are waited for', async () => {
+  test('sends further requests while many answers are pending', async () => {
     const waiting = Array.from({ length: 20 }, () => peers.postOnce(addr, '/v1/peer/wait', {}, 10_000, 1000));
     expect(await peers.getJson(addr, '/v1/peer/report', 5000, 1000)).toEqual([]);
     release();
@@ -93,25 +96,25 @@ describe('a peer with the key', () => {
     await expect(failed).rejects.toThrow('nothing at');
   });
 
-  test('waits no longer than it said', async () => {
+  test('waits no longer than its time limit', async () => {
     const since = performance.now();
     await expect(peers.getJson(addr, '/v1/peer/never', 100, 1000)).rejects.toThrow('no answer within 100 ms');
     expect(performance.now() - since).toBeLessThan(1000);
   });
 
-  test('takes no more than it said', async () => {
+  test('accepts no more than its size limit', async () => {
     await expect(peers.getJson(addr, '/v1/peer/large', 1000, 4999)).rejects.toThrow('larger than 4999');
     expect(await peers.getJson(addr, '/v1/peer/large', 1000, 6000)).toHaveLength(5000);
   });
 
-  test('is told who is not there', async () => {
+  test('gets an error for an unreachable peer', async () => {
     await expect(peers.getJson('127.0.0.1:1', '/', 1000, 1)).rejects.toThrow('ECONNREFUSED');
     await expect(peers.getJson('no address', '/', 1000, 1)).rejects.toThrow('not an address');
   });
 });
 
 describe('without the key', () => {
-  test('nothing is answered, not even with the token', async () => {
+  test('nothing is answered, not even with a token', async () => {
     const bare = peerHttp({ keys: [] });
     const foreign = peerHttp({ keys: [randomBytes(32)] });
     await expect(bare.getJson(addr, '/v1/peer/report', 1000, 1000)).rejects.toMatchObject({ status: 401 });
@@ -122,7 +125,7 @@ describe('without the key', () => {
     foreign.stop();
   });
 
-  test('a cluster on one machine may go without', async () => {
+  test('a cluster on a single machine needs no key', async () => {
     const open = await startHttp({ host: '127.0.0.1', port: 0, routes });
     const bare = peerHttp({ keys: [] });
     expect(await bare.getJson(`127.0.0.1:${open.port}`, '/v1/peer/report', 1000, 1000)).toEqual([]);
@@ -130,7 +133,7 @@ describe('without the key', () => {
     await open.stop();
   });
 
-  test('an answer that is not signed is not believed', async () => {
+  test('an unsigned answer is refused', async () => {
     const body = '"lies"';
     const liar = createServer((socket) => {
       socket.on('error', () => {});
@@ -166,22 +169,22 @@ describe('a captured request', () => {
   test('works once', async () => {
     const proof = signed();
     expect((await send(proof)).status).toBe(200);
-    expect((await send(proof)).text).toContain('seen before');
+    expect((await send(proof)).text).toContain('already received');
   });
 
-  test('works neither late nor early', async () => {
+  test('works only at its time', async () => {
     expect((await send(signed(Date.now() - clockToleranceMs - 1000))).status).toBe(401);
     expect((await send(signed(Date.now() + clockToleranceMs + 1000))).status).toBe(401);
     expect((await send({ ...signed(), date: 'NaN' })).status).toBe(401);
   });
 
-  test('works for no other body and no other node', async () => {
+  test('does not work for another body or another node', async () => {
     expect((await send(signed(), Buffer.from('{"a":2}'))).status).toBe(401);
     expect((await send(signed(Date.now(), '127.0.0.2:1'), body, '127.0.0.2:1')).status).toBe(403);
   });
 });
 
-test('a signature fits nothing but what was signed', () => {
+test('a signature is valid only for the signed data', () => {
   const request = fc.record({
     method: fc.constantFrom('GET', 'POST'),
     target: fc.webPath(),
@@ -201,7 +204,7 @@ test('a signature fits nothing but what was signed', () => {
   );
 });
 
-test('nonces are forgotten only when their date is', () => {
+test('nonces are kept as long as their date is accepted', () => {
   const gate = clusterGate([key]);
   const request = { method: 'GET', target: '/', host: 'a', body: Buffer.alloc(0) };
   const proof = prove(key, request, 1_000_000);

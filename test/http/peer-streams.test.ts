@@ -8,6 +8,7 @@ import { macBytes, messageAuth } from '../../src/http/message-auth.ts';
 import { type Loss, openPeerSocket, type PeerSocket } from '../../src/http/peer-socket.ts';
 import type { PeerOutlet, PeerStream } from '../../src/http/peer-streams.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
+import { until } from '../until.ts';
 
 const path = '/v1/peer/stream';
 const key = Buffer.alloc(32, 1);
@@ -23,7 +24,7 @@ interface Served {
   left: number;
 }
 
-/** Sends each message back in upper case. */
+/** Returns each message in upper case. */
 async function serve(keys: readonly Uint8Array[]): Promise<Served> {
   const received: string[] = [];
   const outlets: PeerOutlet[] = [];
@@ -76,14 +77,6 @@ function ask(port: number, keys: readonly Uint8Array[], maxMessageBytes = 1024):
   return asked;
 }
 
-async function until(holds: () => boolean, limitMs = 10_000): Promise<void> {
-  const end = Date.now() + limitMs;
-  while (!holds()) {
-    if (Date.now() > end) throw new Error('it did not come to pass');
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}
-
 describe('a stream between peers', () => {
   test.each([
     ['with a key', [key], [key]],
@@ -99,7 +92,7 @@ describe('a stream between peers', () => {
     expect(asked.messages).toEqual(['ONE', 'TWO']);
   });
 
-  test('compresses what is said again', async () => {
+  test('compresses repeated content', async () => {
     const { server, outlets } = await serve([key]);
     const sockets: Socket[] = [];
     const seen = (message: unknown) => void sockets.push((message as { socket: Socket }).socket);
@@ -115,7 +108,7 @@ describe('a stream between peers', () => {
     expect(own?.bytesRead).toBeLessThan((20 * text.length) / 2);
   });
 
-  test('is not for who has another key, or none', async () => {
+  test('is refused with another key or without one', async () => {
     const { server, outlets } = await serve([key]);
     for (const keys of [[Buffer.alloc(32, 9)], []]) {
       const asked = ask(server.port, keys);
@@ -125,7 +118,7 @@ describe('a stream between peers', () => {
     expect(outlets).toEqual([]);
   });
 
-  test('cannot be opened again with what somebody overheard, nor at another node', async () => {
+  test('cannot be opened with a recorded request, nor at another node', async () => {
     const { server } = await serve([key]);
     const other = await serve([key]);
     const host = `127.0.0.1:${server.port}`;
@@ -150,7 +143,7 @@ describe('a stream between peers', () => {
     expect(await first(other.server.port)).toBe('HTTP/1.1 403 Forbidden');
   });
 
-  test('ends where a message is not of who opened it', async () => {
+  test('ends after a message that is not from the peer that opened it', async () => {
     const served = await serve([key]);
     const host = `127.0.0.1:${served.server.port}`;
     const proof = prove(key, { method: 'GET', target: path, host, body: new Uint8Array() }, Date.now());
@@ -169,7 +162,7 @@ describe('a stream between peers', () => {
     await until(() => served.left === 1);
   });
 
-  test('ends for who asks where a node without the key answers, or one that says more than a message may hold', async () => {
+  test('ends if a node without the key answers, or if a message is too long', async () => {
     const open = await serve([]);
     const asked = ask(open.server.port, [key]);
     await until(() => asked.opened);
@@ -195,7 +188,7 @@ describe('a stream between peers', () => {
     await until(() => asked.losses.length === 1);
   });
 
-  test('nobody listens: refused; no address: refused; closed by us: silence', async () => {
+  test('nobody listens: refused; invalid address: refused; closed by us: no event', async () => {
     const nobody = ask(1, [key]);
     await until(() => nobody.losses.length === 1);
     expect(nobody.losses[0]?.[0]).toBe('refused');
@@ -213,7 +206,7 @@ describe('a stream between peers', () => {
 });
 
 describe('the MAC of messages', () => {
-  test('lets through what was sealed by the other side, in order, and nothing else', () => {
+  test('accepts only messages of the other side, and only in order', () => {
     const bodies = fc.array(fc.uint8Array({ maxLength: 20 }), { minLength: 1, maxLength: 5 });
     const attack = fc.constantFrom('none', 'flip', 'swap', 'again', 'reflect', 'cut');
     fc.assert(

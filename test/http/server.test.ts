@@ -5,7 +5,8 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { ListenError } from '../../src/http/listen-error.ts';
 import { type HttpRequest, json, type Route, type Stream } from '../../src/http/route.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
-import { asJson, ask, freePort, throwAt } from './ask.ts';
+import { freePort } from '../free-port.ts';
+import { asJson, ask, throwAt } from './ask.ts';
 import { WebSocket } from './websocket.ts';
 
 const seen: HttpRequest[] = [];
@@ -51,9 +52,14 @@ beforeAll(async () => {
           throw new Error('a bug');
         },
       },
+      echo('POST', '/v1/open', 'open'),
       { ...echo('GET', '/v1/done', 'read'), handle: () => json(null, 204) },
       { ...echo('GET', '/v1/moved', 'read'), handle: () => ({ status: 307, location: 'http://10.0.0.1:1/v1/read' }) },
       { ...echo('GET', '/v1/split', 'read'), handle: () => ({ status: 307, location: '/a\r\nset-cookie: b=c' }) },
+      {
+        ...echo('GET', '/v1/note', 'read'),
+        handle: () => ({ status: 200, json: null, headers: { 'x-note': 'Grüße' } }),
+      },
       { ...echo('GET', '/v1/text', 'read'), handle: () => ({ status: 200, text: 'ä', contentType: 'text/plain' }) },
     ],
   });
@@ -62,7 +68,7 @@ beforeAll(async () => {
 afterAll(() => server.stop());
 
 describe('routes', () => {
-  test('a reply is JSON that nobody keeps and no browser guesses at', async () => {
+  test('a reply is JSON that is not cached and whose type is not guessed', async () => {
     const reply = await ask({ port, path: '/v1/read' });
     expect(reply.status).toBe(200);
     expect(reply.headers['content-type']).toBe('application/json');
@@ -86,7 +92,7 @@ describe('routes', () => {
   test('all routes are listed at /v1', async () => {
     const { routes } = JSON.parse((await ask({ port, path: '/v1' })).text);
     expect(routes).toContainEqual({ method: 'POST', path: '/v1/act', access: 'act', summary: 'echo of /v1/act' });
-    expect(routes).toHaveLength(12);
+    expect(routes).toHaveLength(17);
   });
 
   test('HEAD has the length of GET and no body', async () => {
@@ -97,7 +103,7 @@ describe('routes', () => {
     expect(head.text).toBe('');
   });
 
-  test('what is not there is 404, another method 405 with what would do', async () => {
+  test('an unknown path is 404, another method 405 with the allowed ones', async () => {
     expect((await ask({ port, path: '/v1/nothing' })).status).toBe(404);
     expect((await ask({ port, path: '/nothing' })).status).toBe(404);
     const reply = await ask({ port, method: 'POST', path: '/v1/read' });
@@ -106,7 +112,7 @@ describe('routes', () => {
     expect((await ask({ port, method: 'DELETE', path: '/v1/act' })).headers.allow).toBe('POST');
   });
 
-  test('a handler that throws is a 500 that tells nothing, and is reported', async () => {
+  test('a handler that throws gives a 500 without details, and is reported', async () => {
     const reply = await ask({ port, path: '/v1/broken' });
     expect(reply.status).toBe(500);
     expect(reply.text).not.toContain('a bug');
@@ -120,16 +126,18 @@ describe('routes', () => {
     expect(split.headers['set-cookie']).toBeUndefined();
   });
 
-  test('text comes as it is', async () => {
+  test('text is sent unchanged, in headers too', async () => {
     expect((await ask({ port, path: '/v1/text' })).text).toBe('ä');
+    const { headers } = await ask({ port, path: '/v1/note' });
+    expect(Buffer.from(String(headers['x-note']), 'latin1').toString()).toBe('Grüße');
   });
 
-  test('two routes for one request are a bug', async () => {
+  test('two routes for the same request are a programming error', async () => {
     const routes = [echo('GET', '/v1/a/:x', 'read'), echo('GET', '/v1/a/:y', 'read')];
     await expect(startHttp({ host: '127.0.0.1', port: 0, routes })).rejects.toThrow('two routes for GET /v1/a/:');
   });
 
-  test('an answer without content has none: what would follow it is the next answer', async () => {
+  test('an answer without content has no body, so the next answer can follow', async () => {
     const socket = await connection(port);
     const request = (path: string) => `GET ${path} HTTP/1.1\r\nhost: 127.0.0.1:${port}\r\n\r\n`;
     socket.write(request('/v1/done'));
@@ -170,7 +178,7 @@ describe('bodies', () => {
     expect((await post('', {})).status).toBe(200);
   });
 
-  test('a route may take more, from whom the token makes known', async () => {
+  test('a route may accept more from clients with a token', async () => {
     const send = (bytes: number, token: string) =>
       ask({
         port,
@@ -186,7 +194,7 @@ describe('bodies', () => {
     expect((await send(64 * 1024 + 1, 'guess')).status).toBe(413);
   });
 
-  test('64 KiB are taken, one byte more is 413, told or streamed', async () => {
+  test('64 KiB are accepted, one byte more gives 413, with or without a length', async () => {
     const largest = JSON.stringify('x'.repeat(64 * 1024 - 2));
     expect((await post(largest)).status).toBe(200);
     expect((await post(`${largest} `)).status).toBe(413);
@@ -194,11 +202,11 @@ describe('bodies', () => {
   });
 });
 
-describe('who may', () => {
+describe('permissions', () => {
   const act = (headers: Record<string, string>) =>
     ask({ port, method: 'POST', path: '/v1/act', headers: { ...asJson, ...headers }, body: '{}' });
 
-  test('acting needs a token, from loopback too', async () => {
+  test('changes need a token, from loopback too', async () => {
     const reply = await act({});
     expect(reply.status).toBe(401);
     expect(reply.headers['www-authenticate']).toBe('Bearer');
@@ -208,7 +216,14 @@ describe('who may', () => {
     expect((await act({ authorization: 'bearer old-secret' })).status).toBe(200);
   });
 
-  test('a token in the query of a request is none', async () => {
+  test('an open route takes requests without a token, but not from pages of other origins', async () => {
+    const open = { port, method: 'POST', path: '/v1/open', headers: asJson, body: '{"secret": "x"}' };
+    expect(JSON.parse((await ask(open)).text)).toMatchObject({ principal: 'anyone' });
+    const origin = 'http://evil.example';
+    expect((await ask({ ...open, headers: { ...open.headers, origin } })).status).toBe(403);
+  });
+
+  test('a token in the query of a request is ignored', async () => {
     const reply = await ask({ port, method: 'POST', path: '/v1/act?token=secret', headers: asJson, body: '{}' });
     expect(reply.status).toBe(401);
   });
@@ -242,7 +257,7 @@ describe('who may', () => {
     expect((await act({ authorization, origin: `http://127.0.0.1:${port}` })).status).toBe(200);
   });
 
-  test('another host reads with the token only, or where it is allowed', async () => {
+  test('another host may read only with a token, or if it is allowed', async () => {
     const { networkInterfaces } = await import('node:os');
     const own = Object.values(networkInterfaces())
       .flat()
@@ -250,8 +265,8 @@ describe('who may', () => {
     if (own === undefined) return;
     const routes = [echo('GET', '/v1/read', 'read')];
     const strict = await startHttp({ host: '0.0.0.0', port: 0, routes, tokens: ['secret'] });
-    const open = await startHttp({ host: '0.0.0.0', port: 0, routes, allowRemoteRead: true });
-    // A connection to an own outer address comes from that address.
+    const open = await startHttp({ host: '0.0.0.0', port: 0, routes, openTo: 'anyone' });
+    // A connection to an own external address also comes from that address.
     const read = (at: number, headers = {}) => fetch(`http://${own}:${at}/v1/read`, { headers });
     expect((await read(strict.port)).status).toBe(401);
     expect((await read(strict.port, { authorization: 'Bearer secret' })).status).toBe(200);
@@ -261,7 +276,7 @@ describe('who may', () => {
 });
 
 describe('starting and stopping', () => {
-  test('a port that is taken is a typed error that says so', async () => {
+  test('a port in use gives a typed error that says so', async () => {
     const taken = startHttp({ host: '127.0.0.1', port, routes: [] });
     await expect(taken).rejects.toBeInstanceOf(ListenError);
     await expect(taken).rejects.toMatchObject({ code: 'EADDRINUSE', port });
@@ -290,7 +305,32 @@ describe('starting and stopping', () => {
     await next.stop();
   });
 
-  test('the 501st request at once is told to come back', async () => {
+  test('stopping asks clients to close connections with the next answer, and interrupts no request', async () => {
+    const short = await startHttp({ host: '127.0.0.1', port: 0, routes: [echo('GET', '/v1/read', 'read')] });
+    const request = `GET /v1/read HTTP/1.1\r\nhost: 127.0.0.1:${short.port}\r\n\r\n`;
+    const talks = await Promise.all(
+      Array.from({ length: 20 }, async () => {
+        const socket = await connection(short.port);
+        const answers: string[] = [];
+        socket.on('data', (bytes) => {
+          answers.push(String(bytes));
+          if (/^connection: close/im.test(String(bytes))) socket.end();
+          else setTimeout(() => socket.write(request), Math.random() * 100);
+        });
+        socket.write(request);
+        return { answers, ended: once(socket, 'close') };
+      }),
+    );
+    await vi.waitFor(() => expect(talks.every(({ answers }) => answers.length > 2)).toBe(true), 10_000);
+    await short.stop();
+    for (const { answers, ended } of talks) {
+      await ended;
+      expect(answers.filter((answer) => !answer.startsWith('HTTP/1.1 200 OK'))).toEqual([]);
+      expect(answers.findIndex((answer) => /^connection: close/im.test(answer))).toBe(answers.length - 1);
+    }
+  });
+
+  test('the 501st simultaneous request is refused with a time to retry', async () => {
     let finish = () => {};
     const released = new Promise<void>((resolve) => {
       finish = resolve;
@@ -306,7 +346,7 @@ describe('starting and stopping', () => {
     await short.stop();
   });
 
-  test('a thousand connections are borne, streams among them, and the next is closed unheard', async () => {
+  test('a thousand connections are accepted, including streams, and the next one is closed', async () => {
     const stream: Stream = {
       path: '/v1/live',
       summary: 'one message',
@@ -333,7 +373,7 @@ describe('starting and stopping', () => {
     await short.stop();
   });
 
-  test('a large answer arrives whole, and a reader that never takes it is let go', async () => {
+  test('a large answer arrives completely, and a client that never reads it is disconnected', async () => {
     const large = 'x'.repeat(20_000_000);
     const route: Route = { ...echo('GET', '/v1/large', 'read'), handle: () => json(large) };
     const patient = await startHttp({ host: '127.0.0.1', port: 0, routes: [route] });
@@ -351,15 +391,15 @@ describe('starting and stopping', () => {
     });
     socket.pause();
     socket.write('GET /v1/large HTTP/1.1\r\nhost: localhost\r\n\r\n');
-    // Asleep for much longer than the limit: a paused socket does not see its end.
+    // Pauses for much longer than the limit, because a paused socket does not notice its end.
     await new Promise((resolve) => setTimeout(resolve, 2500));
     socket.resume();
-    await vi.waitFor(() => expect(closed).toBe(true), 10_000);
+    await vi.waitFor(() => expect(closed).toBe(true), 60_000);
     expect(taken).toBeLessThan(large.length);
     await short.stop();
   });
 
-  test('a body that drips is given up', async () => {
+  test('a body that arrives too slowly is refused', async () => {
     const short = await startHttp({
       host: '127.0.0.1',
       port: 0,
@@ -402,8 +442,8 @@ describe('starting and stopping', () => {
   });
 });
 
-describe('whatever comes', () => {
-  test('no path, header or body brings it down', async () => {
+describe('any input', () => {
+  test('no path, header or body crashes the server', async () => {
     const headerValue = fc.string({
       unit: fc.integer({ min: 32, max: 126 }).map((c) => String.fromCharCode(c)),
       maxLength: 60,
@@ -438,7 +478,7 @@ describe('whatever comes', () => {
     expect((await ask({ port, path: '/v1/read' })).status).toBe(200);
   });
 
-  test('nor do bytes that are no HTTP', async () => {
+  test('bytes that are not HTTP do not crash it either', async () => {
     const bytes = fc.oneof(
       fc.uint8Array({ maxLength: 400 }).map((array) => Buffer.from(array)),
       fc

@@ -34,7 +34,7 @@ afterAll(async () => {
 const plainly = { acceptEncoding: '', ifNoneMatch: '', ifRange: '', range: '' };
 const get = (path: string, headers = {}) => ask({ port: server.port, path, headers });
 
-test('the page comes with a policy that lets nothing foreign in', async () => {
+test('the page has a policy that blocks content from other origins', async () => {
   const reply = await get('/');
   expect(reply.status).toBe(200);
   expect(reply.headers['content-type']).toContain('text/html');
@@ -50,7 +50,7 @@ test('paths of the page’s own routes are the page; missing files and API paths
   expect((await ask({ port: server.port, method: 'POST', path: '/cgroups' })).status).toBe(404);
 });
 
-test('the best encoding that the client takes is sent', async () => {
+test('the best encoding that the client accepts is used', async () => {
   const of = async (accept: string) => {
     const reply = await get('/assets/a-1.js', { 'accept-encoding': accept });
     expect(reply.headers.vary).toBe('accept-encoding');
@@ -63,7 +63,7 @@ test('the best encoding that the client takes is sent', async () => {
   expect((await of('')).headers['content-encoding']).toBeUndefined();
 });
 
-test('what the client has is not sent again', async () => {
+test('unchanged files are not sent again', async () => {
   const first = await get('/assets/a-1.js', { 'accept-encoding': 'br' });
   const etag = first.headers.etag ?? '';
   const again = await get('/assets/a-1.js', { 'accept-encoding': 'br', 'if-none-match': `"x", W/${etag}` });
@@ -73,12 +73,12 @@ test('what the client has is not sent again', async () => {
   expect(plain.status).toBe(200);
 });
 
-test('HEAD of a file tells its length', async () => {
+test('HEAD of a file gives its length', async () => {
   const reply = await ask({ port: server.port, method: 'HEAD', path: '/assets/a-1.js' });
   expect(reply.headers['content-length']).toBe(String(script.length));
 });
 
-test('a part is sent where one is asked for, as long as the file is the one it was', async () => {
+test('a requested range is sent if the file has not changed', async () => {
   const ranged = (range: string, headers = {}) => get('/assets/a-1.js', { range, ...headers });
   const part = await ranged('bytes=8-11');
   expect([part.status, part.text, part.headers['content-range']]).toEqual([206, 'log(', `bytes 8-11/${script.length}`]);
@@ -88,13 +88,13 @@ test('a part is sent where one is asked for, as long as the file is the one it w
   expect((await ranged('bytes=0-0', { 'if-range': '"another"' })).text).toBe(script);
   const outside = await ranged(`bytes=${script.length}-`);
   expect([outside.status, outside.headers['content-range']]).toEqual([416, `bytes */${script.length}`]);
-  // RFC 9110, 14.2: what is no range that we know is ignored.
+  // RFC 9110, section 14.2: invalid ranges are ignored.
   for (const strange of ['bytes=5-2', 'bytes=0-1,4-5', 'lines=1-2', 'bytes=-', 'x']) {
     expect((await ranged(strange)).text).toBe(script);
   }
 });
 
-test('a range never reaches outside of the file', () => {
+test('a range never exceeds the file', () => {
   fc.assert(
     fc.property(
       fc.oneof(fc.stringMatching(/^bytes=\d{0,12}-\d{0,12}$/), fc.string()),
@@ -123,6 +123,6 @@ test('no path leaves the folder', async () => {
   );
 });
 
-test('a folder that is not there serves nothing and hinders nothing', () => {
+test('a missing folder serves nothing and causes no error', () => {
   expect(staticFiles(join(folder, 'none')).serve('/', plainly)).toBeNull();
 });

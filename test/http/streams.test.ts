@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { newestOnly } from '../../src/http/newest-only.ts';
 import type { Stream } from '../../src/http/route.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
+import { until } from '../until.ts';
 import { ask } from './ask.ts';
 
 const senders = new Set<(message: unknown) => void>();
@@ -18,21 +19,32 @@ const stream: Stream = {
   },
 };
 
+const deeds: string[] = [];
+const refusals: string[] = [];
+const deed: Stream = {
+  path: '/v1/deed/*',
+  access: 'admin',
+  summary: 'for administrators',
+  open(_query, _send, { path, principal }) {
+    deeds.push(`${principal} ${path}`);
+    return () => {};
+  },
+};
+
 let server: HttpServer;
 let url: string;
 beforeAll(async () => {
-  server = await startHttp({ host: '127.0.0.1', port: 0, routes: [], streams: [stream], tokens: ['secret'] });
+  server = await startHttp({
+    host: '127.0.0.1',
+    port: 0,
+    routes: [],
+    streams: [stream, deed],
+    tokens: ['secret', { name: 'ann', role: 'act', schedulerRoles: null, secret: 'anns-secret' }],
+    audit: ({ principal, path, status }) => refusals.push(`${principal} ${path} ${status}`),
+  });
   url = `ws://127.0.0.1:${server.port}/v1/live`;
 });
 afterAll(() => server.stop());
-
-async function until(holds: () => boolean, limitMs = 3000): Promise<void> {
-  const end = Date.now() + limitMs;
-  while (!holds()) {
-    if (Date.now() > end) throw new Error('it did not come to pass');
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}
 
 const handshake = (path: string, headers: Readonly<Record<string, string>> = {}) =>
   [
@@ -61,25 +73,33 @@ function answerTo(path: string, headers: Readonly<Record<string, string>>): Prom
 }
 
 describe('a stream', () => {
-  test('sends JSON to each client until it goes, and lets the stream know', async () => {
+  test('sends JSON to each client until it leaves, and informs the stream', async () => {
     const { WebSocket } = await import('./websocket.ts');
     const a = await WebSocket(url);
     const b = await WebSocket(url);
-    for (const send of senders) send({ n: 1 });
+    for (const send of senders) send({ name: 'Jürgen' });
     await until(() => a.messages.length === 2 && b.messages.length === 2);
-    expect(a.messages).toEqual(['"hello"', '{"n":1}']);
+    expect(a.messages).toEqual(['"hello"', '{"name":"Jürgen"}']);
     a.close();
     await until(() => senders.size === 1);
     b.close();
     await until(() => senders.size === 0);
   });
 
-  test('is not for pages of other origins, other hosts’ names, wrong tokens', async () => {
+  test('refuses pages of other origins, names of other hosts, and wrong tokens', async () => {
     expect(await answerTo('/v1/live', { origin: 'http://evil.example' })).toBe('HTTP/1.1 403 Forbidden');
     expect(await answerTo('/v1/live', { host: 'evil.example' })).toBe('HTTP/1.1 403 Forbidden');
     expect(await answerTo('/v1/live?token=wrong', {})).toBe('HTTP/1.1 401 Unauthorized');
     expect(await answerTo('/v1/live', { origin: `http://127.0.0.1:${server.port}` })).toMatch(/ 101 /);
     await until(() => senders.size === 0);
+  });
+
+  test('may need more than the right to read, and learns who asks for which path', async () => {
+    expect(await answerTo('/v1/deed/a/b.0', {})).toBe('HTTP/1.1 401 Unauthorized');
+    expect(await answerTo('/v1/deed/a/b.0?token=anns-secret', {})).toBe('HTTP/1.1 403 Forbidden');
+    expect(await answerTo('/v1/deed/a/b.0', { authorization: 'Bearer secret' })).toMatch(/ 101 /);
+    expect(deeds).toEqual(['token /v1/deed/a/b.0']);
+    expect(refusals).toEqual(['null /v1/deed/a/b.0 401', 'ann /v1/deed/a/b.0 403']);
   });
 
   test('never sees the token', async () => {
@@ -89,11 +109,11 @@ describe('a stream', () => {
     await until(() => senders.size === 0);
   });
 
-  test('asked without an upgrade is no page', async () => {
+  test('without an upgrade is not a page', async () => {
     expect((await ask({ port: server.port, path: '/v1/live' })).status).toBe(404);
   });
 
-  test('a client that sleeps gets the newest message when it wakes, not the ones between', async () => {
+  test('a paused client later gets the newest message, without the ones in between', async () => {
     const { WebSocket } = await import('./websocket.ts');
     const sleeper = await WebSocket(url);
     await until(() => sleeper.messages.length === 1);
@@ -106,13 +126,13 @@ describe('a stream', () => {
     sleeper.resume();
     const last = () => JSON.parse(sleeper.messages.at(-1) ?? '').n;
     await until(() => last() === 60);
-    // The kernel's buffers hold some of them.
+    // Some messages are still in the kernel's buffers.
     expect(sleeper.messages.length).toBeLessThan(40);
     sleeper.close();
     await until(() => senders.size === 0);
   });
 
-  test('a client that leaves more than 1 MiB lying is let go', async () => {
+  test('a client with more than 1 MiB unread is disconnected', async () => {
     const socket = connect(server.port, '127.0.0.1', () => socket.write(handshake('/v1/live')));
     socket.pause();
     await until(() => senders.size === 1);
@@ -142,7 +162,7 @@ describe('newest only', () => {
     };
   };
 
-  test('the messages between are never sent', () => {
+  test('intermediate messages are never sent', () => {
     const slow = outlet();
     const newest = newestOnly(slow, 100);
     for (const text of ['1', '2', '3', '4']) newest.offer(() => text);

@@ -1,18 +1,18 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { readTokens, tokenRing } from '../../src/http/token.ts';
+import { digestOf, keptToken, readTokens, tokenRing } from '../../src/http/token.ts';
 
 const file = '/etc/stellwerk/tokens';
 
 describe('a token file', () => {
-  it('has a secret a line, as it always had, and each may do everything', () => {
+  it('may have one secret per line, each of which allows everything', () => {
     expect(readTokens('# ours\n\n abcdef \n12345\n', file)).toEqual([
       { name: 'token', role: 'admin', schedulerRoles: null, secret: 'abcdef' },
       { name: 'token', role: 'admin', schedulerRoles: null, secret: '12345' },
     ]);
   });
 
-  it('may name who holds a secret and what for', () => {
+  it('may name the holder of a secret and what it allows', () => {
     expect(readTokens('grafana view aaa\nci act:web,celery-2 bbb\nops act ccc\nalice admin ddd\n', file)).toEqual([
       { name: 'grafana', role: 'view', schedulerRoles: null, secret: 'aaa' },
       { name: 'ci', role: 'act', schedulerRoles: ['web', 'celery-2'], secret: 'bbb' },
@@ -29,16 +29,16 @@ describe('a token file', () => {
     ['alice admin:web s3cret\n', `${file}:1: only act can be limited`],
     ['alice act: s3cret\n', `${file}:1: "" cannot be a role of the scheduler`],
     ['alice act:../x s3cret\n', `${file}:1: "../x" cannot be a role`],
-    ['cluster admin s3cret\n', `${file}:1: the name "cluster" means something else`],
+    ['cluster admin s3cret\n', `${file}:1: the name "cluster" is reserved`],
     ['-x admin s3cret\n', `${file}:1: a NAME has letters`],
-    ['s3cret\nalice admin s3cret\n', `${file}:2: this secret stands in the file already`],
+    ['s3cret\nalice admin s3cret\n', `${file}:2: this secret is already in the file`],
     ['# nothing\n', `${file}: no token in it`],
   ])('says where a mistake is and tells no secret: %j', (text, message) => {
     expect(() => readTokens(text, file)).toThrow(message);
     expect(() => readTokens(text, file)).not.toThrow('s3cret');
   });
 
-  it('is read or refused with its name, whatever it holds', () => {
+  it('of any content is read, or refused with its name', () => {
     fc.assert(
       fc.property(fc.oneof(fc.string(), fc.string({ unit: fc.constantFrom(...'ab :,\n#act.view-') })), (text) => {
         try {
@@ -53,10 +53,19 @@ describe('a token file', () => {
 });
 
 describe('a ring of tokens', () => {
-  it('finds who holds a secret, and does not hand the secret out', () => {
-    const ring = tokenRing(readTokens('alice admin one\nbob view two\n', file));
-    expect(ring.find('two')).toEqual({ name: 'bob', role: 'view', schedulerRoles: null });
-    expect(ring.find('three')).toBeNull();
+  it('finds the holder of a secret, and does not hold the secret', () => {
+    const tokens = readTokens('alice admin one\nbob view two\nbob act three\n', file).map(keptToken);
+    const ring = tokenRing(tokens);
+    expect(ring.find(digestOf('two'))).toEqual({
+      name: 'bob',
+      role: 'view',
+      schedulerRoles: null,
+      digest: digestOf('two'),
+    });
+    expect(ring.find(digestOf('four'))).toBeNull();
+    expect(ring.find('two')).toBeNull();
+    expect(ring.named('bob')).toHaveLength(2);
+    expect(JSON.stringify(tokens)).not.toContain('"two"');
     expect(ring.empty).toBe(false);
     expect(tokenRing([]).empty).toBe(true);
   });

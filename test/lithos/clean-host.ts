@@ -6,24 +6,24 @@ import { type CleanOptions, clean } from '../../src/lithos/clean/clean.ts';
 
 export interface CleanRun {
   readonly code: number;
-  /** Lines of stdout; the host's folder is cut away, here and in `err`. */
+  /** Lines of stdout. The path of the host's folder is removed here and in `err`. */
   readonly out: readonly string[];
   readonly err: string;
 }
 
-/** A host whose sandbox `shop` has the images v1, v2 and v3: unused, used ten days ago until yesterday, and current. */
+/** A host whose sandbox `shop` has three images: v1 was never used, v2 was in use until yesterday, v3 is in use. */
 export interface CleanHost {
   readonly dir: string;
   write(path: string, text: string): void;
   sandbox(name: string, more?: string, imageDir?: string): void;
-  /** Images by process names. */
+  /** Writes a process config with these images. */
   processes(name: string, images: Readonly<Record<string, string>>, more?: string): void;
-  /** Lines of a config log by their age in days. */
+  /** Writes a config log; the age of each line is in days. */
   log(name: string, lines: readonly (readonly [number, Readonly<Record<string, string>>])[]): void;
   image(name: string, below?: string): void;
-  /** Names of what is in a folder. */
+  /** The names in a folder. */
   left(below?: string): readonly string[];
-  /** Deletes, unless told otherwise; `printed` is called before each path. */
+  /** Deletes by default. `printed` is called before each path is printed. */
   run(options?: Partial<CleanOptions>, printed?: () => void): Promise<CleanRun>;
   remove(): void;
 }

@@ -11,7 +11,7 @@ beforeEach(() => {
 });
 afterEach(() => host.remove());
 
-/** What every reason to leave an image-dir alone has to come to. */
+/** For every reason to keep an image-dir, nothing may be deleted. */
 async function expectUntouched(message: RegExp): Promise<void> {
   const before = host.left();
   const result = await host.run();
@@ -87,7 +87,7 @@ describe('clean', () => {
       [1, { web: 'shop/v2' }],
     ]);
     for (const name of ['shop/v1', 'shop/v2', 'jobs/v1', 'v0/x']) host.image(name);
-    // v0 is a name of the time when there was one level: what it may have held stays.
+    // v0 is from a time with a single level of folders, so its content is not known and is kept.
     expect(await host.run()).toEqual({ code: 0, out: ['/images/jobs/v1', '/images/shop/v1'], err: '' });
     expect([host.left('images/shop'), host.left('images/jobs'), host.left('images/v0')]).toEqual([['v2'], [], ['x']]);
   });

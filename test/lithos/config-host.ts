@@ -6,16 +6,16 @@ import { loadDesired } from '../../src/lithos/config/load-desired.ts';
 import { loadMaster, type MasterConfig } from '../../src/lithos/config/master.ts';
 import type { DesiredState } from '../../src/lithos/desired.ts';
 
-/** The files of one host with lithos, in a folder of their own; images have the layout of the quickstart's. */
+/** The files of a host with lithos in a temporary folder. Images are like those of the quickstart. */
 export interface Host {
   readonly dir: string;
-  /** Writes a file below the folder and says where it is. */
+  /** Writes a file below the folder and returns its path. */
   write(path: string, text: string): string;
   folder(path: string): string;
   master(): MasterConfig;
-  /** As root starts containers, unless told otherwise. */
+  /** Loads the configuration. By default, root starts the containers. */
   load(starter?: { readonly uid: number; readonly gid: number }): DesiredState;
-  /** Problems of `load`, as people see them, the host's folder cut away. */
+  /** The problems that `load` reports, as users see them, without the path of the host's folder. */
   problems(starter?: { readonly uid: number; readonly gid: number }): readonly string[];
   remove(): void;
 }

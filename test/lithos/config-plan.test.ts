@@ -1,5 +1,15 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, lstatSync, mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Handlebars from 'handlebars';
@@ -9,7 +19,9 @@ import { formatProblem } from '../../src/config/problem.ts';
 import { hostnameOf } from '../../src/lithos/config/instances.ts';
 import { loadDesired } from '../../src/lithos/config/load-desired.ts';
 import { loadMaster } from '../../src/lithos/config/master.ts';
+import { fileFollower } from '../../src/lithos/follow-files.ts';
 import { prepareInstance } from '../../src/lithos/prepare.ts';
+import { nativeFile } from '../../src/native/load.ts';
 import { type Host, makeHost, processText, sandboxText } from './config-host.ts';
 
 const deadlineMs = 20_000; // a busy two-core machine
@@ -20,7 +32,7 @@ beforeEach(() => {
 });
 afterEach(() => host.remove());
 
-/** Pairs that belong together, so that an expectation can be read line by line. */
+/** Words that belong together are on one line, for readability. */
 const words = (...lines: readonly string[]) => lines.flatMap((line) => line.split(' '));
 
 describe('the plan of an instance', () => {
@@ -46,6 +58,7 @@ volumes:
   /usr: !Readonly /usr
   /run: !Statedir
 hosts-file: { copy-from-host: false, localhost: true, public-hostname: false }
+resolv-conf: { mount: false }
 `,
     );
     expect(host.problems()).toEqual([]);
@@ -68,8 +81,13 @@ hosts-file: { copy-from-host: false, localhost: true, public-hostname: false }
       sockets: [],
       secrets: null,
       limits: {
-        ...{ memoryBytes: 67_108_864, memoryHighBytes: null, cpuShares: 512, cpuCores: null },
-        ...{ pids: null, ioWeight: null, ioMax: [] },
+        memoryBytes: 67_108_864,
+        memoryHighBytes: null,
+        cpuShares: 512,
+        cpuCores: null,
+        pids: null,
+        ioWeight: null,
+        ioMax: [],
       },
       cgroupLeaf: 'shop:web.1.scope',
       preparations: [
@@ -110,6 +128,16 @@ hosts-file: { copy-from-host: false, localhost: true, public-hostname: false }
     expect(instance?.planWords).not.toContain('uid-map');
   });
 
+  it('starts a relative executable from the workdir', () => {
+    host.write('images/app/data/run', '');
+    chmodSync(join(host.dir, 'images/app/data/run'), 0o755);
+    host.write('images/app/config/web.yaml', 'executable: ./run\nworkdir: /data\n');
+    expect(host.problems()).toEqual([]);
+    expect(host.load().instances[0]?.planWords.slice(-2)).toEqual(['argv', '/data/run']);
+    host.write('images/app/config/web.yaml', 'executable: ../run\nworkdir: /data\n');
+    expect(host.problems()).toEqual(['/images/app/config/web.yaml:1:13: executable: ../run: .. is refused']);
+  });
+
   it('gives host names that a host may have', () => {
     expect(hostnameOf('my_shop', 'web_1', 3)).toBe('web-1-3.my-shop');
     expect(hostnameOf('__', '-', 0)).toBe('x-0.x');
@@ -136,8 +164,39 @@ describe('files of the network', () => {
     expect(planned()).not.toContain('/etc/resolv.conf');
   });
 
+  it('name the container itself, and are made where the image has none', () => {
+    container('');
+    const preparations = host.load().instances[0]?.preparations ?? [];
+    const [hosts] = preparations.filter((each) => each.kind === 'file' && each.path.endsWith('/hosts'));
+    expect(hosts).toMatchObject({ append: expect.stringMatching(/^[\d.a-f:]+ web-0\.shop\n$/) });
+    mkdirSync(join(host.dir, 'run/state/shop/web.0'), { recursive: true });
+    expect(prepareInstance({ preparations })).toBeNull();
+    expect(readFileSync(join(host.dir, 'images/app/etc/hosts'), 'utf8')).toBe('');
+    expect(planned()).toContain('/etc/hosts ro noexec');
+    expect(host.load().instances[0]?.preparations.some(({ kind }) => kind === 'mount-point')).toBe(false);
+    container('hosts-file: {public-hostname: false}\n');
+    expect(JSON.stringify(host.load().instances)).not.toContain('web-0.shop\\n');
+  });
+
+  it('follow changes of the host in the very file that is mounted', () => {
+    const from = host.write('resolv.conf', 'nameserver 10.0.0.1\n# a long comment\n');
+    const copy = { kind: 'file', path: join(host.dir, 'copy'), copyFrom: from, append: '', mode: 0o644 } as const;
+    const running = [{ preparations: [copy] }];
+    expect(prepareInstance({ preparations: [copy] })).toBeNull();
+    const follow = fileFollower();
+    follow(running);
+    const { ino } = statSync(copy.path);
+    rmSync(from);
+    follow(running);
+    host.write('resolv.conf', 'nameserver 10.0.0.2\n');
+    follow(running);
+    expect(readFileSync(copy.path, 'utf8')).toBe('nameserver 10.0.0.2\n');
+    expect(statSync(copy.path).ino).toBe(ino);
+  });
+
   it('are refused where they are asked for and there is no place for them', () => {
     symlinkSync('/run/hosts', join(host.dir, 'images/app/etc/hosts'));
+    symlinkSync('/run/resolv.conf', join(host.dir, 'images/app/etc/resolv.conf'));
     container('hosts-file: {mount: true}\nresolv-conf: {mount: true}\n');
     expect(host.problems()).toEqual([
       '/images/app/config/web.yaml:3:14: hosts-file.mount: /etc/hosts is not a valid mount point',
@@ -226,7 +285,7 @@ describe('the quickstart', () => {
         expect(master.runtimeDir).toBe(node.lithosRuntime);
         expect(master.cgroupName).toBe(node.cgroupName);
         const load = () => loadDesired(master, { starter: { uid, gid: uid, term: 'dumb' } });
-        expect(load()).toEqual({ instances: [], problems: [], brokenSandboxes: [] });
+        expect(load()).toEqual({ instances: [], problems: [], brokenSandboxes: [], refusals: [] });
         writeFileSync(join(master.processesDir, 'quickstart.yaml'), rendered);
         const { instances, problems } = load();
         expect(problems.map(formatProblem)).toEqual([]);
@@ -292,7 +351,7 @@ hosts-file: { copy-from-host: false, localhost: true, public-hostname: false }
     expect(prepareInstance(instance)).toBeNull();
     const plan = join(state, 'plan');
     writeFileSync(plan, [...instance.planWords, 'state-dir', state].join('\0'));
-    const knot = spawn(join(process.cwd(), 'build/knot/knot'), ['--plan', plan], {
+    const knot = spawn(nativeFile('knot'), ['--plan', plan], {
       stdio: ['ignore', 'ignore', 'pipe'],
     });
     knots.push(knot);

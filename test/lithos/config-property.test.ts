@@ -12,7 +12,7 @@ beforeAll(() => {
 });
 afterAll(() => host.remove());
 
-/** A good file with something done to it that hands and disks do. */
+/** A valid file with damage that users or disks can cause. */
 const damaged = (good: string) => {
   const at = fc.nat({ max: good.length });
   const noise = fc.oneof(

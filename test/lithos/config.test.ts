@@ -21,7 +21,7 @@ const container = (text: string) => host.write('images/app/config/web.yaml', tex
 const sandbox = (more: string, drop: RegExp = /^$/) =>
   host.write('sandboxes/shop.yaml', sandboxText(host.dir, more).replace(drop, ''));
 
-/** Every key that lithos 2.1 to 2.4 names. */
+/** Keys of the original lithos, which must stay valid. */
 const specified = {
   master: `sandboxes-dir processes-dir runtime-dir state-dir mount-dir devfs-dir cgroup-name cgroup-controllers
     default-log-dir log-file log-level config-log-dir stdio-log-dir syslog-facility syslog-app-name syslog-name`,
@@ -34,7 +34,7 @@ const specified = {
     restart-process-only interactive stdout-stderr-file volumes resolv-conf hosts-file tcp-ports`,
 } as const;
 
-describe('the keys of the specification', () => {
+describe('the keys of the configuration files', () => {
   it('are all known by name, and ours beside them', () => {
     const names = (text: string) => text.split(/\s+/).sort();
     expect(Object.keys(masterSchema.fields).sort()).toEqual(
@@ -42,7 +42,8 @@ describe('the keys of the specification', () => {
     );
     expect(Object.keys(sandboxFields.fields).sort()).toEqual(
       names(
-        `${specified.sandbox} executable-paths seccomp seccomp-allow capabilities idmapped-image idmapped-paths io-max`,
+        `${specified.sandbox} executable-paths seccomp seccomp-allow capabilities idmapped-image idmapped-paths io-max
+        allow-exec`,
       ),
     );
     expect(Object.keys(processSchema.fields).sort()).toEqual(names(specified.process));
@@ -62,7 +63,7 @@ describe('the keys of the specification', () => {
 });
 
 describe('master.yaml', () => {
-  it('may be empty, and has the defaults of the specification', () => {
+  it('may be empty, and then has all defaults', () => {
     const file = host.write('empty/master.yaml', '');
     expect(loadMaster(file)).toEqual({
       kind: 'loaded',
@@ -81,6 +82,8 @@ describe('master.yaml', () => {
         stdioLogDir: '/var/log/lithos/stderr',
         stdioLogBytes: null,
         stdioLogFiles: 5,
+        logLimit: { bytes: 10 * 1024 * 1024, files: 5 },
+        instanceLogLimit: { bytes: 10 * 1024 * 1024, files: 5 },
         devfsDir: null,
         limitsRequired: process.geteuid?.() === 0,
         syslog: null,
@@ -91,6 +94,18 @@ describe('master.yaml', () => {
 
   it('has to be there', () => {
     expect(loadMaster(join(host.dir, 'no.yaml'))).toMatchObject({ kind: 'refused', problems: [{ line: 0 }] });
+  });
+
+  it('limits logs unless they are to have no limit, and those of instances always', () => {
+    const load = (text: string) => loadMaster(host.write('m.yaml', text));
+    const usual = 10 * 1024 * 1024;
+    // `stdioLogBytes` is part of the plans of running containers.
+    expect(load('stdio-log-size: null\n')).toMatchObject({
+      master: { stdioLogBytes: null, logLimit: { bytes: null }, instanceLogLimit: { bytes: usual } },
+    });
+    expect(load('stdio-log-size: 5000\n')).toMatchObject({
+      master: { stdioLogBytes: 5000, logLimit: { bytes: 5000 }, instanceLogLimit: { bytes: 5000 } },
+    });
   });
 
   it('turns cgroups off with null, and takes no name that leads elsewhere', () => {
@@ -132,6 +147,35 @@ describe('a sandbox', () => {
       '/sandboxes/bad name.yaml: expected a file name of letters, digits, _ and -',
       '/sandboxes/other.yaml:1:1: image-dri: unknown key in sandbox config; did you mean image-dir?',
     ]);
+  });
+
+  it('refuses only the entry that has a mistake in it', () => {
+    const bad = 'bad: { imgae: app }\n"no name": {}\ntwice:\n  image: app\n  image: app\n  config: /config/web.yaml\n';
+    host.write('processes/shop.yaml', `${processText}${bad}gone: { image: gone, config: /config/web.yaml }\n`);
+    const { instances, refusals } = host.load();
+    expect(instances.map(({ name }) => name)).toEqual(['shop/web.0']);
+    expect(refusals.map((each) => each.process)).toEqual(['bad', 'no name', 'twice', 'gone']);
+    expect(host.problems().map((text) => text.split(':')[1])).toEqual(['4', '4', '4', '5', '5', '5', '8', '10']);
+    host.write('processes/shop.yaml', `${processText}half: { image: ap`);
+    expect(host.load()).toMatchObject({ instances: [], refusals: [{ sandbox: 'shop', process: null }] });
+  });
+
+  it('tells all mistakes of a process in one run', () => {
+    host.write('master.yaml', `runtime-dir: ${host.dir}/master.yaml/run\ndefault-log-dir: ${host.dir}/log\n`);
+    host.write(
+      'images/app/config/web.yaml',
+      `executable: /bin/gone
+user-id: 5
+uid-map: [{inside: 0, outside: 0, count: 1}]
+volumes: {/usr: !Readonly /usr, /data: !Persistent /no, /data/deep: !Persistent /no/deep}
+tcp-ports: {"70000": {fd: 3}}
+`,
+    );
+    const { problems } = checkAll(join(host.dir, 'master.yaml'));
+    const keys = new Set(problems.map(({ key }) => key));
+    for (const key of ['runtime-dir', 'executable', 'uid-map', 'volumes./data', 'tcp-ports.70000']) {
+      expect(keys, key).toContain(key);
+    }
   });
 
   it('without its process config is broken for the tree, and only a warning for a check', () => {
@@ -182,7 +226,7 @@ describe('a process', () => {
       ['shop/web.2', 'shop:web.2.scope'],
     ]);
     process(`${processText}  instances: 0\n`);
-    expect(host.load()).toEqual({ instances: [], problems: [], brokenSandboxes: [] });
+    expect(host.load()).toEqual({ instances: [], problems: [], brokenSandboxes: [], refusals: [] });
     process(`${processText}  instances: 10001\n`);
     expect(host.problems()).toEqual([
       '/processes/shop.yaml:4:14: web.instances: "10001"; expected an integer from 0 to 10000',
@@ -232,7 +276,7 @@ describe('a process', () => {
     process(`${processText}  kind: Command\n`);
     expect(host.problems()[0]).toContain('web.kind: Container type mismatch: Command here, Daemon in /images/app');
     container(`${containerText}kind: CommandOrDaemon\n`);
-    expect(host.load()).toEqual({ instances: [], problems: [], brokenSandboxes: [] });
+    expect(host.load()).toEqual({ instances: [], problems: [], brokenSandboxes: [], refusals: [] });
   });
 
   it('does not stop its neighbours when it is refused', () => {
@@ -428,7 +472,10 @@ describe('volumes', () => {
     volumes('  /usr/share: !Tmpfs {}\n  /dev/shm: !Tmpfs {}\n');
     expect(told()).toEqual([]);
     volumes('  /proc: !Tmpfs {}\n  /: !Tmpfs {}\n');
-    expect(told()).toEqual(['5:3: volumes./: the root is the image; expected a folder in it']);
+    expect(told()).toEqual([
+      '4:3: volumes./proc: /proc is mounted for every container',
+      '5:3: volumes./: the root is the image; expected a folder in it',
+    ]);
     volumes('  /proc: !Tmpfs {}\n');
     expect(told()).toEqual(['4:3: volumes./proc: /proc is mounted for every container']);
   });
@@ -450,7 +497,9 @@ describe('volumes', () => {
       '  /data: !Persistent { path: /d/new/er, mkdir: true, user: 10, group: 20, mode: 0o700 }\n  /run: !Statedir { path: /s }\n',
     );
     expect(told()).toEqual([]);
-    expect(host.load().instances[0]?.preparations).toEqual(
+    expect(
+      host.load().instances[0]?.preparations.filter(({ kind }) => kind === 'folder' || kind === 'beneath'),
+    ).toEqual(
       [
         {
           kind: 'folder',
@@ -484,12 +533,13 @@ describe('an image', () => {
     host.write('processes/shop.yaml', processText.replace('app', 'bare'));
     mkdirSync(join(host.dir, 'images/bare/config'), { recursive: true });
     host.write('images/bare/config/web.yaml', 'executable: /bin/sh\n');
-    expect(host.problems()).toEqual(
-      ['dev', 'sys', 'proc'].map(
+    expect(host.problems()).toEqual([
+      ...['dev', 'sys', 'proc'].map(
         (name) =>
           `/images/bare/config/web.yaml: image /images/bare: mount point /${name} is missing (/${name} is not there)`,
       ),
-    );
+      '/images/bare/config/web.yaml:1:1: executable: /bin is not there',
+    ]);
   });
 
   it('has to let the mapped ids through its folders', () => {
@@ -511,9 +561,9 @@ describe('an image', () => {
 describe('a container config by itself', () => {
   it('is checked without image and sandbox', () => {
     expect(checkContainer(container(containerText))).toEqual({ problems: [], warnings: [], summary: 'Daemon /bin/sh' });
-    const file = container('executable: sh\nmemory-limit: 1.5Mi\nrestart-timeout: 1h\nvolumes: {tmp: !Tmpfs 5}\n');
+    const file = container('executable: ../sh\nmemory-limit: 1.5Mi\nrestart-timeout: 1h\nvolumes: {tmp: !Tmpfs 5}\n');
     expect(checkContainer(file).problems.map((problem) => formatProblem(problem).replace(file, ''))).toEqual([
-      ':1:13: executable: "sh"; expected an absolute path',
+      ':1:13: executable: ../sh: .. is refused',
       ':2:15: memory-limit: "1.5Mi"; expected bytes from 1, as 64Mi',
       ':3:18: restart-timeout: "1h"; expected seconds from 0 to 86400',
       ':4:11: volumes.tmp: "tmp"; expected an absolute path',

@@ -66,7 +66,7 @@ describe.skipIf(without)('mkdev with devices', () => {
     expect(readlinkSync(join(into, 'stderr'))).toBe('/proc/self/fd/2');
     for (const name of ['pts', 'shm']) expect(lstatSync(join(into, name)).isDirectory()).toBe(true);
     expect(readdirSync(into)).toHaveLength(13);
-    // The kernel agrees with its own /dev.
+    // Compares with the kernel's own /dev.
     expect(lstatSync(join(into, 'urandom')).rdev).toBe(lstatSync('/dev/urandom').rdev);
   });
 

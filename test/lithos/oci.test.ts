@@ -56,7 +56,7 @@ const link = (name: string, linkname: string, type: 'symlink' | 'link' = 'symlin
   type,
 });
 
-/** An OCI layout of these layers; `change` damages it. */
+/** An OCI layout with these layers. `change` damages it. */
 async function layout(
   layers: readonly (readonly Entry[])[],
   config: object = {},
@@ -151,7 +151,7 @@ describe('an image', () => {
     expect(readFileSync(join(root, 'a'), 'utf8')).toBe('new');
     expect(existsSync(join(root, 'gone'))).toBe(false);
     expect(readdirSync(join(root, 'dir'))).toEqual(['two']);
-    // What this layer itself brings stays, whatever the order.
+    // Files of this layer stay, whatever the order in the archive is.
     expect(readdirSync(join(root, 'cleared')).sort()).toEqual(['y', 'z']);
   });
 
@@ -222,6 +222,23 @@ describe('an image', () => {
     );
   });
 
+  it('starts a relative program from its working directory', async () => {
+    const layers = [[folder('srv'), file('srv/bin/serve', '', { mode: 0o755 })]];
+    for (const Cmd of [['./bin/serve'], ['bin/serve']]) {
+      const { name } = await run(await layout(layers, { Cmd, WorkingDir: '/srv' }));
+      expect(readFileSync(join(imageDir, name, 'config/image.yaml'), 'utf8')).toContain('executable: /srv/bin/serve\n');
+    }
+  });
+
+  it('is refused where its user or group is not in it, and leaves nothing', async () => {
+    const layers = [[file('bin/run', '', { mode: 0o755 }), file('etc/passwd', 'root:x:0:0::/:\n')]];
+    const from = async (User: string) => run(await layout(layers, { Cmd: ['/bin/run'], User }));
+    await expect(from('web')).rejects.toThrow('its user web is not in its /etc/passwd');
+    await expect(from('root:web')).rejects.toThrow('its group web is not in its /etc/group');
+    expect(readdirSync(imageDir)).toEqual([]);
+    expect((await from('33')).withoutService).toBeNull();
+  });
+
   it('of docker save is taken too, whole or gzipped', async () => {
     const tar = await tarOf([file('hello', 'world')]);
     const config = Buffer.from(JSON.stringify({ rootfs: { diff_ids: [`sha256:${sha(tar)}`] }, config: {} }));
@@ -282,7 +299,7 @@ describe('an image that wants out', () => {
 
   it('by a link to the host stays inside', async () => {
     const path = victim();
-    // Inside, the absolute path begins at the image's root: there is no such folder there.
+    // An absolute path starts at the image's root, where this folder does not exist.
     expect(await refusal(layout([[link('out', path), file('out/new', 'x')]]))).toContain('is not there');
     expect(await refusal(layout([[link('out', '../../../victim'), file('out/new', 'x')]]))).toMatch(
       /leads out|is not there/,

@@ -115,7 +115,7 @@ describe('a forest', () => {
     const { knots } = findForest([
       row(20, 1, knot('box/web.0')),
       row(21, 20, knot('box/web.0')),
-      // The pids have gone round.
+      // The pids have wrapped around.
       row(5, 21, 'orphan', { startTicks: 900 }),
       row(6, 5, 'child of the orphan', { startTicks: 901 }),
       row(22, 21, 'program', { startTicks: 500 }),

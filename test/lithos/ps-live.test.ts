@@ -21,7 +21,7 @@ afterEach(async () => {
 
 async function startWith(wanted: Readonly<Record<string, number>>): Promise<LithosHost> {
   host = lithosHost(0);
-  // Ends at once; its init stays and starts it again.
+  // Ends at once, but its init stays and restarts it.
   writeFileSync(
     join(host.dir, 'images', 'app', 'config', 'flapping.yaml'),
     `executable: /usr/bin/sh

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type Look, monitor, monitorLines } from '../../src/lithos/ps/monitor.ts';
 import { painter } from '../../src/lithos/ps/paint.ts';
 import type { SurveyedContainer, SurveyedTree } from '../../src/lithos/ps/survey.ts';
+import { until } from '../until.ts';
 
 const paint = painter(false);
 
@@ -58,9 +59,9 @@ describe('the table', () => {
     const cpu = (now: Look, before: Look | null): string => monitorLines(now, before, paint)[2]?.split(/ +/)[3] ?? '';
     expect(cpu(look(2000, web(600)), null)).toBe('-');
     expect(cpu(look(2000, web(600)), look(2000, web(600)))).toBe('-');
-    // The same pid, another program.
+    // The same pid belongs to another program.
     expect(cpu(look(2000, web(600, 0, 2)), look(1000, web(100, 0, 1)))).toBe('-');
-    // A child has ended: its time has gone to its parent.
+    // A child has ended, so its time was added to that of its parent.
     expect(cpu(look(2000, web(100, 700)), look(1000, web(600)))).toBe('20.0%');
     expect(cpu(look(2000, web(100)), look(1000, web(600)))).toBe('0.0%');
   });
@@ -92,11 +93,6 @@ function shell(isTerminal: boolean, rows?: number) {
     ended: ended.signal,
   });
   return { output, keys, ended, running, looks: () => looks };
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  for (let wait = 0; wait < 1000 && !holds(); wait++) await new Promise((resolve) => setTimeout(resolve, 5));
-  expect(holds()).toBe(true);
 }
 
 describe('the monitor', () => {

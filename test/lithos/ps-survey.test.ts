@@ -16,7 +16,7 @@ interface Fake {
   readonly comm?: string;
 }
 
-/** A folder that looks like /proc. Process N has started after N seconds, has N threads and N KiB of memory. */
+/** A folder that imitates /proc. Process N started after N seconds, and has N threads and N KiB of memory. */
 let dir: string;
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'ps-survey-'));
@@ -52,7 +52,7 @@ const knotWords = (tree: string, leaf: string): readonly string[] => [
   `${dir}/${tree}/state/${leaf}/plan`,
 ];
 
-/** knot, init and program. */
+/** Adds a knot, its init and the program. */
 function runContainer(pid: number, ppid: number, words: readonly string[], uid = 0): void {
   run({ pid, ppid, words, uid });
   run({ pid: pid + 1, ppid: pid, words, uid, comm: 'init' });

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { formatBytes, formatDuration } from '../../src/base/quantities.ts';
 import { surveyJson } from '../../src/lithos/ps/json.ts';
 import { painter, printable, wantsColor } from '../../src/lithos/ps/paint.ts';
-import { formatBytes, formatDuration } from '../../src/lithos/ps/quantities.ts';
 import type { SurveyedContainer, SurveyedProgram, SurveyedTree } from '../../src/lithos/ps/survey.ts';
 import { parseTold, type Told } from '../../src/lithos/ps/told.ts';
 import { treesText } from '../../src/lithos/ps/tree-text.ts';
@@ -166,7 +166,7 @@ describe('the answer of a tree', () => {
 });
 
 describe('the JSON document', () => {
-  it('has the keys of the specification and no others', () => {
+  it('has exactly the keys that scripts rely on', () => {
     expect(JSON.parse(surveyJson({ trees: [tree], problems: [] }))).toEqual({
       trees: [
         {

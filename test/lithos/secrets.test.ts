@@ -8,7 +8,7 @@ import { parsePrivateKeys, parsePublicKey, readPrivateKeys } from '../../src/lit
 import { openSecret, parseWire, sealSecret } from '../../src/lithos/secrets/secret.ts';
 import { skipped } from '../skipped.ts';
 
-/** Made by ssh-keygen, for this test only. */
+/** Created with ssh-keygen for this test only. */
 const privateText = `-----BEGIN OPENSSH PRIVATE KEY-----
 b3BlbnNzaC1rZXktdjEAAAAABG5vbmUAAAAEbm9uZQAAAAAAAAABAAAAMwAAAAtzc2gtZW
 QyNTUxOQAAACAiUKwdPRDiVkBM+28tlQD8NLgMIdIN2VIPqo/h8Bzf/gAAAJAIDy57CA8u
@@ -18,7 +18,7 @@ uAwh0g3ZUg+qj+HwHN/+AAAABnZlY3RvcgECAwQFBgc=
 -----END OPENSSH PRIVATE KEY-----
 `;
 const publicLine = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAICJQrB09EOJWQEz7by2VAPw0uAwh0g3ZUg+qj+HwHN/+ vector';
-/** Sealed for it by libsodium (PyNaCl's SealedBox), the hashes by Python's hashlib. */
+/** Encrypted for this key by libsodium (PyNaCl's SealedBox), with hashes by Python's hashlib. */
 const fromLibsodium =
   'v2:WdTrcHBc:xpJxrjNa:xRfP6Z9I:5u7XWgMarphSnjfCppsJ/WB00nO8RuAXEXD2bZv+JnRe/TUP6wRlFJJpfD3R9O5yIRaAEfkf/t6cyEasShk5UfnWIbdSo9s=';
 const namespaces = ['', 'billing.prod'];
@@ -68,7 +68,7 @@ describe('a secret', () => {
 
   it('for another namespace is refused, both named', () => {
     expect(reasonsOf([wireOf('other', 'x')])).toBe('namespace "other"; expected one of "", "billing.prod"');
-    // The exact name, no prefix of it.
+    // The name must match exactly and not only as a prefix.
     expect(reasonsOf([wireOf('billing', 'x')])).toContain('namespace "billing"');
   });
 
@@ -77,7 +77,7 @@ describe('a secret', () => {
       Buffer.from('0000000b', 'hex'),
       Buffer.from('ssh-ed25519'),
       Buffer.from('00000020', 'hex'),
-      // The base point of the curve: RFC 8032, 5.1.
+      // The base point of the curve: RFC 8032, section 5.1.
       Buffer.from(`58${'66'.repeat(31)}`, 'hex'),
     ]).toString('base64')}`;
     expect(reasonsOf([wireOf('', 'x', line)])).toMatch(/^sealed for key \S{8}, this one is WdTrcHBc$/);
@@ -96,7 +96,7 @@ describe('a secret', () => {
       fc.property(fc.nat(fromLibsodium.length - 1), fc.constantFrom('A', 'b', '7', ':'), (at, letter) => {
         const changed = fromLibsodium.slice(0, at) + letter + fromLibsodium.slice(at + 1);
         const told = reasonsOf([changed]);
-        // The last letter of base64 has bits that mean nothing.
+        // The last character of base64 has unused bits.
         if (parseWireBytes(changed) === parseWireBytes(fromLibsodium)) return;
         expect(told).not.toContain('opened');
         expect(told).not.toContain('pa55');

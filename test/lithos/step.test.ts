@@ -1,7 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { encodeDefinition, parseDefinition } from '../../src/lithos/definition.ts';
 import type { DesiredInstance, DesiredState, InstanceLimits } from '../../src/lithos/desired.ts';
 import type { KnotStatus } from '../../src/lithos/knot-status.ts';
+import { stillFailing } from '../../src/lithos/supervise/failing.ts';
+import { keptInstances } from '../../src/lithos/supervise/keep.ts';
 import { type Effect, type Event, initialState, type LiveKnot, type State } from '../../src/lithos/supervise/state.ts';
 import { nextDeadlineMs, step } from '../../src/lithos/supervise/step.ts';
 
@@ -45,6 +48,7 @@ const desired = (instances: readonly DesiredInstance[], brokenSandboxes: readonl
   instances,
   problems: [],
   brokenSandboxes,
+  refusals: brokenSandboxes.map((sandbox) => ({ sandbox, process: null })),
 });
 
 const knot = (pid: number, instanceJson = 'a'): LiveKnot => ({
@@ -71,7 +75,7 @@ const knotStatus = (part: Partial<KnotStatus> = {}): KnotStatus => ({
   ...part,
 });
 
-/** Plays events in a row; what the last one brought about. */
+/** Handles some events in order and returns the effects of the last one. */
 function play(...events: readonly Event[]): { state: State; effects: readonly Effect[] } {
   let played = { state: initialState, effects: [] as readonly Effect[] };
   for (const event of events) played = step(played.state, event);
@@ -80,26 +84,26 @@ function play(...events: readonly Event[]): { state: State; effects: readonly Ef
 
 const acts = (effects: readonly Effect[]): readonly string[] =>
   effects.flatMap((effect) => {
-    if (effect.type === 'say') return [];
-    return [`${effect.type} ${effect.type === 'start' ? effect.instance.name : effect.name}`];
+    if (effect.kind === 'say') return [];
+    return [`${effect.kind} ${effect.kind === 'start' ? effect.instance.name : effect.name}`];
   });
 
 const name = 'box/web.0';
 const configured = (definition = 'a', nowMs = 0): Event => ({
-  type: 'configured',
+  kind: 'configured',
   desired: desired([wanted(name, definition)]),
   nowMs,
 });
-const spawned = (definition = 'a', nowMs = 0): Event => ({ type: 'spawned', name, knot: knot(100, definition), nowMs });
-const reported: Event = { type: 'running', name, status: knotStatus() };
+const spawned = (definition = 'a', nowMs = 0): Event => ({ kind: 'spawned', name, knot: knot(100, definition), nowMs });
+const reported: Event = { kind: 'running', name, status: knotStatus() };
 const ended = (nowMs: number, part: Partial<KnotStatus> | null = { exitCode: 1 }): Event => ({
-  type: 'ended',
+  kind: 'ended',
   name,
   status: part === null ? null : knotStatus({ phase: 'ended', ...part }),
   nowMs,
 });
 const found = (definition = 'a', part: Partial<KnotStatus> = {}): Event => ({
-  type: 'found',
+  kind: 'found',
   knots: [
     {
       name,
@@ -113,7 +117,7 @@ const found = (definition = 'a', part: Partial<KnotStatus> = {}): Event => ({
   nowMs: 0,
 });
 const empty = (nowMs = 0, broken: readonly string[] = []): Event => ({
-  type: 'configured',
+  kind: 'configured',
   desired: desired([], broken),
   nowMs,
 });
@@ -132,8 +136,8 @@ describe('a wanted instance', () => {
     const early = play(configured(), spawned(), reported, ended(300));
     expect(acts(early.effects)).toEqual([]);
     expect(nextDeadlineMs(early.state)).toBe(restartTimeoutMs);
-    expect(acts(step(early.state, { type: 'tick', nowMs: 999 }).effects)).toEqual([]);
-    const late = step(early.state, { type: 'tick', nowMs: 1_000 });
+    expect(acts(step(early.state, { kind: 'tick', nowMs: 999 }).effects)).toEqual([]);
+    const late = step(early.state, { kind: 'tick', nowMs: 1_000 });
     expect(acts(late.effects)).toEqual([`start ${name}`]);
     expect(late.state.instances.get(name)).toMatchObject({ restarts: 1, lastEnd: { exitCode: 1 } });
   });
@@ -145,10 +149,43 @@ describe('a wanted instance', () => {
 
   it('that cannot be spawned is tried again, and counts as a failure', () => {
     const end = { atMs: 0, exitCode: null, signal: null, failure: null, oomKilled: false, memoryPressure: null };
-    const { state, effects } = play(configured(), { type: 'not-spawned', name, end, nowMs: 0 });
+    const { state, effects } = play(configured(), { kind: 'not-spawned', name, end, nowMs: 0 });
     expect(acts(effects)).toEqual([]);
     expect(nextDeadlineMs(state)).toBe(restartTimeoutMs);
     expect(counts(state)).toMatchObject({ started: 1, deaths: 1, failures: 1 });
+  });
+});
+
+describe('an instance that fails', () => {
+  const failing = ({ state }: { readonly state: State }) => state.instances.get(name)?.failing;
+  const again = (endMs: number, startMs: number): readonly Event[] => [
+    { kind: 'tick', nowMs: startMs },
+    spawned('a', startMs),
+    { kind: 'running', name, status: knotStatus({ startedAtMs: startMs }) },
+    ended(endMs),
+  ];
+
+  it('counts its ends, and keeps the time of the first', () => {
+    const played = play(configured(), spawned(), reported, ended(300), ...again(1_400, 1_000), ...again(9_000, 2_000));
+    expect(failing(played)).toEqual({ sinceMs: 300, ends: 3, settledMs: 10_500 });
+  });
+
+  it('works again after it has run for longer than before', () => {
+    const told = { sinceMs: 300, ends: 3, settledMs: 10_500 };
+    expect(stillFailing(told, null, 99_000)).toBe(told);
+    expect(stillFailing(told, 9_000, 19_000)).toBe(told);
+    expect(stillFailing(told, 9_000, 19_500)).toBe(null);
+  });
+
+  it('has a new fault if it worked for long in between', () => {
+    expect(failing(play(configured(), spawned(), reported, ended(300), ...again(800_000, 1_000)))).toMatchObject({
+      sinceMs: 800_000,
+      ends: 1,
+    });
+  });
+
+  it('does not fail when it is stopped for a new definition', () => {
+    expect(failing(play(configured(), spawned(), reported, configured('b', 9), ended(20)))).toBe(null);
   });
 });
 
@@ -167,6 +204,20 @@ describe('an end is no failure', () => {
   it('when it was asked for', () => {
     const { state } = play(configured(), spawned(), reported, configured('b', 10), ended(20, { signal: 9 }));
     expect(counts(state)?.failures).toBe(0);
+  });
+});
+
+describe('a kill for want of memory', () => {
+  it('is told while the container runs, and counted once', () => {
+    const killed: Event = { kind: 'out-of-memory', name, kills: 2 };
+    const told = play(configured(), spawned(), reported, killed);
+    expect(told.effects).toMatchObject([{ kind: 'say', level: 'error' }]);
+    expect(told.state.instances.get(name)).toMatchObject({ phase: 'running', oomKills: 2 });
+    expect(counts(told.state)?.oomKills).toBe(1);
+    const after = step(told.state, ended(20, { exitCode: 1, oomKills: 2 })).state;
+    expect(counts(after)?.oomKills).toBe(1);
+    expect(after.instances.get(name)?.oomKills).toBe(0);
+    expect(counts(step(told.state, ended(20, { signal: 9, oomKills: 3 })).state)?.oomKills).toBe(2);
   });
 });
 
@@ -202,6 +253,39 @@ describe('a change of config', () => {
   });
 });
 
+describe('a requested restart', () => {
+  const restart = (nowMs: number): Event => ({ kind: 'restart', name, nowMs });
+
+  it('stops what runs, with one signal, and starts it again', () => {
+    const asked = play(configured(), spawned(), reported, restart(5_000));
+    expect(acts(asked.effects)).toEqual([`stop ${name}`]);
+    expect(acts(step(asked.state, restart(5_001)).effects)).toEqual([]);
+    const again = step(asked.state, ended(5_010, { signal: 15 }));
+    expect(acts(again.effects)).toEqual([`start ${name}`]);
+    expect(counts(again.state)).toMatchObject({ started: 2, deaths: 1, failures: 0 });
+  });
+
+  it('ends the delay of a program that keeps failing, but not its restart-timeout', () => {
+    const slow = { ...wanted(name), restartTimeoutMaxMs: 60_000 };
+    const configure: Event = { kind: 'configured', desired: desired([slow]), nowMs: 0 };
+    let { state } = play(configure, spawned(), ended(10));
+    for (let round = 0; round < 5; round++) {
+      const nowMs = nextDeadlineMs(state) ?? 0;
+      for (const event of [{ kind: 'tick', nowMs } as const, spawned('a', nowMs), ended(nowMs + 10)])
+        state = step(state, event).state;
+    }
+    const nowMs = (state.instances.get(name)?.lastStartMs ?? 0) + 100;
+    expect(nextDeadlineMs(state)).toBeGreaterThan(nowMs + 10_000);
+    expect(nextDeadlineMs(step(state, restart(nowMs)).state)).toBe(nowMs + 900);
+    expect(acts(step(state, restart(nowMs + 5_000)).effects)).toEqual([`start ${name}`]);
+  });
+
+  it('leaves alone what could not be started again', () => {
+    expect(acts(play(found(), empty(0, ['box']), restart(5)).effects)).toEqual([]);
+    expect(acts(play(configured(), spawned(), { kind: 'shutdown', nowMs: 5 }, restart(6)).effects)).toEqual([]);
+  });
+});
+
 describe('a knot of an earlier tree', () => {
   it('that runs what is wanted is left alone', () => {
     const { state, effects } = play(found(), configured());
@@ -229,16 +313,41 @@ describe('an end that does not come', () => {
     const { state } = play(configured(), spawned(), reported, empty(0));
     const deadline = nextDeadlineMs(state) ?? 0;
     expect(deadline).toBeGreaterThan(killTimeoutMs);
-    expect(acts(step(state, { type: 'tick', nowMs: deadline - 1 }).effects)).toEqual([]);
-    const killed = step(state, { type: 'tick', nowMs: deadline });
+    expect(acts(step(state, { kind: 'tick', nowMs: deadline - 1 }).effects)).toEqual([]);
+    const killed = step(state, { kind: 'tick', nowMs: deadline });
     expect(acts(killed.effects)).toEqual([`kill ${name}`]);
-    expect(acts(step(killed.state, { type: 'tick', nowMs: deadline + 1 }).effects)).toEqual([]);
+    expect(acts(step(killed.state, { kind: 'tick', nowMs: deadline + 1 }).effects)).toEqual([]);
+  });
+});
+
+describe('what stays wanted by its last valid definition', () => {
+  const before = ['box/old.0', 'box/web.0', 'box/web.1', 'other/web.0'].map((each) => wanted(each));
+  const kept = (refusals: DesiredState['refusals'], now: readonly DesiredInstance[] = []) =>
+    keptInstances({ instances: now, refusals }, before).map((each) => each.name);
+
+  it('are processes that are refused, not their neighbours', () => {
+    expect(kept([])).toEqual([]);
+    expect(kept([{ sandbox: 'box', process: 'new' }])).toEqual([]);
+    expect(kept([{ sandbox: 'box', process: 'web' }])).toEqual(['box/web.0', 'box/web.1']);
+    expect(kept([{ sandbox: 'box', process: null }])).toEqual(['box/old.0', 'box/web.0', 'box/web.1']);
+  });
+
+  it('is not what the configs still say', () => {
+    expect(kept([{ sandbox: 'other', process: null }], [wanted('other/web.0', 'b')])).toEqual([]);
+  });
+
+  it('comes back from its file as it went, secrets included', () => {
+    const secrets = { keyFile: '/key', namespaces: [''], values: new Map([['A', ['sealed']]]) };
+    const instance = { ...wanted('box/web.0'), secrets };
+    expect(parseDefinition(encodeDefinition(instance), instance.name)).toEqual(instance);
+    expect(parseDefinition(encodeDefinition(instance), 'box/web.1')).toBeNull();
+    expect(parseDefinition('null', instance.name)).toBeNull();
   });
 });
 
 /**
- * Any order of events against a host that does what it is told: the promises of step() at each step, and what everything
- * comes to when the events end.
+ * Sends random events to a simulated host that carries out all effects. Checks the guarantees of step() at each step,
+ * and the final state.
  */
 describe('whatever happens', () => {
   const names = ['box/a.0', 'box/a.1', 'other/b.0'];
@@ -253,6 +362,7 @@ describe('whatever happens', () => {
     fc.record({ kind: fc.constant('stops' as const), name: fc.constantFrom(...names) }),
     fc.record({ kind: fc.constant('time' as const), ms: fc.integer({ min: 1, max: 3_000 }) }),
     fc.record({ kind: fc.constant('cannot start' as const), name: fc.constantFrom(...names) }),
+    fc.record({ kind: fc.constant('restart' as const), name: fc.constantFrom(...names) }),
   );
 
   function run(happenings: readonly (typeof happening extends fc.Arbitrary<infer T> ? T : never)[], shutdown: boolean) {
@@ -272,7 +382,7 @@ describe('whatever happens', () => {
       }
     };
     const perform = (effect: Effect): void => {
-      switch (effect.type) {
+      switch (effect.kind) {
         case 'start': {
           const { name: started, instanceJson } = effect.instance;
           expect(live.has(started), `${started}: never two knots`).toBe(false);
@@ -287,12 +397,12 @@ describe('whatever happens', () => {
               oomKilled: false,
               memoryPressure: null,
             };
-            queue.push({ type: 'not-spawned', name: started, end, nowMs: now });
+            queue.push({ kind: 'not-spawned', name: started, end, nowMs: now });
             return;
           }
           const pid = nextPid++;
           live.set(started, { definition: instanceJson, signals: 0, pid });
-          queue.push({ type: 'spawned', name: started, knot: knot(pid, instanceJson), nowMs: now });
+          queue.push({ kind: 'spawned', name: started, knot: knot(pid, instanceJson), nowMs: now });
           return;
         }
         case 'stop': {
@@ -304,7 +414,7 @@ describe('whatever happens', () => {
         }
         case 'forget':
           expect(live.has(effect.name), `${effect.name}: forgotten while it lives`).toBe(false);
-          // A new instance of the name knows nothing of the old one's times.
+          // A new instance with the same name does not keep the old one's start times.
           lastStart.delete(effect.name);
           return;
         case 'kill':
@@ -316,12 +426,12 @@ describe('whatever happens', () => {
     };
     const end = (which: string, part: Partial<KnotStatus>): void => {
       if (!live.delete(which)) return;
-      dispatch({ type: 'ended', name: which, status: knotStatus({ phase: 'ended', ...part }), nowMs: now });
+      dispatch({ kind: 'ended', name: which, status: knotStatus({ phase: 'ended', ...part }), nowMs: now });
     };
     const configure = (instances: readonly { name: string; definition: string }[], broken: readonly string[]): void => {
       const unique = new Map(instances.map((each) => [each.name, wanted(each.name, each.definition)]));
       const before = new Map([...live].map(([each, { signals }]) => [each, signals]));
-      dispatch({ type: 'configured', desired: desired([...unique.values()], broken), nowMs: now });
+      dispatch({ kind: 'configured', desired: desired([...unique.values()], broken), nowMs: now });
       for (const [each, { definition: runs, signals }] of live) {
         if (unique.get(each)?.instanceJson === runs) expect(signals, `${each}: unchanged`).toBe(before.get(each) ?? 0);
       }
@@ -332,12 +442,13 @@ describe('whatever happens', () => {
       else if (each.kind === 'dies') end(each.name, { signal: 9 });
       else if (each.kind === 'stops' && (live.get(each.name)?.signals ?? 0) > 0) end(each.name, { signal: 15 });
       else if (each.kind === 'cannot start') refusesOnce.add(each.name);
+      else if (each.kind === 'restart') dispatch({ kind: 'restart', name: each.name, nowMs: now });
       else if (each.kind === 'time') {
         now += each.ms;
-        dispatch({ type: 'tick', nowMs: now });
+        dispatch({ kind: 'tick', nowMs: now });
       }
     }
-    if (shutdown) dispatch({ type: 'shutdown', nowMs: now });
+    if (shutdown) dispatch({ kind: 'shutdown', nowMs: now });
     else
       configure(
         [
@@ -349,7 +460,7 @@ describe('whatever happens', () => {
     for (let round = 0; round < 10; round++) {
       for (const [each, { signals }] of [...live]) if (signals > 0) end(each, { signal: 15 });
       now += restartTimeoutMs;
-      dispatch({ type: 'tick', nowMs: now });
+      dispatch({ kind: 'tick', nowMs: now });
     }
     return { state, live };
   }
@@ -384,7 +495,7 @@ describe('whatever happens', () => {
 describe('an instance that keeps ending', () => {
   const backingOff: DesiredInstance = { ...wanted('box/web.0'), restartTimeoutMs: 1_000, restartTimeoutMaxMs: 5_000 };
 
-  /** Ends `livesMs` after each start; the times of the starts. */
+  /** The start times of a program that ends `livesMs` after each start. */
   function starts(instance: DesiredInstance, livesMs: number, count: number): readonly number[] {
     let state = initialState;
     let nowMs = 0;
@@ -392,19 +503,19 @@ describe('an instance that keeps ending', () => {
     const feed = (event: Event): void => {
       const stepped = step(state, event);
       state = stepped.state;
-      for (const effect of stepped.effects) if (effect.type === 'start') times.push(nowMs);
+      for (const effect of stepped.effects) if (effect.kind === 'start') times.push(nowMs);
     };
-    feed({ type: 'configured', desired: desired([instance]), nowMs });
+    feed({ kind: 'configured', desired: desired([instance]), nowMs });
     while (times.length < count) {
-      feed({ type: 'spawned', name: instance.name, knot: knot(100), nowMs });
+      feed({ kind: 'spawned', name: instance.name, knot: knot(100), nowMs });
       nowMs += livesMs;
       const status = knotStatus({ phase: 'ended', exitCode: 3, endedAtMs: nowMs });
-      feed({ type: 'ended', name: instance.name, status, nowMs });
+      feed({ kind: 'ended', name: instance.name, status, nowMs });
       if (times.length >= count) break;
       const next = nextDeadlineMs(state);
       if (next !== null && next > nowMs) {
         nowMs = next;
-        feed({ type: 'tick', nowMs });
+        feed({ kind: 'tick', nowMs });
       }
     }
     return times;
@@ -421,13 +532,19 @@ describe('an instance that keeps ending', () => {
 
   it('keeps its distance and its numbers over a restart of the tree', () => {
     const lastEnd = {
-      ...{ atMs: 400, exitCode: 1, signal: null, failure: null },
-      ...{ oomKilled: true, memoryPressure: null },
+      atMs: 400,
+      exitCode: 1,
+      signal: null,
+      failure: null,
+      oomKilled: true,
+      memoryPressure: null,
     };
-    const remembered = new Map([['box/web.0', { restarts: 7, lastStartMs: 300, gapMs: 4_000, lastEnd }]]);
+    const remembered = new Map([
+      ['box/web.0', { restarts: 7, lastStartMs: 300, gapMs: 4_000, lastEnd, failing: null }],
+    ]);
     const { state, effects } = step(
       { ...initialState, remembered },
-      { type: 'configured', desired: desired([backingOff]), nowMs: 500 },
+      { kind: 'configured', desired: desired([backingOff]), nowMs: 500 },
     );
     expect(effects).toEqual([]);
     expect(nextDeadlineMs(state)).toBe(4_300);
@@ -437,26 +554,27 @@ describe('an instance that keeps ending', () => {
 
 describe('what a knot tells', () => {
   const name = 'box/web.0';
-  const running = (part: Partial<KnotStatus>): Event => ({ type: 'running', name, status: knotStatus(part) });
+  const running = (part: Partial<KnotStatus>): Event => ({ kind: 'running', name, status: knotStatus(part) });
 
   it('of programs that it has started again in place counts as ends and starts', () => {
     const { state } = play(
-      { type: 'configured', desired: desired([wanted(name)]), nowMs: 0 },
-      { type: 'spawned', name, knot: knot(100), nowMs: 0 },
+      { kind: 'configured', desired: desired([wanted(name)]), nowMs: 0 },
+      { kind: 'spawned', name, knot: knot(100), nowMs: 0 },
       running({}),
       running({ restarts: 2, pid: 105, exitCode: 9 }),
       running({ restarts: 2, pid: 105, exitCode: 9 }),
     );
     expect(counts(state)).toMatchObject({ started: 3, deaths: 2, failures: 2 });
     expect(state.instances.get(name)).toMatchObject({ restarts: 2, program: { pid: 105 }, lastEnd: { exitCode: 9 } });
+    expect(state.instances.get(name)?.failing).toMatchObject({ ends: 2 });
   });
 
   it('of a kill for want of memory is told apart from any other end', () => {
     const { state, effects } = play(
-      { type: 'configured', desired: desired([wanted(name)]), nowMs: 0 },
-      { type: 'spawned', name, knot: knot(100), nowMs: 0 },
+      { kind: 'configured', desired: desired([wanted(name)]), nowMs: 0 },
+      { kind: 'spawned', name, knot: knot(100), nowMs: 0 },
       {
-        type: 'ended',
+        kind: 'ended',
         name,
         status: knotStatus({ phase: 'ended', signal: 9, oomKills: 1, memoryPressure: 'some avg10=40.00' }),
         nowMs: 9_000,
@@ -465,6 +583,6 @@ describe('what a knot tells', () => {
     expect(counts(state)).toMatchObject({ oomKills: 1, failures: 1 });
     expect(state.instances.get(name)?.lastEnd).toMatchObject({ oomKilled: true, signal: 9 });
     const text = 'box/web.0: out of memory: killed by the kernel (some avg10=40.00)';
-    expect(effects).toContainEqual({ type: 'say', level: 'error', text });
+    expect(effects).toContainEqual({ kind: 'say', level: 'error', text });
   });
 });

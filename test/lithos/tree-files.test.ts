@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parseMeta, readValues } from '../../src/cantal/values-file.ts';
-import { chooseHierarchies, findHierarchies, limitFiles, weightOf } from '../../src/lithos/cgroups.ts';
+import { besideService, chooseHierarchies, findHierarchies, limitFiles, weightOf } from '../../src/lithos/cgroups.ts';
 import { configLog } from '../../src/lithos/config-log.ts';
 import type { DesiredInstance, InstanceLimits } from '../../src/lithos/desired.ts';
 import { encodeJournal, parseJournal } from '../../src/lithos/journal.ts';
@@ -15,8 +15,13 @@ import { findKnots, planValues } from '../../src/lithos/state-dirs.ts';
 import { type Instance, initialState } from '../../src/lithos/supervise/state.ts';
 
 const noLimits: InstanceLimits = {
-  ...{ memoryBytes: null, memoryHighBytes: null, cpuShares: null, cpuCores: null },
-  ...{ pids: null, ioWeight: null, ioMax: [] },
+  memoryBytes: null,
+  memoryHighBytes: null,
+  cpuShares: null,
+  cpuCores: null,
+  pids: null,
+  ioWeight: null,
+  ioMax: [],
 };
 
 let dir = '';
@@ -107,6 +112,16 @@ describe('state dirs', () => {
 });
 
 describe('cgroups', () => {
+  it('of a service of systemd has its containers beside it, where they do not end with it', () => {
+    const slice = mkdtempSync(join(tmpdir(), 'slice-'));
+    const own = join(slice, 'lithos-tree.service');
+    const v2 = { controllers: ['memory'], unified: true };
+    expect(besideService({ ...v2, own })).toEqual({ ...v2, own: slice, service: own });
+    const session = { ...v2, own: join(slice, 'session-1.scope') };
+    expect(besideService(session)).toBe(session);
+    rmSync(slice, { recursive: true });
+  });
+
   const v1 = [
     '30 25 0:26 / /sys/fs/cgroup/unified rw - cgroup2 cgroup2 rw',
     '31 25 0:27 / /sys/fs/cgroup/systemd rw - cgroup cgroup rw,xattr,name=systemd',
@@ -188,7 +203,7 @@ describe('the tree’s metrics', () => {
     const first = JSON.stringify(read(), (_, value) => (typeof value === 'bigint' ? String(value) : value));
     expect(first).toContain('"metric":"a"');
     expect(first).toContain('-4');
-    // The same set: the same files, new numbers in place.
+    // The set of metrics is the same, so the files stay and only the values change.
     file.write(some.map((metric) => ({ ...metric, value: metric.value + 10 })));
     expect(readFileSync(`${path}.values`).readBigInt64LE(0)).toBe(13n);
     file.write(some.slice(0, 1));
@@ -218,10 +233,15 @@ describe('the tree’s metrics', () => {
 
 describe('the journal of a tree', () => {
   const end = {
-    ...{ atMs: 5, exitCode: 3, signal: null, failure: null },
-    ...{ oomKilled: true, memoryPressure: 'some avg10=1.00' },
+    atMs: 5,
+    exitCode: 3,
+    signal: null,
+    failure: null,
+    oomKilled: true,
+    memoryPressure: 'some avg10=1.00',
   };
-  const instance = { name: 'box/web.0', restarts: 4, lastStartMs: 7, gapMs: 250, lastEnd: end } as Instance;
+  const failing = { sinceMs: 2, ends: 3, settledMs: 5_000 };
+  const instance = { name: 'box/web.0', restarts: 4, lastStartMs: 7, gapMs: 250, lastEnd: end, failing } as Instance;
   const counts = new Map([['box.web', { started: 5, deaths: 4, failures: 3, oomKills: 1 }]]);
 
   it('comes back as it went', () => {
@@ -250,7 +270,7 @@ describe('the journal of a tree', () => {
             version: 1,
             treeStarts: a,
             counts: { x: b, y: { started: c } },
-            instances: { z: c, w: { restarts: a, lastEnd: b } },
+            instances: { z: c, w: { restarts: a, lastEnd: b, failing: c } },
           }),
         ),
       ),

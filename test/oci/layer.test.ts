@@ -25,7 +25,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-/** An empty root, and beside it what no layer may touch. */
+/** An empty root, next to a file that no layer may change. */
 function fresh(): void {
   rmSync(dir, { recursive: true, force: true });
   root = join(dir, 'root');
@@ -59,7 +59,11 @@ async function apply(tar: Buffer): Promise<void> {
   const folders = recordedFolders(root);
   const losses = { owners: 0, devices: 0, attributes: 0 };
   await applyLayer(Readable.from([tar], { objectMode: false }), {
-    ...{ root, isRoot: false, losses, folders, count: () => {} },
+    root,
+    isRoot: false,
+    losses,
+    folders,
+    count: () => {},
   });
   folders.settle();
 }

@@ -11,6 +11,8 @@ describe('the name of an image', () => {
     ['debian', { ...registry, host: 'registry-1.docker.io', repository: 'library/debian', tag: 'latest' }],
     ['org/tool:1.2', { ...registry, host: 'registry-1.docker.io', repository: 'org/tool', tag: '1.2' }],
     ['docker.io/org/tool', { ...registry, host: 'registry-1.docker.io', repository: 'org/tool', tag: 'latest' }],
+    ['docker.io/alpine', { ...registry, host: 'registry-1.docker.io', repository: 'library/alpine', tag: 'latest' }],
+    ['index.docker.io/alpine:3', { ...registry, host: 'registry-1.docker.io', repository: 'library/alpine', tag: '3' }],
     ['localhost:5000/a/b:x', { ...registry, host: 'localhost:5000', repository: 'a/b', tag: 'x' }],
     [
       'http://127.0.0.1:5000/a',

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { packageRoot } from '../../src/native/load.ts';
+import { nativeFile } from '../../src/native/load.ts';
 import { createScanner, readPss, type Scanner, SeriesKind } from '../../src/native/scanner.ts';
 import { skipped } from '../skipped.ts';
 
-const addon = join(packageRoot(), 'build', 'Release', 'scanner.node');
+const addon = nativeFile('scanner.node');
 
 let dir = '';
 const children: ChildProcess[] = [];
@@ -21,7 +21,7 @@ afterEach(() => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-/** A program that exports; it is there when this returns, because spawn waits for its exec. */
+/** A program that exports metrics. It has started when this returns, because spawn waits for its exec. */
 function startProgram(env: Readonly<Record<string, string>> = {}): number {
   const child = spawn('/bin/sleep', ['1000'], { env, stdio: 'ignore' });
   children.push(child);
@@ -43,7 +43,7 @@ function idOf(scanner: Scanner, metric: string, pid: number): number {
 }
 
 describe('values that a program exports', () => {
-  it('are there with the first scan, with its labels and ours, and follow what it writes', () => {
+  it('appear with the first scan, with its labels and ours, and follow its changes', () => {
     const path = join(dir, 'app');
     const meta =
       'counter 8: {"metric":"done","unit":"1"}\nlevel 8 signed: {"metric":"queue"}\nlevel 8 float: {"metric":"heat"}\n';
@@ -64,14 +64,14 @@ describe('values that a program exports', () => {
     const second = scanner.snapshot();
     expect(second.generation).toBe(first.generation + 1);
     expect(second.unsigned[done ?? -1]).toBe(9n);
-    // The former view is whole until the scan after the next.
+    // The previous view stays valid until the scan after the next one.
     expect(first.unsigned[done ?? -1]).toBe(5n);
     const history = scanner.history(done ?? -1, 10);
     expect([...(history?.values ?? [])]).toEqual([9, 5]);
     expect([...(history?.timestamps ?? [])]).toEqual([second.timestamp, first.timestamp]);
   });
 
-  it('that are damaged are refused with file, line and reason, once, and hinder nobody else', () => {
+  it('that are damaged are refused once with file, line and reason, and do not affect others', () => {
     const good = join(dir, 'good');
     writeValues(good, 'counter 8: {"metric":"fine"}\n', [1n]);
     const pid = startProgram({ CANTAL_PATH: good });
@@ -89,7 +89,7 @@ describe('values that a program exports', () => {
     startProgram({ CANTAL_PATH: join(dir, 'folder') });
     execFileSync('mkfifo', [join(dir, 'fifo.meta')]);
     startProgram({ CANTAL_PATH: join(dir, 'fifo') });
-    // Shorter than its description: silence, it may be on its way.
+    // The file is shorter than described. There is no message, because it may still be growing.
     writeValues(join(dir, 'short'), 'counter 8: {"metric":"c"}\ncounter 8: {"metric":"d"}\n', [1n]);
     const short = startProgram({ CANTAL_PATH: join(dir, 'short') });
 
@@ -109,7 +109,7 @@ describe('values that a program exports', () => {
     expect(scanner.snapshot().unsigned[idOf(scanner, 'fine', pid)]).toBe(1n);
     expect(() => idOf(scanner, 'c', short)).toThrow('no c of');
 
-    // Repaired: it counts from the next scan on.
+    // The repaired file is used from the next scan on.
     writeValues(join(dir, 'json'), 'counter 8: {"metric":"repaired"}\n', [3n]);
     scanner.scanOnce();
     expect(scanner.keysSince(0).some(({ labels }) => labels.metric === 'repaired')).toBe(true);
@@ -117,7 +117,7 @@ describe('values that a program exports', () => {
 });
 
 describe('the scanner', () => {
-  it('holds no file of what has gone, over 200 scans with processes that come and go', async () => {
+  it('keeps no files of ended processes open, over 200 scans', async () => {
     const scanner = createScanner();
     const open = (): number => readdirSync('/proc/self/fd').length;
     scanner.scanOnce();
@@ -135,11 +135,11 @@ describe('the scanner', () => {
     expect(seen.length).toBe(200);
     scanner.scanOnce();
     scanner.scanOnce();
-    // Other programs of this host come and go too.
+    // Other programs on this host also start and end.
     expect(open() - before).toBeLessThan(40);
   });
 
-  it('reads nothing of a program that is dead but not buried', () => {
+  it('reads nothing of a zombie process', () => {
     const path = join(dir, 'app');
     writeValues(path, 'counter 8: {"metric":"late"}\n', [1n]);
     const pid = startProgram({ CANTAL_PATH: path });
@@ -147,7 +147,7 @@ describe('the scanner', () => {
     scanner.scanOnce();
     const id = idOf(scanner, 'late', pid);
     expect(scanner.snapshot().fresh[id]).toBe(1);
-    // This process buries its children from its event loop, which is busy here.
+    // This process reaps its children on its event loop, which is blocked here.
     process.kill(pid, 'SIGKILL');
     spawnSync('sleep', ['0.1']);
     scanner.scanOnce();
@@ -182,7 +182,7 @@ describe('the scanner', () => {
       const first = usage();
       spawnSync('sleep', ['0.3']);
       const grown = usage() - first;
-      // µs: at most what the time allows on one core, at least some of it on a busy machine.
+      // In µs. On a busy machine the process gets only part of a core.
       expect(Number(grown)).toBeGreaterThan(20_000);
       expect(Number(grown)).toBeLessThan(1_000_000);
     } finally {
@@ -192,13 +192,13 @@ describe('the scanner', () => {
         try {
           rmdirSync(group);
         } catch {
-          // The kernel takes a moment to bury the process.
+          // The kernel needs a moment to remove the process.
         }
       }
     }
   });
 
-  it('says what an ordinary user may not read, with count and reason, and has the rest', (context) => {
+  it('reports what an ordinary user may not read, with count and reason, and reads the rest', (context) => {
     if (process.getuid?.() !== 0) {
       skipped(false, 'what a user may not read', 'the test must be root to become another');
       context.skip();
@@ -225,14 +225,14 @@ describe('the scanner', () => {
     expect(messages).toEqual([]);
   });
 
-  it('tells how much memory is a process’s own, or why not', async () => {
+  it('gives a process’s own share of memory, or the reason why not', async () => {
     const { pss, pssAnon } = await readPss(process.pid);
     expect(pss).toBeGreaterThan(1_000_000);
     expect(pssAnon).toBeLessThanOrEqual(pss);
     await expect(readPss(4_194_305)).rejects.toThrow('smaps_rollup: No such file or directory');
   });
 
-  it('counts this process’s open files, and what its cgroup adds up to', () => {
+  it('counts this process’s open files, and sums its cgroup', () => {
     const scanner = createScanner({ processMetrics: 'by-name' });
     scanner.scanOnce();
     const own = scanner.processes().find(({ pid }) => pid === process.pid);
@@ -255,7 +255,7 @@ describe('the scanner', () => {
       const before = [scanner.health().scans, calls];
       spawnSync('sleep', ['0.5']);
       expect(scanner.health().scans - (before[0] ?? 0)).toBeGreaterThan(10);
-      // What was missed is told in one call.
+      // Missed scans are reported in a single call.
       await sleep(10);
       expect(calls - (before[1] ?? 0)).toBeLessThan(5);
     } finally {
@@ -278,7 +278,7 @@ describe('the scanner', () => {
     expect([workers.status, workers.signal, workers.stdout]).toEqual([0, null, 'worker 0\n']);
   });
 
-  it('gives the numbers of any series plain, the same as its history, from any scan back', () => {
+  it('gives the values of any series as plain numbers, equal to its history', () => {
     const scanner = createScanner();
     for (let scan = 0; scan < 6; scan++) scanner.scanOnce();
     let plain = 0;
@@ -300,7 +300,7 @@ describe('the scanner', () => {
     expect(() => scanner.floats(0, 0, new Float32Array(4) as unknown as Float64Array)).toThrow('floats: expected');
   });
 
-  it('has nothing, and does not mind being asked, before its first scan', () => {
+  it('is empty but usable before its first scan', () => {
     const scanner = createScanner();
     for (let round = 0; round < 2; round++) {
       const { generation, timestamp, seriesCount, unsigned, kinds } = scanner.snapshot();
@@ -316,7 +316,7 @@ describe('the scanner', () => {
     expect(scanner.snapshot().seriesCount).toBeGreaterThan(100);
   });
 
-  it('refuses wrong options and wrong calls by name', () => {
+  it('refuses invalid options and calls with their names', () => {
     expect(() => createScanner({ intervalMs: -1 })).toThrow('intervalMs');
     expect(() => createScanner({ procRoot: 7 as unknown as string })).toThrow('procRoot: expected a string');
     const scanner = createScanner();
@@ -324,11 +324,11 @@ describe('the scanner', () => {
     expect(scanner.history(123_456_789, 10)).toBeNull();
     scanner.start(() => {});
     expect(() => scanner.start(() => {})).toThrow('it runs already');
-    expect(() => scanner.scanOnce()).toThrow('the thread is scanning');
+    expect(() => scanner.scanOnce()).toThrow('another thread is scanning');
     scanner.stop();
   });
 
-  it('finds nothing, and says nothing wrong, below an empty root', () => {
+  it('finds nothing below an empty root, without an error', () => {
     const scanner = createScanner({ procRoot: dir, sysRoot: dir });
     scanner.scanOnce();
     expect(scanner.keysSince(0).filter(({ labels }) => labels.group !== 'cantal')).toEqual([]);

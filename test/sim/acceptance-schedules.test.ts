@@ -1,17 +1,18 @@
 import { expect, it } from 'vitest';
+import type { World } from '../../src/sim/model.ts';
 import { leaders, leadershipProblem, running } from '../../src/sim/quiet.ts';
 import { scheduleProblem } from '../../src/sim/schedule-runs.ts';
 import { mergeByStamp } from '../../src/sim/scheduler.ts';
 import { type Verwalters, verwalters } from '../../src/sim/verwalters.ts';
-import { simId, type World, world } from '../../src/sim/world.ts';
+import { simId, world } from '../../src/sim/world.ts';
 import { hashJson } from '../../src/verwalter/canonical.ts';
-import type { Schedule } from '../../src/verwalter/schedule.ts';
-import { step } from '../../src/verwalter/step.ts';
+import { step } from '../../src/verwalter/decide/step.ts';
+import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
 
-// spec/verwalter.md 9, in virtual time, with verwalter's machine beside the election.
+// The guarantees for schedules, in virtual time, with verwalter's state machine in addition to the election.
 const second = 1_000;
 
-/** As node `maker` might have left it: somebody chose a version of web. */
+/** A schedule that node `maker` could have made, in which a user has chosen a version of web. */
 function left(maker: number, timestamp: number): Schedule {
   const choice = { key: `left ${timestamp}`, role: 'web', version: `v${timestamp}` };
   const { data } = mergeByStamp([], [{ id: 1, value: choice }], timestamp);
@@ -40,7 +41,7 @@ function firstRound(sim: World, beside: Verwalters, withinMs: number): readonly 
   return rounds[0]?.parents ?? [];
 }
 
-it('a new leader merges the three schedules that five nodes hold, newest first, none twice (row 17)', () => {
+it('a new leader merges the three schedules of five nodes, newest first, without duplicates', () => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const [sim, beside] = started(seed, 5, three);
     expect(firstRound(sim, beside, 60 * second)).toEqual([newest.hash, middle.hash, oldest.hash]);
@@ -49,19 +50,19 @@ it('a new leader merges the three schedules that five nodes hold, newest first, 
   }
 });
 
-it('a body whose holder dies while it is wanted comes from another holder (row 18)', () => {
+it('a body is fetched from another node if the first one fails', () => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const [sim, beside] = started(seed, 5, three);
     sim.runUntil(() => leaders(sim).length > 0, 60 * second);
-    // One of the two that hold the middle one, and never the leader.
+    // Crashes one of the two nodes with the middle schedule, but never the leader.
     sim.crash(leaders(sim)[0]?.index === 2 ? 3 : 2);
     expect(firstRound(sim, beside, 75 * second)).toContain(middle.hash);
   }
 });
 
-it('a body whose only holder cannot be asked is given up within 75 s (row 18)', () => {
+it('a body is given up within 75 s if its only holder does not answer', () => {
   for (let seed = 1; seed <= 20; seed += 1) {
-    // It is heard and is seen alive, but does not answer what it is asked for.
+    // The node takes part in gossip, but does not answer requests for bodies.
     const [sim, beside] = started(seed, 5, three, (index) => index !== 4);
     sim.runUntil(() => leaders(sim).length > 0, 60 * second);
     if (leaders(sim)[0]?.index === 4) continue;
@@ -71,14 +72,14 @@ it('a body whose only holder cannot be asked is given up within 75 s (row 18)', 
   }
 });
 
-it('leadership moves on when a leader has had no successful round for 300 s, and comes back to it no sooner than 60 s later (row 23)', () => {
+it('another node takes over when a leader had no successful round for 300 s, and the former one may lead again after 60 s', () => {
   for (let seed = 1; seed <= 3; seed += 1) {
     let broken: string | null = null;
     const beside = verwalters({
       seed,
       step: (state, event, env) =>
-        event.type === 'round-done' && state.settings.selfId === broken
-          ? step(state, { type: 'round-failed', round: event.round, error: 'broken here' }, env)
+        event.kind === 'round-done' && state.settings.selfId === broken
+          ? step(state, { kind: 'round-failed', round: event.round, error: 'broken here' }, env)
           : step(state, event, env),
     });
     beside.faults(false);
@@ -93,7 +94,7 @@ it('leadership moves on when a leader has had no successful round for 300 s, and
     expect(gone).toBeGreaterThan(290 * second);
     expect(gone).toBeLessThan(310 * second);
     expect(sim.runUntil(() => leaders(sim).length === 1, 6 * second)).not.toBeNull();
-    // Its sixty seconds: another one dies, and it does not stand.
+    // For sixty seconds it does not stand for election, even if another leader fails.
     const [other] = leaders(sim);
     if (other === undefined) throw new Error('nobody leads');
     expect(other).not.toBe(first);
@@ -105,7 +106,7 @@ it('leadership moves on when a leader has had no successful round for 300 s, and
   }
 });
 
-it('stamps rise from leader to leader, though one’s clock was an hour ahead (row 48)', () => {
+it('stamps increase from leader to leader, even if one clock was an hour ahead', () => {
   for (let seed = 1; seed <= 10; seed += 1) {
     const [sim, beside] = started(seed, 3, () => null);
     const stamps: number[] = [];

@@ -2,15 +2,16 @@ import { describe, expect, it } from 'vitest';
 import { election } from '../../src/cluster/election/config.ts';
 import { stepNode } from '../../src/cluster/node.ts';
 import { acquaint } from '../../src/sim/acquainted.ts';
+import type { SimNode, World, WorldOptions } from '../../src/sim/model.ts';
 import { rough } from '../../src/sim/network.ts';
 import { leaders, leadershipProblem, restProblem, running } from '../../src/sim/quiet.ts';
-import { type SimNode, type World, type WorldOptions, world } from '../../src/sim/world.ts';
+import { world } from '../../src/sim/world.ts';
 
-// spec/verwalter.md 9, in virtual time; packets are lost, late and doubled as in "rough".
+// The guarantees of the election, in virtual time, with the packet loss, delay and duplication of `rough`.
 const second = 1_000;
-/** Runs of what is counted in a share of runs; a thousand by hand. */
+/** Runs of tests that measure a share of runs; use 1000 for a precise result. */
 const runs = Number(process.env.STELLWERK_SIM_RUNS ?? 100);
-/** Of a thousand nodes; 60 by hand, which takes hours. */
+/** Virtual minutes with a thousand nodes. An hour takes several hours to compute. */
 const minutesOfThousand = Number(process.env.STELLWERK_SIM_MINUTES ?? 0);
 
 function started(options: Partial<WorldOptions> & { seed: number; nodes: number }): World {
@@ -43,12 +44,12 @@ const electionsOf = (sim: World): number =>
   running(sim).reduce((sum, node) => sum + (node.state?.election.counts.elections ?? 0), 0);
 const seeds = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
 
-/** The leader, or with `without` two that do not lead, cut off from the rest. */
+/** Separates the leader (or, with `without`, two other nodes) from the rest. */
 function cutOff(sim: World, alone: readonly SimNode[]): void {
   sim.net.groups = sim.nodes.map((node) => (alone.includes(node) ? 1 : 0));
 }
 
-it('three nodes started together have exactly one leader in 12 s, in one epoch everywhere (row 4)', () => {
+it('three nodes started together have exactly one leader in 12 s, in one epoch everywhere', () => {
   for (const seed of seeds(runs)) {
     const sim = started({ seed, nodes: 3 });
     sim.runTo(12 * second);
@@ -57,7 +58,7 @@ it('three nodes started together have exactly one leader in 12 s, in one epoch e
   }
 });
 
-it(`a killed leader is replaced within 6 s in 99 % of ${runs} runs (row 5)`, () => {
+it(`a killed leader is replaced within 6 s in 99 % of ${runs} runs`, () => {
   const times = seeds(runs).map((seed) => {
     const sim = settled({ seed, nodes: 3 + (seed % 5) });
     sim.runTo(sim.nowMs() + seed * 37);
@@ -71,10 +72,10 @@ it(`a killed leader is replaced within 6 s in 99 % of ${runs} runs (row 5)`, () 
 });
 
 describe('two nodes cut off from one', () => {
-  it('have a leader, the one has none, however long (row 6)', () => {
+  it('have a leader, and the single node never has one', () => {
     for (const seed of seeds(20)) {
       const sim = settled({ seed, nodes: 3 });
-      // The leader itself, or a follower.
+      // Either the leader or a follower.
       const alone = seed % 2 === 0 ? leaderOf(sim) : (sim.nodes.find((node) => !leads(node)) as SimNode);
       const two = sim.nodes.filter((node) => node !== alone);
       cutOff(sim, [alone]);
@@ -88,7 +89,7 @@ describe('two nodes cut off from one', () => {
     }
   });
 
-  it('both have one within 85 s where minorities may (row 7)', () => {
+  it('both parts have one within 85 s if minorities may lead', () => {
     for (const seed of seeds(20)) {
       const sim = settled({ seed, nodes: 3, election: { allowMinority: true } });
       const alone = seed % 2 === 0 ? leaderOf(sim) : (sim.nodes.find((node) => !leads(node)) as SimNode);
@@ -101,7 +102,7 @@ describe('two nodes cut off from one', () => {
     }
   });
 
-  it('have one leader together within 10 s after they can talk again (row 8)', () => {
+  it('have a common leader within 10 s after the partition ends', () => {
     for (const seed of seeds(20)) {
       const sim = settled({ seed, nodes: 3, election: { allowMinority: seed % 2 === 0 } });
       const alone = sim.nodes[seed % 3] as SimNode;
@@ -113,7 +114,7 @@ describe('two nodes cut off from one', () => {
   });
 });
 
-it('two leaders of one epoch that meet both step back, and one emerges in a later epoch (row 9)', () => {
+it('two leaders of one epoch that meet both step down, and one is elected in a later epoch', () => {
   let met = 0;
   for (const seed of seeds(20)) {
     const sim = settled({ seed, nodes: 4, election: { allowMinority: true } });
@@ -130,7 +131,7 @@ it('two leaders of one epoch that meet both step back, and one emerges in a late
   expect(met).toBeGreaterThan(5);
 });
 
-it('a node that hears nobody and is heard disturbs no leader in ten minutes (row 10)', () => {
+it('a node that receives nothing but can send disturbs no leader in ten minutes', () => {
   for (const seed of seeds(3)) {
     const sim = settled({ seed, nodes: 5 });
     const leader = leaderOf(sim);
@@ -141,11 +142,12 @@ it('a node that hears nobody and is heard disturbs no leader in ten minutes (row
   }
 });
 
-it('a leader whose monitoring tells it nothing of its peers any more steps down within 2 s, and others elect (row 12)', () => {
+it('a leader without a list of peers from its monitoring steps down within 2 s, and others elect a new one', () => {
   for (const seed of seeds(20)) {
     const silent = new Map<string, number | null>();
     const sim = settled({
-      ...{ seed, nodes: 3 },
+      seed,
+      nodes: 3,
       step: (state, event, env) => {
         const peersMs = silent.get(state.election.id);
         if (peersMs === undefined) return stepNode(state, event, env);
@@ -161,7 +163,7 @@ it('a leader whose monitoring tells it nothing of its peers any more steps down 
   }
 });
 
-it('a clock one hour ahead, of a follower or of the leader, starts no election (row 48)', () => {
+it('a clock one hour ahead, of a follower or of the leader, starts no election', () => {
   for (const seed of seeds(10)) {
     const sim = settled({ seed, nodes: 3 });
     const leader = leaderOf(sim);
@@ -176,7 +178,7 @@ it('a clock one hour ahead, of a follower or of the leader, starts no election (
 
 const many = minutesOfThousand > 0 ? { nodes: 1_000, seconds: minutesOfThousand * 60 } : { nodes: 50, seconds: 60 };
 
-it(`${many.nodes} nodes keep their leader for ${many.seconds} s while a twentieth of all packets is lost (row 13)`, {
+it(`${many.nodes} nodes keep their leader for ${many.seconds} s while a twentieth of all packets is lost`, {
   timeout: 12 * 3_600_000,
 }, () => {
   const sim = world({ seed: 13, nodes: many.nodes, weather: { ...rough, loss: 0.05 }, clocksFromZero: true });

@@ -3,7 +3,7 @@ import { leaders, leadershipProblem, restProblem, running } from '../../src/sim/
 import { world } from '../../src/sim/world.ts';
 
 const seeds = 60;
-/** What the quickstart promises, DESIGN and the specification's acceptance 5. */
+/** The quickstart promises this limit too. */
 const limitMs = 5_000;
 
 it(`a dead leader is replaced within 5 s, over ${seeds} clusters of three to seven nodes with loss and delay`, () => {
@@ -12,7 +12,7 @@ it(`a dead leader is replaced within 5 s, over ${seeds} clusters of three to sev
     const sim = world({ seed, nodes: 3 + (seed % 5) });
     for (const node of sim.nodes) sim.start(node.index);
     if (sim.runUntil(() => restProblem(sim) === null, 60_000) === null) throw new Error(`seed ${seed}: no rest`);
-    // At any moment between two pings.
+    // At a random time between two pings.
     sim.runTo(sim.nowMs() + seed * 37);
     const [leader] = leaders(sim);
     if (leader === undefined) throw new Error(`seed ${seed}: nobody leads`);

@@ -3,7 +3,7 @@ import * as broken from '../../src/sim/broken.ts';
 import { describeFailure, runSeed, runSeeds } from '../../src/sim/runs.ts';
 
 describe('small clusters under random faults', { timeout: 120_000 }, () => {
-  it('keep every promise and come to rest, over 200 plans of crashes, pauses, partitions and weather', () => {
+  it('keep all guarantees and become stable, over 200 plans of crashes, pauses, partitions and packet loss', () => {
     const { failures, slowestRest, steps } = runSeeds({ from: 1, count: 200 });
     expect(failures.map((failure) => describeFailure(failure))).toEqual([]);
     expect(steps).toBeGreaterThan(100_000);
@@ -19,11 +19,11 @@ describe('small clusters under random faults', { timeout: 120_000 }, () => {
   });
 });
 
-/** A checker that passes these would pass anything. */
-describe('a machine with a mistake is caught by the promise that it breaks:', () => {
+/** The checker must detect each of these faults, otherwise it proves nothing. */
+describe('a faulty state machine is detected by the guarantee that it violates:', () => {
   const mistakes = [
     [broken.votesTwice, ['one vote per epoch']],
-    // Who leads by nobody's votes is heard by no majority either.
+    // A node that leads without votes also lacks a majority that hears it.
     [broken.leadsWithoutQuorum, ['at most one leader per epoch', 'a leader holds a majority']],
     [broken.votesAtOnce, ['no vote in the first election interval']],
     [broken.keepsLeading, ['a leader holds a majority']],

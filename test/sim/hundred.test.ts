@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import type { World } from '../../src/sim/model.ts';
 import { calm, rough, type Weather } from '../../src/sim/network.ts';
 import { leaders, leadershipProblem, membershipProblem, restProblem, running } from '../../src/sim/quiet.ts';
-import { type World, world } from '../../src/sim/world.ts';
+import { world } from '../../src/sim/world.ts';
 
 const nodes = 100;
 const second = 1_000;
-/** A tenth of all packets lost, some twice, and so late that they overtake each other. */
+/** A tenth of all packets is lost, some are duplicated, and delays change their order. */
 const bad: Weather = { loss: 0.1, duplication: 0.02, delayMs: [1, 120] };
 
 function started(seed: number, weather: Weather): World {
@@ -25,10 +26,10 @@ const say = (what: string, ms: number): void => {
 };
 
 describe('100 nodes', { timeout: 120_000 }, () => {
-  it('find each other and one leader while a tenth of all packets is lost and the rest is late', () => {
+  it('find each other and elect a leader with a tenth of all packets lost and the rest delayed', () => {
     const sim = started(11, bad);
     say('all know all and one leads', settle(sim, 60 * second));
-    // And it stays so: nobody is suspected to death by the loss.
+    // The state stays stable: packet loss does not make nodes declare others dead.
     const [leader] = leaders(sim);
     const deaths = new Set<string>();
     for (let step = 0; step < 120; step += 1) {
@@ -53,10 +54,10 @@ describe('100 nodes', { timeout: 120_000 }, () => {
     say('all hold the first for dead', settle(sim, 60 * second));
   });
 
-  it('split 60 to 40: the larger part leads, the smaller does not, and they heal', () => {
+  it('split 60 to 40: only the larger part has a leader, and both parts reunite', () => {
     const sim = started(13, rough);
     settle(sim, 60 * second);
-    // The leader is among the few: the many have to find that out.
+    // The leader is in the smaller part, and the larger part must notice that.
     const [leader] = leaders(sim);
     const small = sim.nodes
       .filter((node) => node === leader)
@@ -76,7 +77,7 @@ describe('100 nodes', { timeout: 120_000 }, () => {
     say('healed, one leader and all alive', settle(sim, 120 * second));
   });
 
-  it('come back from a restart of all at once', () => {
+  it('recover from a simultaneous restart', () => {
     const sim = started(14, rough);
     settle(sim, 60 * second);
     const epoch = leaders(sim)[0]?.state?.election.epoch ?? 0;
@@ -87,7 +88,7 @@ describe('100 nodes', { timeout: 120_000 }, () => {
     expect(epoch).toBeGreaterThan(0);
   });
 
-  it('whose leader hears nobody any more (a one-way cut) get another one', () => {
+  it('whose leader can only send (a one-way failure) get another one', () => {
     const sim = started(15, calm);
     settle(sim, 60 * second);
     const [leader] = leaders(sim);

@@ -3,9 +3,10 @@ import { lan } from '../../src/cluster/gossip/config.ts';
 import { type Freshness, freshness } from '../../src/cluster/views.ts';
 import { knowsOneAddress, leavesTheDead, neverRefutes, tellsOfNobody } from '../../src/sim/broken.ts';
 import { gossipOnly } from '../../src/sim/gossip-only.ts';
+import type { SimNode, StepNode, World, WorldOptions } from '../../src/sim/model.ts';
 import { rough } from '../../src/sim/network.ts';
 import { membershipProblem, running } from '../../src/sim/quiet.ts';
-import { type SimNode, type StepNode, type World, type WorldOptions, world } from '../../src/sim/world.ts';
+import { world } from '../../src/sim/world.ts';
 
 const second = 1_000;
 
@@ -17,30 +18,32 @@ function started(options: Partial<WorldOptions> & { seed: number; nodes: number 
 
 const problem = (sim: World): string | null => membershipProblem(running(sim));
 
-/** Virtual milliseconds until all hold all for alive; null: not in time. */
+/** Virtual time in milliseconds until all nodes consider each other alive; null: too long. */
 const whole = (sim: World, withinMs: number): number | null => sim.runUntil(() => problem(sim) === null, withinMs);
 
 function say(what: string, ms: number | null): void {
   process.stdout.write(`${what}: ${ms === null ? 'never' : `${(ms / second).toFixed(1)} virtual s`}\n`);
 }
 
-describe('50 nodes of which each was told of the one before it', () => {
+describe('50 nodes of which each joins through the previous one', () => {
   const line = (step?: StepNode): number | null =>
     whole(started({ seed: 36, nodes: 50, seedsOf: (index) => (index === 0 ? [] : [index - 1]) }, step), 30 * second);
 
-  it('all know all within 30 s, with loss and delay', () => {
+  it('all know each other within 30 s, with loss and delay', () => {
     const took = line();
     say('a line of 50', took);
     expect(took).not.toBeNull();
   });
 
-  it('do not, where they tell each other of nobody', () => {
+  it('do not if they never report other nodes', () => {
     expect(line(tellsOfNobody)).toBeNull();
   });
 });
 
-describe('a node with two addresses whose first one dies', () => {
-  /** Within 25 s all hear it at its second address; the most that held it for dead at any moment meanwhile. */
+describe('a node with two addresses whose first one fails', () => {
+  /**
+   * Measures how long it takes until all reach the node at its second address, and how many considered it dead at most.
+   */
   const dies = (nodes: number, step?: StepNode): { tookMs: number | null; mostDead: number } => {
     const sim = started({ seed: 38, nodes, networks: 2 }, step);
     if (whole(sim, 60 * second) === null) throw new Error(`no whole: ${problem(sim)}`);
@@ -67,13 +70,13 @@ describe('a node with two addresses whose first one dies', () => {
     },
   );
 
-  it('is lost, where others know the first one only', () => {
+  it('is lost if others know only the first one', () => {
     const { tookMs, mostDead } = dies(3, knowsOneAddress);
     expect(tookMs).toBeNull();
     expect(mostDead).toBeGreaterThan(0);
   });
 
-  it('is found at the second one even after it was held for dead', () => {
+  it('is found at the second one even after it was declared dead', () => {
     const sim = started({ seed: 39, nodes: 5, networks: 2 });
     if (whole(sim, 60 * second) === null) throw new Error(`no whole: ${problem(sim)}`);
     const [node, ...others] = sim.nodes;
@@ -88,7 +91,7 @@ describe('a node with two addresses whose first one dies', () => {
   });
 });
 
-/** Introduced once, by nothing that is tried again. */
+/** Each node is introduced once, without a retry. */
 function introduced(seed: number, nodes: number, step?: StepNode): World {
   const sim = started({ seed, nodes, seedsOf: () => [] }, step);
   for (const node of sim.nodes.slice(1)) sim.tell(node.index, { kind: 'add-host', addr: sim.nodes[0]?.addr ?? '' });
@@ -96,7 +99,7 @@ function introduced(seed: number, nodes: number, step?: StepNode): World {
   return sim;
 }
 
-describe('halves that cannot hear each other for ten minutes', () => {
+describe('halves that are separated for ten minutes', () => {
   const heal = (nodes: number, step?: StepNode): number | null => {
     const sim = introduced(40, nodes, step);
     const [left, right] = [sim.nodes.slice(0, nodes / 2), sim.nodes.slice(nodes / 2)];
@@ -110,19 +113,19 @@ describe('halves that cannot hear each other for ten minutes', () => {
     return whole(sim, 60 * second);
   };
 
-  it('each see their own alive and the others dead and stale, and are whole again within 60 s', () => {
+  it('see their own nodes alive and the others dead, and reunite within 60 s', () => {
     const took = heal(20);
     say('halves of 20 healed', took);
     expect(took).not.toBeNull();
   }, 120_000);
 
-  it('stay apart, where nobody knocks at the dead', () => {
+  it('stay separated if nobody contacts dead nodes', () => {
     expect(heal(10, leavesTheDead)).toBeNull();
   });
 });
 
-describe('nodes that restart all at once while others hold them for dead at a high incarnation', () => {
-  // memberlist's pull request 345: each comes back at incarnation 0, and the word against it is at 20.
+describe('nodes that restart at once while others have declared them dead at a high incarnation', () => {
+  // memberlist's pull request 345: each node returns with incarnation 0, while others have reports with incarnation 20.
   const restart = (step?: StepNode): number | null => {
     const sim = introduced(345, 20, step);
     const back = sim.nodes.slice(10);
@@ -139,19 +142,19 @@ describe('nodes that restart all at once while others hold them for dead at a hi
     return took;
   };
 
-  it('hear of it, object, and are alive to all within 60 s', () => {
+  it('learn of it, refute it, and are alive for all within 60 s', () => {
     const took = restart();
     say('a mass restart', took);
     expect(took).not.toBeNull();
   });
 
-  it('stay dead, where they do not hear what is said of them', () => {
+  it('stay dead if they ignore reports about themselves', () => {
     expect(restart(neverRefutes)).toBeNull();
   });
 });
 
 describe('a node that is alone', () => {
-  it('keeps the others’ addresses however long they are gone, and has them back when they come', () => {
+  it('keeps the others’ addresses however long they are gone, and finds them when they return', () => {
     const sim = started({
       seed: 41,
       nodes: 3,
@@ -165,12 +168,12 @@ describe('a node that is alone', () => {
     for (const node of others) sim.crash(node.index);
     sim.runTo(sim.nowMs() + 600 * second);
     expect(first.state?.gossip.peers.size).toBe(2);
-    // They remember nothing: the first one's knocking is all there is.
+    // These nodes have lost their memory, so only the first one can contact them.
     for (const node of others) sim.start(node.index);
     expect(whole(sim, 60 * second)).not.toBeNull();
   });
 
-  it('knocks at an address that was never reached once a minute, for ever', () => {
+  it('retries an address that was never reached once a minute for ever', () => {
     const sim = started({ seed: 42, nodes: 2, seedsOf: () => [] });
     const [first, late] = sim.nodes;
     if (first === undefined || late === undefined) throw new Error('no node');
@@ -182,7 +185,7 @@ describe('a node that is alone', () => {
   });
 });
 
-/** How `others` look to a node: by silence, as pages show it. */
+/** How a node shows `others` on its pages, by the length of their silence. */
 function shown(sim: World, node: SimNode, others: readonly SimNode[]): (Freshness | 'unknown')[] {
   const nowMs = node.clock.zeroMs + sim.nowMs() * node.clock.rate;
   return others.map(({ id }) => {

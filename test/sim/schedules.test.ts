@@ -3,15 +3,15 @@ import * as broken from '../../src/sim/broken-verwalters.ts';
 import { describeFailure, type RunOptions, runSeeds } from '../../src/sim/runs.ts';
 
 describe('small clusters with their schedules under random faults', { timeout: 180_000 }, () => {
-  it('keep every promise, and merge what two leaders made apart, over 40 plans', () => {
+  it('keep all guarantees, and merge schedules that two leaders made separately, over 40 plans', () => {
     const { failures, steps } = runSeeds({ from: 1, count: 40, schedules: true });
     expect(failures.map((failure) => describeFailure(failure, { schedules: true }))).toEqual([]);
     expect(steps).toBeGreaterThan(40_000);
   });
 });
 
-/** A checker that passes these would pass anything. */
-describe('a verwalter with a mistake is caught by the promise that it breaks:', { timeout: 180_000 }, () => {
+/** The checker must detect each of these faults, otherwise it proves nothing. */
+describe('a faulty verwalter is detected by the guarantee that it violates:', { timeout: 180_000 }, () => {
   const step = (stepVerwalter: NonNullable<RunOptions['stepVerwalter']>): RunOptions => ({ stepVerwalter });
   const mistakes: readonly (readonly [name: string, RunOptions, invariant: string])[] = [
     ['believesBodies', step(broken.believesBodies), 'only verified bodies of the leader are rendered'],
@@ -30,7 +30,7 @@ describe('a verwalter with a mistake is caught by the promise that it breaks:', 
   for (const [name, options, invariant] of mistakes) {
     it(`${name}: ${invariant}`, () => {
       let found: string | undefined;
-      // Within forty seeds, each of which tells another story.
+      // At least one of forty different seeds must show the fault.
       for (let from = 1; from <= 40 && found === undefined; from += 1) {
         const [failure] = runSeeds({ from, count: 1, schedules: true, ...options }).failures;
         found = failure?.failure?.invariant;

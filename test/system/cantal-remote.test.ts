@@ -6,11 +6,12 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
+import { freePorts } from '../free-port.ts';
 
-/** Below the ports that the kernel gives to clients. */
-const firstPort = 20_000 + Math.floor(Math.random() * 12_000);
+const ports = await freePorts(3);
+const portOf = (number: number): number => ports[number - 1] ?? 0;
 const intervalMs = 500;
-/** Minutes of waiting; run by hand. */
+/** These tests wait for minutes and run only on request. */
 const long = Boolean(process.env.STELLWERK_LONG);
 const idOf = (number: number): string => String(number).repeat(32);
 const [own, other, third] = [idOf(1), idOf(2), idOf(3)];
@@ -25,9 +26,9 @@ function start(number: number): void {
     return path;
   };
   const words = [
-    ...[join(packageRoot(), 'bin/stellwerk.js'), 'agent', '--port', String(firstPort + number)],
+    ...[join(packageRoot(), 'bin/stellwerk.js'), 'agent', '--port', String(portOf(number))],
     ...['--hostname', `h${number}`, '--machine-id', idOf(number), '--interval', String(intervalMs)],
-    ...['--cluster-key-file', join(dir, 'key'), '--join', `127.0.0.1:${firstPort + 1}`],
+    ...['--cluster-key-file', join(dir, 'key'), '--join', `127.0.0.1:${portOf(1)}`],
     ...['--label', `role=${number === 3 ? 'db' : 'web'}`, '--config-dir', folder('config')],
     ...[
       '--carbon-dir',
@@ -58,15 +59,16 @@ interface ByHost {
   readonly by_host: Readonly<Record<string, any>>;
 }
 
-const url = (number: number, path: string): string => `http://127.0.0.1:${firstPort + number}${path}`;
+const url = (number: number, path: string): string => `http://127.0.0.1:${portOf(number)}${path}`;
 // biome-ignore lint/suspicious/noExplicitAny: JSON of any path
 const get = async (number: number, path: string): Promise<any> => (await fetch(url(number, path))).json();
 
 async function post(number: number, path: string, body: unknown): Promise<string> {
   const headers = { 'content-type': 'application/json' };
   const reply = await fetch(url(number, path), { method: 'POST', headers, body: JSON.stringify(body) });
-  expect(reply.status).toBe(200);
-  return reply.text();
+  const text = await reply.text();
+  expect(reply.status, `${path}: ${text}`).toBe(200);
+  return text;
 }
 
 const samples = 20;
@@ -101,9 +103,10 @@ describe('three agents', () => {
     dir = mkdtempSync(join(tmpdir(), 'stellwerk-remote-'));
     writeFileSync(join(dir, 'key'), randomBytes(32).toString('hex'), { mode: 0o600 });
     for (const number of [1, 2, 3]) start(number);
-    await until('they know each other', 60_000, async () => {
-      const { peers } = await get(1, '/all_peers');
-      return peers.length === 2 ? true : null;
+    // Gossip starts before HTTP, so a known host may not answer queries yet.
+    await until('they know each other and answer', 60_000, async () => {
+      const known = await Promise.all([1, 2, 3].map(async (number) => (await get(number, '/all_peers')).peers.length));
+      return known.every((count) => count === 2) ? true : null;
     });
   });
   afterAll(async () => {
@@ -172,7 +175,7 @@ describe('three agents', () => {
 
   it('miss one that was killed, and have it back when it runs again', async () => {
     await end(3, 'SIGKILL');
-    // Missing as long as gossip does not call it dead; what was known of it may be shown all the while.
+    // It is listed as missing until gossip declares it dead. Its last known data may be shown in the meantime.
     await until('it is missed', 30_000, async () => {
       const { sources } = await ask();
       return ['stream', 'asked'].includes(sources[third]?.from ?? '') ? null : true;

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
+import { seeded } from '../../src/base/random.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { seeded } from '../../src/sim/random.ts';
 import { skipped } from '../skipped.ts';
 import { identityOf, type LithosHost, lithosHost, lives } from './lithos-host.ts';
 
@@ -25,14 +25,14 @@ const identities = async (): Promise<ReadonlyMap<string, string>> =>
 
 const openFiles = (pid: number): number => readdirSync(`/proc/${pid}/fd`).length;
 
-/** A tree that starts again keeps its pid; its start time of the status tells the images apart. */
+/** A tree that restarts in place keeps its pid, so the start time in its status shows which image is running. */
 async function again(signal: NodeJS.Signals): Promise<void> {
   const { startTimeMs } = await host.status();
   host.kill(signal);
   await host.until('a new image', (status) => status.startTimeMs > startTimeMs);
 }
 
-/** Until no signal is left that would start it again. */
+/** Waits until no pending signal can restart it again. */
 async function settled(): Promise<void> {
   const imageOf = (): Promise<number> => host.until('an answer', ({ startTimeMs }) => startTimeMs);
   for (let image = await imageOf(), last = 0; image !== last; image = await imageOf()) {
@@ -99,7 +99,7 @@ describe('a tree starts again in its own process', () => {
     try {
       for (const part of ['bin', 'dist', 'package.json'])
         cpSync(join(packageRoot(), part), join(installed, part), { recursive: true });
-      for (const part of ['build', 'node_modules']) symlinkSync(join(packageRoot(), part), join(installed, part));
+      for (const part of ['prebuilds', 'node_modules']) symlinkSync(join(packageRoot(), part), join(installed, part));
       host = lithosHost(0, { program: join(installed, 'bin', 'stellwerk.js') });
       host.want({ sleeper: 2 });
       await host.start();
@@ -112,7 +112,7 @@ describe('a tree starts again in its own process', () => {
         rmSync(file);
         writeFileSync(file, text);
       }
-      // A switch has the new program read the new config.
+      // After `lithos switch`, the new program reads the new config.
       const next = host.file({ sleeper: 3 });
       expect(host.lithos('switch', '--master', host.master, 'box', next)).toMatchObject({ code: 0 });
       await host.until('the new program', (status) => status.version === 'next-version');
@@ -148,7 +148,7 @@ describe('two hundred kills of the tree at random moments', () => {
         host.want({ steady: 3, sleeper: others });
       }
       if (told) {
-        // Aimed at the middle of starting and stopping.
+        // Timed to hit the moments when containers start and stop.
         void host
           .client()
           .reload()
@@ -176,11 +176,11 @@ describe('two hundred kills of the tree at random moments', () => {
     expect(await host.endTree('SIGTERM')).toBe(0);
     for (let wait = 0; wait < 100 && host.leftovers().length > 0; wait++) await sleep(20);
     expect(host.leftovers()).toEqual([]);
-    // More than one kind of moment, or the test shows little.
+    // The test is only meaningful if it has hit different moments.
     expect(moments.size).toBeGreaterThanOrEqual(3);
   }, 400_000);
 
-  /** What the tree was about, as far as its log since its start and its files tell. */
+  /** What the tree was doing, according to its log and its files. */
   function momentOf(log: string, wanted: number | null): string {
     const state = join(host.dir, 'run', 'state', 'box');
     const phases = readdirSafe(state).map((name) => {
@@ -194,7 +194,7 @@ describe('two hundred kills of the tree at random moments', () => {
     for (const phase of ['made ready', 'starting', 'stopping', 'ended']) {
       if (phases.includes(phase)) return `while an instance was ${phase}`;
     }
-    // Some are there and some are not: it was killed between two of them.
+    // Only some instances exist, so the tree was killed in between.
     if (wanted !== null && phases.length !== wanted) {
       return `in the middle of ${phases.length < wanted ? 'starting' : 'stopping'} containers`;
     }
@@ -202,7 +202,7 @@ describe('two hundred kills of the tree at random moments', () => {
     return log.includes('adopted') ? 'after adopting' : 'before it adopted';
   }
 
-  /** Living knots of this host. The init of each container is a fork of its knot, and looks like it. */
+  /** The running knots of this host. The init of each container is a fork of its knot and looks like it. */
   function knots(): readonly number[] {
     const all = pids()
       .filter((pid) => new RegExp(`^\\S*/knot\\0.*${host.dir}/`).test(readSafe(`/proc/${pid}/cmdline`)))
@@ -216,7 +216,7 @@ describe('two hundred kills of the tree at random moments', () => {
     return Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[1]);
   }
 
-  /** Names of which more than one program runs. */
+  /** Names for which more than one program is running. */
   function doubles(): readonly string[] {
     const names = pids().flatMap((pid) => {
       if (!readSafe(`/proc/${pid}/cmdline`).startsWith('/usr/bin/sleep')) return [];
@@ -265,7 +265,7 @@ describe.skipIf(skipped(isRoot, 'the tree as process 1 of a pid namespace', 'nee
     expect(zombies).toEqual([]);
     const after = await host.running();
     for (const [name, each] of before) expect(after.get(name)?.pid).toBe(each.pid);
-    // Containers die and are started again as ever.
+    // Containers that end are restarted as usual.
     const victim = childrenOf(outer)[0] ?? 0;
     process.kill(victim, 'SIGKILL');
     await host.until('a restart', ({ containers }) => containers.some(({ restarts }) => restarts > 0));

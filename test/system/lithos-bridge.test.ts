@@ -18,7 +18,7 @@ const interfaces = (): readonly string[] =>
     .split('\n')
     .flatMap((line) => /^\s*(li_[^:]+):/.exec(line)?.[1] ?? []);
 
-/** The kernel takes interfaces away some time after the last process of their network. */
+/** The kernel removes interfaces some time after the last process of their network has ended. */
 async function interfacesLeft(): Promise<readonly string[]> {
   for (let wait = 0; wait < 150 && interfaces().length > 0; wait++) await sleep(20);
   return interfaces();
@@ -48,7 +48,7 @@ function wants(entries: Readonly<Record<string, readonly string[]>>): void {
   writeFileSync(host.processes, text.join(''));
 }
 
-/** What a program in a container's network gets from there. */
+/** The answer that a program in a container's network gets. */
 const connectFrom = (pid: number, to: string): string =>
   spawnSync(
     'nsenter',
@@ -108,7 +108,7 @@ describe.skipIf(skipped(isUsable, 'bridged networks', 'needs root and ip (apt-ge
       expect(routes).toContain('default via 10.77.0.1');
       expect(await connectSoon(first, '10.77.0.3')).toBe('10.77.0.2');
       expect(await connectSoon(second, '10.77.0.2')).toBe('10.77.0.3');
-      // From the host, through the bridge.
+      // From the host through the bridge.
       expect(await connectSoon(process.pid, '10.77.0.2')).toBe('10.77.0.1');
       await host.endTree('SIGTERM');
       expect(await interfacesLeft()).toEqual([]);

@@ -8,7 +8,7 @@ const hasKernel = spawnSync('linux.uml', ['--version']).error === undefined;
 const isGuest = process.env.STELLWERK_ROOT !== undefined;
 const mostMs = 200_000;
 
-/** Not every host has cgroup v2 with controllers; a kernel that runs as a process of this host does. */
+/** Not every host has cgroup v2 with controllers, so this boots a User Mode Linux kernel that has it. */
 describe.skipIf(
   skipped(
     isRoot && hasKernel && !isGuest,

@@ -240,7 +240,10 @@ describe('lithos check', () => {
     host.sandbox('allow-tcp-port: [1]\n');
     const other = join(host.dir, 'sandboxes', 'two.yaml');
     mkdirSync(join(host.dir, 'images', 'broken', 'config'), { recursive: true });
-    writeFileSync(join(host.dir, 'images', 'broken', 'config', 'x.yaml'), 'executable: sh\nvolums: {}\nuser-id: x\n');
+    writeFileSync(
+      join(host.dir, 'images', 'broken', 'config', 'x.yaml'),
+      'executable: ../sh\nvolums: {}\nuser-id: x\n',
+    );
     writeFileSync(other, `image-dir: ${host.dir}/images\nallow-users: [1]\nallow-groups: [0]\n`);
     writeFileSync(
       join(host.dir, 'processes', 'two.yaml'),
@@ -250,7 +253,7 @@ describe('lithos check', () => {
     expect(code).toBe(1);
     for (const told of [
       'box.yaml:10:1: allow-tcp-port: unknown key in sandbox config; did you mean allow-tcp-ports?',
-      'x.yaml:1:13: executable: "sh"; expected an absolute path',
+      'x.yaml:1:13: executable: ../sh: .. is refused',
       'x.yaml:2:1: volums: unknown key in container config; did you mean volumes?',
       'x.yaml:3:10: user-id: "x"; expected an id from 0',
       'two.yaml:2:6: b.image: "../x": expected 1 folder name(s)',
@@ -278,27 +281,29 @@ describe('configs in JSON', () => {
       'cgroup-controllers': ['name', 'cpu', 'memory'],
     });
     json('sandboxes/box.yaml', {
-      ...{
-        'image-dir': `${host.dir}/images`,
-        'allow-users': [1000],
-        'allow-groups': ['1000-1001'],
-        'default-user': 1000,
-      },
-      ...{ 'default-group': 1000, 'uid-map': [user], 'gid-map': [user], 'readonly-paths': { '/usr': '/usr' } },
-      ...{ 'executable-paths': ['/usr'], 'additional-hosts': { db: '10.0.0.1' } },
+      'image-dir': `${host.dir}/images`,
+      'allow-users': [1000],
+      'allow-groups': ['1000-1001'],
+      'default-user': 1000,
+      'default-group': 1000,
+      'uid-map': [user],
+      'gid-map': [user],
+      'readonly-paths': { '/usr': '/usr' },
+      'executable-paths': ['/usr'],
+      'additional-hosts': { db: '10.0.0.1' },
     });
     json('images/app/config/app.yaml', {
-      ...{ kind: 'Daemon', executable: '/usr/bin/sh', arguments: ['-c', 'echo json $NAME; sleep 1000'] },
-      ...{
-        environ: { NAME: '@{lithos:name}' },
-        'fileno-limit': '1k',
-        'restart-timeout': 0.5,
-        metadata: { any: ['thing'] },
-      },
+      kind: 'Daemon',
+      executable: '/usr/bin/sh',
+      arguments: ['-c', 'echo json $NAME; sleep 1000'],
+      environ: { NAME: '@{lithos:name}' },
+      'fileno-limit': '1k',
+      'restart-timeout': 0.5,
+      metadata: { any: ['thing'] },
       resolv_conf: { mount: false },
     });
     const image = join(host.dir, 'images', 'app', 'config', 'app.yaml');
-    // A tag has no form in JSON; YAML takes JSON as it is, so that a tagged value may stand in it.
+    // JSON has no tags, but it is valid YAML, in which a value may have one.
     writeFileSync(image, readFileSync(image, 'utf8').replace(/}\s*$/, ', "volumes": {"/usr": !Readonly "/usr"}}'));
     json('processes/box.yaml', { app: { image: 'app', config: '/config/app.yaml', instances: 2, variables: {} } });
     expect(host.lithos('check', '-C', host.master)).toMatchObject({ code: 0, err: '' });
@@ -359,7 +364,7 @@ describe('logs of the tree', () => {
         host.want({ sleeper: 1 });
         await host.start();
         await host.until('a message', () => existsSync(heard) && readFileSync(heard, 'utf8').includes('supervises'));
-        // local3 (19) and info (6): RFC 3164.
+        // Facility local3 (19) and severity info (6): RFC 3164.
         expect(readFileSync(heard, 'utf8')).toMatch(
           new RegExp(`<${19 * 8 + 6}>.* our-lithos\\[\\d+\\]: tree \\d+ supervises`),
         );
@@ -385,7 +390,7 @@ describe.skipIf(skipped(isRoot, 'a devfs-dir', 'needs root, to make devices'))('
     );
     host.want({ app: 1 });
     await host.start();
-    await host.until('a list', () => host.output().includes('ptmx\n') && host.output().includes('0000004'));
+    await host.until('the last list', () => /^ptmx$/m.test(host.output()));
     expect(host.output()).toMatch(/crw-rw-rw-.* null/);
     expect(host.output()).toContain('Read-only file system');
   });

@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../skipped.ts';
 import { type LithosHost, lithosHost } from './lithos-host.ts';
 
 const isRoot = process.getuid?.() === 0;
@@ -23,7 +23,7 @@ const source = join(process.cwd(), 'test', 'system', 'escape', 'attempt.c');
 let host: LithosHost;
 let attempt = '';
 
-/** Who the programs are, and whether in a user namespace: the refusals may not hang on one of the walls alone. */
+/** Runs with different users, with and without a user namespace, so that no single protection is essential. */
 const variants = [
   { name: 'an ordinary user in a user namespace', uid: 1000, mapped: true },
   { name: 'root in a user namespace', uid: 0, mapped: true },
@@ -39,7 +39,7 @@ function sandbox(uid: number, mapped: boolean): void {
   host.sandbox(`writable-paths: { /data: ${host.dir}/data }\n`);
 }
 
-/** Runs the attempts in a container and gives what each came to, by its word. */
+/** Makes the attempts in a container and returns their results. */
 async function attempts(words: readonly string[], more = ''): Promise<ReadonlyMap<string, string>> {
   const quoted = words.map((word) => JSON.stringify(word)).join(', ');
   host.container('probe', `executable: /bin/attempt\narguments: [${quoted}]\nrestart-timeout: 1000\n${more}`);
@@ -65,7 +65,7 @@ describe.skipIf(
     chmodSync(join(host.dir, 'data'), 0o777);
     attempt = join(host.dir, 'images', 'app', 'usr', 'attempt');
     spawnSync('cc', ['-static', '-O1', '-o', attempt, source]);
-    // /usr of the image is covered by the volume; /bin is the image's own.
+    // The volume covers /usr of the image; /bin belongs to the image itself.
     const image = join(host.dir, 'images', 'app');
     rmSync(join(image, 'bin'));
     mkdirSync(join(image, 'bin'));
@@ -98,7 +98,7 @@ describe.skipIf(
     sandbox(uid, mapped);
     const sibling = spawnSync('sh', ['-c', 'sleep 60 >/dev/null 2>&1 & echo $!'], { encoding: 'utf8' }).stdout.trim();
     const reasons: Readonly<Record<string, string>> = {
-      // By the filter.
+      // Refused by the seccomp filter.
       'remount=/': 'EPERM',
       'remount=/usr': 'EPERM',
       'mount=/tmp': 'EPERM',
@@ -112,12 +112,12 @@ describe.skipIf(
       keyctl: 'EPERM',
       io_uring: 'EPERM',
       handle: 'EPERM',
-      // By the missing capabilities.
+      // Refused because of missing capabilities.
       'mknod=/tmp/node': 'EPERM',
       chroot: 'EPERM',
       raw: 'EPERM',
       ...(uid === 0 ? {} : { 'setuid=0': 'EPERM' }),
-      // By the mounts.
+      // Refused by the mounts.
       'write=/new': 'EROFS',
       'write=/usr/new': 'EROFS',
       'write=/sys/new': expectEither,
@@ -125,14 +125,14 @@ describe.skipIf(
       'write=/dev/new': 'EROFS',
       'read=/proc/keys': 'ENODATA',
       'read=/proc/timer_list': 'ENODATA',
-      // By the pid namespace, and an init that nobody may look into.
+      // Refused by the pid namespace, and because the init cannot be inspected.
       [`kill=${sibling}`]: 'ESRCH',
       [`ptrace=${sibling}`]: 'ESRCH',
       'ptrace=1': 'EPERM',
       'open=/proc/1/root': 'EACCES',
       'open=/proc/1/mem': 'EACCES',
       'open=/proc/1/fd/0': 'EACCES',
-      // By the root: there is nothing above it.
+      // Refused by the root: there is nothing above it.
       [`open=/proc/self/root/../../..${host.dir}/master.yaml`]: 'ENOENT',
       [`open=/../../..${host.dir}/master.yaml`]: 'ENOENT',
     };
@@ -160,7 +160,7 @@ describe.skipIf(
       await host.until('the end', ({ containers: [each] }) => each?.lastEnd);
       const lines = host.output().split('\n').slice(1);
       expect(lines[0]).toBe(`${uid}`);
-      // total, 0, 1, 2 and the one that ls itself has open.
+      // The line with the total, descriptors 0, 1 and 2, and the one that ls itself has opened.
       expect(lines[1]).toBe('5');
       expect(lines[2]?.trim().split(' ')).toEqual(['LITHOS_CONFIG', 'LITHOS_NAME', 'OWN', 'PWD', 'TERM']);
       for (const set of ['CapInh', 'CapPrm', 'CapEff', 'CapBnd', 'CapAmb'])
@@ -182,7 +182,7 @@ describe.skipIf(
     expect(asNobody.stdout).toBe('ids: 1000 0\n');
     const volumes = 'volumes: { /data: !Persistent /data, /tmp: !Tmpfs {} }\n';
     const told = await attempts(['exec=/data/suid', 'exec=/bin/suid'], volumes);
-    // noexec on the volume; nosuid and no_new_privs in the image.
+    // The volume is noexec; the image is nosuid and has no_new_privs.
     expect(told.get('exec=/data/suid')).toBe('EACCES');
     expect(host.output()).toContain('\nids: 1000 1000\n');
   });
@@ -228,7 +228,7 @@ describe.skipIf(
     writeFileSync(host.processes, 'probe: { image: app, config: /config/probe.yaml, instances: 2 }\n');
     await host.start();
     await host.until('both lists', () => (host.output().match(/ sees /g) ?? []).length === 2);
-    // Each its own, and no path of the host.
+    // Each has its own, and none contains a path of the host.
     for (const index of [0, 1]) {
       expect(host.output()).toMatch(
         new RegExp(`^box/probe\\.${index} sees ${index} and .*No such file or directory$`, 'm'),
@@ -267,7 +267,7 @@ describe.skipIf(
       );
       writeFileSync(host.processes, 'probe: { image: app, config: /config/probe.yaml }\n');
       const { err } = host.lithos('check', '-C', host.master);
-      // /evil leads to the image's own /etc; what climbs is refused.
+      // /evil leads to the image's own /etc. Links that would leave the image are refused.
       if (target === '/climb') expect(err).toContain('leads out of the image');
     }
     expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toMatch(/ \/etc [^\n]*tmpfs/);
@@ -302,15 +302,19 @@ describe.skipIf(
     expect(told.get('keyctl')).not.toBe('EPERM');
   });
 
-  it('whose end leaves processes behind takes them along', async () => {
-    sandbox(1000, true);
-    host.container(
-      'probe',
-      'executable: /usr/bin/sh\narguments: [-c, "setsid sleep 54321 & sleep 0.2"]\nrestart-timeout: 1000\n',
-    );
-    writeFileSync(host.processes, 'probe: { image: app, config: /config/probe.yaml }\n');
-    await host.start();
-    await host.until('the end', ({ containers: [each] }) => each?.lastEnd);
-    expect(spawnSync('pgrep', ['-f', 'sleep 54321'], { encoding: 'utf8' }).stdout).toBe('');
-  });
+  const noPgrep = missingPrograms('pgrep');
+  it.skipIf(skipped(noPgrep === null, 'processes that a program leaves behind', noPgrep ?? ''))(
+    'whose end leaves processes behind takes them along',
+    async () => {
+      sandbox(1000, true);
+      host.container(
+        'probe',
+        'executable: /usr/bin/sh\narguments: [-c, "setsid sleep 54321 & sleep 0.2"]\nrestart-timeout: 1000\n',
+      );
+      writeFileSync(host.processes, 'probe: { image: app, config: /config/probe.yaml }\n');
+      await host.start();
+      await host.until('the end', ({ containers: [each] }) => each?.lastEnd);
+      expect(spawnSync('pgrep', ['-f', 'sleep 54321'], { encoding: 'utf8' }).stdout).toBe('');
+    },
+  );
 });

@@ -21,7 +21,7 @@ import { packageRoot } from '../../src/native/load.ts';
 
 const ownProgram = join(packageRoot(), 'bin', 'stellwerk.js');
 
-/** Container configs of the image; programs come from the host's /usr. */
+/** Container configs of the image. Programs come from the host's /usr. */
 const containers: Readonly<Record<string, string>> = {
   sleeper: 'executable: /usr/bin/sleep\narguments: ["100000"]\nrestart-timeout: 0.5\n',
   deaf: `executable: /usr/bin/sh
@@ -36,7 +36,7 @@ restart-timeout: 60
 `,
 };
 
-/** A host for one tree, in a folder of its own. */
+/** A host for one tree, in a temporary folder. */
 export interface LithosHost {
   readonly dir: string;
   readonly master: string;
@@ -44,27 +44,27 @@ export interface LithosHost {
   readonly cgroupName: string;
   start(): Promise<void>;
   treePid(): number;
-  /** Sends a signal and waits for the end of the tree; its exit code, null where the signal ended it. */
+  /** Sends a signal and waits until the tree has ended. Returns its exit code, or null if the signal ended it. */
   endTree(signal: NodeJS.Signals): Promise<number | null>;
-  /** Starts the tree, and does not wait for it to answer. */
+  /** Starts the tree without waiting until it answers. */
   launch(): void;
   kill(signal: NodeJS.Signals): void;
   status(): Promise<TreeStatus>;
   running(): Promise<ReadonlyMap<string, ContainerStatus>>;
   until<T>(what: string, look: (status: TreeStatus) => T | null | undefined | false): Promise<T>;
   lithos(...words: readonly string[]): { readonly code: number | null; readonly out: string; readonly err: string };
-  /** Puts a process config in place; the tree is told by `lithos switch` or a signal. */
+  /** Installs a process config. `lithos switch` or a signal makes the tree read it. */
   want(processes: Readonly<Record<string, number>>): void;
   file(processes: Readonly<Record<string, number>>): string;
-  /** Adds a container config to the image; `/usr` and a small `/tmp` are mounted unless it has volumes of its own. */
+  /** Adds a container config to the image. Mounts `/usr` and a small `/tmp` unless the config has volumes. */
   container(name: string, text: string): void;
-  /** Adds to the sandbox's config. */
+  /** Appends to the sandbox's config. */
   sandbox(text: string): void;
-  /** What programs of the sandbox have written. */
+  /** The output of the sandbox's programs. */
   output(): string;
   client(): ReturnType<typeof treeClient>;
   log(): string;
-  /** What is left of it: processes, mounts, cgroups, files. */
+  /** Everything left of it: processes, mounts, cgroups, files. */
   leftovers(): string[];
   remove(): Promise<void>;
 }
@@ -74,7 +74,7 @@ const deadlineMs = 20_000;
 export interface HostOptions {
   /** The stellwerk.js of another installation. */
   readonly program?: string;
-  /** Words before `node stellwerk.js lithos tree …`; the tree is then what they start. */
+  /** A command that runs `node stellwerk.js lithos tree …` as its child. */
   readonly within?: readonly string[];
 }
 
@@ -222,13 +222,13 @@ executable-paths: [/usr]
   return host;
 }
 
-/** pid and start time: what makes a process the same one. */
+/** Pid and start time, which identify a process. */
 export const identityOf = ({ pid, startTime }: ContainerStatus): string => `${pid}@${startTime}`;
 
-/** Whether the process behind a container is still the very same one. */
+/** Whether the same process is still running. */
 export const lives = ({ pid, startTime }: ContainerStatus): boolean => pid !== null && startTimeOf(pid) === startTime;
 
-/** Knots and trees of the folder: their command lines name it. */
+/** Finds knots and trees by the folder's name in their command lines. */
 function processesNaming(dir: string, program: string): number[] {
   return readdirSync('/proc').flatMap((name) => {
     const pid = Number(name);
@@ -258,6 +258,6 @@ function killSafe(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {
-    // Gone already.
+    // It has ended already.
   }
 }

@@ -6,7 +6,7 @@ import { parseMeta, readValues } from '../../src/cantal/values-file.ts';
 import { skipped } from '../skipped.ts';
 import { type LithosHost, lithosHost } from './lithos-host.ts';
 
-// Runs with what this host has: v1 hierarchies, or v2 where its controllers are there (lithos-cgroup2.test.ts boots one).
+// Uses the hierarchies of this host: v1, or v2 if it has controllers (lithos-cgroup2.test.ts boots a kernel with v2).
 const isRoot = process.getuid?.() === 0;
 const isUnified =
   existsSync('/sys/fs/cgroup/cgroup.controllers') &&
@@ -29,7 +29,7 @@ async function runs(text: string, more = ''): Promise<number> {
   return running.pid ?? -1;
 }
 
-/** A file of the instance's cgroup, in whichever hierarchy it is. */
+/** Reads a file of the instance's cgroup in any hierarchy. */
 function limit(file: string): string {
   const found = spawnSync('find', ['/sys/fs/cgroup', '-path', `*${host.cgroupName}*box:app.0.scope/${file}`], {
     encoding: 'utf8',
@@ -49,6 +49,19 @@ pids-limit: 20
 describe.skipIf(skipped(isRoot && (isUnified || hasV1), 'limits', 'needs root and cgroups with a memory controller'))(
   'limits',
   () => {
+    // In v2 a container ends as a whole (memory.oom.group).
+    it.skipIf(isUnified)('tell of a killed child while the program runs on', async () => {
+      const child = 'python3 -c "b = bytearray(200 << 20)"';
+      const program = `executable: /usr/bin/sh\narguments: [-c, '${child}; sleep 100000']\nmemory-limit: 50Mi\n`;
+      const pid = await runs(program);
+      const after = await host.until(
+        'told',
+        ({ containers: [each] }) => each !== undefined && each.oomKills > 0 && each,
+      );
+      expect(after).toMatchObject({ phase: 'running', pid, restarts: 0 });
+      expect(host.log()).toContain('box/app.0: out of memory: the kernel has killed 1 of its processes');
+    });
+
     it('hold in the cgroup of the instance, where the program is from its first moment on', async () => {
       await runs(
         allLimits.replace(sleeper, 'executable: /usr/bin/sh\narguments: [-c, "cat /proc/self/cgroup; sleep 100000"]\n'),
@@ -66,7 +79,7 @@ describe.skipIf(skipped(isRoot && (isUnified || hasV1), 'limits', 'needs root an
         expect(limit('cpu.cfs_quota_us')).toBe('50000');
       }
       expect(limit('pids.max')).toBe('20');
-      // The root of its own cgroup namespace: it was there before it could look.
+      // The container sees its own cgroup as the root, so it was moved there before it started.
       await host.until('its view', () => host.output().includes(isUnified ? '0::/\n' : ':memory:/\n'));
     });
 
@@ -81,7 +94,7 @@ for n in range(100):
 time.sleep(1000)`;
       await runs(`executable: /usr/bin/python3\narguments: [-c, ${JSON.stringify(bomb)}]\npids-limit: 15\n`);
       await host.until('its complaint', () => /stopped after \d+/.test(host.output()));
-      // 15 with the init, the program itself, and before its clone the parts of the knot's own.
+      // Of 15 processes, the init and the program itself use two.
       expect(Number(/stopped after (\d+)/.exec(host.output())?.[1])).toBe(13);
     });
 
@@ -91,7 +104,7 @@ time.sleep(1000)`;
       );
       const end = await host.until('the end', ({ containers: [each] }) => each?.lastEnd);
       expect(end).toMatchObject({ oomKilled: true, signal: 9 });
-      // Log and metrics follow the status; on a busy machine not at once.
+      // The log and the metrics are updated after the status, which may take a while on a busy machine.
       const soon = { timeout: 30_000, interval: 50 };
       await expect.poll(() => host.log(), soon).toContain('box/app.0: out of memory: killed by the kernel');
       await expect.poll(() => host.log(), soon).toContain('ended by signal 9, out of memory');
@@ -100,7 +113,7 @@ time.sleep(1000)`;
       await expect
         .poll(() => readFileSync(join(host.dir, 'run', 'metrics.prom'), 'utf8'), soon)
         .toContain('lithos_process_oom_kills_total{sandbox="box",process="app"} 1');
-      // Found by whoever looks through the environment of processes, as cantal does.
+      // Programs that search the environment of processes, like cantal, can find the metrics.
       expect(readFileSync(`/proc/${host.treePid()}/environ`, 'utf8')).toContain(`CANTAL_PATH=${host.dir}/run/metrics`);
     });
 
@@ -108,7 +121,7 @@ time.sleep(1000)`;
       host = lithosHost(0);
       const controllers = 'cgroup-controllers: [memory]\n';
       if (isUnified) {
-        // v2 gives what the kernel offers; a device that is none cannot be limited.
+        // v2 provides only what the kernel supports, and only block devices can be limited.
         host.sandbox('io-max: { /dev/null: { read-bytes: 1000 } }\n');
       }
       writeFileSync(host.master, readFileSync(host.master, 'utf8') + (isUnified ? '' : controllers));
@@ -147,7 +160,7 @@ time.sleep(1000)`;
   },
 );
 
-/** A counter of the tree's values files. */
+/** A counter in the tree's values files. */
 function metric(name: string): bigint {
   const path = join(host.dir, 'run', 'metrics');
   const meta = parseMeta(readFileSync(`${path}.meta`));

@@ -4,6 +4,7 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
+import { freePort } from '../free-port.ts';
 import { skipped } from '../skipped.ts';
 import { type LithosHost, lithosHost } from './lithos-host.ts';
 
@@ -13,7 +14,7 @@ const hasWrk = spawnSync('wrk', ['--version']).error === undefined;
 let host: LithosHost;
 afterEach(() => host.remove());
 
-/** Serves HTTP on a socket that it inherits, one request per connection. */
+/** An HTTP server on an inherited socket, with one request per connection. */
 const server = (fd: number): string => `import socket, threading
 s = socket.socket(fileno=${fd})
 def serve(c):
@@ -29,14 +30,6 @@ while True:
 
 const python = (program: string): string =>
   `executable: /usr/bin/python3\narguments: [-c, ${JSON.stringify(program).replaceAll('\\\\\\\\', '\\\\')}]\n`;
-
-async function freePort(): Promise<number> {
-  const probe = createServer();
-  await new Promise<void>((resolve) => probe.listen(0, '127.0.0.1', resolve));
-  const { port } = probe.address() as { port: number };
-  await new Promise((resolve) => probe.close(resolve));
-  return port;
-}
 
 function tries(port: number): Promise<'connected' | string> {
   return new Promise((resolve) => {
@@ -71,7 +64,7 @@ describe('a listening socket', () => {
       const port = await freePort();
       await serving(port);
       const mostSeconds = 120;
-      // A connection per request: one that lives through the test would show nothing.
+      // Uses a new connection for each request, because an existing one would not show an interruption.
       const load = spawn('wrk', [
         '-t1',
         '-c8',
@@ -112,7 +105,7 @@ describe('a listening socket', () => {
       }
       probing = false;
       await probe;
-      // It ends early, with its report.
+      // Ends it early; it then prints its report.
       load.kill('SIGINT');
       await ended;
       process.stdout.write(`${restarts} restarts of programs, ${probes.length} probes\n${report}`);

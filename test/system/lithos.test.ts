@@ -1,14 +1,14 @@
 import { spawnSync } from 'node:child_process';
-import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, describe, expect, it } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { missingPrograms, skipped } from '../skipped.ts';
 import { identityOf, type LithosHost, lithosHost, lives } from './lithos-host.ts';
 
 const isRoot = process.getuid?.() === 0;
 const self = process.getuid?.() ?? 0;
-/** Any ordinary user does; this one exists everywhere. */
+/** Could be any ordinary user; this one exists on all systems. */
 const nobody = 65_534;
 
 let host: LithosHost;
@@ -19,6 +19,10 @@ async function startWith(wanted: Readonly<Record<string, number>>, user = self):
   host.want(wanted);
   await host.start();
 }
+
+const raise = (): never => {
+  throw new Error('not there');
+};
 
 const allRunning = (count: number): Promise<true> =>
   host.until(`${count} running`, ({ containers }) => {
@@ -55,7 +59,7 @@ async function story(user: number): Promise<void> {
   expect([...(await waitGone())]).toEqual([]);
 }
 
-/** The kernel takes a moment to bury the dead. */
+/** The kernel needs a moment to remove ended processes. */
 async function waitGone(): Promise<string[]> {
   for (let wait = 0; wait < 50 && host.leftovers().length > 0; wait++) await sleep(20);
   return host.leftovers();
@@ -101,12 +105,39 @@ describe('a tree and its containers', () => {
     expect(code).toBe(1);
     expect(err).toContain(`${bad}:3:`);
     expect(err).toContain('nothing was changed');
-    // Past the check, straight into the file: the last good state goes on, and the status tells why.
+    // Bypasses the check by writing the file directly. The last valid state continues, and the status shows the reason.
     writeFileSync(host.processes, readFileSync(bad));
     const { problems } = await host.client().reload();
     expect(problems.some(({ file, line }) => file === host.processes && line === 3)).toBe(true);
     await sleep(300);
     expect([...(await host.running()).values()].map(identityOf)).toEqual([...before.values()].map(identityOf));
+  });
+
+  it('stop when they are removed, whatever is wrong with their neighbours', async () => {
+    await startWith({ sleeper: 2 });
+    await allRunning(2);
+    writeFileSync(host.processes, 'other: { image: not-there-yet, config: /config/sleeper.yaml }\n');
+    host.kill('SIGHUP');
+    await allRunning(0);
+    // What was missing is found without a signal.
+    const image = join(host.dir, 'images', 'not-there-yet');
+    cpSync(join(host.dir, 'images', 'app'), image, { recursive: true, verbatimSymlinks: true });
+    await allRunning(1);
+  });
+
+  it('that crash are started again by their last valid definition, and ps says so', async () => {
+    await startWith({ sleeper: 2 });
+    await allRunning(2);
+    const before = (await host.running()).get('box/sleeper.0');
+    writeFileSync(host.processes, 'sleeper: { image: app, config: /config/sl');
+    host.kill('SIGHUP');
+    await host.until('read again', ({ problems, containers }) => problems.length > 0 && containers.length === 2);
+    expect(identityOf((await host.running()).get('box/sleeper.0') ?? raise())).toBe(identityOf(before ?? raise()));
+    process.kill(before?.pid ?? raise(), 'SIGKILL');
+    await host.until('restarted', ({ containers }) =>
+      containers.every(({ phase, pid, configRefused }) => phase === 'running' && pid !== before?.pid && configRefused),
+    );
+    expect(host.lithos('ps', '-C', host.master).out).toMatch(/\.0 {2}pid .*config refused, last valid one used/);
   });
 
   it('are not restarted faster than their restart-timeout, and the reason is shown', async () => {
@@ -177,8 +208,26 @@ describe('a tree', () => {
     expect(err).toContain(`Master pid is ${host.treePid()}. And there is alive process with that pid`);
   });
 
+  it('leaves no cgroup when it is ended while it starts', async () => {
+    host = lithosHost(self);
+    host.want({ sleeper: 4 });
+    // With this variable the tree does not start again in place, which would hold back signals.
+    vi.stubEnv('CANTAL_PATH', join(host.dir, 'metrics'));
+    const hierarchies = ['.', ...readdirSync('/sys/fs/cgroup')];
+    const places = hierarchies.map((name) => join('/sys/fs/cgroup', name, host.cgroupName));
+    for (let times = 0; times < 3; times++) {
+      host.launch();
+      const deadline = Date.now() + 5000;
+      while (!places.some((place) => existsSync(place)) && Date.now() < deadline);
+      await host.endTree('SIGTERM');
+      expect(await waitGone()).toEqual([]);
+    }
+    vi.unstubAllEnvs();
+  });
+
   it('answers nobody but root, its own user and control-users', async (context) => {
-    if (skipped(isRoot, 'tree.sock and other users', 'needs root, to be two users')) {
+    const reason = isRoot ? missingPrograms('curl') : 'needs root, to be two users';
+    if (skipped(reason === null, 'tree.sock and other users', reason ?? '')) {
       host = lithosHost(self);
       context.skip();
     }

@@ -8,25 +8,25 @@ import type { PeerRecord } from '../../src/cluster/peer-record.ts';
 import { packageRoot } from '../../src/native/load.ts';
 
 /**
- * Real agents, each in a network namespace of its own with an address on each of two bridges, which are in a namespace
- * too: nothing of it is to be seen in the host's network, and all of it goes with the namespaces.
+ * Real agents, each in its own network namespace with an address on two bridges. The bridges are in a namespace too, so
+ * the host's network is not affected, and everything disappears with the namespaces.
  */
 export interface NetnsCluster {
   readonly count: number;
-  /** Of node `number`, from 1, on network 1 or 2. */
+  /** The address of node `number` (from 1) in network 1 or 2. */
   addr(number: number, network?: 1 | 2): string;
   start(number: number): void;
-  /** At once, as a crash. Resolves when it is gone. */
+  /** Kills the agent, like a crash. Resolves when it has ended. */
   kill(number: number): Promise<void>;
-  /** As node `number` sees them, by the number of each; null while its agent does not answer. */
+  /** The peers that node `number` sees, by their numbers; null if its agent does not answer. */
   peers(number: number): Promise<ReadonlyMap<number, PeerRecord> | null>;
   json(number: number, path: string): Promise<unknown>;
-  /** Lets in nothing from these nodes, on either network. */
+  /** Blocks all packets from these nodes in both networks. */
   deafen(number: number, to: readonly number[]): void;
   hearAgain(number: number): void;
   linkDown(number: number, network: 1 | 2): void;
   linkUp(number: number, network: 1 | 2): void;
-  /** Bytes and packets that the interfaces of the node sent since it was made, headers and all. */
+  /** Bytes and packets that the node's interfaces have sent since the start, including headers. */
   sent(number: number): { readonly bytes: number; readonly packets: number };
   stop(): Promise<void>;
 }
@@ -42,7 +42,8 @@ export const namespacesOf = (prefix: string): string[] => {
   }
 };
 
-export function netnsCluster(count: number, prefix: string): NetnsCluster {
+/** `more`: options for each agent that replace the usual ones. */
+export function netnsCluster(count: number, prefix: string, more: readonly string[] = []): NetnsCluster {
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-netns-'));
   const key = join(folder, 'key');
   writeFileSync(key, `${randomBytes(32).toString('hex')}\n`);
@@ -124,6 +125,7 @@ export function netnsCluster(count: number, prefix: string): NetnsCluster {
           ...['--cluster-key-file', key, '--join', `${host(1, 1)}:${port}`, '--interval', '10000'],
           ...['--config-dir', config, '--carbon-dir', carbon, '--storage-dir', storage, '--log-dir', log],
           ...['--no-process-metrics', '--log-level', 'fatal', '--lithos-master', join(own, 'no-tree.yaml')],
+          ...more,
         ],
         { stdio: ['ignore', 'ignore', 'inherit'] },
       );
@@ -134,7 +136,7 @@ export function netnsCluster(count: number, prefix: string): NetnsCluster {
       agents.delete(number);
       if (agent === undefined || agent.exitCode !== null || agent.signalCode !== null) return;
       const gone = new Promise((resolve) => agent.once('exit', resolve));
-      // ip(8) has become the agent by exec.
+      // ip(8) has executed the agent, so this is the agent's process.
       agent.kill('SIGKILL');
       await gone;
     },

@@ -1,11 +1,11 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
+import { freePort } from '../free-port.ts';
 
 const program = join(packageRoot(), 'bin', 'stellwerk.js');
 let dir = '';
@@ -18,15 +18,6 @@ const words = (): readonly string[] => [
   ...[program, 'agent', '--config-dir', join(dir, 'config'), '--storage-dir', join(dir, 'storage')],
   ...['--log-dir', join(dir, 'log'), '--carbon-dir', join(dir, 'carbon'), '--machine-id', 'a'.repeat(32)],
 ];
-
-const freePort = (): Promise<number> =>
-  new Promise((resolve) => {
-    const server = createServer();
-    server.listen(0, '127.0.0.1', () => {
-      const { port: found } = server.address() as { port: number };
-      server.close(() => resolve(found));
-    });
-  });
 
 const get = async (path: string): Promise<unknown> => {
   const reply = await fetch(`http://127.0.0.1:${port}${path}`);
@@ -73,7 +64,7 @@ describe('one node', () => {
   });
 
   test('with nothing but a scheduler leads after its start time-out, soon has the empty schedule, and is ready', async () => {
-    // The command line wins over the port of the file.
+    // The command line takes precedence over the port in the file.
     writeFileSync(join(dir, 'config', 'verwalter.yaml'), 'hostname: alone\nport: 1\n');
     startedMs = performance.now();
     agent = spawn(process.execPath, [...words(), '--port', String(port)], { stdio: ['ignore', 'ignore', 'pipe'] });
@@ -95,7 +86,7 @@ describe('one node', () => {
       return now.schedule_status === 'ok' && now.schedule_id === now.rendered_id ? now : null;
     });
     expect(status).toMatchObject({ errors: {}, failed_roles: [], num_errors: 0 });
-    // Others might be there: it listens for its whole start time-out and an election interval.
+    // Other nodes could exist, so it waits for its start timeout and an election interval.
     expect(leadsMs).toBeGreaterThan(6_600);
     const text = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
     process.stdout.write(

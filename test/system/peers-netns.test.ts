@@ -2,12 +2,12 @@ import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { PeerRecord } from '../../src/cluster/peer-record.ts';
-import { skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../skipped.ts';
 import { type NetnsCluster, namespacesOf, netnsCluster } from './netns-cluster.ts';
 
 const count = 10;
 const second = 1_000;
-/** Far more than any of it takes: what the machine does besides must not decide. */
+/** Much longer than necessary, so that other load on the machine does not affect the result. */
 const patience = 90 * second;
 const prefix = `swk${process.pid}`;
 const numbers = Array.from({ length: count }, (_, index) => index + 1);
@@ -16,17 +16,8 @@ const high = numbers.filter((number) => number > 5);
 
 const reason = ((): string | null => {
   if (process.getuid?.() !== 0) return 'network namespaces need root';
-  for (const [program, word] of [
-    ['ip', '-V'],
-    ['nft', '-v'],
-    ['curl', '-V'],
-  ] as const) {
-    try {
-      execFileSync(program, [word], { stdio: 'ignore' });
-    } catch {
-      return `${program} is not installed`;
-    }
-  }
+  const missing = missingPrograms('ip', 'nft', 'curl');
+  if (missing !== null) return missing;
   try {
     execFileSync('ip', ['netns', 'add', `${prefix}-probe`], { stdio: 'ignore' });
     execFileSync('ip', ['netns', 'exec', `${prefix}-probe`, 'nft', 'add', 'table', 'inet', 'probe'], {
@@ -59,7 +50,7 @@ describe.skipIf(skipped(reason === null, 'ten agents in network namespaces', rea
       expect(links()).toBe(linksBefore);
     });
 
-    /** Milliseconds until all of `viewers` see all of `seen` so. */
+    /** Returns the milliseconds until all `viewers` see all nodes of `seen` in this state. */
     const until = async (
       what: string,
       viewers: readonly number[],
@@ -118,7 +109,7 @@ describe.skipIf(skipped(reason === null, 'ten agents in network namespaces', rea
     it('where one cannot hear another, do not call it dead, as others speak for it', async () => {
       cluster.deafen(2, [7]);
       const before = (await cluster.peers(2))?.get(7);
-      // Several turns of probes that have no direct answer.
+      // Several rounds of probes without a direct answer.
       await until(
         '2 has probed 7 without an answer',
         [2],
@@ -148,7 +139,7 @@ describe.skipIf(skipped(reason === null, 'ten agents in network namespaces', rea
       const before = (await cluster.peers(1))?.get(9)?.incarnation ?? 0;
       cluster.start(9);
       await until('9 is back', numbers, numbers, alive);
-      // It objected to what was said of its former life.
+      // The node has refuted a report about its former life.
       expect((await cluster.peers(1))?.get(9)?.incarnation).toBeGreaterThan(before);
     });
   },

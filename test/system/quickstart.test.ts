@@ -19,15 +19,24 @@ const steps = [
   'next tree adopts',
   'container killed',
   'back to 10 + 5',
+  'no problems left',
   'everything gone',
 ];
-/** Any ordinary user does; this one exists everywhere. */
+/** Could be any ordinary user; this one exists on all systems. */
 const nobody = 65_534;
+
+/**
+ * Agents of root read the metrics of every process on the machine. The requests of another quickstart would count too, so
+ * this one gets its own processes. The shell collects the processes whose parents have ended.
+ */
+const alone = ['unshare', '--pid', '--fork', '--kill-child', '--mount-proc', 'sh', '-c', '"$0" "$@"; exit $?'];
 
 function play(user?: number): { status: number | null; lines: string[] } {
   const dir = mkdtempSync(join(tmpdir(), 'stellwerk-'));
   if (user !== undefined) chownSync(dir, user, user);
-  const { status, stdout, stderr } = spawnSync(process.execPath, [program, '--check', '--dir', join(dir, 'cluster')], {
+  const words = [process.execPath, program, '--check', '--dir', join(dir, 'cluster')];
+  const [first = '', ...rest] = user === undefined && process.getuid?.() === 0 ? [...alone, ...words] : words;
+  const { status, stdout, stderr } = spawnSync(first, rest, {
     encoding: 'utf8',
     cwd: dir,
     ...(user === undefined ? {} : { uid: user, gid: user }),
@@ -45,7 +54,7 @@ function expectWholeStory(played: { status: number | null; lines: string[] }): v
 
 function reachableByOthers(): boolean {
   try {
-    // As root everything is accessible; what counts is the search bit for others on each folder above.
+    // root can access everything, so this checks the search permission for others on each parent folder.
     for (let folder = packageRoot(); folder !== '/'; folder = join(folder, '..')) {
       const check = spawnSync('test', ['-x', folder], { uid: nobody, gid: nobody });
       if (check.status !== 0) return false;

@@ -1,8 +1,8 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { freePort } from '../free-port.ts';
 import { skipped } from '../skipped.ts';
 import { type RenderHost, renderHost } from '../verwalter/render-host.ts';
 
@@ -21,14 +21,6 @@ beforeEach(() => {
   host = renderHost();
 });
 afterEach(() => host.remove());
-
-const freePort = (): Promise<number> =>
-  new Promise((resolve) => {
-    const server = createServer().listen(0, '127.0.0.1', () => {
-      const address = server.address();
-      server.close(() => resolve(typeof address === 'object' && address !== null ? address.port : 0));
-    });
-  });
 
 it.skipIf(missing)(
   'a hundred renders that reload nginx lose no request of those who come meanwhile',
@@ -76,7 +68,8 @@ http {
       const seen = async (): Promise<string> => (await fetch(`http://127.0.0.1:${port}/`)).text();
       for (let round = 1; round <= reloads; round++) {
         expect(errorOf(await host.render({ port, round, extra: '' }))).toBeNull();
-        // In between, one that nginx refuses: it never comes into place, and nobody hears of it.
+        // Sometimes the configuration is one that nginx refuses. It must never be installed, and nginx must not be
+        // reloaded.
         if (round % 10 === 0) {
           expect(errorOf(await host.render({ port, round, extra: 'nonsense;' }))).toMatch(/!Check nginx: exit code 1/);
           await expect.poll(seen, { timeout: 20_000 }).toBe(`round ${round}\n`);

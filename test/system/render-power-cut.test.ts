@@ -6,9 +6,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { skipped } from '../skipped.ts';
 import { bundleEntry } from '../verwalter/worker-bundle.ts';
 
-// A disk of its own on a loop device. What its image holds while the writer stands still is what a power cut would
-// leave: all that was flushed, and nothing of what is only in memory. Mounting a copy of it replays the journal, as the
-// next boot would.
+// A separate disk on a loop device. While the writer is paused, its image contains what would remain after a power
+// failure: all flushed data, and nothing that is only in memory. Mounting a copy replays the journal like the next
+// boot.
 
 const run = (program: string, ...args: readonly string[]): void =>
   void execFileSync(program, args, { stdio: ['ignore', 'ignore', 'pipe'] });
@@ -46,7 +46,7 @@ describe.skipIf(noDisk)('a file that is rendered', () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  /** What each of some power cuts leaves: the number that was told as written before it, and what the file says then. */
+  /** For some simulated power failures, the number last reported as written, and the content of the file afterwards. */
   const cuts = async (count: number, how: string): Promise<readonly { told: number; found: readonly string[] }[]> => {
     const [image, copy] = [join(folder, 'image'), join(folder, 'copy')];
     const [live, after] = [join(folder, 'live'), join(folder, 'after')];
@@ -61,7 +61,7 @@ describe.skipIf(noDisk)('a file that is rendered', () => {
     try {
       const told = numbers(writer);
       for (let cut = 0; cut < count; cut++) {
-        // Another point of the work each time.
+        // At a different moment each time.
         const before = told.last();
         await told.beyond(before + 1 + (cut % 3));
         process.kill(writer.pid ?? 0, 'SIGSTOP');

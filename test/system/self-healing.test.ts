@@ -5,31 +5,33 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Overview, OverviewNode } from '../../src/agent/api.ts';
 import { hashJson, type JsonObject } from '../../src/verwalter/canonical.ts';
-import { countInstances } from '../../src/verwalter/guard.ts';
-import type { Schedule } from '../../src/verwalter/schedule.ts';
-import { skipped } from '../skipped.ts';
+import { countInstances } from '../../src/verwalter/decide/guard.ts';
+import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
+import { missingPrograms, skipped } from '../skipped.ts';
 import { namespacesOf } from './netns-cluster.ts';
 import { numbersYaml, writeConfig, writeImage } from './self-healing/config.ts';
 import { putFile, type WholeNodes, wholeNodes } from './whole-nodes.ts';
 
-/** STELLWERK_TRUE_TIMES=1: a minute of errors, ten of pause, a round each 5 s, as the example has it. By hand. */
+/**
+ * STELLWERK_TRUE_TIMES=1 uses the times of the example: a minute of errors, a pause of ten minutes, and a round every 5
+ * s.
+ */
 const isTrue = process.env.STELLWERK_TRUE_TIMES === '1';
 const afterSeconds = isTrue ? 60 : 3;
 const pauseSeconds = isTrue ? 600 : 4;
 const numbers = [1, 2, 3, 4, 5] as const;
 const wanted = 50;
 const perNode = wanted / numbers.length;
-/** Far more than any of it takes: what the machine does besides must not decide. */
+/** Much longer than necessary, so that other load on the machine does not affect the result. */
 const patience = 60_000 + (isTrue ? 1_000 * (afterSeconds + pauseSeconds) : 0);
 const prefix = `swh${process.pid % 100_000}`;
 const figures = (instances: number) => ({ instances, afterSeconds, pauseSeconds });
 
 const reason = ((): string | null => {
   if (process.getuid?.() !== 0) return 'namespaces need root';
+  const missing = missingPrograms('ip', 'curl', 'nsenter', 'unshare');
+  if (missing !== null) return missing;
   for (const [program, ...words] of [
-    ['ip', '-V'],
-    ['curl', '-V'],
-    ['nsenter', '-V'],
     ['unshare', '--mount', '--pid', '--fork', '--mount-proc', 'perl', '-e', '1'],
     ['/usr/bin/python3', '-V'],
   ] as const) {
@@ -71,7 +73,9 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
 
     beforeAll(async () => {
       made = wholeNodes({
-        ...{ count: numbers.length, prefix, sandboxes: ['django', 'notes'] },
+        count: numbers.length,
+        prefix,
+        sandboxes: ['django', 'notes'],
         agentOptions: ['--interval', '1000', '--round-interval', isTrue ? '5 s' : '1 s', '--per-cpu-metrics'],
         image: writeImage,
       });
@@ -86,7 +90,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       expect(made?.leftovers() ?? []).toEqual([]);
     });
 
-    /** Until `probe` throws no longer; what it threw last says why it never did. */
+    /** Repeats `probe` until it does not throw. After the time limit, reports its last error. */
     const until = async <T>(what: string, probe: () => Promise<T>, limitMs = patience): Promise<T> => {
       const end = performance.now() + limitMs;
       for (;;) {
@@ -112,19 +116,19 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       if (found === undefined) throw new Error('nobody leads');
       return Number(found.hostname.slice(1));
     };
-    // Where the machine is very busy, leaders come and go.
+    // On a very busy machine, the leader may change.
     const leader = (): Promise<number> => until('one leads', async () => leaderOf(await nodes.overview(1)));
     const hosts = (except: readonly number[] = []): readonly number[] =>
       numbers.filter((number) => !except.includes(number));
 
-    /** Containers of a node by name, each as pid and start time: what makes a process the same one. */
+    /** The containers of a node by name, each with the pid and start time that identify its process. */
     const processesOf = async (number: number): Promise<ReadonlyMap<string, string>> => {
       const { containers } = await nodes.tree(number);
       const running = containers.filter(({ phase }) => phase === 'running');
       return new Map(running.map(({ name, pid, startTime }) => [name, `${pid}@${startTime}`]));
     };
 
-    /** So many run in all, each node has what the schedule says, and every one of them holds and has rendered it. */
+    /** Waits until this many instances run in total, and all nodes run, hold and have rendered the same schedule. */
     const settled =
       (total: number, except: readonly number[] = []) =>
       async (): Promise<Overview> => {
@@ -189,7 +193,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       const { hash: old } = await scheduleOf(1);
       const renamedAtMs = Date.now();
       putFile(runtime('django', 'numbers.yaml'), numbersYaml(figures(wanted + 5)));
-      // Later rounds decide the same with a newer stamp.
+      // Later rounds make the same decision with a newer stamp.
       let madeAtMs = 0;
       let heldMs = 0;
       let renderedMs = 0;
@@ -259,7 +263,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       };
       expect(explain.django[host]).toMatchObject({ placed: false });
       expect(explain.django[host]?.reasons[0]).toMatch(/^blacklisted: \d of 10 running, \d\d errors a second$/);
-      // In the same round the others have all of it.
+      // The other nodes have taken over all of it in the same round.
       expect(
         hosts([sick])
           .map((number) => placed(schedule, nodes.name(number)))
@@ -330,7 +334,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         return now.held;
       });
       expect(held.after).toBeLessThanOrEqual(held.before / 2);
-      // The one before stays, though it may have been decided again while the new scheduler was tried.
+      // The previous schedule stays. It may have been made again while the new scheduler was tested.
       const present = await scheduleOf(await leader());
       putFile(main, good);
       expect(present.hash).not.toBe(held.hash);
@@ -360,7 +364,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         for (const path of ['/v1/action', '/v1/wait_action'])
           expect(await nodes.post(cut, path, { ask: 1 })).toMatchObject({ status: 503 });
         expect(await processesOf(cut)).toEqual(before);
-        // The others have a leader all the while.
+        // The other nodes have a leader all the time.
         expect(leaderOf(await nodes.overview(hosts([cut])[0] ?? 1))).not.toBe(cut);
       });
 
@@ -368,7 +372,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         await nodes.killAgent(cut);
         const file = join(nodes.storageDir(cut), 'schedule', 'schedule.json');
         const stored = JSON.parse(readFileSync(file, 'utf8')) as Schedule;
-        // As if it had been away for long: what it has is outdated, and would stop what runs.
+        // Simulates a node that was away for long: its schedule is outdated and would stop running containers.
         const data = JSON.parse(
           JSON.stringify(stored.data).replaceAll(/"instances":\d+/g, '"instances":0'),
         ) as JsonObject;
@@ -379,7 +383,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
           const now = await status(cut);
           expect(now).toMatchObject({ schedule_id: old.hash, schedule_status: 'unstable', rendered_id: null });
         });
-        // Past its start time-out: if it took itself for the whole cluster, it would lead now.
+        // After its start timeout. If it considered itself the whole cluster, it would lead by now.
         await until('it asks for votes in vain', async () => {
           const { counts } = (await nodes.get(cut, '/v1/election')).body as { counts: { asked: number } };
           if (counts.asked < 1) throw new Error(JSON.stringify(counts));

@@ -17,8 +17,8 @@ import { skipped } from '../skipped.ts';
 import { type Item, makeIndex, makePackage, makeSigner, type Signer } from '../vagga/distro/alpine-packages.ts';
 import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
 
-// A mirror in Alpine's format on loopback. Its busybox is the host's; its apk is a stand-in that notes how it is called,
-// as no binary of the real one can be had where these tests run.
+// A mirror in Alpine's format on loopback. Its busybox is that of the host. Its apk is a replacement that records how
+// it is called, because the real program is not available to these tests.
 
 const missing = missingForRootless();
 const noAlpine = skipped(missing === null, 'roots of Alpine', missing ?? '');

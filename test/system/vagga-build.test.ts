@@ -329,7 +329,7 @@ containers:
     const project = host.project('user', yaml('touch /data/begun; sleep 2; chown 5 /data/begun; touch /data/whole'));
     for (let round = 0; round < 4; round++) {
       const killed = project.start(['_build', 'c']);
-      await sleep(150 * (round + 1)); // anywhere from the start of the program to the steps' midst
+      await sleep(150 * (round + 1)); // at different moments, from the start of the program to the middle of the steps
       killed.kill('SIGKILL');
       await until('its end', () => killed.signalCode !== null || killed.exitCode !== null);
       await until('the end of its children', () => host.processes() === '');

@@ -25,7 +25,7 @@ const noRootless = skipped(missing === null, 'built-in commands of vagga', missi
 
 const longName = `${'folder-of-a-long-name/'.repeat(8)}wörld`;
 
-/** `url`: image-cache-url of all containers. */
+/** `url`: the image-cache-url of all containers. */
 const yaml = (url: string): string => `
 containers:
   app:
@@ -111,7 +111,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('images, as %s', (wh
     expect(listed).toMatch(/^drwxrwxrwt 0\/0 .* \.\/data\/sticky\/$/m);
     expect(listed.split('\n')[0]).toMatch(/^drwxr-xr-x 0\/0 .* \.\/$/);
     expect(sh('tar -xOf "$1" "./data/$2"', file('plain'), longName).toString()).toBe('long\n');
-    // stdout is the same archive.
+    // The same archive is written to stdout.
     const words = project.words(['_pack_image', 'app']);
     const piped = spawnSync(words[0]!, words.slice(1), { cwd: project.folder, maxBuffer: 2 ** 28 });
     expect([piped.status, sum(piped.stdout)]).toEqual([0, expected]);
@@ -154,7 +154,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('images, as %s', (wh
     expect(project.vagga(['_clean', '--everything']).status).toBe(0);
     const taken = project.vagga(['_build', 'app']);
     expect([taken.status, taken.stderr]).toEqual([0, expect.not.stringContaining('WARNING')]);
-    // No step has run.
+    // No step was run.
     expect(readFileSync(join(built, 'timings.log'), 'utf8')).toMatch(/^ +[\d.]+ +[\d.]+ Image http:\S+\n$/);
     const inside = project.vagga(
       ['_run', 'app', 'stat', '-c', '%n %u %g %a %h', '/data/secret', '/data/setuid', '/data/sticky', '/data/soft'],
@@ -232,12 +232,12 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('built-in commands, 
     expect(project.vagga(['_update_symlinks', '--local-only'])).toMatchObject({ status: 0 });
     expect(existsSync(join(home, '.vagga/cmd'))).toBe(false);
     const link = project.file('.vagga/.cmd/say-hello');
-    expect(readlinkSync(link)).toBe(join(packageRoot(), 'bin/stellwerk.js'));
+    expect(readlinkSync(link)).toBe(join(packageRoot(), 'bin/stellwerk'));
     expect(project.vagga(['_update_symlinks'])).toMatchObject({ status: 0 });
     expect(readdirSync(join(home, '.vagga/cmd')).sort()).toEqual(['say-hello', 'with-flags']);
 
     expect(asWho([link, '--env', 'x'])).toMatchObject({ status: 0, stdout: 'hello --env x\n' });
-    // All words are the command's: --help is not vagga's.
+    // All arguments belong to the command, so vagga does not handle --help.
     expect(asWho([project.file('.vagga/.cmd/with-flags'), '--help'])).toMatchObject({
       status: 0,
       stdout: expect.stringContaining('Usage: vagga flags'),

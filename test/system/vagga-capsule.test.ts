@@ -11,7 +11,7 @@ import { playInShell } from './vagga/terminal.ts';
 const missing = missingForRootless();
 const noRootless = skipped(missing === null, 'the capsule of vagga', missing ?? '');
 
-/** Of this run: processes of other tests may sleep too. */
+/** Unique for this run, because other tests may run `sleep` too. */
 const nap = 200_000 + process.pid;
 
 const port = 20_000 + (process.pid % 1000);
@@ -185,7 +185,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('the capsule, as %s'
       try {
         for await (const part of socket) got += part;
       } catch {
-        // Nobody listens yet.
+        // The server does not listen yet.
       }
       return got;
     };

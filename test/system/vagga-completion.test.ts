@@ -51,11 +51,11 @@ const cases: readonly (readonly [typed: string, becomes: string])[] = [
   ['vagga _clean --unused-', 'vagga _clean --unused-volumes'],
   ['vagga _version_hash appl', 'vagga _version_hash apple'],
   ['vagga _completion z', 'vagga _completion zsh'],
-  // Whatever follows a command may be a file.
+  // Any argument of a command may be a file name.
   ['vagga hello some-f', 'vagga hello some-file'],
 ];
 
-/** Types each text and a Tab; throws with what the terminal showed where the line does not become what it should. */
+/** Types each text and a Tab. Throws with the terminal's content if the line is not completed as expected. */
 function typeAndTab(words: readonly string[]): void {
   const kill = '\u0015'; // Ctrl-U
   const script = [

@@ -15,7 +15,7 @@ import { skipped } from '../skipped.ts';
 import { type Ended, missingForRootless, mode, type Project, vaggaHost } from './vagga/host.ts';
 import { type Repositories, repositoryTools, serveRepositories } from './vagga/repositories.ts';
 
-// Real roots from real mirrors. One Debian is built, and what follows stands on it.
+// Builds real distributions from real mirrors. The Debian container is built once and used by the following tests.
 
 const mirrors = {
   debian: 'http://deb.debian.org/debian/dists/bookworm',
@@ -174,7 +174,7 @@ containers:
         'tool-plain; tool-signed; hello; cat /made-by-heir',
       ]).stdout;
       expect(said).toMatch(/^tool-plain\ntool-signed\nHello, world!\nGNU Make/);
-      // hello was asked for by the base: no build-dep of an heir.
+      // The base container installed `hello`, so it is not a build-dep of a container based on it.
       expect(packagesOf(project, 'heir')).not.toContain('make');
       const policy = readFileSync(project.file('.vagga/heir/policy'), 'utf8');
       expect(policy).toMatch(/bookworm\/contrib/);

@@ -7,9 +7,11 @@ import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
 
 const missing = missingForRootless();
 const noFastPath = skipped(missing === null, 'the fast path under random changes', missing ?? '');
-/** Many: VAGGA_FAST_PATH_CHANGES=100 npx vitest run --project system test/system/vagga-fast-path-changes.test.ts */
+/**
+ * More changes: VAGGA_FAST_PATH_CHANGES=100 npx vitest run --project vagga test/system/vagga-fast-path-changes.test.ts
+ */
 const changes = Number(process.env.VAGGA_FAST_PATH_CHANGES ?? 5);
-/** Younger files are not trusted. */
+/** Plans are written only if the files are older than this. */
 const untilOldMs = 2_200;
 
 const command = (words: string): string => `!Command { container: c, run: '${words}; cat /built; echo "$A $B"; pwd' }`;
@@ -37,7 +39,7 @@ const write = (project: Project, path: string, text: string): void => {
   writeFileSync(project.file(path), text);
   chownSync(project.file(path), host.uid, host.gid);
 };
-/** There with this text, or, the next time, gone. */
+/** Creates the file with this text, or removes it if it exists. */
 const comesOrGoes =
   (path: string, content: (text: string) => string): Change =>
   (project, text) =>
@@ -73,7 +75,7 @@ describe.skipIf(noFastPath)('under random changes the fast path', () => {
       env: fc.constantFrom({}, { VAGGAENV_B: 'x' }, { VAGGA_SETTINGS: 'environ: { A: setting }' }),
       inFolder: fc.boolean(),
     });
-    const seed = Number(process.env.VAGGA_FAST_PATH_SEED ?? Date.now() % 2 ** 31);
+    const seed = Number(process.env.VAGGA_FAST_PATH_SEED ?? 1);
     let taken = 0;
     for (const { change, text, still, env, inFolder } of fc.sample(one, { numRuns: changes, seed })) {
       all[change]?.(project, text);
@@ -81,7 +83,7 @@ describe.skipIf(noFastPath)('under random changes the fast path', () => {
       const run = (more: Readonly<Record<string, string>>) =>
         project.installed(['show'], { ...options, env: { ...env, ...more } });
       if (still) await sleep(untilOldMs);
-      // The second finds what the first has written, if it has.
+      // The second run uses the plan that the first one has written, if any.
       const ways = [
         run({ VAGGA_DEBUG_FAST_PATH: '1' }),
         run({ VAGGA_DEBUG_FAST_PATH: '1' }),

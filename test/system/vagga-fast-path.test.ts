@@ -64,13 +64,13 @@ beforeAll(async () => {
 afterAll(() => host?.remove());
 
 const debug = { VAGGA_DEBUG_FAST_PATH: '1' };
-/** Root takes no plans from the home of a user. */
+/** root does not use plans from the home of another user. */
 let caches = '';
 beforeAll(() => {
   caches = mkdtempSync(join(tmpdir(), 'vagga-test-plans-'));
 });
 afterAll(() => rmSync(caches, { recursive: true, force: true }));
-/** Of the variables that all runs of a project get. */
+/** The variables that all runs of a project get. */
 const own = (project: Project): Readonly<Record<string, string>> =>
   statSync(project.folder).uid === 0 ? { XDG_CACHE_HOME: caches } : {};
 const taken = 'vagga: fast path: taken\n';
@@ -86,7 +86,10 @@ const outcome = ({ status, stdout, stderr }: ReturnType<Project['installed']>) =
   stderr: stderr.replace(/^vagga: fast path: .*\n/gm, ''),
 });
 
-/** Ends with true where the fast path ran it. Plans are written once all files have been still for two seconds. */
+/**
+ * Returns whether the fast path ran the command. Plans are written only after all files have been unchanged for two
+ * seconds.
+ */
 const runs = (project: Project, args: readonly string[], options: Options = {}): boolean =>
   project.installed(args, { ...options, env: { ...own(project), ...options.env, ...debug } }).stderr.startsWith(taken);
 
@@ -94,7 +97,7 @@ async function warm(project: Project, ...commands: readonly string[]): Promise<v
   for (const command of commands) await until(`a plan of ${command}`, () => runs(project, [command]));
 }
 
-/** A command that does not end by itself: its plan is written once it has started. */
+/** For a command that does not end: its plan is written after its start. */
 async function warmEndless(project: Project, command: string): Promise<void> {
   const env = { PATH: process.env.PATH ?? '', HOME: join(project.folder, '..'), ...own(project), ...debug };
   const words = ['-s', 'INT', '1', ...project.program([command])];
@@ -102,7 +105,7 @@ async function warmEndless(project: Project, command: string): Promise<void> {
   await until(`a plan of ${command}`, () => spawnSync('timeout', words, options).stderr.startsWith(taken));
 }
 
-/** The fast path takes it or not, as expected, and either way it is what Node alone makes of it. */
+/** Checks whether the fast path is used, and that the result equals that of the Node program alone. */
 function expectSame(project: Project, args: readonly string[], expected: string | RegExp, options: Options = {}) {
   const env = { ...own(project), ...options.env };
   const first = project.installed(args, { ...options, env: { ...env, ...debug } });
@@ -111,7 +114,7 @@ function expectSame(project: Project, args: readonly string[], expected: string 
     env: { ...env, VAGGA_NO_FAST_PATH: '1', VAGGA_NO_KEPT_CONFIG: '1' },
   });
   expect(first.stderr).toMatch(expected);
-  // What is built for the first is there for the second.
+  // The second run does not build the container again.
   const built = /^(Container .* (built in \d+ seconds\.|is built anew:)| {2}!.*|Steps .* are kept .*|\[.*|\+ .*)\n/gm;
   const [a, b] = [outcome(first), outcome(alone)];
   expect({ ...a, stderr: a.stderr.replace(built, '') }).toEqual({ ...b, stderr: b.stderr.replace(built, '') });
@@ -120,7 +123,7 @@ function expectSame(project: Project, args: readonly string[], expected: string 
 
 describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %s', (who) => {
   let project: Project;
-  /** The same whoever calls. */
+  /** The result does not depend on the user. */
   const onlyOnce = it.skipIf(who === 'root');
   beforeAll(async () => {
     project = host.project(who, yaml, { file: 'one\n', 'folder/a': 'a', 'requirements.txt': 'x==1\n' });
@@ -271,7 +274,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
 
   onlyOnce('is not there for what runs more than the command, asks for a banner, options or a writable root', () => {
     for (const command of ['before', 'optioned', 'bannered', 'writing']) {
-      // The files are old enough: the first run would have written a plan.
+      // The files are old enough, so the first run would have written a plan.
       for (let time = 0; time < 2; time++) expectSame(project, [command], /not taken: there is no plan/);
     }
   });
@@ -366,7 +369,7 @@ describe.skipIf(noFastPath)('the fast path', () => {
       ['expect', 'P> '],
       ['type', 'echo code=$?\n'],
       ['expect', 'code=3'],
-      // A shell without job control does not take the terminal back: the launcher has to.
+      // A shell without job control does not take the terminal back, so the launcher must do it.
       ['type', `sh -c '${v} plain; read z; echo z=$z'\nagain\n`],
       ['expect', 'z=again'],
     ];

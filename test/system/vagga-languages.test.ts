@@ -8,8 +8,8 @@ import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
 import { missingForLanguages, packLanguageBase } from './vagga/language-base.ts';
 import { type Repositories, serveRepositories } from './vagga/language-repositories.ts';
 
-// Package managers of languages, the real ones, in a root of this machine's files. npm and pip ask the registries that this
-// machine is set up for; gems and Composer's packages come from loopback.
+// Uses the real package managers in a root made of this machine's files. npm and pip use the registries configured on
+// this machine. Gems and Composer's packages come from loopback.
 
 const missing = missingForRootless() ?? missingForLanguages();
 const noLanguages = skipped(missing === null, 'steps of languages', missing ?? '');
@@ -19,7 +19,7 @@ vi.setConfig({ testTimeout: longMs });
 
 const quick = { encoding: 'utf8', timeout: 30_000 } as const;
 
-/** What `npm view` says of a package; null: the registry does not answer. */
+/** The data that `npm view` prints for a package; null: the registry does not answer. */
 function npmView(spec: string): { readonly tarball: string; readonly integrity: string } | null {
   const shown = spawnSync('npm', ['view', spec, 'dist', '--json', '--fetch-retries=0'], quick);
   return shown.status === 0 ? JSON.parse(shown.stdout) : null;
@@ -44,13 +44,13 @@ const mirrorAnswers = await fetch(mirror, { method: 'HEAD', signal: AbortSignal.
 );
 const noDebian = skipped(noLanguages || mirrorAnswers, 'pip of vagga on Debian', 'no mirror of Debian answers');
 
-/** Values that are files, such as certificates, are to be found in the project. */
+/** If a value is a file, such as a certificate, the file is copied into the project. */
 interface RegistrySettings {
   readonly env: Readonly<Record<string, string>>;
   readonly files: Readonly<Record<string, string>>;
 }
 
-/** What a user who needs more than defaults to reach a registry would set. */
+/** Settings for users whose registry needs more than the defaults. */
 function registrySettings(): RegistrySettings {
   const pip = spawnSync('python3', ['-m', 'pip', 'config', 'list'], quick).stdout ?? '';
   const ofPip = [...pip.matchAll(/^\S+?\.(index-url|extra-index-url|cert|trusted-host)='(.*)'$/gm)].map(
@@ -189,10 +189,10 @@ afterAll(() => {
 }, longMs);
 
 const builds = new Map<string, string>();
-/** What the first command that needed a container let be told of its build. */
+/** The build log of the container, from the first command that needed it. */
 const buildOf = (container: string): string => builds.get(container) ?? '';
 
-/** What a command prints; its container is built first. */
+/** The output of a command. Builds its container first. */
 async function says(command: string): Promise<string> {
   const done = await project.vaggaServed([command]);
   if (done.status !== 0) throw new Error(`${command}: ${done.status}\n${done.stderr}`);
@@ -202,7 +202,7 @@ async function says(command: string): Promise<string> {
   return done.stdout.trim();
 }
 const image = (container: string, path: string): string => project.file(`.vagga/${container}/${path}`);
-/** Beside the root. */
+/** A list in the folder next to the root. */
 const list = (container: string, name: string): string =>
   readFileSync(join(realpathSync(image(container, '.')), '..', name), 'utf8');
 
@@ -246,7 +246,7 @@ describe.skipIf(noLanguages || noPip || noDebian)('pip on a distribution', () =>
   it('brings Python, which stays, and what only the build needs, which goes', async () => {
     expect(await says('debian-six')).toBe('1.16.0');
     expect(buildOf('debian')).toMatch(/python3-pip-whl/);
-    // All came as wheels.
+    // All packages were installed as wheels.
     expect(buildOf('debian')).not.toMatch(/build-essential/);
     const packages = list('debian', 'debian-packages.txt');
     expect(packages).toMatch(/^python3 /m);

@@ -22,7 +22,7 @@ import { missingForRootless, mode, type Project, until, vaggaHost, type Who } fr
 
 const missing = missingForRootless();
 const noRootless = skipped(missing === null, 'layers of vagga', missing ?? '');
-/** Rounds of builds that are killed. By hand: STELLWERK_KILLS=200. */
+/** Number of builds that are killed. For more: STELLWERK_KILLS=200. */
 const kills = Number(process.env.STELLWERK_KILLS ?? 3);
 
 let host: Awaited<ReturnType<typeof vaggaHost>>;
@@ -31,11 +31,11 @@ beforeAll(async () => {
 });
 afterAll(() => host?.remove());
 
-/** A step that counts its runs in the project, whatever else it does. */
+/** A step that records each of its runs in the project. */
 const counted = (name: string, script = 'true'): string => `- !Sh "echo ${name} >> /work/runs; ${script}"`;
 const container = (...steps: readonly string[]): string =>
   `containers:\n  c:\n    setup:\n    - !Tar { url: ./root.tar.gz }\n${steps.map((step) => `    ${step}\n`).join('')}`;
-/** The steps that have run since it was last asked. */
+/** The steps that have run since the last call. */
 function runs(project: Project): readonly string[] {
   const file = project.file('runs');
   const lines = existsSync(file) ? readFileSync(file, 'utf8').trim().split('\n') : [];
@@ -75,7 +75,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a build of %s', (wh
     const project = host.project(who, container(counted('one', 'echo 1 > /data/a'), counted('two', 'cat /work/there')));
     expect(project.vagga(['_build', 'c']).status).toBe(121);
     expect(runs(project)).toEqual(['one', 'two']);
-    // For a look, the root is as the failed step has left it.
+    // The root of the failed build is kept for inspection.
     const [left = ''] = readdirSync(project.file('.vagga/.roots')).filter((name) => !name.endsWith('.lock'));
     expect(readFileSync(project.file(`.vagga/.roots/${left}/root/data/a`), 'utf8')).toBe('1\n');
     writeFileSync(project.file('there'), '');
@@ -141,7 +141,7 @@ describe.skipIf(noRootless)('a step', () => {
     build(project);
     runs(project);
     pack('new');
-    // The version does not count the archive: something else has to change.
+    // The version does not depend on the archive's content, so another step must change.
     configure(project, container(...steps, counted('two')));
     build(project);
     expect([read(project, 'data/hello'), runs(project)]).toEqual(['new', ['one', 'two']]);
@@ -260,7 +260,7 @@ describe.skipIf(noRootless)('what steps have made', () => {
     const other = container(counted('two', big)).replace('root.tar.gz', 'other.tar.gz');
     spawnSync('cp', [project.file('root.tar.gz'), project.file('other.tar.gz')]);
     configure(project, `${other}    - !Text { /etc/x: x }\n`);
-    // Both archives are the same: the younger build has used that of the older.
+    // Both archives are equal, because the newer build has reused the older one's.
     build(project);
     const dry = project.vagga(['_clean', '--layers', '--at-least', '1day', '--dry-run']);
     expect(dry.stdout.match(/Would remove/g)).toHaveLength(old.length);
@@ -295,11 +295,12 @@ describe.skipIf(noRootless)('what steps have made', () => {
 describe.skipIf(noRootless)('a file system that takes no overlays', () => {
   it('gets roots all the same', () => {
     const project = host.project('root', container(counted('one', 'echo x > /data/x')));
-    // An overlay’s upper folder may not be one of an overlay itself.
+    // The upper folder of an overlay must not be on an overlay itself.
     const script = `cd "$0" && mkdir -p .vagga/.cache low up work && mount -t overlay -o lowerdir=low,upperdir=up,workdir=work overlay .vagga/.cache && exec "$@"`;
     const words = ['--mount', 'sh', '-c', script, project.folder, ...project.words(['_build', 'c'])];
     const { status, stderr } = spawnSync('unshare', words, {
-      ...{ cwd: project.folder, encoding: 'utf8' },
+      cwd: project.folder,
+      encoding: 'utf8',
       env: { PATH: process.env.PATH ?? '', HOME: project.folder },
     });
     expect(`${status}\n${status === 0 ? '' : stderr}`).toBe('0\n');

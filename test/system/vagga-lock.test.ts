@@ -2,11 +2,11 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../skipped.ts';
 import { missingForRootless, type Project, vaggaHost, type Who } from './vagga/host.ts';
 import { makeLayout, missingForImages, run, type Served, serveFolder } from './vagga/images.ts';
 
-const missing = missingForRootless() ?? missingForImages();
+const missing = missingForRootless() ?? missingForImages() ?? missingPrograms('git');
 const noLocks = skipped(missing === null, 'locks of vagga', missing ?? '');
 const everybody: readonly Who[] = ['user', 'root'];
 
@@ -93,7 +93,7 @@ containers:
       git('update-server-info');
       expect(vagga('_build', 'heir')).toBe('0 ');
       expect([built('data/fetched'), built('head/file'), built('tag/file')]).toEqual(['first\n', 'two', 'one']);
-      // The rest is added without a look at what is locked.
+      // Adds the missing entries without checking the locked ones.
       expect(vagga('_lock')).toMatch(/^0 locked http:\S+\/repository\/file: sha256:[0-9a-f]{64}\n$/);
       expect(lock()).toContain(`commit: "${head}"`);
       expect(vagga('_lock')).toBe('0 ');

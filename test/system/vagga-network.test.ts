@@ -1,13 +1,14 @@
 import { type ChildProcess, spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
-import { skipped } from '../skipped.ts';
+import { freePort } from '../free-port.ts';
+import { missingPrograms, skipped } from '../skipped.ts';
 import { missingForRootless, type Project, until, vaggaHost, type Who } from './vagga/host.ts';
 
-const missing = missingForRootless() ?? missingForNetworks();
+const missing = missingForRootless() ?? missingPrograms('ip', 'nft') ?? missingForNetworks();
 const noNetworks = skipped(missing === null, 'test networks of vagga', missing ?? '');
 
 function missingForNetworks(): string | null {
@@ -17,13 +18,12 @@ function missingForNetworks(): string | null {
   return made.status === 0 ? null : `the kernel makes no bridge, veth or nftables here: ${made.stderr.trim()}`;
 }
 
-const slirp = spawnSync('sh', ['-c', 'command -v slirp4netns && test -e /dev/net/tun']).status === 0;
-const noOutside = skipped(slirp, 'the outside of test networks', 'slirp4netns or /dev/net/tun is missing');
+const noSlirp = missingPrograms('slirp4netns') ?? (existsSync('/dev/net/tun') ? null : '/dev/net/tun is missing');
+const noOutside = skipped(noSlirp === null, 'the outside of test networks', noSlirp ?? '');
 
-/** Of this run: two may share a machine. */
-const port = 20_000 + (process.pid % 20_000);
+const port = await freePort();
 
-// A node says its host name to whoever asks.
+// A node that answers requests with its host name.
 const node = 'mkdir /tmp/web; hostname > /tmp/web/name; exec httpd -f -p 7000 -h /tmp/web';
 
 const yaml = `
@@ -52,8 +52,8 @@ commands:
 `;
 
 /**
- * `ask A B`: the host name that node B says to node A; `mute A B`: `silence`, unless B says it. An answer is waited for
- * long, silence shortly.
+ * `ask A B`: prints the host name with which node B answers node A. `mute A B`: prints `silence`, unless B answers.
+ * `ask` waits long for an answer, `mute` only briefly.
  */
 const prelude = `
 at() { case $1 in one) echo 1;; two) echo 2;; three) echo 3;; esac; }
@@ -65,7 +65,7 @@ mute() {
 for node in one two three; do until ask $node $node > /dev/null 2>&1; do sleep 0.1; done; done
 `;
 
-/** Interfaces of the machine itself. */
+/** The interfaces of the machine itself. */
 const interfaces = (): readonly string[] => readdirSync('/sys/class/net').sort();
 
 let host: Awaited<ReturnType<typeof vaggaHost>>;
@@ -74,7 +74,7 @@ beforeAll(async () => {
 });
 afterAll(() => host?.remove());
 
-/** Processes that descend from one, and itself. */
+/** A process and all its descendants. */
 function familyOf(pid: number): readonly number[] {
   const all = spawnSync('ps', ['-eo', 'pid=,ppid='], { encoding: 'utf8' }).stdout.split('\n');
   const parents = all.map((line) => line.trim().split(/ +/).map(Number));
@@ -91,7 +91,7 @@ const networkOf = (pid: number | string): string | null => {
   }
 };
 
-/** Processes that are in one of these networks. */
+/** The processes in these networks. */
 const processesIn = (networks: ReadonlySet<string>): readonly string[] =>
   readdirSync('/proc').filter((pid) => /^\d+$/.test(pid) && networks.has(networkOf(pid) ?? ''));
 
@@ -141,7 +141,7 @@ vagga _network status
       });
     });
 
-    // The filter is the same for both.
+    // The filter does not depend on the user.
     const once = who === 'user' ? it : () => {};
     once('loses a share of the packets on demand', () => {
       const { lines, stderr } = run(`
@@ -154,7 +154,8 @@ echo kept $(ask one two)
 `);
       const [lost, share = '', kept] = lines;
       expect([lost, kept], stderr).toEqual(['lost silence three zwei', 'kept zwei']);
-      // Three of four round trips: the request and the answer may be lost. Beyond it once in 10^12.
+      // Request and answer can both be lost, so up to three quarters of the round trips fail. The test can fail by
+      // chance once in 10^12 runs.
       const percent = Number.parseInt(share, 10);
       expect(percent > 30 && percent < 99, share).toBe(true);
     });
@@ -214,7 +215,7 @@ while ! [ -e /work/no-vagga ]; do sleep 0.1; done
       const pid = pidOf(project);
       const networks = new Set(familyOf(pid).flatMap((each) => networkOf(each) ?? []));
       networks.delete(networkOf('self') ?? '');
-      // Of the bridge and the three nodes.
+      // The networks of the bridge and the three nodes.
       expect(networks.size).toBe(4);
       const inBridge = project.vagga(['_run_in_netns', 'c', 'wget', '-q', '-O', '-', 'http://172.23.0.2:7000/name']);
       expect(inBridge.stdout, inBridge.stderr).toBe('zwei\n');
@@ -225,7 +226,7 @@ while ! [ -e /work/no-vagga ]; do sleep 0.1; done
       await until('the end of all processes', () => processesIn(networks).length === 0);
       await until('its own end', () => running?.signalCode === 'SIGKILL');
       expect(interfaces()).toEqual(before);
-      // What the killed one could not remove goes with the next.
+      // The next run removes what the killed one has left.
       expect(project.vagga(['low']).status).toBe(0);
       expect(readdirSync(project.file('.vagga/.test-networks'))).toEqual([]);
     });
@@ -234,7 +235,7 @@ while ! [ -e /work/no-vagga ]; do sleep 0.1; done
 
 const pidOf = (project: Project): number => Number(readdirSync(project.file('.vagga/.test-networks'))[0]);
 
-/** What the web server behind a port of the host says. */
+/** The answer of the web server behind a port of the host. */
 function answerOf(at: number): Promise<string> {
   return new Promise((resolve, reject) => {
     let text = '';
@@ -332,7 +333,7 @@ describe.skipIf(noNetworks)('a test network', () => {
     ];
     const inside = host.project('user', yaml, { 'test.sh': test.join('\n'), 'web/file': 'outside\n' });
     const user = `setpriv --reuid=${host.uid} --regid=${host.gid} --clear-groups env HOME=${inside.folder}`;
-    // An outside of its own, with a device that every user may open, as distributions have it.
+    // Uses its own /dev with a device that every user may open, as in distributions.
     const script = `
       mount -t tmpfs none /dev/net; mknod /dev/net/tun c 10 200; chmod 666 /dev/net/tun
       echo 'nameserver 127.0.0.53' > ${inside.folder}/resolv.conf; mount --bind ${inside.folder}/resolv.conf /etc/resolv.conf

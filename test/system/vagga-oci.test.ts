@@ -74,7 +74,7 @@ const ok = ({ status, stdout, stderr }: ReturnType<Project['vagga']>): string =>
   return stdout;
 };
 
-/** What every form of the image v2 is. */
+/** The expected content of image v2 in every format. */
 function expectImage(project: Project, container: string, who: Who): void {
   const image = (path: string): string => project.file(`.vagga/${container}/${path}`);
   expect(readFileSync(image('data/second'), 'utf8')).toBe('second\n');
@@ -86,7 +86,7 @@ function expectImage(project: Project, container: string, who: Who): void {
   const stat = ['stat', '-c', '%u:%g', '/data/owned', '/data/strange'];
   const owners = ok(project.vagga(['_run', container, ...stat])).split('\n');
   expect(owners[0]).toBe('33:44');
-  // The user was granted no such id; root has them all.
+  // The user has no range with such ids; root has all ids.
   if (who === 'user') expect(owners[1]).toBe('0:0');
 }
 
@@ -166,7 +166,7 @@ describe.skipIf(noImages)('an image that is not to be had', () => {
       /^121 .*2 images for linux\/\w+ in it; expected one: name one of the tags v1, v2/,
     );
     expect(problem('"./layout:v9"')).toMatch(/^121 .*no tag v9 in it; there is v1, v2/);
-    // The build might have made it.
+    // The path may be one that the build creates.
     expect(problem('./absent')).toMatch(/^121 .*\.\/absent: no such file or folder/s);
     expect(problem('"oci:layout"')).toMatch(
       /^126 vagga\.yaml:1:\d+: containers\.c\.setup\[0\]: image "oci:layout": expected/,
@@ -218,7 +218,7 @@ const crunProblem = (): string | null => {
   const mounted = spawnSync('unshare', ['-m', 'sh', '-c', unified]);
   return mounted.status === 0 ? null : 'no cgroup2 can be mounted here';
 };
-/** crun refuses a machine that has both kinds of cgroups: it gets one with one. */
+/** crun refuses machines with cgroups of both versions, so it gets only cgroup v2. */
 const unified = 'umount -l /sys/fs/cgroup && mount -t cgroup2 none /sys/fs/cgroup';
 
 describe.skipIf(noImages).each(everybody)('_export --oci of %s', (who) => {

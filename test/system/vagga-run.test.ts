@@ -243,7 +243,7 @@ commands:
       ['expect', 'P> '],
       ['type', 'echo code=$?\n'],
       ['expect', 'code=3'],
-      // A shell without job control does not take the terminal back: the launcher has to.
+      // A shell without job control does not take the terminal back, so the launcher must do it.
       [
         'type',
         `sh -c '${project.words(['_run', 'c', 'true']).slice(setUser.length).join(' ')}; read z; echo z=$z'\nagain\n`,

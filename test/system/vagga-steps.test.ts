@@ -28,7 +28,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('!Copy of the projec
   let project: Project;
   const image = (path: string): string => project.file(`.vagga/app/${path}`);
   beforeAll(() => {
-    // No base: each step works on an empty root.
+    // Without a base, each step works on an empty root.
     const steps = [
       '!Copy { source: /work/src, path: /plain }',
       '!Copy { source: /work/src, path: /masked, umask: 0o027 }',
@@ -106,6 +106,18 @@ describe.skipIf(noRootless)('an archive compressed by zstd', () => {
   });
 });
 
+describe.skipIf(noRootless)('an archive of a whole root', () => {
+  it('leaves /tmp writable for every user, whatever mode it has in the archive', () => {
+    const project = host.project('user', 'containers: { c: { setup: [!Tar { url: ./whole.tar.gz }] } }', {
+      'tmp/file': 'text',
+    });
+    chmodSync(project.file('tmp'), 0o755);
+    expect(spawnSync('tar', ['-czf', 'whole.tar.gz', 'tmp'], { cwd: project.folder }).status).toBe(0);
+    expect(project.vagga(['_build', 'c'])).toMatchObject({ status: 0 });
+    expect(mode(project.file('.vagga/c/tmp'))).toBe(0o1777);
+  });
+});
+
 describe.skipIf(noRootless)('proxies', () => {
   it('are used by downloads, known to steps and commands, and not where a setting says so', async () => {
     const asked: string[] = [];
@@ -128,7 +140,7 @@ commands:
   base: !Command { container: base, run: 'echo "|$http_proxy|"' }
 `,
       );
-      // The server is this process: it must be free to answer.
+      // This process is also the server, so it must not block while the command runs.
       const child = project.start(['show'], { env: { http_proxy: url, no_proxy: 'example.invalid' } });
       let [out, err] = ['', ''];
       child.stdout?.on('data', (bytes) => {

@@ -33,7 +33,7 @@ containers:
 commands: {}
 `;
 
-/** Status and stderr of what was started. */
+/** Exit code and stderr of a process. */
 async function ended(child: ReturnType<Project['start']>): Promise<{ status: number | null; stderr: string }> {
   let stderr = '';
   child.stdout?.resume();
@@ -65,7 +65,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('storage-dir, of %s'
     if (who === 'user') chownSync(path, host.uid, host.gid);
     return path;
   };
-  /** vagga in one of the projects `a/app`, `b/app` and `c`. */
+  /** Runs vagga in one of the projects `a/app`, `b/app` and `c`. */
   const vagga = (sub: string, args: readonly string[], settings = `storage-dir: ${store}`, env = {}) =>
     project.vagga(args, { cwd: project.file(sub), env: { VAGGA_SETTINGS: settings, ...env } });
   const touch = (path: string, text = ''): void => {
@@ -114,7 +114,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('storage-dir, of %s'
       status: 126,
       stderr: expect.stringMatching(/outside of the setting storage-dir.*\nhint: .*mv /),
     });
-    // What the hint says helps.
+    // The solution in the message works.
     renameSync(join(store, 'app'), join(other, 'app'));
     spawnSync('ln', ['-sfn', join(other, 'app'), project.file('a/app/.vagga/.lnk')]);
     expect(vagga('a/app', ['_build', 'app'], `storage-dir: ${other}`)).toMatchObject({ status: 0, stderr: '' });

@@ -8,11 +8,11 @@ import { playInShell } from './vagga/terminal.ts';
 const missing = missingForRootless();
 const noRootless = skipped(missing === null, 'supervise of vagga', missing ?? '');
 
-/** Of this run: processes of other tests may sleep too. */
+/** Unique for this run, because other tests may run `sleep` too. */
 const nap = 100_000 + process.pid;
 
 const [shared, own] = [18_000 + (process.pid % 1000), 19_000 + (process.pid % 1000)];
-/** As /proc/net/tcp has it. */
+/** The port as in /proc/net/tcp. */
 const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, '0');
 
 const yaml = `
@@ -338,7 +338,7 @@ commands:
       ['expect', '-INT'],
       ['expect', 'code=130'],
       ['expect', 'P> '],
-      // Ctrl-Z stops all, fg lets all go on.
+      // Ctrl-Z stops all children, and `fg` continues them.
       ['type', `${v} count\n`],
       ['expect', '-READY'],
       ['expect', '-READY'],
@@ -352,14 +352,14 @@ commands:
       ['expect', '-AGAIN'],
       ['type', '\x03'],
       ['expect', 'P> '],
-      // Each reads when its turn comes.
+      // Each child reads when it has the terminal.
       ['type', `${v} read; echo code=$?\n`],
       ['expect', 'READY'],
       ['repeat', 'one\n', 'got=one'],
       ['repeat', 'two\n', 'got='],
       ['expect', 'code=0'],
       ['expect', 'P> '],
-      // One that has the terminal is stopped by its Ctrl-Z with all others, and has it again.
+      // The child with the terminal is stopped together with the others, and gets the terminal back afterwards.
       ['type', `${v} first\n`],
       ['expect', 'READY'],
       ['repeat', 'one\n', '1=one'],

@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, readdirSync, readFileSync, realpathSync, wr
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
-import { skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../skipped.ts';
 import { missingForRootless, type Project, until, vaggaHost } from './vagga/host.ts';
 
 const missing = missingForRootless();
@@ -41,7 +41,7 @@ describe.skipIf(noRootless)('a version that is known only when something was bui
     expect(project.vagga(['_build', '--force', 'app']).status).toBe(0);
     expect(image(project, 'app/lib/lib')).toBe('two\n');
     expect(realpathSync(project.file('.vagga/app'))).not.toBe(before);
-    // lib has the version that it had; app is the one of the content.
+    // lib keeps its version; the version of app follows from the content.
     expect(built(project, 'lib').split(',')).toHaveLength(1);
     expect(built(project, 'app').split(',')).toHaveLength(2);
   });
@@ -111,7 +111,8 @@ commands: { x: !Command { container: all, run: x } }
   });
 });
 
-describe.skipIf(noRootless)('!GitDescribe', () => {
+const noGit = missingPrograms('git');
+describe.skipIf(noRootless || skipped(noGit === null, '!GitDescribe', noGit ?? ''))('!GitDescribe', () => {
   it('follows commits and tags, in the version and in its file', () => {
     const project = host.project(
       'user',
@@ -166,7 +167,7 @@ describe.skipIf(noRootless)('a container that changed', () => {
 });
 
 describe.skipIf(noRootless)('builds that do not stand on each other', () => {
-  // Each waits for the file that the other makes: one after the other they would wait for ever.
+  // Each build waits for a file of the other, so they can only finish if they run at the same time.
   const yaml = `${base}  a: { setup: [!Container base, !Sh "touch /work/a; until test -e /work/b; do sleep 0.1; done; echo of a"] }
   b: { setup: [!Container base, !Sh "touch /work/b; until test -e /work/a; do sleep 0.1; done; echo of b"] }
   both: { setup: [!Container a, !Build { container: b, source: /data, path: /b }] }

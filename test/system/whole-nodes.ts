@@ -23,39 +23,39 @@ import { packageRoot } from '../../src/native/load.ts';
 import { namespacesOf } from './netns-cluster.ts';
 
 /**
- * Whole nodes on one host: each has a network namespace with an address on a common bridge, and a process namespace
- * whose init is its power: when that is killed, the kernel kills agent, tree, knots and containers at once, as a cut of
- * power does. The bridge is in a namespace too, so nothing of it is to be seen in the host's network.
+ * Complete nodes on one host. Each has a network namespace with an address on a common bridge, and a pid namespace.
+ * Killing the init of the pid namespace kills the agent, the tree, knots and containers at once, like a power failure.
+ * The bridge is in a namespace too, so the host's network is not affected.
  */
 export interface WholeNodes {
   readonly dir: string;
   readonly count: number;
-  /** Shared by all of them: scheduler, runtime, templates. */
+  /** Used by all nodes: scheduler, runtime, templates. */
   readonly configDir: string;
   readonly token: string;
   /** "n1" …; `number` from 1. */
   name(number: number): string;
-  /** Folder that containers of the node see as /node. */
+  /** The folder that containers of the node see as /node. */
   stateDir(number: number): string;
   storageDir(number: number): string;
-  /** Power on: init, tree and agent. */
+  /** Starts the node: init, tree and agent. */
   boot(number: number): Promise<void>;
   startAgent(number: number): void;
-  /** SIGKILL of the agent alone. */
+  /** Kills only the agent. */
   killAgent(number: number): Promise<void>;
-  /** Everything of the node ends at once, and its link is down. */
+  /** Ends all processes of the node at once and disconnects its network. */
   cutPower(number: number): Promise<void>;
   linkDown(number: number): void;
   linkUp(number: number): void;
   get(number: number, path: string): Promise<HttpAnswer>;
   post(number: number, path: string, body: unknown): Promise<HttpAnswer>;
-  /** As node `number` sees the cluster. */
+  /** The cluster as node `number` sees it. */
   overview(number: number): Promise<Overview>;
   tree(number: number): Promise<TreeStatus>;
-  /** What the agent wrote to standard error. */
+  /** The agent's standard error. */
   agentLog(number: number): string;
   stop(): Promise<void>;
-  /** What is left of them: processes, cgroups, namespaces. */
+  /** Everything left of them: processes, cgroups, namespaces. */
   leftovers(): readonly string[];
 }
 
@@ -66,25 +66,28 @@ export interface HttpAnswer {
 
 export interface WholeNodesOptions {
   readonly count: number;
-  /** Of namespaces and cgroups; at most 8 letters. */
+  /** Prefix for namespaces and cgroups, at most 8 characters. */
   readonly prefix: string;
-  /** Image folder below images/: what is in it beside mount points. */
+  /** Fills the image folder below images/, apart from mount points. */
   readonly image: (root: string) => void;
   readonly sandboxes: readonly string[];
-  /** More words for each agent. */
+  /** Further options for each agent. */
   readonly agentOptions: readonly string[];
+  /** The stellwerk.js of a node; default: that of this checkout. */
+  readonly programOf?: (number: number) => string;
 }
 
 const port = 8379;
 const run = promisify(execFile);
 const program = join(packageRoot(), 'bin', 'stellwerk.js');
-/** Reaps whatever is left to it, as an init does. */
+/** Reaps orphans, as an init must do. */
 const init = "$SIG{CHLD} = 'IGNORE'; $| = 1; print qq(up\\n); sleep 3600 while 1";
 
 const childrenOf = (pid: number): number[] =>
   readSafe(`/proc/${pid}/task/${pid}/children`).split(' ').filter(Boolean).map(Number);
 
-export function wholeNodes({ count, prefix, image, sandboxes, agentOptions }: WholeNodesOptions): WholeNodes {
+export function wholeNodes(options: WholeNodesOptions): WholeNodes {
+  const { count, prefix, image, sandboxes, agentOptions, programOf = () => program } = options;
   const dir = mkdtempSync(join(tmpdir(), 'whole-'));
   const numbers = Array.from({ length: count }, (_, index) => index + 1);
   const token = randomBytes(16).toString('hex');
@@ -99,7 +102,7 @@ export function wholeNodes({ count, prefix, image, sandboxes, agentOptions }: Wh
   const folder = (number: number, ...parts: string[]): string => join(dir, name(number), ...parts);
   const address = (number: number): string => `10.78.1.${number}`;
   const ip = (...words: string[]): void => void execFileSync('ip', words);
-  /** unshare(1), which is the init's parent and takes it along when it is killed. */
+  /** The process unshare(1) is the parent of the init, and kills it when it is killed itself. */
   const power = new Map<number, { readonly outside: ChildProcess; readonly init: number }>();
   const agents = new Map<number, ChildProcess>();
 
@@ -159,7 +162,7 @@ executable-paths: [/usr]
     }
   };
 
-  /** Starts a program on the node. It runs as a child of what is returned, which nsenter(1) is. */
+  /** Starts a program on the node. The returned process is nsenter(1), which is its parent. */
   const start = (number: number, log: string, words: readonly string[]): ChildProcess => {
     const on = power.get(number);
     if (on === undefined) throw new Error(`${name(number)} is off`);
@@ -228,14 +231,18 @@ executable-paths: [/usr]
   };
 
   const nodes: WholeNodes = {
-    ...{ dir, count, configDir, token, name },
+    dir,
+    count,
+    configDir,
+    token,
+    name,
     stateDir: (number) => folder(number, 'state'),
     storageDir: (number) => folder(number, 'storage'),
     async boot(number) {
       await turnOn(number);
       link(number, 'up');
       const master = folder(number, 'lithos', 'master.yaml');
-      start(number, 'tree.stderr', [process.execPath, program, 'lithos', 'tree', '-C', master]);
+      start(number, 'tree.stderr', [process.execPath, programOf(number), 'lithos', 'tree', '-C', master]);
       nodes.startAgent(number);
       await waitFor(`${name(number)}’s tree`, () => nodes.tree(number));
     },
@@ -248,7 +255,7 @@ executable-paths: [/usr]
         ...['--storage-dir', folder(number, 'storage'), '--log-dir', folder(number, 'log', 'verwalter')],
         ...['--lithos-master', folder(number, 'lithos', 'master.yaml'), '--log-level', 'info', ...agentOptions],
       ];
-      agents.set(number, start(number, 'agent.stderr', [process.execPath, program, 'agent', ...words]));
+      agents.set(number, start(number, 'agent.stderr', [process.execPath, programOf(number), 'agent', ...words]));
     },
     async killAgent(number) {
       const agent = agents.get(number);
@@ -286,7 +293,7 @@ executable-paths: [/usr]
           try {
             execFileSync('find', [group, '-depth', '-type', 'd', '-delete'], { stdio: 'ignore' });
           } catch {
-            // What has just been killed still stands in it.
+            // Recently killed processes may still be listed.
           }
         }
         await sleep(100);
@@ -331,14 +338,14 @@ function readSafe(path: string): string {
   }
 }
 
-/** Puts a file in place by a rename, as whoever brings runtime metadata should. */
+/** Installs a file by renaming it, as programs that write runtime metadata should do. */
 export function putFile(path: string, text: string): void {
   const fresh = `${path}.tmp`;
   writeFileSync(fresh, text);
   execFileSync('mv', [fresh, path]);
 }
 
-/** The Python client of mapped values, into an image. */
+/** Copies the Python client for exported metrics into an image. */
 export function copyPythonClient(root: string): void {
   const from = join(packageRoot(), 'clients', 'python', 'stellwerk_cantal');
   if (!existsSync(from)) throw new Error(`${from} is not there`);

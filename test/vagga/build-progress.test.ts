@@ -5,7 +5,10 @@ import { stepTitle } from '../../src/vagga/build/step-title.ts';
 
 const step = (number: number): BuildEvent => ({ kind: 'step', number, of: 3, title: '!Sh make' });
 const bytes = (count: number, total: number | null = 4e6): BuildEvent => ({
-  ...{ kind: 'download', url: 'http://h/f', bytes: count, total },
+  kind: 'download',
+  url: 'http://h/f',
+  bytes: count,
+  total,
 });
 const later = (...events: readonly (readonly [number, BuildEvent])[]): RunningBuild =>
   events.reduce((build, [at, event]) => afterEvent(build, event, at).build, begun('app', 0));

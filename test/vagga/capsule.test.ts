@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type CapsuleHost, planCapsule } from '../../src/vagga/capsule/mounts.ts';
-import { type Capsule, capsuleText, hostMaps, otherIds, ownCapsule } from '../../src/vagga/capsule/own-capsule.ts';
 import { settingsText } from '../../src/vagga/capsule/settings-text.ts';
-import { defaultSettings, readSettings, type Settings } from '../../src/vagga/settings.ts';
+import { defaultSettings, readSettings, type Settings } from '../../src/vagga/config/settings.ts';
+import { type Capsule, capsuleText, hostMaps, otherIds, ownCapsule } from '../../src/vagga/run/own-capsule.ts';
 
 const places = {
   project: '/home/anna/project',

@@ -4,10 +4,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { shapesOf } from '../../src/vagga/command-line/built-in-shape.ts';
-import { type BuiltInContext, builtIns } from '../../src/vagga/command-line/built-ins.ts';
+import type { BuiltInContext } from '../../src/vagga/built-ins/built-in.ts';
+import { shapesOf } from '../../src/vagga/built-ins/built-in-shape.ts';
+import { builtIns } from '../../src/vagga/built-ins/built-ins.ts';
+import { complete } from '../../src/vagga/built-ins/completion.ts';
 import { optionsText, parseOptions, shellQuoted } from '../../src/vagga/command-line/command-options.ts';
-import { complete } from '../../src/vagga/command-line/completion.ts';
 import { parseGlobal } from '../../src/vagga/command-line/global-options.ts';
 import { list, listForZsh, overview } from '../../src/vagga/command-line/listing.ts';
 import { selectChildren, splitSelection } from '../../src/vagga/command-line/supervise-options.ts';
@@ -60,8 +61,9 @@ Servers:
       '_init\n                    (from vagga.yaml)\n',
     );
     expect(list(project, flags)).not.toContain('aliases');
+    expect(list(project, flags)).toMatch(/^a-command[\s\S]*\nserve[\s\S]*\ntest/);
     expect(list(project, { ...flags, containers: true })).toBe('app\n');
-    expect(listForZsh(project)).toBe('test:Run tests\na-command-with-a-long-name:Long\nserve:Run all\n');
+    expect(listForZsh(project)).toBe('a-command-with-a-long-name:Long\nserve:Run all\ntest:Run tests\n');
   });
 });
 
@@ -128,6 +130,77 @@ describe('options of a command', () => {
       VAGGAOPT_DRY_RUN: '',
       VAGGACLI_FILE: '',
     });
+  });
+
+  it('of any description are read or refused', () => {
+    const usage = [
+      'Usage: ',
+      'vagga x ',
+      'usage:',
+      '[options]',
+      '[',
+      ']',
+      '(',
+      ')',
+      '|',
+      '...',
+      '<file>',
+      '--port',
+      '=<n>',
+      '-v',
+    ];
+    const others = [
+      'Options:',
+      '\n',
+      '\n\n',
+      '  ',
+      ' ',
+      '--port <n>',
+      '[default: 5]',
+      '-v, --verbose',
+      ' ...',
+      '--',
+      '-',
+      '<',
+      '>',
+    ];
+    const text = fc.array(fc.constantFrom(...usage, ...others), { maxLength: 25 });
+    const args = fc.array(fc.constantFrom('-v', '--port', '--port=5', '5', 'a', '--', '-', '--verbose', ''), {
+      maxLength: 4,
+    });
+    fc.assert(
+      fc.property(text, args, (words, given) => {
+        const options = `Usage: vagga x [options]${words.join('')}`;
+        const parsed = parseOptions('x', optionsText({ name: 'x', description: null, options }, false), given);
+        if (parsed.kind === 'refused') expect(parsed.message).not.toBe('');
+        else expect(parsed.kind).toBe('options');
+      }),
+      { numRuns: 500 },
+    );
+  });
+
+  it('may be repeated where the description says so with ...', () => {
+    const text = optionsText(
+      {
+        name: 'v',
+        description: null,
+        options:
+          'Usage: vagga v [options]\n\nOptions:\n  -v, --verbose ...  More output\n  -d, --dir <dir> ...  A folder\n',
+      },
+      false,
+    );
+    const read = (...args: string[]) => {
+      const parsed = parseOptions('v', text, args);
+      if (parsed.kind !== 'options') throw new Error(JSON.stringify(parsed));
+      return Object.fromEntries(parsed.environ);
+    };
+    expect(read()).toMatchObject({ VAGGAOPT_VERBOSE: '', VAGGACLI_VERBOSE: '', VAGGAOPT_DIR: '' });
+    expect(read('-vv', '--verbose')).toMatchObject({
+      VAGGAOPT_VERBOSE: '3',
+      VAGGACLI_VERBOSE: '--verbose --verbose --verbose',
+    });
+    expect(read('-d', 'a', '--dir=b', '-v')).toMatchObject({ VAGGAOPT_DIR: 'a b', VAGGAOPT_VERBOSE: '1' });
+    expect(parseOptions('v', text, ['--nope'])).toMatchObject({ message: expect.not.stringContaining(']...') });
   });
 
   it('give help, or say what is wrong', () => {
@@ -278,11 +351,34 @@ describe('vagga at a prompt', () => {
       stderr:
         'vagga.yaml:3:18: commands.test.run: missing; !Command needs a text for the shell, or a list of a program and its arguments\n',
     });
-    const circle = run('circle', '_list');
-    expect([circle.status, circle.stderr.trimEnd().split('\n').at(-1)]).toEqual([
-      126,
-      'vagga.yaml:2:3: containers.a: Container "a" has cyclic dependency',
-    ]);
+    expect(run('circle', '_version_hash', 'a')).toMatchObject({
+      status: 126,
+      stderr: 'vagga.yaml:2:3: containers.a: Container "a" has cyclic dependency\n',
+    });
+  });
+
+  it('tells what is wrong with a container or a command only when it is used', () => {
+    const path = 'unused/vagga.yaml';
+    const zip = "!Unzip { url: ./file.zip, path: /opt, sha256: '12345678' }";
+    write(
+      path,
+      `containers:\n  ok: {}\n  zip: { setup: [${zip}] }\ncommands:\n  old: !Command { container: gone, run: x }\n  new: !Command { contaner: ok, run: x }\n`,
+    );
+    expect(run('unused', '_list')).toMatchObject({ status: 0, stdout: 'old\n', stderr: '' });
+    expect(run('unused').stderr).toContain('With mistakes (run one to see them):\n    new\n');
+    expect(run('unused', '_version_hash', 'ok').status).toBe(0);
+    expect(run('unused', '_version_hash', 'zip')).toMatchObject({
+      status: 126,
+      stderr: expect.stringMatching(/^vagga\.yaml:3:\d+: containers\.zip\.setup\[0\]\.sha256: expected a SHA-256/),
+    });
+    expect(run('unused', 'old')).toMatchObject({
+      status: 126,
+      stderr: 'vagga.yaml:5:19: commands.old.container: there is no container "gone"\n',
+    });
+    expect(run('unused', 'new')).toMatchObject({
+      status: 126,
+      stderr: expect.stringContaining('did you mean container?'),
+    });
   });
 
   it('asks for a newer vagga before it tells of tags that it does not know', () => {

@@ -147,6 +147,21 @@ describe('the mounts of a command', () => {
     expect(planMounts(request([['/v', { tag: 'BindRO', value: '/volumes/other' }]]))).toHaveProperty('problem');
   });
 
+  it('show a folder of the image, or of another volume, at a second path', () => {
+    const modules = { tag: 'BindRO', value: '/vagga/root/usr/lib/node_modules' } as const;
+    const at = (...others: readonly (readonly [string, Volume])[]) =>
+      mountsOf(['/mnt', modules], ...others).mounts.find(({ target }) => target === '/mnt');
+    expect(at()).toMatchObject({ source: '/image/usr/lib/node_modules', readonly: true });
+    expect(at(['/usr/lib', { tag: 'BindRW', value: '/work/lib' }])).toMatchObject({
+      source: '/project/lib/node_modules',
+      readonly: true,
+    });
+    expect(planMounts(request([['/mnt', { tag: 'BindRO', value: '/vagga/root/tmp/a' }]]))).toEqual({
+      kind: 'problem',
+      problem: 'mount !BindRO /mnt: /vagga/root/tmp/a lies in the !Tmpfs at /tmp',
+    });
+  });
+
   it('have a persistent volume under its temporary name while it is filled', () => {
     const persistent = (name: string): Volume => ({
       tag: 'Persistent',
@@ -168,8 +183,8 @@ describe('ids of a command', () => {
     { inside: 0, outside: 1000, count: 1 },
     { inside: 1, outside: 100000, count: 10 },
   ];
+  const maps = { uidMap: map, gidMap: map };
   const ids = {
-    maps: { uidMap: map, gidMap: map },
     userId: 0,
     groupId: 0,
     supplementaryGids: [],
@@ -177,15 +192,15 @@ describe('ids of a command', () => {
   };
 
   it('with an outer id are a map of that one', () => {
-    expect(commandMaps({ ...ids, userId: 7, externalUserId: 0 })).toEqual({
+    expect(commandMaps(maps, { ...ids, userId: 7, externalUserId: 0 })).toEqual({
       uidMap: [{ inside: 7, outside: 1000, count: 1 }],
       gidMap: map,
     });
   });
 
   it('that the container has not are refused', () => {
-    expect(commandMaps({ ...ids, userId: 11 })).toEqual({ problem: 'user id 11 is not mapped in the container' });
-    expect(commandMaps({ ...ids, supplementaryGids: [12] })).toHaveProperty('problem');
+    expect(commandMaps(maps, { ...ids, userId: 11 })).toEqual({ problem: 'user id 11 is not mapped in the container' });
+    expect(commandMaps(maps, { ...ids, supplementaryGids: [12] })).toHaveProperty('problem');
   });
 });
 

@@ -22,7 +22,8 @@ const image: ExportedImage = {
 const content = (tag: string) => ({
   layer: { file: join(dir, 'layer'), descriptor: layer },
   ...imageBlobs(image),
-  ...{ architecture: 'amd64', tag },
+  architecture: 'amd64',
+  tag,
 });
 
 let dir = '';

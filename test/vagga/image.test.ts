@@ -18,9 +18,9 @@ import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { pack } from 'tar-stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { packImage } from '../../src/vagga/image/pack.ts';
-import { imageAddress } from '../../src/vagga/image/take.ts';
-import { unpackImage } from '../../src/vagga/image/unpack.ts';
+import { packImage } from '../../src/vagga/build/image/pack.ts';
+import { imageAddress } from '../../src/vagga/build/image/take.ts';
+import { unpackImage } from '../../src/vagga/build/image/unpack.ts';
 
 let folder: string;
 beforeEach(() => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { inotifyAction } from '../../src/vagga/inotify-limit.ts';
+import { inotifyAction } from '../../src/vagga/perform/inotify-limit.ts';
 
 describe('the limit of inotify that a command expects', () => {
   const user = { autoApply: true, isRoot: false };

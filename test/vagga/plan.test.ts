@@ -16,10 +16,10 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec } from '../../src/native/container.ts';
 import { noOptions, parseGlobal } from '../../src/vagga/command-line/global-options.ts';
-import { conditionsOf, holds } from '../../src/vagga/plan/conditions.ts';
-import { keep, trustedFolder } from '../../src/vagga/plan/folder.ts';
-import { decodeValue, encodeValue } from '../../src/vagga/plan/kept-value.ts';
-import { specWords } from '../../src/vagga/plan/spec-words.ts';
+import { conditionsOf, holds } from '../../src/vagga/fast-path/conditions.ts';
+import { keep, trustedFolder } from '../../src/vagga/fast-path/folder.ts';
+import { decodeValue, encodeValue } from '../../src/vagga/fast-path/kept-value.ts';
+import { unusualSpec } from '../../src/vagga/fast-path/unusual.ts';
 import { plainSpec } from '../../src/vagga/run/process.ts';
 
 let folder: string;
@@ -28,7 +28,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-/** As if the process had begun so much later that every file is old. */
+/** A time so much later that all files count as old. */
 const later = Date.now() + 3_600_000;
 
 describe('what a plan depends on', () => {
@@ -149,7 +149,7 @@ describe('a kept configuration', () => {
   });
 });
 
-describe('the words of a spec', () => {
+describe('a container of the fast path', () => {
   const namespaces = { user: true, mount: true, pid: true, ipc: true, uts: false, cgroup: false, net: false };
   const spec = (change: Partial<ContainerSpec> = {}): ContainerSpec =>
     plainSpec({
@@ -162,16 +162,12 @@ describe('the words of a spec', () => {
       ...change,
     });
 
-  it('are there for what commands have', () => {
-    expect(specWords(spec())).toMatchObject({
-      words: expect.arrayContaining(['root', '/r', 'argv', 'sh', 'proc', '/proc', 'masked']),
-    });
-    expect(specWords(spec({ namespaces: { ...namespaces, net: true } }))).toMatchObject({
-      words: expect.arrayContaining(['isolate-network']),
-    });
+  it('is one that commands have, with or without a network', () => {
+    expect(unusualSpec(spec())).toBe(null);
+    expect(unusualSpec(spec({ namespaces: { ...namespaces, net: true } }))).toBe(null);
   });
 
-  it('are refused where there is more in it than they say', () => {
+  it('is refused where the native program would start another one', () => {
     const odd: readonly Partial<ContainerSpec>[] = [
       { writableRoot: true },
       { passedFds: [{ from: 4, to: 3 }] },
@@ -180,13 +176,10 @@ describe('the words of a spec', () => {
       { cgroups: ['/x'] },
       { stdio: [0, 1, 1] },
       { hostname: 'x' },
-      { namespaces: { ...namespaces, uts: true } },
       { namespaces: { ...namespaces, user: false } },
-      { mounts: [{ kind: 'bind', source: '/a', target: '/b', readonly: true, exec: true, idMapped: true }] },
-      { mounts: [{ kind: 'bind', source: '/a', target: '/b', readonly: true, exec: true, base: '/a' }] },
       { later: true } as Partial<ContainerSpec>,
     ];
-    for (const change of odd) expect(specWords(spec(change)), JSON.stringify(change)).toHaveProperty('problem');
+    for (const change of odd) expect(unusualSpec(spec(change)), JSON.stringify(change)).not.toBe(null);
   });
 });
 
@@ -197,7 +190,7 @@ describe('a command line that begins without an option', () => {
       words: ['run', '--not', 'ours'],
       options: noOptions,
     });
-    // An option that only takes a variable away makes Commander read the rest.
+    // After an option that only removes a variable, Commander reads the rest.
     const { environ: _, ...read } = (parseGlobal(['-E', 'X', 'run']) as { options: typeof noOptions }).options;
     const { environ: __, ...usual } = noOptions;
     expect(read).toEqual(usual);

@@ -12,7 +12,7 @@ const run = (program: string, cwd = folder): string => {
   return stdout + stderr;
 };
 
-/** An installation that has the script itself, and says what was started with which words. */
+/** An installation with the real script and replacements that print how they were called. */
 function install(path: string): void {
   mkdirSync(at(join(path, 'bin')), { recursive: true });
   cpSync(join(packageRoot(), 'bin/vagga'), at(join(path, 'bin/vagga')));
@@ -20,8 +20,9 @@ function install(path: string): void {
 }
 
 function buildFastPath(path: string): void {
-  mkdirSync(at(join(path, 'build/vagga')), { recursive: true });
-  writeFileSync(at(join(path, 'build/vagga/vagga')), '#!/bin/sh\necho "fast [$1] [$2]"\n', { mode: 0o755 });
+  const prebuilds = join(path, `prebuilds/linux-${process.arch}`);
+  mkdirSync(at(prebuilds), { recursive: true });
+  writeFileSync(at(join(prebuilds, 'vagga')), '#!/bin/sh\necho "fast [$1] [$2]"\n', { mode: 0o755 });
 }
 
 function link(path: string, target: string): void {

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { expandYaml } from '../../src/config/expand.ts';
 import { formatProblem } from '../../src/config/problem.ts';
 import { parseYaml } from '../../src/config/yaml-source.ts';
-import { expandIncludes } from '../../src/vagga/config/include.ts';
 import { loadProject } from '../../src/vagga/config/project.ts';
 import { compatibleVersion, isAtLeast } from '../../src/vagga/config/vagga-version.ts';
 
@@ -21,7 +21,9 @@ const projectIn = (files: Files) => {
 
 const problemsIn = (text: string, more: Files = {}): readonly string[] => {
   const loaded = load({ 'vagga.yaml': text, ...more });
-  return loaded.kind === 'refused' ? loaded.problems.map(formatProblem) : [loaded.kind];
+  if (loaded.kind === 'refused') return loaded.problems.map(formatProblem);
+  if (loaded.kind === 'loaded' && loaded.project.mistakes.size > 0) return [...loaded.project.mistakes.values()].flat();
+  return [loaded.kind];
 };
 
 describe('a vagga.yaml', () => {
@@ -206,7 +208,7 @@ describe('includes', () => {
     fc.assert(
       fc.property(fc.array(piece, { maxLength: 20 }), fc.array(piece, { maxLength: 10 }), (one, two) => {
         const files: Files = { 'vagga.yaml': one.join(''), f: two.join('') };
-        const expanded = expandIncludes(parseYaml('vagga.yaml', Buffer.from(one.join(''))), reader(files));
+        const expanded = expandYaml(parseYaml('vagga.yaml', Buffer.from(one.join(''))), reader(files));
         for (const { message } of expanded.problems) expect(message).not.toBe('');
         load(files);
       }),

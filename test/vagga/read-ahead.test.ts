@@ -22,7 +22,7 @@ describe('a download from a server that closes its connections', () => {
       let size = 0;
       for await (const chunk of answer.body ?? []) {
         size += (chunk as Uint8Array).length;
-        await sleep(10); // so that the end of the connection comes while the last of it is not read yet
+        await sleep(10); // the connection ends while its last data is still unread
       }
       expect(size).toBe(body.length);
     } finally {

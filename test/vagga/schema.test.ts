@@ -6,12 +6,11 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { readConfig } from '../../src/config/load.ts';
-import { formatProblem } from '../../src/config/problem.ts';
 import { loadProject } from '../../src/vagga/config/project.ts';
+import { userSettingsSchema } from '../../src/vagga/config/settings.ts';
 import { customTags, settingsJsonSchema, vaggaJsonSchema } from '../../src/vagga/schema/json-schemas.ts';
-import { userSettingsSchema } from '../../src/vagga/settings.ts';
 
-/** What an editor sees: values without their tags. */
+/** The values without their tags, as editors see them. */
 const seen = (yaml: string): unknown => parse(yaml, { merge: true, logLevel: 'silent' });
 
 const ajv = new Ajv({ strict: true, allowUnionTypes: true, strictTypes: false });
@@ -21,7 +20,7 @@ const isSettings = ajv.compile(settingsJsonSchema());
 const problems = (yaml: string): readonly string[] =>
   isVagga(seen(yaml)) ? [] : (isVagga.errors ?? []).map(({ instancePath, message }) => `${instancePath} ${message}`);
 
-/** Every kind of step, volume and command, as people write them. */
+/** All kinds of steps, volumes and commands, as users write them. */
 const everything = `
 minimum-vagga: v0.8.0
 mixins: [more.yaml]
@@ -126,34 +125,39 @@ commands:
   capsule: !CapsuleCommand { run: [vagga, _capsule, build, base], uids: [0-10] }
 `;
 
-/** Each with a mistake, and what the editor says of where it is. */
+/** Each has one error, with the place that the editor reports. */
 const wrong: readonly (readonly [yaml: string, where: string])[] = [
   ['comands: {}', ' must NOT have additional properties'],
   ['containers: { a: { setup: text of steps } }', '/containers/a/setup must match pattern'],
   ['containers: { a: { uids: yes } }', '/containers/a/uids'],
   ['containers: { a: { auto-clean: perhaps } }', '/containers/a/auto-clean'],
-  // Whatever its keys are it could be an !Env.
+  // With any keys it could also be an !Env.
   ['containers: { a: { setup: [!Tar { url: { a: b } }] } }', '/containers/a/setup/0'],
-  ['containers: { a: { environ-file: relative } }', '/containers/a/environ-file must match pattern'],
+  ['containers: { a: { resolv-conf-path: relative } }', '/containers/a/resolv-conf-path must match pattern'],
   ['containers: { "a b": {} }', '/containers must match pattern'],
   ['commands: { a: !Command { container: x } }', '/commands/a must have required property'],
   ['commands: { a: !Command { container: x, run: y, write-mode: sometimes } }', '/commands/a/write-mode'],
 ];
 
+const isTaken = (yaml: string): boolean => {
+  const loaded = loadProject('/p', ['vagga.yaml'], () => Buffer.from(yaml));
+  return loaded.kind === 'loaded' && loaded.project.mistakes.size === 0;
+};
+
 describe('the JSON Schema of vagga.yaml', () => {
   it('takes all that vagga takes', () => {
     expect(problems(everything)).toEqual([]);
-    // The same text is read by vagga itself, with what it includes.
+    // vagga itself reads the same text, including its includes.
     const loaded = loadProject('/p', ['vagga.yaml'], (path) =>
       path === 'vagga.yaml' ? Buffer.from(everything) : path === 'setup.yaml' ? Buffer.from('[]') : 'is not there',
     );
-    expect(loaded.kind === 'refused' ? loaded.problems.map(formatProblem) : loaded.kind).toBe('loaded');
+    expect(loaded).toMatchObject({ kind: 'loaded', project: { mistakes: new Map() } });
     expect(problems('')).toEqual([]);
   });
 
   it.each(wrong)('refuses %s', (yaml, where) => {
     expect(problems(yaml).some((problem) => problem.includes(where))).toBe(true);
-    expect(loadProject('/p', ['vagga.yaml'], () => Buffer.from(yaml)).kind).toBe('refused');
+    expect(isTaken(yaml)).toBe(false);
   });
 
   it('tells what keys and tags are for', () => {
@@ -171,7 +175,7 @@ describe('the JSON Schema of vagga.yaml', () => {
     fc.assert(
       fc.property(fc.integer({ min: -5, max: 5000 }), suffix, (number, unit) => {
         const yaml = `containers: { a: { volumes: { /a: !Tmpfs { size: ${number}${unit} } } } }`;
-        const takes = loadProject('/p', ['vagga.yaml'], () => Buffer.from(yaml)).kind === 'loaded';
+        const takes = isTaken(yaml);
         // A number with a unit is a text to an editor: its bounds are not looked at.
         if (takes) expect(problems(yaml)).toEqual([]);
         if (unit === '' && !takes) expect(problems(yaml)).not.toEqual([]);

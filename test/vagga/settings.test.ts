@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { formatProblem } from '../../src/config/problem.ts';
-import { defaultSettings, readSettings } from '../../src/vagga/settings.ts';
+import { defaultSettings, readSettings } from '../../src/vagga/config/settings.ts';
 
 const read = (files: Readonly<Record<string, string>>, variable: string | null = null) =>
   readSettings({

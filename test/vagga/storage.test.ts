@@ -16,10 +16,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { isTold, logLevel } from '../../src/vagga/base/log-level.ts';
+import { Refusal } from '../../src/vagga/base/refusal.ts';
 import { timingLine, timings } from '../../src/vagga/build/timings.ts';
-import { everythingOf } from '../../src/vagga/command-line/clean-global.ts';
-import { isTold, logLevel } from '../../src/vagga/log-level.ts';
-import { Refusal } from '../../src/vagga/refusal.ts';
+import { everythingOf } from '../../src/vagga/built-ins/clean-global.ts';
 import { cacheFolder, lockable } from '../../src/vagga/store/cache-folder.ts';
 import { initStorage, storeOf, subdirOf } from '../../src/vagga/store/place.ts';
 

@@ -15,7 +15,7 @@ const supervisor: Foreground = { kind: 'supervisor' };
 const elsewhere: Foreground = { kind: 'elsewhere' };
 const holds = (name: string): Foreground => ({ kind: 'child', name });
 
-/** All children started; pids from 101 on. */
+/** A state in which all children are running, with pids from 101 on. */
 function running(names: readonly string[], mode: SuperviseMode = 'stop-on-failure'): SuperviseState {
   let { state } = beginSupervision(names, mode, 2000);
   names.forEach((name, index) => {
@@ -24,7 +24,7 @@ function running(names: readonly string[], mode: SuperviseMode = 'stop-on-failur
   return state;
 }
 
-/** Effects of the last event. */
+/** The effects of the last event. */
 function effectsOf(state: SuperviseState, events: readonly (SuperviseEvent | [SuperviseEvent, Foreground])[]) {
   let effects: readonly SuperviseEffect[] = [];
   let now = state;
@@ -202,7 +202,7 @@ describe('any course of a supervise', () => {
     fc.constantFrom(none, supervisor, elsewhere),
     someName.map((name) => holds(name)),
   );
-  /** What the world does next; what a child has to answer comes from the model. */
+  /** The next random action. The model determines which answers of a child are pending. */
   const move = fc.tuple(
     fc.oneof(
       someName.chain((name) => fc.nat(255).map((exitCode): SuperviseEvent => ({ kind: 'exited', name, exitCode }))),
@@ -284,7 +284,7 @@ describe('any course of a supervise', () => {
             if (event === 'answer') answer();
             else happen(event, foreground);
           }
-          // From here on everybody does what he has to: all ends, by SIGKILL at the latest.
+          // From here on, all processes react as they must, so everything ends, at the latest by SIGKILL.
           while (starting !== null) answer();
           if (state.phase === 'running') happen({ kind: 'signal', signal: 'SIGTERM' }, none);
           while (starting !== null) answer();

@@ -31,7 +31,7 @@ const problemOf = (line: string): string => {
   return decision.kind === 'refused' ? (decision.problem.split('\n')[0] ?? '') : decision.kind;
 };
 
-/** What the kernel does with a packet, as packet_filter.hpp says. */
+/** Decides about a packet like the kernel (packet_filter.hpp). */
 function passes({ accept, drop, lossPercent, pass }: PacketChain, peer: string): boolean {
   if (accept.includes(peer)) return true;
   if (drop.includes(peer) || lossPercent === 100) return false;
@@ -44,7 +44,7 @@ const arrives = (filters: ReadonlyMap<string, PacketFilter>, from: Node, to: Nod
 const filtersOf = (nodes: readonly Node[], state: NetworkState): ReadonlyMap<string, PacketFilter> =>
   new Map(nodes.map(({ name, ip }) => [ip, filterOf(nodes, state, name)]));
 
-/** Pairs between which packets arrive, as `a>b`. */
+/** The pairs of nodes that can communicate, as `a>b`. */
 function reach(nodes: readonly Node[], state: NetworkState): readonly string[] {
   const filters = filtersOf(nodes, state);
   return nodes.flatMap((from) =>
@@ -64,7 +64,7 @@ describe('the partition of a test network', () => {
     const state = stateAfter(abc, 'isolate b');
     const closed: PacketChain = { accept: [], drop: [], lossPercent: 0, pass: false };
     expect(filterOf(abc, state, 'b')).toEqual({ input: { ...closed, accept: [bridge] }, forward: closed });
-    // To the outside it goes through the bridge.
+    // Packets to the outside go through the bridge.
     expect(bridgeFilter(abc, state).forward).toEqual({ ...closed, drop: ['172.23.0.2'], pass: true });
   });
 

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { readTokens } from '../../src/http/token.ts';
-import { auditRoute } from '../../src/verwalter/audit-route.ts';
+import { auditRoute } from '../../src/verwalter/api/audit-route.ts';
+import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
 import { type AuditRecord, openAuditLog } from '../../src/verwalter/log/audit-log.ts';
-import { verwalterRoutes } from '../../src/verwalter/routes.ts';
 import { type OneNode, startOneNode } from './one-node.ts';
 import { bundleWorker } from './worker-bundle.ts';
 
-// Actions from a request over HTTP to a real scheduler and back.
+// Sends actions over HTTP to a real scheduler and checks the answers.
 
 const scheduler = `return { scheduler = function(input)
   if input.runtime.mood == 'stubborn' then error('not today') end
@@ -59,7 +59,7 @@ afterAll(async () => {
 
 const until = { timeout: 30_000, interval: 50 };
 const count = (): unknown => (node.verwalter.schedule()?.data.state as { count?: number } | undefined)?.count;
-/** By metadata: a scheduler that fails on what was recorded would not be taken. */
+/** Changed through metadata, because a scheduler that fails with recorded rounds would be refused. */
 const mood = async (text: 'stubborn' | 'willing'): Promise<void> => {
   node.put('config/runtime/mood.txt', text);
   await expect.poll(() => node.verwalter.status().lastRound?.ok, until).toBe(text === 'willing');
@@ -174,7 +174,7 @@ describe('an Idempotency-Key', () => {
     await mood('stubborn');
     const key = { 'idempotency-key': 'deploy-19' };
     expect((await add({ add: 1 }, key, '?deadline=0.1')).status).toBe(504);
-    // A round may have begun with it: until that has failed, nobody knows.
+    // A round may already have started with the action, so its result is unknown until that round has failed.
     const { lastRound } = node.verwalter.status();
     await expect.poll(() => node.verwalter.status().lastRound?.atMs, until).not.toBe(lastRound?.atMs);
     await mood('willing');
@@ -185,10 +185,20 @@ describe('an Idempotency-Key', () => {
 describe('a token', () => {
   const act = (who: keyof typeof secrets, body: unknown) => node.post('/v1/action', body, as(who));
 
+  it('gets no action taken that nests deeper than a scheduler can hold', async () => {
+    const deep = (levels: number) => JSON.parse(`{"add":0,"x":${'['.repeat(levels)}${']'.repeat(levels)}}`);
+    const reply = await act('act', deep(64));
+    expect([reply.status, JSON.parse(reply.text).error]).toEqual([400, expect.stringContaining('nested too deeply')]);
+    expect((await act('act', deep(63))).status).toBe(200);
+  });
+
   it('for viewing reads and changes nothing', async () => {
     expect((await node.get('/v1/status', as('view'))).status).toBe(200);
     const reply = await act('view', { add: 1 });
-    expect([reply.status, JSON.parse(reply.text)]).toEqual([403, { error: 'this needs a token that may act' }]);
+    expect([reply.status, JSON.parse(reply.text)]).toEqual([
+      403,
+      { error: 'this needs a token with the role act or admin' },
+    ]);
   });
 
   it('for a role of the scheduler sends the buttons of that role and nothing else', async () => {
@@ -231,7 +241,7 @@ describe('the audit log', () => {
     expect(records).toMatchObject([
       { ...known, principal: 'ops', path: '/v1/wait_action', status: 200, error: null, action: id },
       { ...known, principal: null, path: '/v1/action', status: 401, error: 'this needs the token' },
-      { ...known, principal: 'grafana', path: '/v1/guard', status: 403, error: 'this needs a token of an admin' },
+      { ...known, principal: 'grafana', path: '/v1/guard', status: 403, error: 'this needs an administrator’s token' },
       { ...known, principal: null, path: '/v1/action', status: 403, error: expect.stringContaining('evil.example') },
       {
         ...known,
@@ -261,7 +271,9 @@ describe('a page of another origin', () => {
     const { routes } = JSON.parse((await node.get('/v1')).text) as {
       routes: { method: string; path: string; access: string }[];
     };
-    return routes.flatMap(({ method, path, access }) => (method === 'POST' && access !== 'read' ? [path] : []));
+    return routes.flatMap(({ method, path, access }) =>
+      method === 'POST' && access !== 'read' && access !== 'open' ? [path] : [],
+    );
   };
 
   it('changes nothing by any route, with whatever a browser lets it send', async () => {
@@ -277,11 +289,11 @@ describe('a page of another origin', () => {
     const body = JSON.stringify({ add: 1000 });
     for (const path of paths) {
       const send = (headers: Readonly<Record<string, string>>) => node.post(path, JSON.parse(body), headers);
-      // What needs no preflight: forms, and fetch in the mode no-cors.
+      // Requests that browsers send without a preflight: forms, and fetch with mode no-cors.
       for (const type of ['application/x-www-form-urlencoded', 'multipart/form-data; boundary=x', 'text/plain']) {
         const simple = { ...browser, 'content-type': type };
         expect((await send({ ...simple, origin: 'https://evil.example' })).status).toBe(403);
-        // A page that knew a token would still not be let in, nor would a form without an Origin.
+        // Even with a valid token, such a page is refused, and so is a form without an Origin.
         expect((await send({ ...simple, origin: 'https://evil.example', ...as('admin') })).status).toBe(403);
         expect((await send({ ...simple, origin: 'null', ...as('admin') })).status).toBe(403);
         expect((await send(simple)).status).toBe(401);

@@ -2,12 +2,12 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { JsonObject } from '../../src/verwalter/canonical.ts';
-import { readMetadata } from '../../src/verwalter/metadata.ts';
+import { readMetadata } from '../../src/verwalter/configuration/metadata.ts';
 import { readSources } from '../../src/verwalter/scheduler/sources.ts';
 import { forEachCase } from './in-sandbox.ts';
 import { instances, type Round, rate, startRounds } from './rounds.ts';
 
-// stellwerk/api, through the example that is made of it: what the UI's kind `api` sends, and what comes of it.
+// Tests stellwerk/api with the example that uses it: the requests of the UI for roles of kind `api`, and their effects.
 
 const three = ['node1', 'node2', 'node3'] as const;
 const dir = join(import.meta.dirname, '../../examples/schedulers/api');
@@ -28,8 +28,13 @@ const begin = () => {
 };
 const create = { action: 'create_group', group_name: 'main', version: 'v1.0' };
 const web = {
-  ...{ action: 'add_daemon', group: 'main', new_name: 'web', service: 'web' },
-  ...{ servers: ['node2', 'node1'], number_per_server: 2, variables: { colour: 'blue' } },
+  action: 'add_daemon',
+  group: 'main',
+  new_name: 'web',
+  service: 'web',
+  servers: ['node2', 'node1'],
+  number_per_server: 2,
+  variables: { colour: 'blue' },
 };
 const begun = async () => {
   const at = begin();
@@ -134,7 +139,9 @@ describe('groups of the api convention', () => {
 
 describe('an update of the api convention', () => {
   const update = (update_action: string, step?: string): JsonObject => ({
-    ...{ action: 'update_action', group: 'main', update_action },
+    action: 'update_action',
+    group: 'main',
+    update_action,
     ...(step === undefined ? {} : { step }),
   });
   const started = async () => {
@@ -153,7 +160,7 @@ describe('an update of the api convention', () => {
     expect(groupOf(await at(4125)).update?.step).toBe('ask');
     const proceeded = await at(5000, [update('proceed', 'ask')]);
     expect(groupOf(proceeded).update?.step).toBe('roll');
-    // A step counts on from the one before it: one of four runs the new version already.
+    // Each step builds on the previous one: one of four instances already runs the new version.
     const counts = [placed(proceeded, 'v1.1')];
     for (const seconds of [5030, 5060, 5090]) counts.push(placed(await at(seconds), 'v1.1'));
     expect(counts).toEqual([{ node1: 2 }, { node1: 2, node2: 1 }, { node1: 2, node2: 2 }, { node1: 2, node2: 2 }]);
@@ -240,9 +247,20 @@ describe('an action of any shape', () => {
       ),
       group: fc.oneof({ weight: 5, arbitrary: fc.constant('main') }, odd),
       update_action: fc.oneof({ weight: 3, arbitrary: update }, odd),
-      ...{ group_name: odd, version: odd, new_name: odd, service: odd, name: odd, step: odd, data: odd },
-      ...{ servers: odd, number_per_server: odd, variables: odd, to_version: odd, error_message: odd },
-      ...{ start_update: odd, force_version: odd },
+      group_name: odd,
+      version: odd,
+      new_name: odd,
+      service: odd,
+      name: odd,
+      step: odd,
+      data: odd,
+      servers: odd,
+      number_per_server: odd,
+      variables: odd,
+      to_version: odd,
+      error_message: odd,
+      start_update: odd,
+      force_version: odd,
     },
     { requiredKeys: ['group'] },
   );

@@ -16,8 +16,14 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }));
 const dayMs = 86_400_000;
 const open = (keep = { ms: 3 * dayMs, bytes: 1e9 }) => openAuditLog({ dir, keep, nowMs: () => now });
 const entry = (more: Partial<AuditEntry> = {}): AuditEntry => ({
-  ...{ principal: 'alice', address: '10.0.0.7', method: 'POST', path: '/v1/action' },
-  ...{ status: 200, error: null, action: null, tookMs: 1 },
+  principal: 'alice',
+  address: '10.0.0.7',
+  method: 'POST',
+  path: '/v1/action',
+  status: 200,
+  error: null,
+  action: null,
+  tookMs: 1,
   ...more,
 });
 

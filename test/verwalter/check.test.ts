@@ -2,7 +2,8 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { checkConfigDir, scheduleOnce } from '../../src/verwalter/check.ts';
+import { checkConfigDir, scheduleOnce } from '../../src/verwalter/configuration/check.ts';
+import { missingPrograms } from '../../src/verwalter/configuration/missing-programs.ts';
 
 const example = join(import.meta.dirname, '../../examples/quickstart');
 let dir: string;
@@ -39,6 +40,23 @@ describe('verwalter check', () => {
     expect(problems).toEqual(expected.map((text) => expect.stringContaining(join(dir, text))));
   });
 
+  it('warns of programs that render files start and that are not there', () => {
+    const file = join(dir, 'templates/quickstart/quickstart.render.yaml');
+    const commands = `- !Cmd [no-such-program, x]
+- !Condition
+  files_changed: [/x]
+  commands:
+  - !RootCommand [/no/such/program]
+  - !Check [sh, -c, "true"]
+- !Sh "no-such-program"
+`;
+    writeFileSync(file, `templates: {}\ncommands:\n${commands}`);
+    expect(missingPrograms(dir).filter((text) => text.startsWith(file))).toEqual([
+      `${file}:3: !Cmd: this host has no program no-such-program`,
+      `${file}:7: !RootCommand: this host has no program /no/such/program`,
+    ]);
+  });
+
   it('says so where there is no such folder', async () => {
     expect((await checkConfigDir(join(dir, 'none'))).problems).toEqual([expect.stringContaining('ENOENT')]);
   });
@@ -49,6 +67,22 @@ describe('verwalter schedule', () => {
     writeFileSync(join(dir, 'input.json'), JSON.stringify(value));
     return join(dir, 'input.json');
   };
+
+  it('reads runtime/ for an input without metadata', async () => {
+    const main = 'return { scheduler = function(input) return { schedule = { vars = input.runtime } } end }';
+    writeFileSync(join(dir, 'scheduler/v1/main.lua'), main);
+    rmSync(join(dir, 'runtime'), { recursive: true });
+    mkdirSync(join(dir, 'runtime/shop'), { recursive: true });
+    writeFileSync(join(dir, 'runtime/shop/v1.yaml'), 'image: shop-v1');
+    const shop = { v1: { image: 'shop-v1' } };
+    const run = async (given: object) => {
+      const { text, warnings, error } = await scheduleOnce({ input: input(given), configDir: dir, verify: true });
+      return [error, JSON.parse(text).vars, warnings];
+    };
+    expect(await run({})).toEqual([null, { shop }, []]);
+    expect(await run({ runtime: { shop } })).toEqual([null, { shop }, []]);
+    expect(await run({ runtime: { other: 1 } })).toEqual([null, { other: 1 }, []]);
+  });
 
   it('prints the schedule of an input, the same twice', async () => {
     const nodes = { n: { ip: '127.0.0.1', web_port: 1, router_port: 2 } };
@@ -74,7 +108,7 @@ describe('verwalter schedule', () => {
 
   it('says what is missing, with the place', async () => {
     expect((await scheduleOnce({ input: input({}), configDir: dir, verify: false })).error).toContain(
-      'numbers.yaml is missing',
+      'nodes.yaml is missing',
     );
     expect((await scheduleOnce({ input: input([]), configDir: dir, verify: false })).error).toContain('not an object');
     expect((await scheduleOnce({ input: '/no/such', configDir: dir, verify: false })).error).toContain('ENOENT');

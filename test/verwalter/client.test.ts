@@ -1,13 +1,15 @@
+import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { readTokens } from '../../src/http/token.ts';
+import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
 import type { Json } from '../../src/verwalter/canonical.ts';
-import { agentUrl } from '../../src/verwalter/client.ts';
-import { verwalterCommand } from '../../src/verwalter/commands.ts';
-import { verwalterRoutes } from '../../src/verwalter/routes.ts';
-import { statusText } from '../../src/verwalter/status-text.ts';
+import { agentUrl } from '../../src/verwalter/commands/client.ts';
+import { verwalterCommand } from '../../src/verwalter/commands/commands.ts';
+import { statusText } from '../../src/verwalter/commands/status-text.ts';
 import { type OneNode, startOneNode } from './one-node.ts';
 import { bundleWorker } from './worker-bundle.ts';
 
@@ -93,10 +95,28 @@ describe('verwalter status', () => {
   });
 
   it('ends with 3 where no agent answers, and says which', async () => {
-    expect(await run('status', '--url', 'http://127.0.0.1:9')).toMatchObject({
-      code: 3,
-      err: expect.stringContaining('http://127.0.0.1:9: connect ECONNREFUSED'),
-    });
+    const silent = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+    await once(silent, 'listening');
+    const { port } = silent.address() as AddressInfo;
+    try {
+      expect(await run('status', '--url', `http://127.0.0.1:${port}`)).toMatchObject({
+        code: 3,
+        err: expect.stringMatching(`http://127.0.0.1:${port}: (socket hang up|read ECONNRESET)`),
+      });
+    } finally {
+      silent.close();
+    }
+  });
+
+  it('is not fine while the list of problems has some of this node or of the cluster', () => {
+    const status = { hostname: 'n1', schedule_status: 'ok', errors: { scheduler: 'no number' } };
+    const problem = { host: 'n1', severity: 'error', message: 'shop/web.0 keeps failing: exit code 1' };
+    const look = (...problems: Json[]) => statusText({ ...status, errors: {} }, 0, problems);
+    expect(look(problem)).toEqual({ fine: false, text: expect.stringContaining(`problem    ${problem.message}\n`) });
+    expect(look({ ...problem, host: null }).fine).toBe(false);
+    expect(look({ ...problem, host: 'n2' }, { ...problem, severity: 'warning' }).fine).toBe(true);
+    const twice = { host: 'n1', severity: 'error', message: 'scheduler: no number' };
+    expect(statusText(status, 0, [twice]).text).not.toContain('problem    ');
   });
 
   it('has a text for whatever an agent says', () => {
@@ -114,9 +134,15 @@ describe('verwalter status', () => {
 describe('verwalter action', () => {
   it('queues, or waits for the answer', async () => {
     expect(await run('action', '{"x":1}', '--wait', ...url(), ...token())).toEqual({
-      ...{ code: 0, out: '{"got":{"x":1}}\n', err: '' },
+      code: 0,
+      out: '{"got":{"x":1}}\n',
+      err: '',
     });
-    expect(await run('action', '"quiet"', '--wait', ...url(), ...token())).toMatchObject({ code: 0, out: '' });
+    expect(await run('action', '"quiet"', '--wait', ...url(), ...token())).toMatchObject({
+      code: 0,
+      out: '',
+      err: expect.stringContaining('it is not known whether it did anything'),
+    });
     expect((await run('action', '{}', ...url(), ...token())).out).toMatch(/^\{"registered":\d{13}\}\n$/);
     const keyed = () => run('action', '{}', '--key', 'once', ...url(), ...token());
     expect((await keyed()).out).toBe((await keyed()).out);
@@ -134,14 +160,17 @@ describe('verwalter action', () => {
     });
     const shared = ['--token-file', join(node.root, 'tokens')];
     expect(await run('action', '{}', ...url(), ...shared)).toMatchObject({
-      ...{ code: 1, err: expect.stringContaining('Say it with --as: viewer, ops') },
+      code: 1,
+      err: expect.stringContaining('Say it with --as: viewer, ops'),
     });
     expect(await run('action', '{}', ...url(), ...shared, '--as', 'ops')).toMatchObject({ code: 0 });
     expect(await run('action', '{}', ...url(), ...shared, '--as', 'viewer')).toMatchObject({
-      ...{ code: 1, err: expect.stringContaining('needs a token that may act (HTTP 403)') },
+      code: 1,
+      err: expect.stringContaining('needs a token with the role act or admin (HTTP 403)'),
     });
     expect(await run('action', '"bad"', '--wait', ...url(), ...token())).toMatchObject({
-      ...{ code: 1, err: expect.stringContaining('(HTTP 422)') },
+      code: 1,
+      err: expect.stringContaining('(HTTP 422)'),
     });
     expect(await run('action', '{}', ...url(), '--token-file', '/no/such')).toMatchObject({ code: 1 });
   });

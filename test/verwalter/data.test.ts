@@ -4,12 +4,12 @@ import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { canonicalJson, hashJson, isObject, type Json, type JsonObject } from '../../src/verwalter/canonical.ts';
-import { type GoodValues, readMetadata } from '../../src/verwalter/metadata.ts';
+import { type GoodValues, readMetadata } from '../../src/verwalter/configuration/metadata.ts';
+import { FileError } from '../../src/verwalter/configuration/yaml-text.ts';
 import { parseRenderFile } from '../../src/verwalter/render/render-yaml.ts';
 import { mergeVariables, removedVariables, rolesOfNode } from '../../src/verwalter/render/variables.ts';
-import { readSchedule } from '../../src/verwalter/schedule.ts';
+import { readSchedule } from '../../src/verwalter/schedule/schedule.ts';
 import { checkOutput } from '../../src/verwalter/scheduler/output.ts';
-import { FileError } from '../../src/verwalter/yaml-text.ts';
 
 const jsonValue = fc
   .jsonValue({ maxDepth: 4, noUnicodeString: false })
@@ -272,7 +272,7 @@ describe('the metadata reader', () => {
     put('a.yaml', 'x: 1\ny: [\n');
     put('b.json', '{"y":\n oops}');
     put('c.yaml', 'ok: yes\nx: .nan\n');
-    put('d.yaml', 'base: &b 1\nother: *b\n');
+    put('d.yaml', 'base: &b 1\nother: *c\n');
     const { data, problems } = readMetadata(root, good);
     expect(data).toEqual({ a: { x: 1 }, b: { y: 2 } });
     expect(problems.map(({ file, line }) => [file.slice(root.length + 1), line])).toEqual([
@@ -309,6 +309,14 @@ describe('the metadata reader', () => {
     });
   });
 
+  it('reads UTF-16, as Windows programs save it', () => {
+    const utf16 = (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le');
+    for (const [name, text] of Object.entries({ 'a.yaml': 'x: Zürich\r\n', 'b.json': '"é"', 'c.txt': 'é\r\n' })) {
+      writeFileSync(join(root, name), utf16(text));
+    }
+    expect(readMetadata(root)).toEqual({ data: { a: { x: 'Zürich' }, b: 'é', c: 'é\r\n' }, problems: [] });
+  });
+
   it('leaves out what would stop every round: numbers and texts that no hash can be taken of', () => {
     put('a.json', '{"x": 1e999}');
     put('b.json', '"\\ud800"');
@@ -323,7 +331,40 @@ describe('the metadata reader', () => {
       'b.json:0: string with half a surrogate pair',
       expect.stringMatching(/^c.yaml:2: .*a key must be a scalar/),
       expect.stringMatching(/^d.yaml:1: x: /),
-      'e.txt:2: not UTF-8',
+      'e.txt:2: not UTF-8 text',
+    ]);
+  });
+
+  it('leaves out what nests too deeply, before it can end the process', () => {
+    const files: Readonly<Record<string, string>> = {
+      'open.yaml': 'a: 1\nb: '.concat('['.repeat(850)),
+      'closed.yaml': '['.repeat(850) + ']'.repeat(850),
+      'long.yaml': '['.repeat(1_000_000),
+      'block.yaml': Array.from({ length: 850 }, (_, depth) => `${' '.repeat(depth)}a:\n`).join(''),
+      'list.yaml': '- '.repeat(5000),
+      'deep.json': '['.repeat(850) + ']'.repeat(850),
+    };
+    for (const [name, text] of Object.entries(files)) put(name, text);
+    put('fine.yaml', `a: '${'['.repeat(850)}'\nb: |\n  ${'[\n  '.repeat(100)}`);
+    const { data, problems } = readMetadata(root);
+    expect(Object.keys(data)).toEqual(['fine']);
+    // By name: block, closed, deep, list, long, open.
+    expect(problems.map(({ line }) => line)).toEqual([64, 1, 1, 1, 1, 2]);
+    for (const { text } of problems) expect(text).toMatch(/^nested too deeply/);
+  });
+
+  it('reads aliases, and leaves out what they would make endless or too large', () => {
+    put('a.yaml', 'base: &b { x: [1, 2] }\nfirst: *b\nsecond: [*b, 3]\n');
+    put('loop.yaml', 'a: &a\n  b: [*a]\n');
+    put('none.yaml', '\na: *x\n');
+    const laughs = Array.from({ length: 12 }, (_, n) => `l${n}: &l${n} [${`*l${n - 1}, `.repeat(n === 0 ? 0 : 9)}1]\n`);
+    put('laughs.yaml', laughs.join(''));
+    const { data, problems } = readMetadata(root);
+    expect(data).toEqual({ a: { base: { x: [1, 2] }, first: { x: [1, 2] }, second: [{ x: [1, 2] }, 3] } });
+    expect(problems.map(({ line, text }) => [line, text])).toEqual([
+      [7, 'aliases make this file too large'],
+      [2, 'an alias refers to a node that contains it'],
+      [2, 'unknown anchor x'],
     ]);
   });
 
@@ -371,6 +412,21 @@ commands:
     expect(parsed.commands[1]).toMatchObject({ src: '{{ tmp_file }}', dest: '/etc/x.conf', rights: { mode: 0o640 } });
   });
 
+  it('may hold anchors under keys with _, and modes as decimal numbers', () => {
+    const { commands } = parse(`_rights: &rights { src: "{{ files.a }}", mode: 420 }
+templates: { a: a.hbs }
+_where: &where /etc/a.conf
+commands:
+- !Copy { dest: *where, src: "{{ files.a }}", mode: 420 }
+- !Copy { dest: *where, mode: 384 }
+- !Copy { dest: *where, mode: 644 }
+- !Copy { dest: *where, mode: 400 }
+- !Copy { dest: *where, mode: "0440" }
+`);
+    const copies = commands.map((command) => command.kind === 'Copy' && [command.dest, command.rights.mode]);
+    expect(copies).toEqual([0o644, 0o600, 0o644, 0o400, 0o440].map((mode) => ['/etc/a.conf', mode]));
+  });
+
   it.each([
     ['templates: {}\ncommands: []\nextra: 1', 3, 'extra: unknown key'],
     ['templates: {}', 1, 'commands: the key is missing'],
@@ -384,6 +440,7 @@ commands:
     ['templates: {a: x.tera}\ncommands: []', 1, 'only Handlebars'],
     ['templates: {}\ncommands:\n- !Condition {files_changed: [x], commands: [!Condition {}]}', 3, 'not within another'],
     ['a: [', 1, ''],
+    ['['.repeat(850), 1, 'nested too deeply'],
   ])('is refused with line and key: %j', (text, line, message) => {
     let problem: unknown;
     try {

@@ -9,8 +9,8 @@ import { hashJson } from '../../src/verwalter/canonical.ts';
 import { runScheduler, type SchedulerRequest } from '../../src/verwalter/scheduler/engine.ts';
 import { bundleEntry } from './worker-bundle.ts';
 
-// The golden file holds every machine and every later Node.js to what this one gave. After a change that means to give
-// another result: UPDATE_GOLDEN=1 npx vitest run --project unit test/verwalter/determinism.test.ts
+// The golden file contains the expected result for all machines and Node.js versions. To update it after an intended
+// change: UPDATE_GOLDEN=1 npx vitest run --project unit test/verwalter/determinism.test.ts
 
 const golden = join(import.meta.dirname, 'golden');
 const request: SchedulerRequest = {
@@ -68,7 +68,7 @@ describe('the same input', () => {
     }
   }, 120_000);
 
-  // A Node.js of another processor, under an emulator: STELLWERK_FOREIGN_NODE='qemu-aarch64-static /path/to/node'.
+  // Another architecture's Node.js in an emulator: STELLWERK_FOREIGN_NODE='qemu-aarch64-static /path/to/node'.
   const [foreign, ...words] = (process.env.STELLWERK_FOREIGN_NODE ?? '').split(' ').filter((word) => word !== '');
   it.skipIf(foreign === undefined)(
     'gives the same bytes on another processor',

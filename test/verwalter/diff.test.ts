@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { JsonObject } from '../../src/verwalter/canonical.ts';
-import { diffSchedules, type Move } from '../../src/verwalter/diff.ts';
-import { diffCommand } from '../../src/verwalter/diff-command.ts';
+import { diffCommand } from '../../src/verwalter/commands/diff-command.ts';
+import { diffSchedules, type Move } from '../../src/verwalter/schedule/diff.ts';
 
-/** By node and daemon, all of one role `web`; a daemon may be a count or an object. */
+/** Instances by node and daemon, all of the role `web`. The value of a daemon is a count or an object. */
 const schedule = (nodes: Record<string, Record<string, number | JsonObject>>, more: JsonObject = {}): JsonObject => ({
   nodes: Object.fromEntries(
     Object.entries(nodes).map(([node, daemons]) => [

@@ -22,17 +22,17 @@ describe('a daemon with --dry-run', () => {
       expect(log).toContain(line);
     expect(existsSync(join(host.root, 'out.conf'))).toBe(false);
     expect(existsSync(join(host.root, 'ran'))).toBe(false);
-    // A daemon that does it in earnest must not believe that it was done.
+    // A real daemon must not assume that these changes were made.
     expect(existsSync(join(host.root, 'storage', 'render', 'roles.json'))).toBe(false);
   });
 
   it('finds a mistake of a template as any other, and says each schedule once', async () => {
     host = renderHost({ dryRun: true });
     host.put('config/templates/t/conf.hbs', '{{missing}}\n');
-    host.commands('commands: []\n');
+    host.commands('strict: true\ncommands: []\n');
     const first = await host.render({});
     expect(first.roles).toMatchObject([
-      { state: 'failed', error: 'conf.hbs: "missing" not defined in the variables - 1:2' },
+      { state: 'failed', error: 'conf.hbs: line 1: missing: there is no such variable' },
     ]);
     await host.render({ missing: 'there' });
     host.renderer().recheck();

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { checkQuery } from '../../src/cantal/query/rule.ts';
 import type { JsonObject } from '../../src/verwalter/canonical.ts';
-import { checkConfigDir } from '../../src/verwalter/check.ts';
-import { readMetadata } from '../../src/verwalter/metadata.ts';
+import { checkConfigDir } from '../../src/verwalter/configuration/check.ts';
+import { readMetadata } from '../../src/verwalter/configuration/metadata.ts';
 import { readSources } from '../../src/verwalter/scheduler/sources.ts';
 import { containers, instances, type Round, rate, type Situation, startRounds, total } from './rounds.ts';
 
@@ -59,7 +59,7 @@ describe('the day rule', () => {
     expect(counts(await at(1295, 8900))).toEqual([20, 2]);
     const first = await at(1300, 8900);
     expect(first.changes[0]).toBe('8900 requests a minute: low load');
-    // One a second is stopped, five are started.
+    // Each second one instance is stopped and five are started.
     expect(counts(first)).toEqual([15, 5]);
     expect(counts(await at(1305, 8900))).toEqual([10, 5]);
   });

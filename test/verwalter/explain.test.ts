@@ -4,16 +4,17 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
+import { explainRoutes } from '../../src/verwalter/api/explain-routes.ts';
 import type { JsonObject } from '../../src/verwalter/canonical.ts';
-import { datasetText } from '../../src/verwalter/dataset-text.ts';
-import { type Explained, explainRole } from '../../src/verwalter/explain.ts';
-import { type ExplainWords, explain } from '../../src/verwalter/explain-command.ts';
-import { explainRoutes } from '../../src/verwalter/explain-routes.ts';
-import { explainText } from '../../src/verwalter/explain-text.ts';
-import { readMetadata } from '../../src/verwalter/metadata.ts';
-import type { Schedule } from '../../src/verwalter/schedule.ts';
+import { type ExplainWords, explain } from '../../src/verwalter/commands/explain-command.ts';
+import { readMetadata } from '../../src/verwalter/configuration/metadata.ts';
+import { datasetText } from '../../src/verwalter/schedule/dataset-text.ts';
+import { type Explained, explainRole } from '../../src/verwalter/schedule/explain.ts';
+import { explainText } from '../../src/verwalter/schedule/explain-text.ts';
+import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
 import { readSources } from '../../src/verwalter/scheduler/sources.ts';
-import { ask, freePort } from '../http/ask.ts';
+import { freePort } from '../free-port.ts';
+import { ask } from '../http/ask.ts';
 import { containers, idOf, rate, startRounds, t0 } from './rounds.ts';
 
 const scheduleOf = (data: JsonObject): Schedule => ({
@@ -23,7 +24,7 @@ const scheduleOf = (data: JsonObject): Schedule => ({
   data,
 });
 
-/** The example of self-healing, a minute after node3 began to fail, and what it had looked at. */
+/** The self-healing example a minute after node3 has started to fail, with the metrics that it used. */
 let healing: Schedule;
 let input: JsonObject;
 beforeAll(async () => {
@@ -182,7 +183,12 @@ describe('verwalter explain', () => {
     const node = { placed: true, instances: {}, reasons: [], scores: {} };
     const all = { ...node, placed: false, reasons: ['15 of 30 have no place'] };
     const explained: Explained = {
-      ...{ role: 'web', hash: 'b'.repeat(64), timestamp: t0, metrics: {}, missing: [], changes: [] },
+      role: 'web',
+      hash: 'b'.repeat(64),
+      timestamp: t0,
+      metrics: {},
+      missing: [],
+      changes: [],
       nodes: { '*': all, node1: node },
     };
     const text = explainText(explained, null, t0);
@@ -242,7 +248,7 @@ describe('verwalter explain', () => {
     try {
       expect((await run('django', null, { url: guarded.url, tokenFile: join(folder, 'good') })).code).toBe(0);
       const refused = await run('django', null, { url: guarded.url, tokenFile: join(folder, 'bad') });
-      expect([refused.code, refused.complaint]).toEqual([1, 'the token is not one of this agent (--token-file)']);
+      expect([refused.code, refused.complaint]).toEqual([1, 'this agent does not know the token (--token-file)']);
     } finally {
       await guarded.stop();
       rmSync(folder, { recursive: true });

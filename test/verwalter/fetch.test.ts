@@ -11,7 +11,7 @@ import { startVerwalter } from '../../src/verwalter/shell.ts';
 import type { Verwalter } from '../../src/verwalter/verwalter.ts';
 import { bundleWorker } from './worker-bundle.ts';
 
-// A follower with its real HTTP client, and a leader that answers what a test wants it to.
+// A follower with its real HTTP client, and a leader with answers that the test defines.
 
 const leaderId = 'b'.repeat(32);
 const data = { state: { version: 1 } };
@@ -55,8 +55,15 @@ const until = { timeout: 30_000, interval: 20 };
 const follow = (first: unknown): void => {
   answer = first;
   const leader: Member = {
-    ...{ id: leaderId, addr: `127.0.0.1:${(server.address() as AddressInfo).port}`, hostname: 'b', name: 'b' },
-    ...{ knownSince: 0, lastReportDirect: Date.now(), liveness: 'alive', schedule: stamp, errors: 0 },
+    id: leaderId,
+    addr: `127.0.0.1:${(server.address() as AddressInfo).port}`,
+    hostname: 'b',
+    name: 'b',
+    knownSince: 0,
+    lastReportDirect: Date.now(),
+    liveness: 'alive',
+    schedule: stamp,
+    errors: 0,
   };
   verwalter = startVerwalter({
     peers: {
@@ -69,8 +76,12 @@ const follow = (first: unknown): void => {
     },
     metrics: { queryByHost: () => Promise.resolve({ byHost: {}, missing: [] }) },
     peerHttp: client,
-    ...{ configDir: join(root, 'config'), storageDir: join(root, 'storage'), logDir: join(root, 'log') },
-    ...{ version: '0.0.1', lithosSwitch: ['/bin/false'], workerUrl: worker.url },
+    configDir: join(root, 'config'),
+    storageDir: join(root, 'storage'),
+    logDir: join(root, 'log'),
+    version: '0.0.1',
+    lithosSwitch: ['/bin/false'],
+    workerUrl: worker.url,
   });
 };
 const large: JsonObject = { text: 'x'.repeat(11 * 1024 * 1024) };
@@ -78,7 +89,7 @@ const large: JsonObject = { text: 'x'.repeat(11 * 1024 * 1024) };
 describe('a schedule’s body', () => {
   it.each([
     ['with another content than its hash says', { ...good, data: { state: { version: 2 } } }, 'does not have the hash'],
-    ['with another hash than was asked for', { ...good, ...{ data: {}, hash: hashJson({}) } }, 'was asked for'],
+    ['with another hash than was asked for', { ...good, data: {}, hash: hashJson({}) }, 'was asked for'],
     ['of another origin', { ...good, origin: 'c'.repeat(32) }, 'does not lead'],
     ['of 11 MiB', { ...good, data: large, hash: hashJson(large) }, 'larger than'],
     ['that is none', [1, 2], 'not an object'],

@@ -3,9 +3,9 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import type { Route, Stream } from '../../src/http/route.ts';
+import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
+import { statusViewer } from '../../src/verwalter/api/status-view.ts';
 import { graphqlOf } from '../../src/verwalter/graphql/routes.ts';
-import { verwalterRoutes } from '../../src/verwalter/routes.ts';
-import { statusViewer } from '../../src/verwalter/status-view.ts';
 import { type OneNode, selfId, startOneNode } from './one-node.ts';
 import { bundleWorker } from './worker-bundle.ts';
 
@@ -61,9 +61,15 @@ describe('GraphQL', () => {
     expect([status, json.errors]).toEqual([200, undefined]);
     const hash = node.verwalter.schedule()?.hash;
     expect(json.data.status).toMatchObject({
-      ...{ version: '0.0.1', id: selfId, name: 'n1.example.org', hostname: 'n1', defaultFrontend: 'common' },
-      ...{ numErrors: 0, scheduleStatus: 'ok', selfReport: { pid: process.pid } },
-      roles: { number: 0, failed: 0 },
+      version: '0.0.1',
+      id: selfId,
+      name: 'n1.example.org',
+      hostname: 'n1',
+      defaultFrontend: 'common',
+      numErrors: 0,
+      scheduleStatus: 'ok',
+      selfReport: { pid: process.pid },
+      roles: { number: 0, failed: [] },
       peers: { number: 0, errorneous: [] },
       election: { isLeader: true, isStable: true, promoting: null, numVotesForMe: 1, neededVotes: 1, epoch: 1 },
       schedule: { hash, data: { state: { tick: 1 } }, origin: selfId },

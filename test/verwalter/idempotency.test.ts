@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { type Attempt, idempotency, keptMs, mostAnswerBytes, mostKeys } from '../../src/verwalter/idempotency.ts';
+import {
+  type Attempt,
+  idempotency,
+  keptMs,
+  mostAnswerBytes,
+  mostKeys,
+} from '../../src/verwalter/actions/idempotency.ts';
 
 interface Reply {
   readonly status: number;
@@ -22,7 +28,7 @@ const bench = () => {
     pass: (ms: number) => {
       now += ms;
     },
-    /** How many were begun, after asking for a key. */
+    /** Returns how many actions were started after a request with this key. */
     async ask(key: string, reply: Reply = { status: 200, bytes: 1 }, fingerprint = 'same') {
       const got = keys.once(key, fingerprint, () => {
         begun += 1;

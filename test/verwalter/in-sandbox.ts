@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
 
-// Runs pieces of Lua in the real sandbox: a body gets `input` and returns a table.
+// Runs Lua code in the real sandbox. The code gets `input` and returns a table.
 
 export const result = async <T>(body: string, input: unknown = {}): Promise<T> => {
   const main = `return { strict = true, scheduler = function(input)\n${body}\nend }`;
@@ -10,7 +10,7 @@ export const result = async <T>(body: string, input: unknown = {}): Promise<T> =
   return JSON.parse(run.text ?? '') as T;
 };
 
-/** Many cases cost one VM: the body is a function of one `case`. */
+/** Runs many cases in a single VM. The code is the body of a function with the argument `case`. */
 export const forEachCase = <T>(body: string, cases: readonly unknown[]): Promise<readonly T[]> =>
   result(
     `local function one(case)\n${body}\nend

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type InputParts, schedulerInput } from '../../src/verwalter/input.ts';
 import type { Member } from '../../src/verwalter/ports.ts';
+import { type InputParts, schedulerInput } from '../../src/verwalter/round/input.ts';
 
 const self = { id: '0'.repeat(32), addr: '10.0.0.1:8379', hostname: 'a', name: 'a.example' };
 const member = (digit: string, more: Partial<Member> = {}): Member => ({

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { forEachCase, result, samples } from './in-sandbox.ts';
 
-// The modules of `require "stellwerk/…"` beside those that place (placement.test.ts).
+// The modules of `require "stellwerk/…"`, except those for placement (placement.test.ts).
 
 describe('hold', () => {
   it('counts what is known to have held, and stops the clock while it is not known', async () => {

@@ -3,13 +3,16 @@ import { describe, expect, it } from 'vitest';
 import { canonicalJson, isObject, type Json } from '../../src/verwalter/canonical.ts';
 import { luaSyntaxProblem, runScheduler, type SchedulerRun } from '../../src/verwalter/scheduler/engine.ts';
 
-// Whatever JSON goes into Lua comes out of it again.
+// JSON values must be unchanged after a round trip through Lua.
 
 const json = fc
   .jsonValue({ maxDepth: 5, noUnicodeString: false })
   .map((value) => JSON.parse(JSON.stringify(value)) as Json);
 
-/** As a schedule has it: null is nil, so a key that has it is not there. Lists keep theirs; a list of nothing is a list. */
+/**
+ * As in a schedule, a key with the value null disappears, because it is nil in Lua. Lists keep their nulls, and empty
+ * lists stay lists.
+ */
 const throughLua = (value: Json): Json => {
   if (Array.isArray(value)) return value.map((item: Json) => throughLua(item));
   if (!isObject(value)) return value;

@@ -8,15 +8,15 @@ import { startVerwalter } from '../../src/verwalter/shell.ts';
 import type { Verwalter, VerwalterOptions } from '../../src/verwalter/verwalter.ts';
 import { asJson, ask, type Reply } from '../http/ask.ts';
 
-/** A node that is alone, leads when it is told to, and answers over real HTTP; Lua, files and commands are real. */
+/** A single node that leads on request and answers real HTTP requests. Lua, files and commands are real. */
 export interface OneNode {
   readonly root: string;
   readonly verwalter: Verwalter;
   readonly server: HttpServer;
-  /** Lines for the operator. */
+  /** Messages for the operator. */
   readonly said: readonly string[];
   put(path: string, text: string): void;
-  /** '' where there is none. */
+  /** Returns '' if the file does not exist. */
   read(path: string): string;
   lead(on: boolean): void;
   get(path: string, headers?: Readonly<Record<string, string>>): Promise<Reply>;
@@ -25,7 +25,7 @@ export interface OneNode {
 }
 
 export interface OneNodeOptions {
-  /** Path below the root → text; the configuration is in config/. */
+  /** Path below the root → text. The configuration is in config/. */
   readonly files: Readonly<Record<string, string>>;
   readonly workerUrl: URL;
   readonly http?: Partial<HttpOptions>;
@@ -72,13 +72,19 @@ export const startOneNode = async (options: OneNodeOptions): Promise<OneNode> =>
     ...options.verwalter,
   });
   const server = await startHttp({
-    ...{ host: '127.0.0.1', port: 0, ...options.http },
+    host: '127.0.0.1',
+    port: 0,
+    ...options.http,
     routes: options.routes(verwalter, peers),
     streams: options.streams?.() ?? [],
   });
   const { port } = server;
   return {
-    ...{ root, verwalter, server, said, put },
+    root,
+    verwalter,
+    server,
+    said,
+    put,
     read(path) {
       try {
         return readFileSync(join(root, path), 'utf8');

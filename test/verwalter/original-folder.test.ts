@@ -2,10 +2,10 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { checkConfigDir, scheduleOnce } from '../../src/verwalter/check.ts';
+import { checkConfigDir, scheduleOnce } from '../../src/verwalter/configuration/check.ts';
 import { renderOnce } from '../../src/verwalter/render/render-once.ts';
 
-// A configuration folder as the manual of the original verwalter describes one: it has to work as it is.
+// A configuration folder as in the manual of the original verwalter. It must work unchanged.
 
 const files: Readonly<Record<string, string>> = {
   'scheduler/v1/main.lua': `
@@ -136,8 +136,15 @@ describe('a configuration folder of the original', () => {
     const said: string[] = [];
     const exit = await renderOnce(
       {
-        ...{ scheduleFile: file, configDir: config, logDir: join(root, 'log'), storageDir: join(root, 'storage') },
-        ...{ dryRun: false, all: true, node: 'n2', out, diff: false },
+        scheduleFile: file,
+        configDir: config,
+        logDir: join(root, 'log'),
+        storageDir: join(root, 'storage'),
+        dryRun: false,
+        all: true,
+        node: 'n2',
+        out,
+        diff: false,
       },
       { version: '1.0.0', lithosSwitch: ['/bin/false'], print: () => {}, complain: (text) => said.push(text) },
     );

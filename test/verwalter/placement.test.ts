@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { forEachCase, result, samples, sum } from './in-sandbox.ts';
 
-// Where instances go: the modules spread, pack and explain.
+// The modules that place instances: spread, pack and explain.
 
 describe('spread', () => {
   interface Plan {
@@ -31,7 +31,7 @@ describe('spread', () => {
     })
     .map((value): Plan => JSON.parse(JSON.stringify(value)));
 
-  /** All even placements: no node could give one to another without making it less even. */
+  /** The unevenness of the best placement: no move of an instance to another node could improve it. */
   const best = ({ total, nodes, previous, max }: Plan): number => {
     const most = (node: string) => max[node] ?? Number.POSITIVE_INFINITY;
     let fewest = Number.POSITIVE_INFINITY;
@@ -166,7 +166,7 @@ describe('pack', () => {
     strategy: fc.constantFrom('binpack', 'spread'),
   });
 
-  /** Why the placement breaks a rule, or null. */
+  /** The rule that a placement violates, or null. */
   const broken = (tasks: readonly Task[], nodes: readonly Node[], placed: Counts): string | null => {
     for (const room of nodes) {
       let { cpu, memory } = room;

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { verwalterRoutes } from '../../src/verwalter/routes.ts';
+import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
 import { type OneNode, selfId, startOneNode } from './one-node.ts';
 import { bundleWorker } from './worker-bundle.ts';
 
@@ -59,10 +59,20 @@ describe('what a node says of itself', () => {
   it('is a status with the names of the original', async () => {
     const status = JSON.parse((await node.get('/v1/status')).text);
     expect(status).toMatchObject({
-      ...{ version: '0.0.1', id: selfId, name: 'n1.example.org', hostname: 'n1', peers: 0 },
+      version: '0.0.1',
+      id: selfId,
+      name: 'n1.example.org',
+      hostname: 'n1',
+      peers: 0,
       leader: { id: selfId, name: 'n1.example.org', hostname: 'n1', schedule: { hash: status.schedule_id } },
-      ...{ schedule_status: 'ok', num_errors: 0, errors: {}, failed_roles: [], debug_force_leader: false },
-      ...{ fetch_state: 'leading', default_frontend: 'common', election_state: null },
+      schedule_status: 'ok',
+      num_errors: 0,
+      errors: {},
+      failed_roles: [],
+      debug_force_leader: false,
+      fetch_state: 'leading',
+      default_frontend: 'common',
+      election_state: null,
       roles: [{ role: 'web', state: 'rendered' }],
       metrics: { 'peers.known': 0, current_errors: 0, current_failing: 0 },
     });

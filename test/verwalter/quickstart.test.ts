@@ -26,7 +26,7 @@ const nodes = (nginx: boolean): JsonObject =>
 interface Situation {
   readonly now: number;
   readonly parents?: readonly JsonObject[];
-  /** Requests a minute by node; a node left out has no metrics. */
+  /** Requests per minute for each node. A node that is missing has no metrics. */
   readonly rpm?: Partial<Record<NodeName, number>>;
   readonly absent?: readonly NodeName[];
   readonly actions?: JsonObject;
@@ -51,7 +51,7 @@ const inputOf = ({ now, parents = [], rpm = {}, absent = [], actions = {}, nginx
       },
     ]),
   ),
-  // Each agent sees the whole machine, the groups of its neighbours included.
+  // Each agent sees the whole machine, including the cgroups of the other nodes.
   metrics: Object.fromEntries(
     Object.keys(rpm).map((host): [string, Json] => [
       ids[host as NodeName],
@@ -169,7 +169,7 @@ describe('the scheduler of the quickstart', () => {
     expect(daemonsOf(twice.data, 'node1').load?.variables.rate).toBe('12000');
     const normal = await schedule({ now: t0 + 3000, parents: [twice.data], actions: press('normal') });
     expect(daemonsOf(normal.data, 'node1').load?.variables.rate).toBe('6000');
-    // The page of the role has the same buttons.
+    // The page of the role shows the same buttons.
     const { roles } = start.data as unknown as {
       roles: { quickstart: { frontend: unknown; global_actions: readonly { id: string }[] } };
     };

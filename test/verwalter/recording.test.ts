@@ -31,7 +31,7 @@ const t0 = 1_800_000_000_000;
 const runtime = { app: { v1: { image: 'app-v1', text: 'x'.repeat(2000) } } };
 const scheduler = { 'main.lua': `-- ${'a comment '.repeat(100)}` };
 
-/** Round n of a leader whose schedule changes at every tenth round. */
+/** Round n of a leader whose schedule changes every ten rounds. */
 const round = (n: number, more: Partial<RoundToRecord> = {}): RoundToRecord => {
   const data = (k: number): JsonObject => ({
     state: { count: k },
@@ -140,7 +140,7 @@ describe('recordings', () => {
     const random = (n: number) => round(n, { input: { ...round(1).input, now: n } });
     for (let n = 1; n < 10; n++) recorder.record({ ...random(n), output: round(1).output, hash: round(1).hash });
     await recorder.stop();
-    // A head, and a number or two.
+    // Only a header and one or two numbers.
     expect((statSync(files()[0] ?? '').size - first) / 9).toBeLessThan(500);
   });
 
@@ -294,7 +294,7 @@ describe('bytes of a recording', () => {
         const copy = Buffer.from(bytes);
         copy[at] = (copy[at] ?? 0) ^ flip;
         const read = decodeFrameHead(copy);
-        // The checksum of the body is checked with the body.
+        // The checksum of the body is checked only together with the body.
         expect('problem' in read || (at >= 12 && at < frameHeaderBytes)).toBe(true);
       }),
     );

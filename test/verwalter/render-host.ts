@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { hashJson, type JsonObject } from '../../src/verwalter/canonical.ts';
 import { type Renderer, type RendererOptions, startRenderer } from '../../src/verwalter/render/renderer.ts';
-import type { Schedule } from '../../src/verwalter/schedule.ts';
+import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
 
-/** A node "h" with a config folder of its own, whose role "r" is rendered from templates/t. */
+/** A node "h" with its own config folder, whose role "r" uses templates/t. */
 export interface RenderHost {
   readonly root: string;
   put(path: string, text: string, mode?: number): void;

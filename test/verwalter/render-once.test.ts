@@ -9,7 +9,8 @@ let host: RenderHost;
 beforeEach(() => {
   host = renderHost();
   host.put('config/templates/t/conf.hbs', 'value {{value}} of {{role}}\n');
-  host.commands(`commands:
+  host.commands(`strict: true
+commands:
 - !Copy { dest: ${host.root}/out }
 - !Check [grep, -q, value, ${host.root}/out]
 `);
@@ -23,7 +24,9 @@ const run = async (options: Partial<RenderOnceOptions>) => {
       configDir: join(host.root, 'config'),
       logDir: join(host.root, 'log'),
       storageDir: join(host.root, 'storage'),
-      ...{ dryRun: false, all: false, diff: false },
+      dryRun: false,
+      all: false,
+      diff: false,
       ...options,
     },
     {

@@ -16,9 +16,10 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { hashJson, type JsonObject } from '../../src/verwalter/canonical.ts';
 import { compileTemplates } from '../../src/verwalter/render/handlebars.ts';
+import { retryDelayMs, retryInMs } from '../../src/verwalter/render/plan.ts';
 import { runCommand } from '../../src/verwalter/render/process.ts';
 import { type Renderer, startRenderer } from '../../src/verwalter/render/renderer.ts';
-import type { Schedule } from '../../src/verwalter/schedule.ts';
+import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
 import { skipped } from '../skipped.ts';
 
 const hasNginx = spawnSync('nginx', ['-v'], { env: { PATH: '/usr/sbin:/usr/bin:/bin' } }).status === 0;
@@ -42,7 +43,7 @@ const put = (path: string, text: string, mode = 0o644): void => {
 const get = (path: string): string => readFileSync(join(root, path), 'utf8');
 
 const start = (): Renderer => {
-  // A stand-in for `lithos switch`: refuses a file with "bad", keeps the others and counts.
+  // Replaces `lithos switch`: refuses a file that contains "bad", stores others and counts the calls.
   put(
     'switch',
     `#!/bin/sh\ngrep -q bad "$2" && { echo "image: no such" >&2; exit 1; }\ncat "$2" > ${root}/live-$1\necho x >> ${root}/switched\n`,
@@ -87,9 +88,9 @@ const renderYaml = (commands: string, templates = 'conf: conf.hbs'): void =>
 
 describe('templates', () => {
   const render = (source: string, variables: unknown = {}): string =>
-    compileTemplates({ 't.hbs': source }).render('t.hbs', variables);
+    compileTemplates({ 't.hbs': source }).render('t.hbs', variables, { strict: true });
 
-  it('are strict, unescaped and have the helpers of the specification', () => {
+  it('are unescaped, strict on request, and have all helpers', () => {
     const variables = { list: [3, 1, 2], map: { b: 1, a: '<&>' }, n: 4, s: "it's" };
     expect(render('{{map.a}} {{json map}} {{quote s}} {{shell_quote s}}', variables)).toBe(
       `<&> {"a":"<&>","b":1} "it's" 'it'\\''s'`,
@@ -161,7 +162,7 @@ describe('rendering a role', () => {
 
   it('runs nothing when a later template fails', async () => {
     put('config/templates/t/conf.hbs', 'fine');
-    put('config/templates/t/bad.hbs', '\n{{missing}}');
+    put('config/templates/t/bad.hbs', '\n{{range role}}');
     renderYaml(`- !Cmd [/bin/sh, -c, "echo ran > ${root}/ran"]\n`, 'conf: conf.hbs, bad: bad.hbs');
     const status = await settled(oneRole({}));
     expect(status.failedRoles).toEqual(['r']);
@@ -246,11 +247,11 @@ describe('rendering a role', () => {
   });
 
   it('reports a role that cannot be removed as orphaned or failed, and one that never came to a command not at all', async () => {
-    put('config/templates/t/conf.hbs', '{{#if removed}}{{missing}}{{/if}}x');
+    put('config/templates/t/conf.hbs', '{{#if removed}}{{range role}}{{/if}}x');
     renderYaml('- !Lithos { sandbox: "{{ role }}", src: "{{ files.conf }}" }\n');
     await settled(oneRole({}));
     expect((await settled(scheduleOf({}))).failedRoles).toEqual(['r']);
-    put('config/templates/t/conf.hbs', '{{missing}}');
+    put('config/templates/t/conf.hbs', '{{range role}}');
     await settled(oneRole({}, 'never'));
     expect((await settled(scheduleOf({}))).failedRoles).toEqual(['r']);
   });
@@ -265,7 +266,7 @@ describe('rendering a role', () => {
   });
 
   it('renders again when a template was repaired, without waiting', async () => {
-    put('config/templates/t/conf.hbs', '{{missing}}');
+    put('config/templates/t/conf.hbs', '{{range role}}');
     renderYaml(`- !Copy { dest: ${root}/out }\n`);
     await settled(oneRole({}));
     put('config/templates/t/conf.hbs', 'repaired');
@@ -301,7 +302,7 @@ describe.skipIf(noNginx)('the router of the quickstart', () => {
       const status = await settled(oneRole(role));
       expect(status.roles[0]?.error ?? null).toBeNull();
       expect(get('h/nginx/nginx.conf')).toContain('server 127.0.0.1:18100');
-      // Reloaded: no web listens, so the router says 502 where it said 404.
+      // nginx was reloaded: no web instance listens, so the answer changes from 404 to 502.
       await expect.poll(async () => (await fetch(`http://127.0.0.9:${port}/`)).status, { timeout: 5000 }).toBe(502);
       const before = get('h/nginx/nginx.conf');
       const refused = await settled(oneRole({ ...role, listen: 'not an address' }));
@@ -313,7 +314,7 @@ describe.skipIf(noNginx)('the router of the quickstart', () => {
   });
 });
 
-/** Pids whose command line is this, proc_pid_cmdline(5). */
+/** Pids of processes with this command line (proc_pid_cmdline(5)). */
 function processesRunning(words: readonly string[]): string[] {
   const wanted = words.map((word) => `${word}\0`).join('');
   return readdirSync('/proc').filter((pid) => {
@@ -324,3 +325,10 @@ function processesRunning(words: readonly string[]): string[] {
     }
   });
 }
+
+it('a wait for the next try ends where the clock is set back', () => {
+  const failure = { count: 1, retryAtMs: 1_000_000 + retryDelayMs(1) };
+  expect(retryInMs(failure, 1_000_000)).toBe(retryDelayMs(1));
+  expect(retryInMs(failure, 2_000_000)).toBe(0);
+  expect(retryInMs(failure, 1_000_000 - 3_600_000)).toBe(0);
+});

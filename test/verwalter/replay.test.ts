@@ -12,7 +12,7 @@ import { planSchema } from '../../src/verwalter/simulate/plan.ts';
 import { simulateCommand } from '../../src/verwalter/simulate/simulate-command.ts';
 import { bundleEntry, bundleWorker } from './worker-bundle.ts';
 
-// A quarter of an hour of a virtual cluster, recorded as a leader does it, and run again in the processes of the product.
+// Records a quarter of an hour of a virtual cluster as a leader does, and replays it with the product's processes.
 
 const main = `return { scheduler = function(input)
   local metrics = require 'stellwerk/metrics'

@@ -1,7 +1,7 @@
 import type { Json, JsonObject } from '../../src/verwalter/canonical.ts';
-import { schedulerInput } from '../../src/verwalter/input.ts';
 import type { Member } from '../../src/verwalter/ports.ts';
-import type { Schedule } from '../../src/verwalter/schedule.ts';
+import { schedulerInput } from '../../src/verwalter/round/input.ts';
+import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
 import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
 import { checkOutput } from '../../src/verwalter/scheduler/output.ts';
 
@@ -10,14 +10,14 @@ export const t0 = 1_800_000_000_000;
 
 export const idOf = (host: string): string => Buffer.from(host).toString('hex').padEnd(32, '0').slice(0, 32);
 
-/** What CountBy a cgroup gives for so many containers of one process each. */
+/** The result of CountBy with cgroups for this many containers with one process each. */
 export const containers = (count: number): Json => {
   if (count === 0) return ['Empty'];
   const series = (index: number): Json[] => [{ cgroup: `django.${index}` }, ['Integer', 1], [0, 0]];
   const all = Array.from({ length: count }, (_, index) => series(index));
   return count === 1 ? ['SingleTip', ...(all[0] ?? [])] : ['MultiTip', all];
 };
-/** Six points of a rate, the newest first; one of them is missing. */
+/** Six samples of a rate, newest first; one of them is missing. */
 export const rate = (perSecond: number): Json => [
   'SingleSeries',
   {},
@@ -42,7 +42,7 @@ export interface Round {
   readonly changes: readonly string[];
 }
 
-/** A cluster of which only the scheduler is real: rounds one after the other, each with the schedule of the last. */
+/** A simulated cluster with the real scheduler. Each round gets the schedule of the previous one. */
 export const startRounds = (files: Readonly<Record<string, string>>): ((situation: Situation) => Promise<Round>) => {
   let last: Schedule | null = null;
   const known = new Set<string>();
@@ -95,7 +95,7 @@ export const startRounds = (files: Readonly<Record<string, string>>): ((situatio
   };
 };
 
-/** Instances of a daemon by host, of those that have any. */
+/** The number of a daemon's instances by host; omits hosts without any. */
 export const instances = (data: JsonObject, role: string, daemon: string): Record<string, number> => {
   type Nodes = Record<string, { roles?: Record<string, { daemons?: Record<string, { instances?: number }> }> }>;
   const counts: Record<string, number> = {};

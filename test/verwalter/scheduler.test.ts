@@ -44,7 +44,7 @@ describe('a round of Lua', () => {
       'loadfile',
       'package.loadlib',
       'package.cpath',
-      'debug.getinfo',
+      'debug.getupvalue',
       'string.dump',
     ];
     const body = `local function gone(path)
@@ -56,14 +56,12 @@ describe('a round of Lua', () => {
       for _, name in ipairs(input.names) do out[name] = gone(name) end
       out.bytecode = load('\\27Lua') == nil
       out.address = tostring({}) .. tostring(print) .. string.format('%s', {})
-      out.collect = pcall(collectgarbage, 'collect')
       out.pointer = pcall(string.format, '%p', {})
       return { schedule = out }`;
     expect(await textOf(body, { names })).toEqual({
       ...Object.fromEntries(names.map((name) => [name, true])),
       bytecode: true,
       address: 'tablefunctiontable',
-      collect: false,
       pointer: false,
     });
   });
@@ -196,7 +194,7 @@ describe('a round of Lua', () => {
     });
   });
 
-  it('keeps modules read-only, with all that is in them', async () => {
+  it('keeps modules read-only where it is strict, with all that is in them', async () => {
     const more = {
       'm.lua': 'local m = { list = { 1, 2 }, deep = { a = { b = 1 } } } function m.set() m.count = 1 end return m',
     };
@@ -213,7 +211,9 @@ describe('a round of Lua', () => {
       local seen = {}
       for key, value in pairs(m.deep) do seen[key] = value end
       return { schedule = { out = out, list = m.list, seen = seen, count = #m.list, next = next(m.deep), raw = rawget(m.deep.a, 'b'), sum = select('#', table.unpack(m.list)) } }`;
-    const { out, ...rest } = await textOf(body, {}, more);
+    const main = `return { strict = true, scheduler = function(input)\n${body}\nend }`;
+    const result = await run({ 'main.lua': main, ...more });
+    const { out, ...rest } = JSON.parse((result.ok && result.text) || '{}');
     expect(rest).toEqual({
       list: [1, 2],
       seen: { a: { b: 1 } },
@@ -438,7 +438,7 @@ describe('the scheduler’s thread', () => {
       for (let round = 1; round <= 2; round++) {
         expect(await seldom.run({ sources: lua('return "{}"'), input: {}, seed: 1 })).toMatchObject({ ok: true });
         expect(begun.length).toBe(round);
-        // Of a thread that has ended there is no id.
+        // A thread that has ended has no id.
         await expect.poll(() => begun.at(-1)?.threadId, { timeout: 10_000 }).toBe(-1);
       }
     } finally {

@@ -3,14 +3,15 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { HttpReply } from '../../src/http/route.ts';
+import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
 import type { JsonObject } from '../../src/verwalter/canonical.ts';
 import type { Leadership, Member, Peers, ScheduleStamp } from '../../src/verwalter/ports.ts';
-import { verwalterRoutes } from '../../src/verwalter/routes.ts';
 import { startVerwalter } from '../../src/verwalter/shell.ts';
 import type { Verwalter } from '../../src/verwalter/verwalter.ts';
 import { bundleWorker } from './worker-bundle.ts';
 
-// Two nodes in one process: gossip is a variable, HTTP is a call of the other's route; Lua, files and commands are real.
+// Two nodes in one process. Gossip is a variable, and HTTP requests are function calls. Lua, files and commands are
+// real.
 
 const mainLua = `return { scheduler = function(input)
   local last = input.parents[1]
@@ -51,7 +52,7 @@ let root: string;
 let leader: Name | null;
 let epoch: number;
 let nodes: Partial<Record<Name, Node>>;
-/** What each last said about leading. */
+/** Whether each node last reported that it can lead. */
 let willing: Partial<Record<Name, boolean>>;
 let told: Partial<Record<Name, { schedule: ScheduleStamp | null; errors: number }>>;
 let listeners: Set<() => void>;
@@ -111,7 +112,7 @@ const peersOf = (name: Name): Peers => ({
           hostname: other,
           name: other,
           knownSince: 0,
-          // Heard now and then, of which nobody is told.
+          // Direct packets arrive from time to time and are not reported as changes.
           lastReportDirect: Math.floor(Date.now() / heardEveryMs) * heardEveryMs,
           liveness: nodes[other] === undefined ? 'dead' : 'alive',
           schedule: told[other]?.schedule ?? null,
@@ -129,7 +130,7 @@ const peersOf = (name: Name): Peers => ({
     listeners.add(listener);
     return () => listeners.delete(listener);
   },
-  // Who leads is the test's to say.
+  // The test decides who leads.
   mayLead: (allowed) => {
     willing[name] = allowed;
   },
@@ -236,7 +237,7 @@ describe('verwalter on two nodes', () => {
     });
     expect(await good).toMatchObject({ status: 200 });
     expect(await a.get('/v1/action_is_pending/1')).toMatchObject({ status: 404 });
-    // The poisonous one is none of them.
+    // The invalid action is not counted.
     expect(a.verwalter.counts().actionsExecuted).toBe(3);
   });
 

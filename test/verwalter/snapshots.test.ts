@@ -5,11 +5,11 @@ import { gunzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
-import { backupRoutes } from '../../src/verwalter/backup-routes.ts';
+import { backupRoutes } from '../../src/verwalter/api/backup-routes.ts';
 import { hashJson, type JsonObject } from '../../src/verwalter/canonical.ts';
-import type { Schedule } from '../../src/verwalter/schedule.ts';
-import { snapshotRendered, snapshotStore } from '../../src/verwalter/snapshot-store.ts';
-import { planSnapshots, snapshotName, snapshotPattern } from '../../src/verwalter/snapshots.ts';
+import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
+import { snapshotRendered, snapshotStore } from '../../src/verwalter/schedule/snapshot-store.ts';
+import { planSnapshots, snapshotName, snapshotPattern } from '../../src/verwalter/schedule/snapshots.ts';
 import { ask } from '../http/ask.ts';
 
 const hourMs = 3_600_000;
@@ -27,7 +27,7 @@ describe('which snapshots are due', () => {
       make: ['hourly-20260102T03.json.gz', 'daily-20260102.json.gz', 'weekly-2026w01.json.gz'],
       remove: [],
     });
-    // Weeks of a year's turn, from the calendar.
+    // Weeks around the turn of a year, from a calendar.
     for (const [day, week] of [
       [Date.UTC(2024, 11, 29), '2024w52'],
       [Date.UTC(2024, 11, 30), '2025w01'],

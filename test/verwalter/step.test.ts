@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { hashJson, type JsonObject } from '../../src/verwalter/canonical.ts';
+import { type Effect, type Event, initialState, type State } from '../../src/verwalter/decide/state.ts';
+import { step } from '../../src/verwalter/decide/step.ts';
 import type { Leadership, Member } from '../../src/verwalter/ports.ts';
-import { type Schedule, stampOf } from '../../src/verwalter/schedule.ts';
-import { type Effect, type Event, initialState, type State } from '../../src/verwalter/state.ts';
-import { step } from '../../src/verwalter/step.ts';
+import { type Schedule, stampOf } from '../../src/verwalter/schedule/schedule.ts';
 
 const self = '0'.repeat(32);
 const ids = ['1', '2', '3'].map((digit) => digit.repeat(32)) as [string, string, string];
@@ -35,37 +35,41 @@ const follower = (index: number, epoch: number): Leadership => ({
   schedule: null,
 });
 
-/** A node whose clock the test turns. */
+/** A node with a clock that the test controls. */
 const node = (stored: Schedule | null = null) => {
   let state: State = initialState({ selfId: self, roundIntervalMs: 5000, maxShrink: 0.5 }, stored);
   let nowMs = 0;
+  let clockMs = wallStart;
   const send = (event: Event): Effect[] => {
-    const result = step(state, event, { nowMs, wallMs: wallStart + nowMs, random: () => 0.5 });
+    const result = step(state, event, { nowMs, wallMs: clockMs + nowMs, random: () => 0.5 });
     state = result.state;
     return [...result.effects];
   };
-  const ofType = <T extends Effect['type']>(type: T, effects: readonly Effect[]): Extract<Effect, { type: T }>[] =>
-    effects.filter((effect): effect is Extract<Effect, { type: T }> => effect.type === type);
+  const ofType = <T extends Effect['kind']>(type: T, effects: readonly Effect[]): Extract<Effect, { kind: T }>[] =>
+    effects.filter((effect): effect is Extract<Effect, { kind: T }> => effect.kind === type);
   return {
     state: () => state,
     send,
     ofType,
-    /** A follower has heard its leader's stamp from itself. */
+    /** Followers have received the leader's stamp directly from it. */
     cluster(given: Leadership, members: readonly Member[] = []): Effect[] {
       const told = given.role === 'follower' ? members.find(({ id }) => id === given.leaderId)?.schedule : null;
       const leadership = given.role === 'follower' ? { ...given, schedule: told ?? null } : given;
-      return send({ type: 'cluster', leadership, members });
+      return send({ kind: 'cluster', leadership, members });
     },
-    /** Ticks every 100 ms; all effects on the way. */
+    /** Ticks every 100 ms and returns all effects. */
     wait(ms: number): Effect[] {
       const effects: Effect[] = [];
       for (let waited = 0; waited < ms; waited += 100) {
         nowMs += 100;
-        effects.push(...send({ type: 'tick' }));
+        effects.push(...send({ kind: 'tick' }));
       }
       return effects;
     },
     now: () => nowMs,
+    setClock(ms: number) {
+      clockMs += ms;
+    },
   };
 };
 type Node = ReturnType<typeof node>;
@@ -76,8 +80,8 @@ const startOf = (test: Node, effects: readonly Effect[]) => {
   return round;
 };
 const finish = (test: Node, round: number, data: JsonObject, answers: Record<string, unknown> = {}): Effect[] =>
-  test.send({ type: 'round-done', round, data, hash: hashJson(data), answers });
-/** Alone, leading, first round done. */
+  test.send({ kind: 'round-done', round, data, hash: hashJson(data), answers });
+/** A single node that leads and has finished its first round. */
 const leading = (): Node => {
   const test = node();
   test.cluster(leader(1));
@@ -109,6 +113,20 @@ describe('a new leader', () => {
     startOf(test, test.wait(100));
   });
 
+  it('knows who has reported whatever the clock does meanwhile', () => {
+    for (const ms of [-3_600_000, 3_600_000]) {
+      const test = node();
+      test.cluster(leader(1), [member(0, { lastReportDirect: wallStart + 1 })]);
+      test.setClock(ms);
+      startOf(test, test.wait(2000));
+      const held = { schedule: stampOf(scheduleOf({ a: 1 }, 10, ids[0])), liveness: 'dead' } as const;
+      const other = node();
+      other.cluster(leader(1), [member(0, { ...held, lastReportDirect: wallStart - 60_000 })]);
+      other.setClock(ms);
+      startOf(other, other.wait(2000));
+    }
+  });
+
   it('waits 2 s where all have reported, and takes every distinct schedule, newest first', () => {
     const a = scheduleOf({ a: 1 }, 10, ids[0]);
     const b = scheduleOf({ b: 1 }, 20, ids[1]);
@@ -120,7 +138,7 @@ describe('a new leader', () => {
     ];
     const [fetch] = test.ofType('fetch', test.cluster(leader(1), members));
     expect(fetch?.hash).toBe(b.hash);
-    test.send({ type: 'fetched', request: fetch?.request ?? 0, body: b });
+    test.send({ kind: 'fetched', request: fetch?.request ?? 0, body: b });
     const round = startOf(test, test.wait(2000));
     expect(round.parents).toEqual([b, a]);
     expect(round.parentsMeta[0]?.holders).toEqual([ids[0], ids[1]]);
@@ -135,8 +153,8 @@ describe('a new leader', () => {
     const [first] = test.ofType('fetch', test.cluster(leader(1), [member(0, held), member(1, held)]));
     const [second] = test.ofType('fetch', test.wait(1000));
     expect(second?.addr).not.toBe(first?.addr);
-    test.send({ type: 'fetched', request: first?.request ?? 0, body: { ...b, data: { forged: true } } });
-    test.send({ type: 'fetch-failed', request: second?.request ?? 0, error: 'refused' });
+    test.send({ kind: 'fetched', request: first?.request ?? 0, body: { ...b, data: { forged: true } } });
+    test.send({ kind: 'fetch-failed', request: second?.request ?? 0, error: 'refused' });
     expect(test.state().errors.fetch).toContain('refused');
     expect(test.ofType('start-round', test.wait(5000))).toEqual([]);
     test.cluster(leader(1), [member(0, { lastReportDirect: wallStart + 1 }), member(1, { liveness: 'dead', ...held })]);
@@ -155,9 +173,9 @@ describe('a new leader', () => {
 describe('a leader', () => {
   it('announces nothing before its first round, then stores, announces and renders', () => {
     const test = node();
-    expect(test.cluster(leader(1))).toContainEqual({ type: 'announce', stamp: null });
+    expect(test.cluster(leader(1))).toContainEqual({ kind: 'announce', stamp: null });
     const effects = finish(test, startOf(test, test.wait(2000)).round, { a: 1 });
-    expect(effects.map((effect) => effect.type)).toEqual(['persist', 'announce', 'render']);
+    expect(effects.map((effect) => effect.kind)).toEqual(['persist', 'announce', 'render']);
   });
 
   it('runs a round every 5 s; the same decision keeps its hash and gets a newer stamp', () => {
@@ -165,7 +183,7 @@ describe('a leader', () => {
     const before = test.state().lastKnown;
     expect(test.ofType('start-round', test.wait(4900))).toEqual([]);
     const effects = finish(test, startOf(test, test.wait(100)).round, { a: 1 });
-    expect(effects.map((effect) => effect.type)).toEqual(['announce', 'render']);
+    expect(effects.map((effect) => effect.kind)).toEqual(['announce', 'render']);
     expect(test.state().lastKnown).toMatchObject({ hash: before?.hash });
     expect(test.state().lastKnown?.timestamp).toBeGreaterThan(before?.timestamp ?? 0);
   });
@@ -173,12 +191,12 @@ describe('a leader', () => {
   it('runs one soon after a change, not within a second of the last, and never two at once', () => {
     const test = leading();
     test.wait(2000);
-    test.send({ type: 'changed', reason: 'runtime' });
+    test.send({ kind: 'changed', reason: 'runtime' });
     const round = startOf(test, test.wait(200));
     expect(round.reason).toBe('runtime');
-    test.send({ type: 'changed', reason: 'runtime' });
+    test.send({ kind: 'changed', reason: 'runtime' });
     expect(test.ofType('start-round', test.wait(3000))).toEqual([]);
-    // The change came while it ran: the next begins as soon as it has ended.
+    // The change arrived during the round, so the next round starts immediately after it.
     startOf(test, finish(test, round.round, { a: 2 }));
   });
 
@@ -193,7 +211,7 @@ describe('a leader', () => {
     const test = leading();
     const { lastKnown } = test.state();
     const { round } = startOf(test, test.wait(5000));
-    expect(test.send({ type: 'round-failed', round, error: 'main.lua:1: boom' })).toEqual([]);
+    expect(test.send({ kind: 'round-failed', round, error: 'main.lua:1: boom' })).toEqual([]);
     expect(test.state()).toMatchObject({ lastKnown, errors: { scheduler: 'main.lua:1: boom' } });
     finish(test, startOf(test, test.wait(1000)).round, { a: 1 });
     expect(test.state().errors.scheduler).toBeNull();
@@ -211,14 +229,14 @@ describe('a leader', () => {
   it('answers actions after the round that saw them, and gives the others to the next', () => {
     const test = leading();
     test.wait(2000);
-    const [first] = test.ofType('action-queued', test.send({ type: 'action', ticket: 1, value: 'one' }));
+    const [first] = test.ofType('action-queued', test.send({ kind: 'action', ticket: 1, value: 'one' }));
     const round = startOf(test, test.wait(200));
     expect(round.actions).toEqual([{ id: first?.id, value: 'one' }]);
-    const [second] = test.ofType('action-queued', test.send({ type: 'action', ticket: 2, value: 'two' }));
+    const [second] = test.ofType('action-queued', test.send({ kind: 'action', ticket: 2, value: 'two' }));
     expect(second?.id).toBe((first?.id ?? 0) + 1);
     const effects = finish(test, round.round, { a: 1 }, { [String(first?.id)]: { ok: true } });
     expect(test.ofType('action-answered', effects)).toEqual([
-      { type: 'action-answered', id: first?.id, status: 200, value: { ok: true } },
+      { kind: 'action-answered', id: first?.id, status: 200, value: { ok: true } },
     ]);
     const next = startOf(test, test.wait(1000));
     expect(next.actions).toEqual([{ id: second?.id, value: 'two' }]);
@@ -228,7 +246,7 @@ describe('a leader', () => {
   it('finds the poisonous action among three and quarantines it', () => {
     const test = leading();
     const actions = ['good', 'evil', 'fine'].map(
-      (value, ticket) => test.ofType('action-queued', test.send({ type: 'action', ticket, value }))[0]?.id,
+      (value, ticket) => test.ofType('action-queued', test.send({ kind: 'action', ticket, value }))[0]?.id,
     );
     const answered: Effect[] = [];
     let rounds = 0;
@@ -237,7 +255,7 @@ describe('a leader', () => {
         rounds++;
         const poisoned = given.some((action) => action.value === 'evil');
         answered.push(
-          ...(poisoned ? test.send({ type: 'round-failed', round, error: 'boom' }) : finish(test, round, { a: 1 })),
+          ...(poisoned ? test.send({ kind: 'round-failed', round, error: 'boom' }) : finish(test, round, { a: 1 })),
         );
       }
     }
@@ -253,16 +271,27 @@ describe('a leader', () => {
     const test = leading();
     const results = Array.from(
       { length: 1001 },
-      (_, ticket) => test.send({ type: 'action', ticket, value: null })[0]?.type,
+      (_, ticket) => test.send({ kind: 'action', ticket, value: null })[0]?.kind,
     );
     expect(results.filter((type) => type === 'action-queued')).toHaveLength(1000);
     expect(results.at(-1)).toBe('action-refused');
   });
 
+  it('gives no id again where the clock is set back, and goes on taking actions', () => {
+    const test = leading();
+    const act = (ticket: number) =>
+      test.ofType('action-queued', test.send({ kind: 'action', ticket, value: null }))[0]?.id;
+    const before = [act(1), act(2)];
+    test.setClock(-1000);
+    const after = Array.from({ length: 900 }, (_, index) => act(3 + index));
+    expect(new Set([...before, ...after]).size).toBe(902);
+    expect(after).not.toContain(undefined);
+  });
+
   it('answers with 429 while a thousand actions wait, however long they have', () => {
     const test = leading();
     const { round } = startOf(test, test.wait(5000));
-    const act = (ticket: number) => test.send({ type: 'action', ticket, value: null })[0]?.type;
+    const act = (ticket: number) => test.send({ kind: 'action', ticket, value: null })[0]?.kind;
     for (let second = 0; second < 4; second++) {
       for (let ticket = 0; ticket < 250; ticket++) expect(act(ticket)).toBe('action-queued');
       test.wait(1000);
@@ -275,28 +304,28 @@ describe('a leader', () => {
 
   it('that leads no longer answers the queue with 503 and takes no more', () => {
     const test = leading();
-    test.send({ type: 'action', ticket: 1, value: 'x' });
+    test.send({ kind: 'action', ticket: 1, value: 'x' });
     expect(test.ofType('action-answered', test.cluster(follower(0, 2), [member(0)]))).toMatchObject([{ status: 503 }]);
-    expect(test.send({ type: 'action', ticket: 2, value: 'x' })).toMatchObject([
-      { type: 'action-refused', status: 503 },
+    expect(test.send({ kind: 'action', ticket: 2, value: 'x' })).toMatchObject([
+      { kind: 'action-refused', status: 503 },
     ]);
   });
 
   it('drops an action that nobody waits for any longer', () => {
     const test = leading();
-    const [queued] = test.ofType('action-queued', test.send({ type: 'action', ticket: 1, value: 'x' }));
-    test.send({ type: 'action-expired', id: queued?.id ?? 0 });
+    const [queued] = test.ofType('action-queued', test.send({ kind: 'action', ticket: 1, value: 'x' }));
+    test.send({ kind: 'action-expired', id: queued?.id ?? 0 });
     expect(test.state().actions).toEqual([]);
   });
 
   it('never does an action whose time was up while a round with it failed', () => {
     const test = leading();
     test.wait(2000);
-    const [queued] = test.ofType('action-queued', test.send({ type: 'action', ticket: 1, value: 'x' }));
+    const [queued] = test.ofType('action-queued', test.send({ kind: 'action', ticket: 1, value: 'x' }));
     const id = queued?.id ?? 0;
     const { round } = startOf(test, test.wait(200));
-    test.send({ type: 'action-expired', id });
-    const failed = test.send({ type: 'round-failed', round, error: 'boom' });
+    test.send({ kind: 'action-expired', id });
+    const failed = test.send({ kind: 'round-failed', round, error: 'boom' });
     expect(test.ofType('action-answered', failed)).toMatchObject([{ id, status: 504 }]);
     expect(startOf(test, test.wait(1000)).actions).toEqual([]);
   });
@@ -305,14 +334,14 @@ describe('a leader', () => {
     const test = leading();
     const values = ['evil', 'good', 'evil too', 'fine'];
     const ids = values.map(
-      (value, ticket) => test.ofType('action-queued', test.send({ type: 'action', ticket, value }))[0]?.id,
+      (value, ticket) => test.ofType('action-queued', test.send({ kind: 'action', ticket, value }))[0]?.id,
     );
     const answered: Effect[] = [];
     for (let tries = 0; tries < 300 && test.state().actions.length > 0; tries++) {
       for (const { round, actions: given } of test.ofType('start-round', test.wait(100))) {
         const poisoned = given.some(({ value }) => String(value).startsWith('evil'));
         answered.push(
-          ...(poisoned ? test.send({ type: 'round-failed', round, error: 'boom' }) : finish(test, round, { a: 1 })),
+          ...(poisoned ? test.send({ kind: 'round-failed', round, error: 'boom' }) : finish(test, round, { a: 1 })),
         );
       }
     }
@@ -324,7 +353,7 @@ describe('a leader', () => {
   it('gives no id a second time within its second', () => {
     const test = leading();
     test.wait(1000);
-    const queue = () => test.ofType('action-queued', test.send({ type: 'action', ticket: 1, value: 'x' }))[0]?.id ?? 0;
+    const queue = () => test.ofType('action-queued', test.send({ kind: 'action', ticket: 1, value: 'x' }))[0]?.id ?? 0;
     const first = queue();
     const { round } = startOf(test, test.wait(200));
     finish(test, round, { a: 1 });
@@ -335,11 +364,11 @@ describe('a leader', () => {
 
 describe('a node stands for election', () => {
   const standsAfter = (effects: readonly Effect[]): boolean[] =>
-    effects.flatMap((effect) => (effect.type === 'may-lead' ? [effect.allowed] : []));
-  /** Leads, with another node in sight, and every round fails. */
+    effects.flatMap((effect) => (effect.kind === 'may-lead' ? [effect.allowed] : []));
+  /** A leader that sees another node and whose rounds all fail. */
   const failing = (members: readonly Member[]): { test: Node; wait: (ms: number) => Effect[] } => {
     const test = node();
-    test.send({ type: 'changed', reason: 'scheduler' });
+    test.send({ kind: 'changed', reason: 'scheduler' });
     test.cluster(leader(1), members);
     const wait = (ms: number): Effect[] => {
       const all: Effect[] = [];
@@ -347,7 +376,7 @@ describe('a node stands for election', () => {
         const effects = test.wait(100);
         all.push(...effects);
         for (const { round } of test.ofType('start-round', effects)) {
-          all.push(...test.send({ type: 'round-failed', round, error: 'broken' }));
+          all.push(...test.send({ kind: 'round-failed', round, error: 'broken' }));
         }
       }
       return all;
@@ -355,17 +384,17 @@ describe('a node stands for election', () => {
     return { test, wait };
   };
 
-  it('once a scheduler has been loaded, and is told so once (row 2)', () => {
+  it('once a scheduler has been loaded, and is told so once', () => {
     const test = node();
     expect(standsAfter(test.wait(5000))).toEqual([]);
-    expect(standsAfter(test.send({ type: 'changed', reason: 'runtime' }))).toEqual([]);
-    expect(standsAfter(test.send({ type: 'changed', reason: 'scheduler' }))).toEqual([true]);
-    expect(standsAfter(test.send({ type: 'changed', reason: 'scheduler' }))).toEqual([]);
+    expect(standsAfter(test.send({ kind: 'changed', reason: 'runtime' }))).toEqual([]);
+    expect(standsAfter(test.send({ kind: 'changed', reason: 'scheduler' }))).toEqual([true]);
+    expect(standsAfter(test.send({ kind: 'changed', reason: 'scheduler' }))).toEqual([]);
   });
 
-  it('no longer after 300 s of leading without a successful round, and again 60 s later (row 23)', () => {
+  it('no longer after 300 s of leading without a successful round, and again 60 s later', () => {
     const { test, wait } = failing([member(0)]);
-    // It gathers for 15 s first.
+    // First it collects schedules for 15 s.
     expect(standsAfter(wait(314_000))).toEqual([]);
     expect(standsAfter(wait(2000))).toEqual([false]);
     expect(standsAfter(test.cluster({ role: 'none', epoch: 1 }, [member(0)]))).toEqual([]);
@@ -392,7 +421,7 @@ describe('a leader whose partition has healed', () => {
   const heard = (schedule: Schedule, more: Partial<Member> = {}) => [
     member(1, { schedule: stampOf(schedule), lastReportDirect: wallStart + 10_000, ...more }),
   ];
-  /** Began with `own`. */
+  /** A leader that started with the schedule `own`. */
   const leadingFrom = (): Node => {
     const test = node(own);
     test.cluster(leader(2));
@@ -402,13 +431,13 @@ describe('a leader whose partition has healed', () => {
 
   it('fetches what another leader made meanwhile, and its next round merges both, the newest first', () => {
     const test = leadingFrom();
-    // Gossip holds the other for dead still.
+    // Gossip still considers the other node dead.
     const [fetch] = test.ofType('fetch', test.cluster(leader(2), heard(apart, { liveness: 'dead' })));
     expect(fetch).toMatchObject({ hash: apart.hash, addr: '10.0.0.2:8379' });
-    // Meanwhile it takes ours; its store still has its own.
+    // In the meantime it takes our schedule, but its own one is still stored there.
     const ours = test.state().lastKnown as Schedule;
     test.cluster(leader(2), heard(ours));
-    test.send({ type: 'fetched', request: fetch?.request ?? 0, body: apart });
+    test.send({ kind: 'fetched', request: fetch?.request ?? 0, body: apart });
     const round = startOf(test, test.wait(2000));
     expect(round.parents).toEqual([ours, apart]);
     finish(test, round.round, { merged: true });
@@ -440,11 +469,11 @@ describe('a follower', () => {
     const test = node();
     const [fetch] = test.ofType('fetch', test.cluster(follower(0, 1), withStamp(made)));
     expect(fetch).toMatchObject({ addr: '10.0.0.1:8379', hash: made.hash });
-    const effects = test.send({ type: 'fetched', request: fetch?.request ?? 0, body: made });
-    expect(effects.map((effect) => effect.type)).toEqual(['persist', 'announce', 'render']);
+    const effects = test.send({ kind: 'fetched', request: fetch?.request ?? 0, body: made });
+    expect(effects.map((effect) => effect.kind)).toEqual(['persist', 'announce', 'render']);
     expect(test.wait(1000)).toEqual([]);
     const newer = { ...made, timestamp: 20 };
-    expect(test.cluster(follower(0, 1), withStamp(newer)).map((effect) => effect.type)).toEqual(['announce', 'render']);
+    expect(test.cluster(follower(0, 1), withStamp(newer)).map((effect) => effect.kind)).toEqual(['announce', 'render']);
     expect(test.state().lastKnown).toEqual(newer);
   });
 
@@ -455,7 +484,7 @@ describe('a follower', () => {
   ])('refuses a body with %s and asks again after a pause', (_what, body) => {
     const test = node();
     const [fetch] = test.ofType('fetch', test.cluster(follower(0, 1), withStamp(made)));
-    expect(test.send({ type: 'fetched', request: fetch?.request ?? 0, body })).toEqual([]);
+    expect(test.send({ kind: 'fetched', request: fetch?.request ?? 0, body })).toEqual([]);
     expect(test.state()).toMatchObject({
       lastKnown: null,
       errors: { fetch: expect.stringContaining('from 10.0.0.1:8379') },
@@ -467,24 +496,24 @@ describe('a follower', () => {
   it('gives a body the stamp that its leader told of, where the body came with an older one', () => {
     const test = node();
     const [fetch] = test.ofType('fetch', test.cluster(follower(0, 1), withStamp(made)));
-    test.send({ type: 'fetched', request: fetch?.request ?? 0, body: { ...made, timestamp: 5 } });
+    test.send({ kind: 'fetched', request: fetch?.request ?? 0, body: { ...made, timestamp: 5 } });
     expect(test.state().lastKnown).toEqual(made);
   });
 
   it('takes no stamp of an earlier leadership, which gossip may still tell of', () => {
     const test = node();
     const members = withStamp(made);
-    expect(test.send({ type: 'cluster', leadership: follower(0, 2), members })).toMatchObject([{ type: 'announce' }]);
+    expect(test.send({ kind: 'cluster', leadership: follower(0, 2), members })).toMatchObject([{ kind: 'announce' }]);
     expect(test.ofType('fetch', test.wait(5000))).toEqual([]);
   });
 
   it('tells a new leader for 1.5 s what it holds before it takes the leader’s', () => {
     const test = node(scheduleOf({ mine: 1 }, 8, ids[1]));
     expect(test.cluster(follower(0, 1), withStamp(made))).toMatchObject([
-      { type: 'announce', stamp: { timestamp: 8 } },
+      { kind: 'announce', stamp: { timestamp: 8 } },
     ]);
     expect(test.wait(1400)).toEqual([]);
-    expect(test.wait(100)).toMatchObject([{ type: 'fetch', hash: made.hash }]);
+    expect(test.wait(100)).toMatchObject([{ kind: 'fetch', hash: made.hash }]);
   });
 
   it('takes no stamp that its leader did not make', () => {
@@ -495,8 +524,8 @@ describe('a follower', () => {
   it('keeps and announces its last schedule when the leader is lost, and renders nothing', () => {
     const test = node();
     const [fetch] = test.ofType('fetch', test.cluster(follower(0, 1), withStamp(made)));
-    test.send({ type: 'fetched', request: fetch?.request ?? 0, body: made });
-    expect(test.cluster({ role: 'none', epoch: 1 })).toEqual([{ type: 'announce', stamp: stampOf(made) }]);
+    test.send({ kind: 'fetched', request: fetch?.request ?? 0, body: made });
+    expect(test.cluster({ role: 'none', epoch: 1 })).toEqual([{ kind: 'announce', stamp: stampOf(made) }]);
     expect(test.state()).toMatchObject({ lastKnown: made, stable: null });
   });
 });
@@ -516,7 +545,7 @@ describe('the guard of a leader', () => {
     return test;
   };
   const hashOf = (effects: readonly Effect[]) =>
-    effects.flatMap((effect) => (effect.type === 'render' ? [effect.schedule.hash] : []));
+    effects.flatMap((effect) => (effect.kind === 'render' ? [effect.schedule.hash] : []));
 
   it('holds a schedule that stops 80 % of all instances unasked, keeps the old one and says so', () => {
     const test = begun();
@@ -532,17 +561,17 @@ describe('the guard of a leader', () => {
     finish(half, startOf(half, half.wait(5000)).round, running({ a: 4, b: 4 }));
     expect(half.state().lastKnown?.data).toEqual(running({ a: 4, b: 4 }));
     const asked = begun();
-    asked.send({ type: 'action', ticket: 1, value: 'stop it' });
+    asked.send({ kind: 'action', ticket: 1, value: 'stop it' });
     finish(asked, startOf(asked, asked.wait(1000)).round, small);
     expect(asked.state().lastKnown?.data).toEqual(small);
     const changed = begun();
-    changed.send({ type: 'changed', reason: 'runtime' });
+    changed.send({ kind: 'changed', reason: 'runtime' });
     const failing = startOf(changed, changed.wait(1000)).round;
-    changed.send({ type: 'round-failed', round: failing, error: 'x' });
+    changed.send({ kind: 'round-failed', round: failing, error: 'x' });
     finish(changed, startOf(changed, changed.wait(1000)).round, small);
     expect(changed.state().lastKnown?.data).toEqual(small);
     const sources = begun();
-    sources.send({ type: 'changed', reason: 'scheduler' });
+    sources.send({ kind: 'changed', reason: 'scheduler' });
     finish(sources, startOf(sources, sources.wait(1000)).round, small);
     expect(sources.state().lastKnown?.data).toEqual(large);
   });
@@ -558,8 +587,8 @@ describe('the guard of a leader', () => {
   it('applies what it holds when somebody says so, and that only', () => {
     const test = begun();
     finish(test, startOf(test, test.wait(5000)).round, small);
-    expect(test.send({ type: 'guard', decision: 'apply', hash: hashJson(large) })).toEqual([]);
-    expect(hashOf(test.send({ type: 'guard', decision: 'apply', hash: hashJson(small) }))).toEqual([hashJson(small)]);
+    expect(test.send({ kind: 'guard', decision: 'apply', hash: hashJson(large) })).toEqual([]);
+    expect(hashOf(test.send({ kind: 'guard', decision: 'apply', hash: hashJson(small) }))).toEqual([hashJson(small)]);
     expect(test.state()).toMatchObject({ errors: { guard: null }, lastKnown: { data: small } });
     expect(startOf(test, test.wait(5000)).parents.map((parent) => parent.data)).toEqual([small]);
   });
@@ -567,7 +596,7 @@ describe('the guard of a leader', () => {
   it('is silent about a schedule that was discarded, and keeps it away all the same', () => {
     const test = begun();
     finish(test, startOf(test, test.wait(5000)).round, small);
-    test.send({ type: 'guard', decision: 'discard', hash: hashJson(small) });
+    test.send({ kind: 'guard', decision: 'discard', hash: hashJson(small) });
     expect(test.state().errors.guard).toBeNull();
     finish(test, startOf(test, test.wait(5000)).round, small);
     expect(test.state()).toMatchObject({ errors: { guard: null }, lastKnown: { data: large } });
@@ -581,7 +610,7 @@ describe('the guard of a leader', () => {
     const test = node(scheduleOf(large, 5, self));
     const members = [member(0, { schedule: stampOf(other), lastReportDirect: wallStart + 1 })];
     const [fetch] = test.ofType('fetch', test.cluster(leader(1), members));
-    test.send({ type: 'fetched', request: fetch?.request ?? 0, body: other });
+    test.send({ kind: 'fetched', request: fetch?.request ?? 0, body: other });
     const first = startOf(test, test.wait(2000));
     expect(first.parents).toHaveLength(2);
     finish(test, first.round, small);

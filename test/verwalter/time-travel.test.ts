@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { HttpReply } from '../../src/http/route.ts';
+import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
 import type { JsonObject } from '../../src/verwalter/canonical.ts';
 import type { Leadership, Peers } from '../../src/verwalter/ports.ts';
 import { recordingRoutes } from '../../src/verwalter/recording/recording-routes.ts';
-import { verwalterRoutes } from '../../src/verwalter/routes.ts';
 import { startVerwalter } from '../../src/verwalter/shell.ts';
 import type { Verwalter } from '../../src/verwalter/verwalter.ts';
 import { bundleWorker } from './worker-bundle.ts';
 
-// A leader with real Lua, files and recordings; only its cluster is a variable.
+// A leader with real Lua, files and recordings. Only its cluster is simulated.
 
 const scheduler = (body: string): string => `return { scheduler = function(input)
   local count = #input.parents > 0 and input.parents[1].state.count or 2
@@ -170,7 +170,7 @@ describe('a new scheduler that loads', () => {
         return loadError();
       }, until)
       .toContain('time limit of 2000 ms exceeded');
-    // Its trial took two seconds, a round a tenth.
+    // Testing the scheduler took two seconds, and a round takes a tenth of a second.
     expect(seen.size).toBeGreaterThan(2);
     expect(a.status().errors.scheduler).toBeUndefined();
   });

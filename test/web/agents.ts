@@ -2,10 +2,10 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePort } from '../free-port.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 export const token = 'a-token-of-the-test';
@@ -15,26 +15,36 @@ export interface TestAgent {
   readonly origin: string;
   readonly hostname: string;
   get(path: string): Promise<unknown>;
-  /** As by a power cut. */
+  /** Kills the agent, like a power failure. */
   kill(): Promise<void>;
 }
 
 export interface TestAgents {
   readonly all: readonly TestAgent[];
-  /** Of the program that exports numbers. */
+  /** Agent N reads N/master.yaml in it, as soon as the file exists, and finds the tree of its host there. */
+  readonly folder: string;
+  /** Pid of the program that exports metrics. */
   readonly programPid: number;
+  readonly clusterKey: Buffer;
+  /** Starts an agent again that was killed. */
+  restart(index: number): Promise<void>;
   stop(): Promise<void>;
 }
 
 /**
- * Real agents of one cluster on 127.0.0.1, 127.0.0.2 …, and a program that exports numbers to them. Each gets a copy of
- * `config`, a configuration folder.
+ * Real agents of one cluster on 127.0.0.1, 127.0.0.2 …, and a program that exports metrics to them. Each agent gets a
+ * copy of the configuration folder `config` and the options `more`.
  */
-export async function startAgents(hostnames: readonly string[], config?: string): Promise<TestAgents> {
+export async function startAgents(
+  hostnames: readonly string[],
+  config?: string,
+  more: readonly string[] = [],
+): Promise<TestAgents> {
   const folder = mkdtempSync(join(tmpdir(), 'cantal-pages-'));
   writeFileSync(join(folder, 'token'), `${token}\n`);
-  // Without one, agents pass on no actions to the leader.
-  writeFileSync(join(folder, 'key'), `${randomBytes(32).toString('hex')}\n`, { mode: 0o600 });
+  // Without a key, agents do not forward actions to the leader.
+  const clusterKey = randomBytes(32);
+  writeFileSync(join(folder, 'key'), `${clusterKey.toString('hex')}\n`, { mode: 0o600 });
   const children: ChildProcess[] = [];
   const port = await freePort();
   const program = spawn(process.execPath, [join(import.meta.dirname, 'exporting.mjs')], {
@@ -50,7 +60,7 @@ export async function startAgents(hostnames: readonly string[], config?: string)
     const all: TestAgent[] = [];
     for (const [index, hostname] of hostnames.entries()) {
       if (config !== undefined) cpSync(config, join(folder, String(index + 1), 'config'), { recursive: true });
-      const { child, agent } = startAgent(folder, index + 1, hostname, port);
+      const { child, agent } = startAgent(folder, index + 1, hostname, port, more);
       children.push(child);
       await answers(agent, join(folder, `${index + 1}.log`), child);
       all.push(agent);
@@ -63,14 +73,22 @@ export async function startAgents(hostnames: readonly string[], config?: string)
       const found = await Promise.all(all.map((agent) => agent.get('/v1/metrics?pattern=^requests$')));
       return found.every((each) => (each as { metrics: unknown[] }).metrics.length > 0);
     });
-    return { all, programPid: program.pid ?? 0, stop };
+    const restart = async (index: number): Promise<void> => {
+      const { child, agent } = startAgent(folder, index + 1, hostnames[index] ?? '', port, more);
+      children.push(child);
+      await answers(agent, join(folder, `${index + 1}.log`), child);
+    };
+    return { all, folder, programPid: program.pid ?? 0, clusterKey, restart, stop };
   } catch (error) {
     await stop();
     throw error;
   }
 }
 
-/** Monitoring alone, in no cluster; as a user that may not look into others' processes where this one can become it. */
+/**
+ * An agent that only monitors and is in no cluster. If possible, it runs as a user without access to other users'
+ * processes.
+ */
 export async function startAlone(): Promise<TestAgent> {
   const folder = mkdtempSync(join(tmpdir(), 'cantal-alone-'));
   const port = await freePort();
@@ -83,7 +101,7 @@ export async function startAlone(): Promise<TestAgent> {
     ],
     { ...nobody, env: { ...process.env, CANTAL_LOG: 'error' }, stdio: ['ignore', 'ignore', 'pipe'] },
   );
-  const agent = agentOf(child, `http://127.0.0.1:${port}`, 'alone', join(folder, 'log'));
+  const agent = agentOf(child, `http://127.0.0.1:${port}`, 'alone', join(folder, 'log'), null);
   const kill = async () => {
     await agent.kill();
     rmSync(folder, { recursive: true, force: true });
@@ -97,7 +115,14 @@ export async function startAlone(): Promise<TestAgent> {
   return { ...agent, kill };
 }
 
-function agentOf(child: ChildProcess, origin: string, hostname: string, log: string): TestAgent {
+/** An agent without tokens refuses requests with one. */
+function agentOf(
+  child: ChildProcess,
+  origin: string,
+  hostname: string,
+  log: string,
+  secret: string | null = token,
+): TestAgent {
   const lines: Buffer[] = [];
   child.stderr?.on('data', (chunk: Buffer) => {
     lines.push(chunk);
@@ -106,12 +131,15 @@ function agentOf(child: ChildProcess, origin: string, hostname: string, log: str
   return {
     origin,
     hostname,
-    get: async (path) => (await fetch(origin + path, { signal: AbortSignal.timeout(5_000) })).json(),
+    async get(path) {
+      const headers: Record<string, string> = secret === null ? {} : { authorization: `Bearer ${secret}` };
+      return (await fetch(origin + path, { headers, signal: AbortSignal.timeout(5_000) })).json();
+    },
     kill: () => ended(child),
   };
 }
 
-function startAgent(folder: string, number: number, hostname: string, port: number) {
+function startAgent(folder: string, number: number, hostname: string, port: number, more: readonly string[]) {
   const own = join(folder, String(number));
   mkdirSync(join(own, 'carbon'), { recursive: true });
   const origin = `http://127.0.0.${number}:${port}`;
@@ -125,7 +153,7 @@ function startAgent(folder: string, number: number, hostname: string, port: numb
       ...['--cluster-key-file', join(folder, 'key')],
       ...['--config-dir', join(own, 'config'), '--carbon-dir', join(own, 'carbon')],
       ...['--storage-dir', join(own, 'storage'), '--log-dir', join(own, 'log')],
-      ...['--lithos-master', join(own, 'master.yaml')],
+      ...['--lithos-master', join(own, 'master.yaml'), ...more],
     ],
     { stdio: ['ignore', 'ignore', 'pipe'] },
   );
@@ -153,13 +181,4 @@ async function ended(child: ChildProcess): Promise<void> {
   const exit = once(child, 'exit');
   child.kill('SIGKILL');
   await exit;
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const address = server.address();
-  server.close();
-  await once(server, 'close');
-  return typeof address === 'object' && address !== null ? address.port : 0;
 }

@@ -5,15 +5,16 @@ import { expect } from 'vitest';
 import { skipped } from '../skipped.ts';
 
 const root = join(import.meta.dirname, '..', '..');
-/** Screenshots of each run; git does not see it. */
+/** Folder for the screenshots of each run, which git ignores. */
 export const results = join(root, 'test-results');
-/** What the agent serves: `node scripts/build.mjs` made it. */
+/** The UI that the agent serves, built by `node scripts/build.mjs`. */
 export const builtUi = join(root, 'dist', 'web');
 
 const program = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'].find(existsSync);
 
-export const noBrowser = (what: string): boolean =>
-  skipped(program !== undefined, what, 'Chromium is missing (apt-get install chromium)');
+export function noBrowser(what: string): boolean {
+  return skipped(program !== undefined, what, 'Chromium is missing (apt-get install chromium)');
+}
 
 export function launch(): Promise<Browser> {
   mkdirSync(results, { recursive: true });
@@ -30,18 +31,18 @@ export function launch(): Promise<Browser> {
   });
 }
 
-/** A busy machine is no failure. */
+/** Long enough for a busy machine. */
 export const patienceMs = 40_000;
-/** Of a test that opens some pages. */
+/** For tests that open several pages. */
 export const pageTestMs = 120_000;
 
 export interface Watched {
   readonly page: Page;
-  /** Errors and warnings of the console, and requests to any other host. */
+  /** Errors and warnings in the console, and requests to other hosts. */
   readonly complaints: readonly string[];
-  /** Paths asked for over HTTP, in order. */
+  /** The paths requested over HTTP, in order. */
   readonly asked: readonly string[];
-  /** Messages that came over WebSockets. */
+  /** The messages received over WebSockets. */
   readonly messages: readonly Record<string, unknown>[];
 }
 
@@ -50,7 +51,7 @@ export async function openPage(browser: Browser, url: string, options: { height?
     viewport: { width: 1440, height: options.height ?? 1000 },
     colorScheme: 'light',
   });
-  // Shorter than the test's own time, so that it is told what was waited for.
+  // Shorter than the time limit of the test, so that the error says what was missing.
   page.setDefaultTimeout(patienceMs);
   const { host } = new URL(url);
   const [complaints, asked, messages]: [string[], string[], Record<string, unknown>[]] = [[], [], []];
@@ -71,14 +72,15 @@ export async function openPage(browser: Browser, url: string, options: { height?
   return { page, complaints, asked, messages };
 }
 
-/** What a browser with an empty cache has loaded, with gzip, bytes. */
-export const weightOf = ({ asked }: Watched): number =>
-  [...new Set(asked.map((path) => (path.startsWith('/assets/') ? path : null)))]
+/** Compressed size in bytes of everything that a browser with an empty cache has loaded. */
+export function weightOf({ asked }: Watched): number {
+  return [...new Set(asked.map((path) => (path.startsWith('/assets/') ? path : null)))]
     .filter((path) => path !== null)
     .concat('/index.html')
     .reduce((sum, path) => sum + statSync(`${join(builtUi, path)}.gz`).size, 0);
+}
 
-/** In light, dark and on a phone; nothing may stand out to the side. */
+/** Takes screenshots in light and dark mode and on a phone. Nothing may be wider than the page. */
 export async function photograph({ page }: Watched, name: string): Promise<void> {
   const shot = (look: string) => page.screenshot({ path: join(results, `cantal-${name}-${look}.png`), fullPage: true });
   const painted = () =>
@@ -88,7 +90,7 @@ export async function photograph({ page }: Watched, name: string): Promise<void>
   await shot('light');
   expect(await beyond(), `${name} is wider than its window`).toBe(0);
   await page.emulateMedia({ colorScheme: 'dark' });
-  // Plots take their colours anew.
+  // Plots are drawn again with the new colours.
   await painted();
   await shot('dark');
   await page.emulateMedia({ colorScheme: 'light' });
@@ -106,7 +108,7 @@ interface Focused {
   readonly visible: boolean;
 }
 
-/** Runs in the page: what has the focus, as a screen reader names it. */
+/** Runs in the page. Returns the name of the focused element as a screen reader announces it. */
 const focused = `(() => {
   const element = document.activeElement;
   const box = element.getBoundingClientRect();
@@ -114,9 +116,9 @@ const focused = `(() => {
   return { name: name.trim(), inside: document.getElementById('content').contains(element), visible: box.width > 0 && box.height > 0 };
 })()`;
 
-/** The skip link first, then whatever of the page can be operated; their names. */
+/** Presses Tab repeatedly and returns the names of the focused elements, starting with the skip link. */
 export async function walkByKeyboard({ page }: Watched, steps: number): Promise<readonly string[]> {
-  // From the start of the document, wherever somebody clicked before.
+  // Starts at the top of the document, whatever was clicked before.
   await page.evaluate(
     "const start = document.createElement('span'); start.tabIndex = -1; document.body.prepend(start); start.focus(); start.remove()",
   );

@@ -41,7 +41,7 @@ describe.skipIf(noBrowser('the pages of an agent in no cluster'))(
       const line = watched.page.getByText(
         /^Not all can be read: io, environ .*\(\d+ of \d+ processes; it needs CAP_SYS/,
       );
-      // This very test is a process of another user, where the agent could become one.
+      // If the agent runs as another user, the test itself is a process that it cannot read.
       if (process.getuid?.() === 0) expect(unreadable).toHaveLength(1);
       expect(await line.count()).toBe(unreadable.length);
       await photograph(watched, 'alone');

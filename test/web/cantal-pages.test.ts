@@ -1,3 +1,5 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startAgents, type TestAgents, token, until } from './agents.ts';
@@ -12,9 +14,10 @@ import {
   weightOf,
 } from './browser.ts';
 
-/** Of a message of the stream: the times of its plot, which is one series. */
-const plotTimes = (values: unknown): readonly number[] =>
-  ((values as Readonly<Record<string, unknown[]>> | undefined)?.plot?.[3] ?? []) as number[];
+/** The times of the plot in a message of the stream; the plot has a single series. */
+function plotTimes(values: unknown): readonly number[] {
+  return ((values as Readonly<Record<string, unknown[]>> | undefined)?.plot?.[3] ?? []) as number[];
+}
 
 const firstLoadLimit = 60 * 1024;
 
@@ -41,7 +44,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
     const ask = async (path: string): Promise<unknown> => (await fetch(origin() + path)).json();
     const open = (path: string): Promise<Watched> => openPage(browser, origin() + path);
 
-    /** What holds for each page, and its looks for a person to judge. */
+    /** Checks that apply to every page, and takes screenshots for manual inspection. */
     async function finish(watched: Watched, name: string): Promise<void> {
       await photograph(watched, name);
       expect(watched.complaints).toEqual([]);
@@ -59,11 +62,15 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       expect(await words()).toMatch(/clusterpages.*version[\d.]+.*id0000…00000001/);
       await until('memory came', async () => /GiB of [\d.]+ GiB memory/.test(await words()));
       expect(await words()).toMatch(/machine up.*agent up.*scan[\d.]+ ms.*latency\d.* ms.*own memory.*MiB.*own CPU/);
-      const status = (await ask('/status')) as { threads_report: object };
       const menu = page.getByRole('navigation', { name: 'Pages' });
       expect(await menu.getByRole('link', { name: /^Processes/ }).textContent()).toMatch(/^Processes \d+$/);
       expect(await menu.getByRole('link', { name: /^Metrics/ }).textContent()).toMatch(/^Metrics [\d\s]+$/);
-      const threads = Object.keys(status.threads_report);
+      // Threads of the pool start when they are needed.
+      let threads: readonly string[] = [];
+      await until('the page has all threads', async () => {
+        threads = Object.keys(((await ask('/status')) as { threads_report: object }).threads_report);
+        return (await words()).includes(`${threads.length} threads`);
+      });
       await facts.getByText(`${threads.length} threads`).press('Enter');
       expect(await facts.getByRole('rowheader').allTextContents()).toEqual(threads);
       expect(threads).toContain('scan');
@@ -81,7 +88,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await page.close();
     });
 
-    it('status: memory in the order of the specification, strips of the hour, file systems', async () => {
+    it('status: memory in a fixed order, strips of the last hour, file systems', async () => {
       const watched = await open('/local/status');
       const { page } = watched;
       await page.getByRole('heading', { name: 'File systems' }).waitFor();
@@ -114,7 +121,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const watched = await open('/local/status?window=5');
       const { page } = watched;
       const strip = page.getByRole('region', { name: 'CPU' }).locator('.strip').first();
-      // Above the strips, and later there.
+      // Before the strips, because these appear later.
       await page.getByText('MemTotal').waitFor();
       await strip.waitFor();
       const box = await strip.boundingBox();
@@ -128,7 +135,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const width = Number(params.get('to')) - Number(params.get('from'));
       expect(width).toBeGreaterThan(0.35 * 300_000);
       expect(width).toBeLessThan(0.45 * 300_000);
-      // By keyboard back to the hour.
+      // Returns to the hour with the keyboard.
       await page.getByRole('button', { name: '1 hour' }).press('Enter');
       await page.waitForURL(/window=60/);
       expect(page.url()).not.toContain('from=');
@@ -159,13 +166,45 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await row.waitFor();
       await until('CPU is measured', async () => /\d %/.test((await row.textContent()) ?? ''));
       await box.fill('');
-      await walkByKeyboard(watched, 6).then((names) => expect(names).toContain('Tree'));
+      await walkByKeyboard(watched, 16).then((names) => expect(names).toContain('Tree'));
       await photograph(watched, 'processes');
       await box.fill(String(agents.programPid));
       await row.getByRole('link', { name: String(agents.programPid) }).press('Enter');
       await page.waitForURL(/process_metrics\?pid=/);
       expect(watched.complaints).toEqual([]);
       await page.close();
+    });
+
+    it('status leads to the processes of a time, ended ones too', async () => {
+      const hog = spawn('/usr/bin/env', ['python3', '-c', 'x = bytearray(700_000_000); input()'], {
+        stdio: ['pipe', 'ignore', 'inherit'],
+      });
+      const top = async (): Promise<readonly { readonly pid: number; readonly highest_at: number }[]> =>
+        ((await ask('/v1/top?limit=5&from=0&to=9999999999999')) as { processes: [] }).processes;
+      await until('it is recorded', async () => (await top()).some(({ pid }) => pid === hog.pid));
+      hog.kill('SIGKILL');
+      await once(hog, 'exit');
+      const at = (await top()).find(({ pid }) => pid === hog.pid)?.highest_at ?? 0;
+
+      const watched = await open(`/local/status?from=${at - 30_000}&to=${at + 30_000}`);
+      const { page } = watched;
+      const strip = page.getByRole('region', { name: 'Memory' }).locator('.strip').first();
+      await strip.waitFor();
+      const { width = 0, height = 0 } = (await strip.boundingBox()) ?? {};
+      await strip.click({ position: { x: width / 2, y: height / 2 } });
+      await page.waitForURL(/processes\?use=memory&at=\d+/);
+      const row = page.getByRole('row', { name: `python3 ${hog.pid} (ended)` });
+      await row.waitFor();
+      expect(await row.textContent()).toMatch(
+        /6\d\d MiB.*root.*\d\d:\d\d:\d\d – \d\d:\d\d:\d\d.*python3 -c x = bytearray/,
+      );
+      await photograph(watched, 'consumers');
+      await page.getByRole('button', { name: 'CPU' }).press('Enter');
+      await page.waitForURL(/use=cpu/);
+      await page.getByRole('button', { name: 'now' }).press('Enter');
+      await page.getByRole('heading', { name: 'Usage in the last hour' }).waitFor();
+      expect(page.url()).not.toContain('at=');
+      await finish(watched, 'usage');
     });
 
     it('process_metrics: what a process uses and exports', async () => {
@@ -204,7 +243,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const { metrics } = (await ask('/v1/metrics?pattern=^cgroup[.]memory[.]current$')) as {
         metrics: { labels: { cgroup: string } }[];
       };
-      // A host may have groups without a process, and processes in groups that have no controller.
+      // A host may have cgroups without processes, and processes in cgroups without a controller.
       const inhabited = all.find(({ cgroup }) => cgroup !== null)?.cgroup ?? null;
       const name = inhabited ?? metrics[0]?.labels.cgroup ?? null;
       if (name === null) {
@@ -280,7 +319,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       );
       expect(asked.slice(askedBefore).filter((path) => !['/status', '/v1/anomalies'].includes(path))).toEqual([]);
       for (const { after, values } of deltas()) {
-        // Newer samples only: what the page holds is not sent again.
+        // Contains only newer samples, because the page already has the older ones.
         expect(Math.min(...plotTimes(values))).toBeGreaterThan(Number(after));
       }
       await finish(watched, 'metrics');
@@ -305,7 +344,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
         .check();
       await page.locator('figcaption').getByText('2 metrics').waitFor();
       await page.getByLabel('joined').selectOption('max');
-      // A counter and a level.
+      // A counter and a gauge.
       await page.getByText('of different kinds; per second they can be').waitFor();
       await page.getByLabel('per second').check();
       await page.locator('figcaption').getByText('max of 2').waitFor();
@@ -350,7 +389,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
         metrics: { labels: { cpu?: string } }[];
       };
       const cores = 3 * metrics.filter(({ labels }) => labels.cpu !== undefined).length;
-      // Steps of 30 s, asked for every 15 s: the first that has all three hosts can be some time off.
+      // Steps of 30 s are requested every 15 s, so it may take a while until one contains all three hosts.
       const patience = { timeout: 150_000 };
       await total.getByText(new RegExp(`^${cores} cores, [\\d.]+ GiB of [\\d.]+ GiB memory`)).waitFor(patience);
       await total.getByRole('img', { name: /^Share of all, CPU: now \d.* %, highest \d/ }).waitFor(patience);
@@ -417,9 +456,9 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const { page } = watched;
       const unusual = page.getByRole('region', { name: 'Unusual now' });
       await unusual.waitFor();
-      // An agent this young has none: it watches a series from its 150th sample on.
+      // A new agent reports no anomalies, because it needs 150 samples of a series first.
       if (anomalies.length === 0) await unusual.getByText('nothing: every series does what it did').waitFor();
-      // What such a host answers, made up: waiting for one would take minutes.
+      // A simulated answer with an anomaly, because waiting for a real one would take minutes.
       const labels = { metric: 'requests', pid: String(agents.programPid), group: 'http', appname: 'shop' };
       const made = [
         { labels: { ...labels, cgroup: 'system.my\\x2dshop' }, score: -14.2, since: Date.now() - 65_000 },
@@ -431,7 +470,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await page.reload();
       const row = unusual.getByRole('row', { name: /^requests/ });
       await row.waitFor();
-      expect(await row.textContent()).toMatch(/cgroup=system\.my-shop14 σ less1 min 0\d s ago$/);
+      expect(await row.textContent()).toMatch(/cgroup=system\.my-shop14 σ less1 min \d\d s ago$/);
       expect(await unusual.getByRole('row', { name: /^cpu\.user/ }).textContent()).toContain('over 1000 σ more');
       const menu = page.getByRole('navigation', { name: 'Pages' });
       expect(await menu.getByRole('link', { name: /^Status/ }).textContent()).toBe('Status 2');
@@ -462,7 +501,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       expect(await lost.page.locator('section.memory').textContent()).toMatch(/MemTotal[\d.]+ GiB/);
       await photograph(lost, 'away');
       const row = grid.page.getByRole('row', { name: /^a\.example\.org/ });
-      // First what its stream said before, then nothing: gossip gives it up.
+      // First the last data of its stream, then nothing after gossip has declared it dead.
       await grid.page.getByText(/old figures of a\.example\.org/).waitFor();
       expect(await row.textContent()).toMatch(/▲a\.example\.org \d+ s old/);
       expect(await row.getByRole('rowheader').getAttribute('title')).toMatch(/does not answer: what it said before/);

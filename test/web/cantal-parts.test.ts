@@ -30,16 +30,22 @@ import { busiest, placesOf, portRows, runsOf } from '../../web/src/cantal/socket
 import { stateGroups } from '../../web/src/cantal/state-groups.ts';
 import { formatPercent, unitOf } from '../../web/src/cantal/units.ts';
 
-const line = (name: string, values: (number | null)[]): Line => {
+function line(name: string, values: (number | null)[]): Line {
   const labels = { metric: name };
   return { id: lineId(labels), labels, values };
-};
-const message = (more: Partial<StreamMessage>): StreamMessage => ({
-  ...{ timestamp: 10_000, after: null, appends: [], values: {} },
-  ...more,
-});
-const series = (name: string, values: (number | null)[], times: number[]) =>
-  ['SingleSeries', { metric: name }, ['Counter', values], times] as const;
+}
+function message(more: Partial<StreamMessage>): StreamMessage {
+  return {
+    timestamp: 10_000,
+    after: null,
+    appends: [],
+    values: {},
+    ...more,
+  };
+}
+function series(name: string, values: (number | null)[], times: number[]) {
+  return ['SingleSeries', { metric: name }, ['Counter', values], times] as const;
+}
 
 describe('answers of the stream', () => {
   it('are kept oldest first, with nulls where a series of several has no sample', () => {
@@ -155,9 +161,15 @@ describe('the search', () => {
   });
 });
 
-const metric = (labels: Record<string, string>, kind = 'Counter'): Metric => ({
-  ...{ name: labels.metric ?? labels.state ?? '', labels, kind, value: 1, timestamp: 0 },
-});
+function metric(labels: Record<string, string>, kind = 'Counter'): Metric {
+  return {
+    name: labels.metric ?? labels.state ?? '',
+    labels,
+    kind,
+    value: 1,
+    timestamp: 0,
+  };
+}
 
 describe('rules for single metrics', () => {
   it('leave out what has the same labels and more', () => {
@@ -182,11 +194,29 @@ describe('rules for single metrics', () => {
   });
 });
 
-const process = (pid: number, ppid: number, more: Partial<Process> = {}): Process => ({
-  ...{ pid, ppid, uid: 0, gid: 0, name: `p${pid}`, state: 'S', rss: pid, num_threads: 1, start_time: pid },
-  ...{ start_timestamp: 0, user_time: 0, system_time: 0, cmdline: 'x', read_bytes: null, write_bytes: null },
-  ...{ cgroup: null, container: null, runtime: null, ...more },
-});
+function process(pid: number, ppid: number, more: Partial<Process> = {}): Process {
+  return {
+    pid,
+    ppid,
+    uid: 0,
+    gid: 0,
+    name: `p${pid}`,
+    state: 'S',
+    rss: pid,
+    num_threads: 1,
+    start_time: pid,
+    start_timestamp: 0,
+    user_time: 0,
+    system_time: 0,
+    cmdline: 'x',
+    read_bytes: null,
+    write_bytes: null,
+    cgroup: null,
+    container: null,
+    runtime: null,
+    ...more,
+  };
+}
 
 describe('the tree of processes', () => {
   const all = [process(1, 0), process(2, 1), process(3, 2), process(4, 1)];
@@ -335,34 +365,47 @@ describe('peers', () => {
     const all = {
       peers: [
         {
-          ...{ id, hostname: 'b', name: 'B', primary_addr: '10.0.0.1:1', addresses: ['10.0.0.1:1', '10.1.0.1:1'] },
-          ...{
-            known_since: 1000,
-            last_probe: [9000, '10.0.0.1:1'],
-            probes_sent: 7,
-            pings_received: 3,
-            pongs_received: 6,
-          },
-          ...{ last_roundtrip: ['10.0.0.1:1', 9000, 1.5], random_peer_roundtrip: [8000, 2.5] },
-          ...{ report: [9500, { peers: 4, has_remote: true }], last_report_direct: 9500 },
+          id,
+          hostname: 'b',
+          name: 'B',
+          primary_addr: '10.0.0.1:1',
+          addresses: ['10.0.0.1:1', '10.1.0.1:1'],
+          known_since: 1000,
+          last_probe: [9000, '10.0.0.1:1'],
+          probes_sent: 7,
+          pings_received: 3,
+          pongs_received: 6,
+          last_roundtrip: ['10.0.0.1:1', 9000, 1.5],
+          random_peer_roundtrip: [8000, 2.5],
+          report: [9500, { peers: 4, has_remote: true }],
+          last_report_direct: 9500,
         },
       ],
     };
     const detailed = { peers: [{ id, liveness: 'suspect', suspectedBy: ['x', 'y'], silentMs: 400, skewMs: -3 }] };
     expect(peerFacts(all, detailed, 10_000)).toEqual([
       {
-        ...{ id, hostname: 'b', name: 'B', addr: '10.0.0.1:1', addresses: ['10.0.0.1:1', '10.1.0.1:1'] },
-        ...{ liveness: 'suspect', suspectedBy: 2, freshness: null, version: null, silentMs: 400 },
-        ...{ lastProbeAgoMs: 1000, lastReportAgoMs: 500, knownForMs: 9000, probesSent: 7 },
-        ...{
-          pingsReceived: 3,
-          pongsReceived: 6,
-          roundtripMs: 1.5,
-          hearsayMs: 2.5,
-          skewMs: -3,
-          peers: 4,
-          hasRemote: true,
-        },
+        id,
+        hostname: 'b',
+        name: 'B',
+        addr: '10.0.0.1:1',
+        addresses: ['10.0.0.1:1', '10.1.0.1:1'],
+        liveness: 'suspect',
+        suspectedBy: 2,
+        freshness: null,
+        version: null,
+        silentMs: 400,
+        lastProbeAgoMs: 1000,
+        lastReportAgoMs: 500,
+        knownForMs: 9000,
+        probesSent: 7,
+        pingsReceived: 3,
+        pongsReceived: 6,
+        roundtripMs: 1.5,
+        hearsayMs: 2.5,
+        skewMs: -3,
+        peers: 4,
+        hasRemote: true,
       },
     ]);
   });
@@ -399,11 +442,13 @@ describe('connections to others', () => {
       {
         peers: [
           {
-            ...{ id: 'x', current_addr: '10.0.0.1:1', addresses: [], connected: true, last_attempt: [500, 'refused'] },
-            ...{
-              last_beacon_time: 1000,
-              last_beacon: { hostname: 'h', current_time: 1200, fine_values: 5, tip_values: 2 },
-            },
+            id: 'x',
+            current_addr: '10.0.0.1:1',
+            addresses: [],
+            connected: true,
+            last_attempt: [500, 'refused'],
+            last_beacon_time: 1000,
+            last_beacon: { hostname: 'h', current_time: 1200, fine_values: 5, tip_values: 2 },
           },
         ],
       },
@@ -572,8 +617,13 @@ describe('sums over hosts', () => {
 
   it('are shares of what all have together, oldest first, and tell how many hosts are in them', () => {
     expect(totalOf(answer as never)).toEqual({
-      ...{ times: [30_000, 60_000], cpu: [25, 15], memory: [25, 50] },
-      ...{ cores: 2, memoryUsed: 100, memoryTotal: 200, hosts: [1, 2] },
+      times: [30_000, 60_000],
+      cpu: [25, 15],
+      memory: [25, 50],
+      cores: 2,
+      memoryUsed: 100,
+      memoryTotal: 200,
+      hosts: [1, 2],
     });
   });
 

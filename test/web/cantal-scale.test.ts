@@ -15,10 +15,10 @@ const { counter, integer } = SeriesKind;
 const metricCount = 10_000;
 const hostCount = 500;
 const scanMs = 2000;
-/** What one screen shows and what is kept ready around it. */
+/** The rows visible on a screen and those prepared around it. */
 const mostRows = 120;
 
-/** The agent's routes and its query engine on scans that the test makes up; one host answers for all 500. */
+/** The agent's routes and query engine with simulated scans. One host answers for all 500. */
 function manyMetrics(): { readonly cantal: Cantal; scan(): void } {
   const scanner = memoryScanner();
   const ticks = ['user', 'nice', 'system', 'idle', 'iowait', 'irq', 'softirq', 'steal'].map((name) =>
@@ -45,13 +45,14 @@ function manyMetrics(): { readonly cantal: Cantal; scan(): void } {
   return { cantal, scan };
 }
 
-const unasked = (): never => {
+function unasked(): never {
   throw new Error('no page asks for this');
-};
+}
 
 const hostIds = Array.from({ length: hostCount }, (_, index) => String(index).padStart(32, '0'));
-const hostname = (index: number) =>
-  `host${String(index).padStart(3, '0')}.${index % 2 ? 'example.org' : 'example.com'}`;
+function hostname(index: number) {
+  return `host${String(index).padStart(3, '0')}.${index % 2 ? 'example.org' : 'example.com'}`;
+}
 
 describe.skipIf(noBrowser('pages of large hosts and clusters'))(
   'pages of cantal at their size',
@@ -76,29 +77,64 @@ describe.skipIf(noBrowser('pages of large hosts and clusters'))(
           };
         },
         queryCluster: async () => ({
-          ...{ values: {}, hosts_per_bucket: {}, sources: {}, missing: [], refused: {}, left_out: 0 },
+          values: {},
+          hosts_per_bucket: {},
+          sources: {},
+          missing: [],
+          refused: {},
+          left_out: 0,
         }),
-        ...{ start: unasked, part: unasked, stats: unasked, memInfo: unasked, stop: unasked },
-        ...{ labels: {}, stream: { path: '/v1/peer/stream', summary: '', open: unasked } },
+        start: unasked,
+        part: unasked,
+        stats: unasked,
+        memInfo: unasked,
+        stop: unasked,
+        labels: {},
+        stream: { path: '/v1/peer/stream', summary: '', open: unasked },
         members: () =>
           hostIds.slice(1).map((id, index) => ({
-            ...{
-              id,
-              addr: `10.0.${index >> 8}.${index & 255}:8379`,
-              hostname: hostname(index + 1),
-              name: `host${index + 1}`,
-            },
-            ...{ knownSince: 1, lastReportDirect: Date.now(), liveness: 'alive' },
+            id,
+            addr: `10.0.${index >> 8}.${index & 255}:8379`,
+            hostname: hostname(index + 1),
+            name: `host${index + 1}`,
+            knownSince: 1,
+            lastReportDirect: Date.now(),
+            liveness: 'alive',
           })),
       };
       const allPeers: Route = {
-        ...{ method: 'GET', path: '/all_peers', access: 'read', summary: '' },
+        method: 'GET',
+        path: '/all_peers',
+        access: 'read',
+        summary: '',
         handle: () => json({ peers: remote.members().map(({ addr, ...peer }) => ({ ...peer, primary_addr: addr })) }),
+      };
+      // The addon writes this answer from its own scans, and has none of the simulated ones.
+      const newest: Route = {
+        method: 'GET',
+        path: '/v1/metrics',
+        access: 'read',
+        summary: '',
+        handle: () =>
+          json({
+            metrics: cantal
+              .metrics(() => true)
+              .map(({ labels, value: [kind, value], timestamp }) => ({
+                name: labels.metric,
+                labels,
+                kind,
+                value,
+                timestamp,
+              })),
+            left_out: 0,
+          }),
       };
       const node = { id: hostIds[0] ?? '', hostname: hostname(0), name: 'host0', cluster: 'large' };
       server = await startHttp({
-        ...{ host: '127.0.0.1', port: 0, staticDir: builtUi },
-        routes: [...cantalRoutes(cantal, remote, node), allPeers],
+        host: '127.0.0.1',
+        port: 0,
+        staticDir: builtUi,
+        routes: [...cantalRoutes(cantal, remote, node).filter(({ path }) => path !== newest.path), newest, allPeers],
         streams: [queryStream(cantal)],
       });
       browser = await launch();

@@ -1,10 +1,10 @@
-// A program as the agent finds them: numbers and states in a file that CANTAL_PATH names. Runs until it is killed.
+// A program that exports metrics and states through the file named by CANTAL_PATH. Runs until it is killed.
 import { Counter, exportMetrics, Float, Integer, State } from '../../clients/node/index.js';
 
 const requests = new Counter({ metric: 'requests', group: 'http' });
 const waiting = new Integer({ metric: 'waiting', group: 'http' });
 const heat = new Float({ metric: 'heat', group: 'room', unit: '°C' });
-// Of this process alone: another program of the host may have states too.
+// Unique for this process, because other programs on the host may have states too.
 const job = `job${process.pid}`;
 const worker = new State({ state: job });
 const states = ['idle', 'reading'].map((name) => ({

@@ -22,7 +22,7 @@ describe('the index of deployments', () => {
   });
   afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-  /** As the agent writes it. */
+  /** A log in the agent's format. */
   const written = (): string => {
     let now = Date.UTC(2026, 0, 2, 3, 4, 5);
     const log = openIndexedLog({ dir, keep: { ms: 1e12, bytes: 1e9 }, nowMs: () => now++ });
@@ -110,8 +110,18 @@ describe('the index of deployments', () => {
 describe('the election', () => {
   it('is shown with its turns, newest first, where the agent keeps them', () => {
     const value = {
-      ...{ state: 'follower', epoch: 3, leaderId: 'b', endsInMs: 1200, votedFor: null, votes: ['a'], needed: 2 },
-      ...{ known: 3, visible: 2, peersAreFresh: false, allowMinority: true, counts: { won: 1, note: 'x' } },
+      state: 'follower',
+      epoch: 3,
+      leaderId: 'b',
+      endsInMs: 1200,
+      votedFor: null,
+      votes: ['a'],
+      needed: 2,
+      known: 3,
+      visible: 2,
+      peersAreFresh: false,
+      allowMinority: true,
+      counts: { won: 1, note: 'x' },
     };
     expect(readElection(value)).toEqual({ ...value, counts: [['won', 1]], timeline: null });
     const timeline = [
@@ -131,15 +141,13 @@ describe('the election', () => {
 describe('convergence', () => {
   const hash = { a: 'a'.repeat(64), b: 'b'.repeat(64) };
   const node = (hostname: string, more: object) => ({
-    ...{
-      id: hostname,
-      hostname,
-      reachable: true,
-      failedRoles: [],
-      scheduleHash: hash.a,
-      renderedHash: hash.a,
-      ...more,
-    },
+    id: hostname,
+    hostname,
+    reachable: true,
+    failedRoles: [],
+    scheduleHash: hash.a,
+    renderedHash: hash.a,
+    ...more,
   });
   const overview = (leaderId: string | null, nodes: readonly object[]) =>
     ({ leaderId, nodes, schedule: { hash: hash.b } }) as unknown as Overview;
@@ -243,7 +251,7 @@ describe('the piece of a log that is held', () => {
       }
     }
     expect(textOf(held(bytes, 0, bytes.length - 1))).toBe('añ€😀z');
-    // Somebody is writing: the last character has begun.
+    // The log is being written, and its last character is incomplete.
     expect(textOf({ first: 0, bytes: bytes.slice(0, 8), size: 8 })).toBe('añ€');
   });
 

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { build } from 'vite';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { launch, noBrowser, results } from './browser.ts';
 import { serve, type TestServer } from './server.ts';
 
@@ -17,7 +17,10 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
 
   beforeAll(async () => {
     browser = await launch();
+    // Vitest sets another, for which Vite adds what developers need.
+    vi.stubEnv('NODE_ENV', 'production');
     await build({ configFile: join(root, 'web', 'vite.config.ts'), logLevel: 'warn', build: { outDir: built } });
+    vi.unstubAllEnvs();
     server = await serve(built, token);
   }, 60_000);
 
@@ -60,6 +63,18 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     await page.close();
   });
 
+  it('begins with the problems, which lead to the affected page', async () => {
+    const page = await open({ viewport: { width: 1280, height: 900 } });
+    expect(await page.locator('main > *').first().getByRole('heading').textContent()).toBe('Problems');
+    const [crash, disk] = await page.locator('.problems li').all();
+    expect(await crash?.textContent()).toMatch(
+      /error: node2 1 of 2 instances.*exit code 1worker: cannot read.*For 1 min 05 s\. Correct the program/s,
+    );
+    expect(await crash?.getByRole('link').getAttribute('href')).toBe('/role?name=quickstart');
+    expect(await disk?.getByRole('link').getAttribute('href')).toMatch(/^http:.*\/local\/status$/);
+    await page.close();
+  });
+
   it('filters by words and sorts by a column', async () => {
     const page = await open({ viewport: { width: 1280, height: 900 } });
     await page.getByRole('searchbox').fill('web node1');
@@ -72,8 +87,8 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
 
   it('doubles the load by keyboard and shows pending, then acknowledged', async () => {
     const page = await open({ viewport: { width: 1440, height: 1000 }, colorScheme: 'dark' });
-    const button = page.getByRole('button', { name: 'Double the load' });
-    // The menu comes first, and the link before it leads past it.
+    const button = page.getByRole('button', { name: 'Double the load', exact: true });
+    // The menu comes first, after a link that skips it.
     await page.keyboard.press('Tab');
     expect(await page.getByRole('link', { name: 'Skip the menu' }).evaluate((link) => link.matches(':focus'))).toBe(
       true,
@@ -83,8 +98,8 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     expect(await button.evaluate((element) => element.matches(':focus'))).toBe(true);
     await page.keyboard.press('Enter');
     await page.getByText('waiting for the scheduler’s next round').waitFor();
-    await page.getByText(/acknowledged after/).waitFor();
-    expect(server.actions).toEqual([{ button: { role: 'load', action: 'double' } }]);
+    await page.getByText(/factor 2 after/).waitFor();
+    expect(server.actions).toEqual([{ button: { role: 'quickstart', action: 'double' } }]);
     expect(await button.evaluate((element) => element.matches(':focus'))).toBe(true);
     await page.getByText('load × 2').waitFor();
     await page.locator('.canvas').first().hover();
@@ -101,10 +116,20 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     await page.close();
   });
 
-  it('says that a wrong token was refused', async () => {
-    const page = await open({ viewport: { width: 1280, height: 900 } }, '#token=wrong');
-    await page.getByRole('button', { name: 'Double the load' }).click();
-    await page.getByText('the token was refused (wrong token)').waitFor();
+  it('says that a wrong token was refused, and can still be read', async () => {
+    const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
+    await page.goto(`http://127.0.0.1:${server.port}/#token=wrong`);
+    await page.getByText('This agent does not know the token.').waitFor();
+    await page.getByRole('button', { name: 'Only read' }).click();
+    await page.getByText('Only showing').waitFor();
+    await page.close();
+  });
+
+  it.each([1280, 1024, 800])('fits a window of %i pixels without scrolling sideways', async (width) => {
+    const page = await open({ viewport: { width, height: 900 } });
+    await page.waitForTimeout(600);
+    await page.screenshot({ path: join(results, `web-${width}.png`), fullPage: true });
+    expect(await page.locator('html').evaluate((html) => html.scrollWidth - html.clientWidth)).toBe(0);
     await page.close();
   });
 
@@ -138,7 +163,8 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     const plain = files.filter((path) => /\.(js|css|html|svg)$/.test(path));
     expect(plain.length).toBeGreaterThanOrEqual(4);
     expect(plain.filter((path) => !existsSync(`${path}.br`) || !existsSync(`${path}.gz`))).toEqual([]);
-    // What a browser with an empty cache asks for until the plots are drawn; pages of cantal come when they are opened.
+    // Everything that a browser with an empty cache loads until the plots are drawn. Pages of cantal are loaded when
+    // they are opened.
     const loaded = new Set(['/index.html']);
     const page = await browser.newPage();
     page.on('request', (request) => loaded.add(new URL(request.url()).pathname));

@@ -13,7 +13,7 @@ import {
   weightOf,
 } from './browser.ts';
 
-/** A real cluster of two, whose scheduler (test/web/scheduling) has a role of each kind. */
+/** A real cluster of two nodes, whose scheduler (test/web/scheduling) has one role of each kind. */
 const config = join(import.meta.dirname, 'scheduling');
 const firstLoadLimit = 60 * 1024;
 
@@ -49,7 +49,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
 
     const open = (path: string, agent: TestAgent = leader, withToken = true): Promise<Watched> =>
       openPage(browser, `${agent.origin}${path}${withToken ? `#token=${token}` : ''}`);
-    /** PAGE_SHOTS=1 takes pictures; without, only what a picture would not forgive is looked at. */
+    /** PAGE_SHOTS=1 takes screenshots. Otherwise only the layout is checked. */
     async function looks(watched: Watched, name: string): Promise<void> {
       if (process.env.PAGE_SHOTS === '1') return photograph(watched, `roles-${name}`);
       const { page } = watched;
@@ -131,10 +131,10 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       expect(await processes.locator('tbody tr').count()).toBe(16);
 
       await press(main, /Say nothing/);
-      await said(watched).getByText('taken by the round').waitFor();
+      await said(watched).getByText('did not say what it did').waitFor();
       await press(main, 'Refuse me');
       await said(watched).getByText('refused: not on a Friday').waitFor();
-      // A daemon's button asks, with its names; a no does nothing.
+      // A daemon's button asks for confirmation. Without it, nothing happens.
       await press(processes, 'Restart');
       await page.getByRole('dialog').getByText('Restart task-01 on east?').waitFor();
       await page.keyboard.press('Escape');
@@ -150,16 +150,13 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       const button = watched.page.getByRole('button', { name: 'Refuse me' });
       await button.waitFor();
       expect(await button.isDisabled()).toBe(true);
-      expect(await button.getAttribute('title')).toContain('#token=');
+      expect(await button.getAttribute('title')).toBe('Only showing: log in to act');
       await finish(watched);
     });
 
     it('tell a wrong token’s refusal', async () => {
       const watched = await openPage(browser, `${leader.origin}/role?name=sample#token=wrong`);
-      await press(watched.page.locator('main'), 'Refuse me');
-      await said(watched)
-        .getByText(/the token was refused/)
-        .waitFor();
+      await watched.page.getByText('This agent does not know the token.').waitFor();
       await watched.page.close();
     });
 
@@ -326,7 +323,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await said(watched).getByText('Discard the held schedule').waitFor();
       await guard.waitFor({ state: 'detached' });
       expect(await instances()).toBe('– / 2');
-      // Another decision to the same effect is held anew.
+      // A new decision with the same effect is held again.
       await press(page.locator('main'), 'Shrink');
       await agree(watched, 'Shrink');
       await guard.getByText('would stop 32 of 38 instances').waitFor();

@@ -4,7 +4,14 @@ import type { NodeOverview } from '../../web/src/api.ts';
 import { readApi, stepStates, type Update, updateButtons } from '../../web/src/verwalter/roles/api-kind.ts';
 import { filled, readButtons } from '../../web/src/verwalter/roles/button.ts';
 import { readMigration } from '../../web/src/verwalter/roles/migration-kind.ts';
-import { readProcesses, sumsByRole } from '../../web/src/verwalter/roles/processes.ts';
+import {
+  containersByRole,
+  instancesOf,
+  isKnown,
+  problemsOf,
+  readProcesses,
+  sumsByRole,
+} from '../../web/src/verwalter/roles/processes.ts';
 import { noteCounts, readRole, roleNames } from '../../web/src/verwalter/roles/role-facts.ts';
 import { fillOf, matcher, serviceLines } from '../../web/src/verwalter/roles/services.ts';
 import { shapeOf, wordsOf } from '../../web/src/verwalter/roles/shape.ts';
@@ -13,7 +20,7 @@ import { simulatedOverview } from './simulated.ts';
 
 const { nodes } = simulatedOverview(1_764_000_000_000, 1);
 
-/** Every reader of what a schedule says of roles, on one schedule. */
+/** Calls all functions that read roles from a schedule. */
 function readAll(data: unknown, overview: readonly NodeOverview[] = nodes): readonly string[] {
   const odd: string[] = [];
   const rows = readProcesses(data, overview);
@@ -39,7 +46,7 @@ function readAll(data: unknown, overview: readonly NodeOverview[] = nodes): read
   return odd;
 }
 
-/** A schedule in which any place that the page reads may hold anything. */
+/** Schedules in which every value that the page reads may be anything. */
 const schedules = (() => {
   const any = fc.jsonValue({ maxDepth: 2 });
   const maybe = (good: fc.Arbitrary<unknown>) => fc.oneof({ weight: 4, arbitrary: good }, any);
@@ -60,12 +67,15 @@ const schedules = (() => {
   const daemons = fc.dictionary(name, record({ instances: fc.integer(), image: text }));
   const shortinfo = fc.array(fc.tuple(fc.constantFrom('num', 'gauge'), text, fc.double(), fc.double()));
   const role = record({
-    ...{ title: text, badge: text, info: fc.dictionary(text, any), versions: fc.array(text), shortinfo, daemons },
-    ...{
-      global_actions: buttons,
-      daemon_actions: buttons,
-      version_info: fc.dictionary(text, record({ services: fc.array(text) })),
-    },
+    title: text,
+    badge: text,
+    info: fc.dictionary(text, any),
+    versions: fc.array(text),
+    shortinfo,
+    daemons,
+    global_actions: buttons,
+    daemon_actions: buttons,
+    version_info: fc.dictionary(text, record({ services: fc.array(text) })),
     frontend: record({
       kind: fc.constantFrom('example', 'version', 'migration', 'api', 'valueOf'),
       version_buttons: buttons,
@@ -78,8 +88,12 @@ const schedules = (() => {
     }),
   });
   const update = record({
-    ...{ source_ver: text, target_ver: text, direction: fc.constantFrom('forward', 'error', 'valueOf') },
-    ...{ pipeline: steps, step: text, step_ts: fc.double() },
+    source_ver: text,
+    target_ver: text,
+    direction: fc.constantFrom('forward', 'error', 'valueOf'),
+    pipeline: steps,
+    step: text,
+    step_ts: fc.double(),
   });
   const service = record({ service: text, servers: fc.array(text), number_per_server: fc.double(), variables: any });
   const group = record({ version: text, auto_update: fc.boolean(), services: fc.dictionary(name, service), update });
@@ -96,7 +110,7 @@ describe('the readers of roles', () => {
   it('survive a schedule of any shape, and say in words what was odd', () => {
     fc.assert(
       fc.property(schedules, (data) => {
-        // As it comes: over the wire.
+        // After a round trip through JSON, as received from the agent.
         for (const sentence of readAll(JSON.parse(JSON.stringify(data)))) expect(typeof sentence).toBe('string');
       }),
       { numRuns: Number(process.env.PROPERTY_RUNS ?? 100) },
@@ -107,7 +121,11 @@ describe('the readers of roles', () => {
     const data = {
       roles: {
         web: {
-          ...{ title: 'Web', badge: '5', info: { a: 1 }, versions: ['2', '1'], frontend: { kind: 'version' } },
+          title: 'Web',
+          badge: '5',
+          info: { a: 1 },
+          versions: ['2', '1'],
+          frontend: { kind: 'version' },
           global_actions: [{ id: 'x', kind: 'danger' }],
           daemon_actions: {},
         },
@@ -208,7 +226,9 @@ describe('processes', () => {
   });
 });
 
-const overviewData = (): unknown => simulatedOverview(1_764_000_000_000, 1).schedule?.data;
+function overviewData(): unknown {
+  return simulatedOverview(1_764_000_000_000, 1).schedule?.data;
+}
 
 describe('services', () => {
   const data = {
@@ -313,5 +333,36 @@ describe('any value in words', () => {
   it('is short and never more than it was', () => {
     expect([null, 'a', 5, true, ['a', 1], { b: [] }].map(wordsOf)).toEqual(['–', 'a', '5', 'true', 'a, 1', '{"b":[]}']);
     expect(wordsOf({ long: 'x'.repeat(1000) })).toHaveLength(401);
+  });
+});
+
+describe('the instances of a role whose schedule lists no daemons', () => {
+  const crashing = nodes.map((node) => ({
+    ...node,
+    containers: node.containers.map((container) => ({ ...container, phase: 'waiting' as const })),
+  }));
+  const all = nodes.reduce((sum, { containers }) => sum + containers.length, 0);
+  const data = { nodes: { node1: { roles: { quickstart: {} } } } };
+  const sum = sumsByRole(data, readProcesses(data, crashing)).get('quickstart');
+
+  it('are those that lithos is to run, not 0 of 0', () => {
+    expect(sum).toMatchObject({ wanted: 0 });
+    expect(instancesOf(sum, containersByRole(crashing).get('quickstart'))).toEqual({ running: 0, wanted: all });
+  });
+
+  it('are found by the sandboxes that the role fills', () => {
+    const named = crashing.map((node) => ({ ...node, sandboxes: { shop: ['quickstart'] } }));
+    expect([...containersByRole(named)]).toEqual([['shop', { running: 0, wanted: all }]]);
+  });
+
+  it('are not known while a tree does not answer, unless the role has files only', () => {
+    expect(instancesOf(sum, undefined)).toEqual({ running: null, wanted: null });
+    const silent = nodes.map((node) => ({ ...node, treeRunning: false, sandboxes: { shop: ['box'], files: [] } }));
+    expect([isKnown('shop', null, null, silent), isKnown('files', null, null, silent)]).toEqual([false, true]);
+  });
+
+  it('have their problems counted', () => {
+    const { problems } = simulatedOverview(0, 1);
+    expect([problemsOf(problems, 'quickstart'), problemsOf(problems, 'other')]).toEqual([1, 0]);
   });
 });

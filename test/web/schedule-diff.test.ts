@@ -3,26 +3,29 @@ import { describe, expect, it } from 'vitest';
 import { type Move, otherDifferences, scheduleMoves } from '../../web/src/verwalter/schedule-diff.ts';
 
 type Counts = Readonly<Record<string, Readonly<Record<string, number>>>>;
-/** Role "web" with daemons on nodes. */
-const scheduleOf = (counts: Counts, more: object = {}) => ({
-  nodes: Object.fromEntries(
-    Object.entries(counts).map(([node, daemons]) => [
-      node,
-      {
-        roles: {
-          web: {
-            template: 'web/v1',
-            daemons: Object.fromEntries(
-              Object.entries(daemons).map(([daemon, instances]) => [daemon, { instances, image: 'v1', ...more }]),
-            ),
+/** A schedule with the role "web" and its daemons on some nodes. */
+function scheduleOf(counts: Counts, more: object = {}) {
+  return {
+    nodes: Object.fromEntries(
+      Object.entries(counts).map(([node, daemons]) => [
+        node,
+        {
+          roles: {
+            web: {
+              template: 'web/v1',
+              daemons: Object.fromEntries(
+                Object.entries(daemons).map(([daemon, instances]) => [daemon, { instances, image: 'v1', ...more }]),
+              ),
+            },
           },
         },
-      },
-    ]),
-  ),
-});
-const short = ({ kind, node, daemon, count, fromNode }: Move) =>
-  `${kind} ${count} ${daemon} ${fromNode === undefined ? '' : `${fromNode} → `}${node}`;
+      ]),
+    ),
+  };
+}
+function short({ kind, node, daemon, count, fromNode }: Move) {
+  return `${kind} ${count} ${daemon} ${fromNode === undefined ? '' : `${fromNode} → `}${node}`;
+}
 
 describe('the difference of two schedules', () => {
   it('tells what starts, what stops, and what goes from node to node', () => {
@@ -42,7 +45,13 @@ describe('the difference of two schedules', () => {
     const after = scheduleOf({ n1: { django: 3, idle: 0 } }, { image: 'v2', variables: { a: 1 } });
     expect(scheduleMoves(before, after)).toEqual([
       {
-        ...{ role: 'web', node: 'n1', daemon: 'django', kind: 'changed', before: 3, after: 3, count: 3 },
+        role: 'web',
+        node: 'n1',
+        daemon: 'django',
+        kind: 'changed',
+        before: 3,
+        after: 3,
+        count: 3,
         keys: ['image', 'variables'],
       },
     ]);
@@ -82,7 +91,7 @@ describe('the difference of two schedules', () => {
         fill(before, 1);
         for (const { kind, node, daemon, count, fromNode } of scheduleMoves(scheduleOf(before), scheduleOf(after))) {
           expect(count).toBeGreaterThan(0);
-          // A role that had no daemon and has some, or the reverse, is no instance of anything.
+          // If a role gains its first daemon or loses its last one, no instance changes.
           if (daemon === '') continue;
           if (kind === 'started' || kind === 'moved') add(node, daemon, count);
           if (kind === 'stopped') add(node, daemon, -count);

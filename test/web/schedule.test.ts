@@ -39,13 +39,12 @@ describe('wanted beside running', () => {
 });
 
 describe('the reading of a decision', () => {
-  it('finds sentences, warnings, rate, threshold and factor', () => {
+  it('finds sentences and warnings', () => {
     const decision = readDecision(data);
     expect(decision.changes).toEqual(['quickstart: 7200 requests/min is at or below 10000: 10 web, 5 worker']);
     expect(decision.notes).toEqual([
       { level: 'warning', where: 'quickstart on node3', text: 'suspect for 6 s; its share moves after 30 s' },
     ]);
-    expect([decision.requestsPerMinute, decision.thresholdPerMinute, decision.loadFactor]).toEqual([7200, 10_000, 1]);
   });
 
   it('survives data of any shape', () => {

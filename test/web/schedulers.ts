@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { freePort } from '../free-port.ts';
 import { token, until } from './agents.ts';
 
 export const program = join(import.meta.dirname, '..', '..', 'bin', 'stellwerk.js');
@@ -12,10 +12,10 @@ export interface Scheduler {
   readonly origin: string;
   readonly hostname: string;
   readonly id: string;
-  /** Holds config, log, storage and whatever else a test wants there. */
+  /** Contains config, log, storage and other files of a test. */
   readonly folder: string;
   get(path: string): Promise<unknown>;
-  /** Puts a file below its folder, as by an editor: another one, renamed. */
+  /** Replaces a file below its folder by renaming a new one, like an editor. */
   write(path: string, text: string): void;
 }
 
@@ -24,7 +24,7 @@ export interface Schedulers {
   stop(): Promise<void>;
 }
 
-/** Real agents that schedule and render, on 127.0.0.1, 127.0.0.2 …; `files` by their path below the agent's folder. */
+/** Real agents that schedule and render, on 127.0.0.1, 127.0.0.2 …. `files`: by path below the agent's folder. */
 export async function startSchedulers(
   hostnames: readonly string[],
   files: (folder: string) => Readonly<Record<string, string>>,
@@ -89,13 +89,4 @@ async function ended(child: ChildProcess): Promise<void> {
   const exit = once(child, 'exit');
   child.kill('SIGKILL');
   await exit;
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const address = server.address();
-  server.close();
-  await once(server, 'close');
-  return typeof address === 'object' && address !== null ? address.port : 0;
 }

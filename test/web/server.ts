@@ -1,8 +1,12 @@
-// Serves a built page with simulated figures. For tests only: the real one is the agent.
+// Serves the built page with simulated data, for tests only.
 
-import uWS from 'uWebSockets.js';
 import { readFileSync } from 'node:fs';
+import { createServer, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { extname, join } from 'node:path';
+import { json as bodyOf } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type WebSocket, WebSocketServer } from 'ws';
 import { simulatedOverview, simulatedPlots, simulatedStatus } from './simulated.ts';
 
 const contentTypes: Readonly<Record<string, string>> = {
@@ -14,9 +18,9 @@ const contentTypes: Readonly<Record<string, string>> = {
 
 export interface TestServer {
   readonly port: number;
-  /** Bodies of the actions received, in order. */
+  /** The received actions in order. */
   readonly actions: readonly unknown[];
-  /** Drops every connection and each new one at once, as while an agent restarts, until `up`. */
+  /** Closes all connections, and refuses new ones until `up`, like a restarting agent. */
   down(): void;
   up(): void;
   close(): void;
@@ -26,108 +30,95 @@ export interface TestServer {
 export function serve(folder: string, token: string): Promise<TestServer> {
   const actions: unknown[] = [];
   let factor = 1;
-  let pendingUntil = 0;
   let isDown = false;
-  const sockets = new Set<uWS.WebSocket<unknown>>();
+  const live = new Set<WebSocket>();
   const overview = () => JSON.stringify(simulatedOverview(Date.now(), factor));
-  const app = uWS.App();
-  app.ws('/v1/live', {
-    upgrade(response, request, context) {
-      if (isDown) {
-        response.close();
-        return;
-      }
-      const header = (name: string) => request.getHeader(name);
-      response.upgrade(
-        {},
-        header('sec-websocket-key'),
-        header('sec-websocket-protocol'),
-        header('sec-websocket-extensions'),
-        context,
-      );
-    },
-    open(socket) {
-      sockets.add(socket);
-      socket.send(overview());
-    },
-    close(socket) {
-      sockets.delete(socket);
-    },
-  });
-  app.ws('/v1/stream', {
-    message(socket) {
-      socket.send(JSON.stringify({ timestamp: Date.now(), after: null, appends: [], values: {} }));
-    },
-  });
-  app.get('/status', (response) =>
-    isDown ? void response.close() : json(response, '200 OK', simulatedStatus(Date.now())),
-  );
-  app.get('/v1', (response) =>
-    isDown ? void response.close() : json(response, '200 OK', { routes: [{ method: 'GET', path: '/v1/overview' }] }),
-  );
-  app.get('/v1/anomalies', (response) =>
-    isDown ? void response.close() : json(response, '200 OK', { timestamp: Date.now(), anomalies: [] }),
-  );
-  app.get('/v1/plots', (response, request) => {
-    if (isDown) {
-      response.close();
-      return;
+  const webSockets = new WebSocketServer({ noServer: true });
+
+  const server = createServer(async (request, response) => {
+    if (isDown) return void request.socket.destroy();
+    const { pathname, searchParams } = new URL(request.url ?? '/', 'http://localhost');
+    if (pathname === '/status') return json(response, 200, simulatedStatus(Date.now()));
+    if (pathname === '/v1') return json(response, 200, { routes: [{ method: 'GET', path: '/v1/overview' }] });
+    if (pathname === '/v1/anomalies') return json(response, 200, { timestamp: Date.now(), anomalies: [] });
+    if (pathname === '/v1/plots') {
+      return json(response, 200, simulatedPlots(Date.now(), Number(searchParams.get('since') ?? 0)));
     }
-    const since = Number(request.getQuery('since') ?? 0);
-    json(response, '200 OK', simulatedPlots(Date.now(), since));
+    const isLoggedIn = request.headers.cookie === 'session=1';
+    if (pathname === '/v1/session') {
+      return json(response, 200, isLoggedIn ? { name: 'ann', role: 'admin', scheduler_roles: null } : { name: null });
+    }
+    if (pathname === '/v1/login') {
+      const isRight = ((await bodyOf(request)) as { readonly token?: string }).token === token;
+      if (isRight) response.setHeader('set-cookie', 'session=1; HttpOnly; SameSite=Strict');
+      return json(response, isRight ? 200 : 401, isRight ? {} : { error: 'wrong token' });
+    }
+    if (pathname !== '/v1/wait_action') return file(response, folder, pathname);
+    const action = (await bodyOf(request)) as { readonly button?: { readonly action?: string } };
+    if (!isLoggedIn) return json(response, 401, { error: 'nobody is logged in' });
+    actions.push(action);
+    factor = action.button?.action === 'double' ? 2 : 1;
+    await sleep(700);
+    json(response, 200, { factor });
   });
-  app.get('/v1/action_is_pending/:id', (response) => json(response, '200 OK', { pending: Date.now() < pendingUntil }));
-  app.post('/v1/action', (response, request) => {
-    const allowed = request.getHeader('authorization') === `Bearer ${token}`;
-    const chunks: Buffer[] = [];
-    response.onAborted(() => {});
-    response.onData((chunk, last) => {
-      chunks.push(Buffer.from(chunk.slice(0)));
-      if (!last) return;
-      if (!allowed) return response.cork(() => json(response, '401 Unauthorized', { error: 'wrong token' }));
-      const action: { button?: { action?: string } } = JSON.parse(Buffer.concat(chunks).toString());
-      actions.push(action);
-      factor = action.button?.action === 'double' ? 2 : 1;
-      pendingUntil = Date.now() + 700;
-      response.cork(() => json(response, '200 OK', { registered: 1_764_000_000_000 }));
+  server.on('upgrade', (request, stream, head) => {
+    if (isDown) return void stream.destroy();
+    webSockets.handleUpgrade(request, stream, head, (socket) => {
+      if (request.url?.startsWith('/v1/live')) {
+        live.add(socket);
+        socket.on('close', () => live.delete(socket));
+        socket.send(overview());
+      } else {
+        const answer = () => JSON.stringify({ timestamp: Date.now(), after: null, appends: [], values: {} });
+        socket.on('message', () => socket.send(answer()));
+      }
     });
   });
-  app.get('/*', (response, request) => file(response, folder, request.getUrl()));
   const timer = setInterval(() => {
-    for (const socket of sockets) socket.send(overview());
+    for (const socket of live) socket.send(overview());
   }, 2000);
+
   return new Promise((resolve, reject) => {
-    app.listen('127.0.0.1', 0, (listening) => {
-      if (!listening) return reject(new Error('no free port on 127.0.0.1'));
-      const down = () => {
-        isDown = true;
-        for (const socket of [...sockets]) socket.close();
+    server.once('error', reject);
+    server.listen(0, '127.0.0.1', () => {
+      const drop = () => {
+        for (const socket of webSockets.clients) socket.terminate();
+        server.closeAllConnections();
       };
-      const up = () => {
-        isDown = false;
-      };
-      const close = () => {
-        clearInterval(timer);
-        app.close();
-      };
-      resolve({ port: uWS.us_socket_local_port(listening), actions, down, up, close });
+      resolve({
+        port: (server.address() as AddressInfo).port,
+        actions,
+        down() {
+          isDown = true;
+          drop();
+        },
+        up() {
+          isDown = false;
+        },
+        close() {
+          clearInterval(timer);
+          server.close();
+          drop();
+        },
+      });
     });
   });
 }
 
-function json(response: uWS.HttpResponse, status: string, value: unknown): void {
-  response.writeStatus(status).writeHeader('content-type', 'application/json').end(JSON.stringify(value));
+function json(response: ServerResponse, status: number, value: unknown): void {
+  response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(value));
 }
 
-function file(response: uWS.HttpResponse, folder: string, url: string): void {
+function file(response: ServerResponse, folder: string, url: string): void {
   const path = join(folder, url === '/' ? 'index.html' : url);
   try {
     const body = readFileSync(path);
-    response
-      .writeHeader('content-type', contentTypes[extname(path)] ?? 'application/octet-stream')
-      .writeHeader('content-security-policy', "default-src 'self'; style-src 'self'")
-      .end(body);
+    response.writeHead(200, {
+      'content-type': contentTypes[extname(path)] ?? 'application/octet-stream',
+      'content-security-policy': "default-src 'self'; style-src 'self'",
+    });
+    response.end(body);
   } catch {
-    response.writeStatus('404 Not Found').end();
+    response.writeHead(404).end();
   }
 }

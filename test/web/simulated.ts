@@ -1,6 +1,6 @@
 import type { Container, NodeOverview, Overview, PlotAnswer } from '../../web/src/api.ts';
 
-/** A three-node quickstart in one of its two states, with one container that has just failed. */
+/** A quickstart with three nodes in one of its two states. One container has just failed. */
 export function simulatedOverview(now: number, loadFactor: number): Overview {
   const high = loadFactor > 1;
   const hash = (high ? 'b7' : '4e').repeat(32);
@@ -39,6 +39,34 @@ export function simulatedOverview(now: number, loadFactor: number): Overview {
     leaderId: '2'.repeat(32),
     epoch: 4,
     nodes,
+    problems: [
+      {
+        kind: 'instance-failing',
+        severity: 'error',
+        message: '1 of 2 instances of quickstart/worker keeps failing: exit code 1',
+        host: 'node2',
+        sandbox: 'quickstart',
+        instance: 'quickstart/worker.0',
+        role: 'quickstart',
+        file: null,
+        since: now - 65_000,
+        output: ['worker: cannot read /run/values', 'Error: ENOENT: no such file or directory'],
+        advice: 'Correct the program or its variables. Its log: stellwerk logs quickstart/worker',
+      },
+      {
+        kind: 'disk-full',
+        severity: 'warning',
+        message: 'Disk space on /var runs out: 4.1 GiB of 120 GiB left, full in about 5 hours',
+        host: 'node3',
+        sandbox: null,
+        instance: null,
+        role: null,
+        file: '/var',
+        since: now - 4_000_000,
+        output: [],
+        advice: 'Delete what is not needed, or enlarge the disk.',
+      },
+    ],
     schedule: { hash, timestamp: now - 1200, origin: '2'.repeat(32), data: simulatedData(hosts, wanted, loadFactor) },
   };
 }
@@ -57,6 +85,8 @@ function simulatedContainer(process: string, instance: number, node: number, now
     startedAtMs: failed ? null : now - (restarted ? 41_000 : 1_900_000 + instance * 3000),
     restarts: failed ? 3 : restarted ? 1 : 0,
     adopted: node === 1,
+    oomKills: 0,
+    configRefused: false,
     lastEnd: failed
       ? { atMs: now - 3000, exitCode: 1, signal: null, failure: null, oomKilled: false, memoryPressure: null }
       : restarted
@@ -73,11 +103,34 @@ function simulatedData(hosts: readonly string[], wanted: Record<string, number[]
   const daemons = (node: number) =>
     Object.fromEntries(Object.entries(wanted).map(([name, counts]) => [name, { instances: counts[node] ?? 0 }]));
   return {
-    roles: { quickstart: { threshold_per_minute: 10_000 } },
+    roles: {
+      quickstart: {
+        title: 'Web, workers, load',
+        badge: `load × ${factor}`,
+        global_actions: [
+          { id: 'double', title: 'Double the load', kind: 'primary', home: true },
+          { id: 'halve', title: 'Halve the load' },
+          { id: 'normal', title: 'Back to normal', home: true },
+        ],
+      },
+      plain: { global_actions: [{ id: 'restart', title: 'Restart' }] },
+    },
+    plots: [
+      {
+        title: 'Requests per minute',
+        per: 'minute',
+        threshold: 10_000,
+        lines: [{ title: 'requests', metric: 'requests' }],
+      },
+      {
+        title: 'Instances running',
+        lines: ['web', 'worker'].map((title) => ({ title, metric: `processes.quickstart.${title}.running` })),
+      },
+    ],
     nodes: Object.fromEntries(
       hosts.map((host, index) => [host, { roles: { quickstart: { daemons: daemons(index) } } }]),
     ),
-    state: { load: { factor }, quickstart: { requests_per_minute: factor * 7200 } },
+    state: { load: { factor } },
     changes: [
       `quickstart: ${factor * 7200} requests/min is ${word} 10000: ${factor > 1 ? '20 web, 2 worker' : '10 web, 5 worker'}`,
     ],
@@ -86,7 +139,7 @@ function simulatedData(hosts: readonly string[], wanted: Record<string, number[]
   };
 }
 
-/** An hour with one doubling in it, the agent's restart as a gap, and a ragged line. */
+/** An hour of data in which the load doubles once, with a gap for the agent's restart, and an irregular line. */
 export function simulatedPlots(now: number, since: number): PlotAnswer {
   const stepMs = 2000;
   const newest = Math.floor(now / stepMs) * stepMs;
@@ -96,27 +149,50 @@ export function simulatedPlots(now: number, since: number): PlotAnswer {
   const doubled = (stamp: number) => minutesAgo(stamp) < 34 && minutesAgo(stamp) > 16;
   const gap = (stamp: number) => minutesAgo(stamp) > 47 && minutesAgo(stamp) < 48;
   const column = (figure: (stamp: number) => number) => timestamps.map((stamp) => (gap(stamp) ? null : figure(stamp)));
+  const requests = column(
+    (stamp) => (doubled(stamp) ? 14_400 : 7200) + 260 * Math.sin(stamp / 9000) + ((stamp / 2000) % 7) * 45,
+  );
+  const web = column((stamp) => (doubled(stamp) ? 20 : 10));
+  const worker = column((stamp) => (doubled(stamp) ? 2 : 5));
   return {
     timestamps,
-    series: {
-      requestsPerMinute: column(
-        (stamp) => (doubled(stamp) ? 14_400 : 7200) + 260 * Math.sin(stamp / 9000) + ((stamp / 2000) % 7) * 45,
-      ),
-      instances: {
-        load: column(() => 1),
-        web: column((stamp) => (doubled(stamp) ? 20 : 10)),
-        worker: column((stamp) => (doubled(stamp) ? 2 : 5)),
+    series: { requestsPerMinute: requests, instances: { load: column(() => 1), web, worker } },
+    plots: [
+      {
+        title: 'Requests per minute',
+        per: 'minute',
+        threshold: 10_000,
+        lines: [{ title: 'requests', values: requests }],
       },
-    },
+      {
+        title: 'Instances running',
+        per: null,
+        threshold: null,
+        lines: [
+          { title: 'web', values: web },
+          { title: 'worker', values: worker },
+        ],
+      },
+    ],
   };
 }
 
-/** GET /status of the first of the three. */
+/** GET /status of the first node. */
 export function simulatedStatus(now: number): unknown {
   return {
-    ...{ version: '0.1.0', id: '1'.repeat(32), hostname: 'node1', name: 'node1', cluster_name: 'quickstart' },
-    ...{ startup_time: now - 4_000_000, current_time: now, boot_time: now - 900_000_000, scan_duration: 3.4 },
-    ...{ processes: 240, num_peers: 2, num_stale: 0, health: { series: 4_200, historyBytes: 9e6 } },
+    version: '0.1.0',
+    id: '1'.repeat(32),
+    hostname: 'node1',
+    name: 'node1',
+    cluster_name: 'quickstart',
+    startup_time: now - 4_000_000,
+    current_time: now,
+    boot_time: Math.round(now / 1000) - 900_000,
+    scan_duration: 3.4,
+    processes: 240,
+    num_peers: 2,
+    num_stale: 0,
+    health: { series: 4_200, historyBytes: 9e6 },
     self_report: { gross_cpu_usage: 1.2, memory_rss: 88e6 },
     threads_report: { scanner: { cpu_usage: 0.7, user_cpu: 0.2, system_cpu: 0.5 } },
   };

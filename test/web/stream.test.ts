@@ -24,18 +24,26 @@ describe('the live connection', () => {
   });
 });
 
-const answer = (stamps: number[], requests: (number | null)[]): PlotAnswer => ({
-  timestamps: stamps,
-  series: { requestsPerMinute: requests, instances: { web: requests } },
-});
+function answer(stamps: number[], requests: (number | null)[]): PlotAnswer {
+  return {
+    timestamps: stamps,
+    series: { requestsPerMinute: requests, instances: {} },
+    plots: [
+      { title: 'rate', per: 'minute', threshold: 5, lines: [{ title: 'requests', values: requests }] },
+      { title: 'instances', per: null, threshold: null, lines: [{ title: 'web', values: requests }] },
+    ],
+  };
+}
 
 describe('the merge of plot data', () => {
   it('appends, fills late figures in and never replaces a figure by none', () => {
     const held = mergePlots(emptyPlots, answer([2000, 4000, 6000], [1, null, 3]));
     const merged = mergePlots(held, answer([4000, 6000, 8000], [2, null, 4]));
     expect(merged.timestamps).toEqual([2000, 4000, 6000, 8000]);
-    expect(merged.requestsPerMinute).toEqual([1, 2, 3, 4]);
-    expect(merged.instances.web).toEqual([1, 2, 3, 4]);
+    expect(merged.plots).toEqual([
+      { title: 'rate', per: 'minute', threshold: 5, lines: [{ title: 'requests', column: [1, 2, 3, 4] }] },
+      { title: 'instances', per: null, threshold: null, lines: [{ title: 'web', column: [1, 2, 3, 4] }] },
+    ]);
   });
 
   it('drops what is older than the hour', () => {
@@ -54,7 +62,7 @@ describe('the merge of plot data', () => {
       fc.property(stamps, stamps, (first, second) => {
         const merged = [first, second].reduce((held, list) => mergePlots(held, answer(list, [])), emptyPlots);
         expect(merged.timestamps.every((stamp, at) => at === 0 || stamp > (merged.timestamps[at - 1] ?? 0))).toBe(true);
-        expect(merged.requestsPerMinute.length).toBe(merged.timestamps.length);
+        for (const { lines } of merged.plots) expect(lines[0]?.column.length).toBe(merged.timestamps.length);
       }),
     );
   });

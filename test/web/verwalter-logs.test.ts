@@ -11,7 +11,7 @@ import { program, type Scheduler, type Schedulers, startSchedulers } from './sch
 const run = promisify(execFile);
 const html = '<img src=x onerror="document.title = 1"><script>document.title = 2</script>';
 
-/** Places web where the runtime metadata says, and tells why; `broken` cannot be rendered on the second node. */
+/** Places web as the runtime metadata says, with reasons. The role `broken` cannot be rendered on the second node. */
 const scheduler = `
 local explain = require 'stellwerk/explain'
 local json = require 'json'
@@ -42,30 +42,32 @@ end
 return { scheduler = scheduler }
 `;
 
-const files = (folder: string) => ({
-  'config/scheduler/v1/main.lua': scheduler,
-  'config/runtime/web/instances.yaml': 'node1: 3\n',
-  'config/sandbox/logs.yaml': `log-dirs: { app: ${join(folder, 'app')} }\n`,
-  'config/templates/web/web.conf.hbs': `${html} {{name}} {{daemons.web.instances}}\n`,
-  'config/templates/web/web.render.yaml': [
-    'templates: { conf: web.conf.hbs }',
-    'commands:',
-    `- !Copy { src: "{{ files.conf }}", dest: ${join(folder, 'web.conf')} }`,
-    '- !PeekLog "app/err/web.log"',
-    '',
-  ].join('\n'),
-  'config/templates/broken/broken.conf.hbs': '{{missing}}\n',
-  'config/templates/broken/broken.render.yaml': 'templates: { conf: broken.conf.hbs }\ncommands: []\n',
-  'app/err/web.log': 'before the deployment\n',
-  // Of a day before.
-  'log/.index/index.20250101.json': [
-    ['2025-01-01T10:00:00.000Z', 'ancient', { variant: 'Global', fields: ['20250101100000', 0] }, 'DeploymentStart'],
-    ['2025-01-01T10:00:01.000Z', 'ancient', { variant: 'Role', fields: ['web', '20250101100000', 0] }, 'RoleStart'],
-    ['2025-01-01T10:00:02.000Z', 'ancient', { variant: 'Global', fields: ['20250101100000', 9] }, 'DeploymentFinish'],
-  ]
-    .map((line) => `${JSON.stringify(line)}\n`)
-    .join(''),
-});
+function files(folder: string) {
+  return {
+    'config/scheduler/v1/main.lua': scheduler,
+    'config/runtime/web/instances.yaml': 'node1: 3\n',
+    'config/sandbox/logs.yaml': `log-dirs: { app: ${join(folder, 'app')} }\n`,
+    'config/templates/web/web.conf.hbs': `${html} {{name}} {{daemons.web.instances}}\n`,
+    'config/templates/web/web.render.yaml': [
+      'templates: { conf: web.conf.hbs }',
+      'commands:',
+      `- !Copy { src: "{{ files.conf }}", dest: ${join(folder, 'web.conf')} }`,
+      '- !PeekLog "app/err/web.log"',
+      '',
+    ].join('\n'),
+    'config/templates/broken/broken.conf.hbs': '{{missing}}\n',
+    'config/templates/broken/broken.render.yaml': 'strict: true\ntemplates: { conf: broken.conf.hbs }\ncommands: []\n',
+    'app/err/web.log': 'before the deployment\n',
+    // Of a day before.
+    'log/.index/index.20250101.json': [
+      ['2025-01-01T10:00:00.000Z', 'ancient', { variant: 'Global', fields: ['20250101100000', 0] }, 'DeploymentStart'],
+      ['2025-01-01T10:00:01.000Z', 'ancient', { variant: 'Role', fields: ['web', '20250101100000', 0] }, 'RoleStart'],
+      ['2025-01-01T10:00:02.000Z', 'ancient', { variant: 'Global', fields: ['20250101100000', 9] }, 'DeploymentFinish'],
+    ]
+      .map((line) => `${JSON.stringify(line)}\n`)
+      .join(''),
+  };
+}
 
 describe.skipIf(noBrowser('the pages of logs in a browser'))(
   'pages of logs and introspection in Chromium',
@@ -80,7 +82,7 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
     };
     const node1 = (): Scheduler => agent(0);
     const node2 = (): Scheduler => agent(1);
-    /** At the moment: on a busy machine the one that leads may hear from the other too late. */
+    /** The current leader. On a busy machine, it may change during the test. */
     const leaderNow = async (): Promise<Scheduler> => {
       let leading: Scheduler | undefined;
       await until('somebody leads', async () => {
@@ -99,7 +101,8 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       [browser, agents] = await Promise.all([launch(), startSchedulers(['node1', 'node2'], files)]);
       await until('both have rendered the first schedule', async () => new Set(await hashes()).size === 1);
       const before = await hashes();
-      // A second schedule, which moves an instance to the other node; whoever leads has it from its own folder.
+      // Triggers a second schedule, which moves an instance to the other node. All agents get the file, because any of
+      // them may lead.
       for (const each of agents.all) each.write('config/runtime/web/instances.yaml', 'node1: 2\nnode2: 2\n');
       await until('both have rendered the new schedule', async () => {
         const after = await hashes();
@@ -262,7 +265,7 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       const { page } = watched;
       await page.getByRole('heading', { name: 'Hours' }).waitFor();
       await photograph(watched, 'logs-backups');
-      // The oldest hour: another may have begun while the test was under way.
+      // Uses the oldest hour, because a new one may have started during the test.
       await page.locator('section', { hasText: 'Hours' }).getByRole('link', { name: 'with now' }).last().click();
       await page.getByRole('heading', { name: '1 started, 1 moved' }).waitFor();
       const moves = await page.locator('table.moves tbody tr').allTextContents();

@@ -1,9 +1,12 @@
 import type * as agent from '../../src/agent/api.ts';
+import type * as problems from '../../src/agent/problems/problem.ts';
 
 /** What the agent serves to this page: the shapes are the agent's own, only their names are this page's. */
 export type Overview = agent.Overview;
+export type Problem = problems.Problem;
 export type NodeOverview = agent.OverviewNode;
 export type Liveness = NodeOverview['liveness'];
 export type Container = agent.ContainerReport;
 export type ContainerEnd = agent.LastEnd;
 export type PlotAnswer = agent.Plots;
+export type PlotFigures = agent.PlotFigures;

@@ -1,6 +1,5 @@
 import { useEffect, useRef } from 'preact/hooks';
 import { AnomaliesContext, useAnomaliesPoll } from './cantal/anomalies.ts';
-import { NoClusterPage } from './cantal/no-cluster-page.tsx';
 import { SideBar } from './cantal/side-bar.tsx';
 import { StatusContext, useStatusPoll } from './cantal/status.ts';
 import { lazyPage } from './lazy-page.tsx';
@@ -8,6 +7,7 @@ import { Link } from './link.tsx';
 import { isScheduling, titleOf } from './menu.tsx';
 import { type Place, replace, usePlace } from './place.ts';
 import { ServedContext, useInCluster, useScheduler, useServedPoll } from './served.ts';
+import { useSession } from './session.ts';
 
 const pages: Readonly<Record<string, ReturnType<typeof lazyPage>>> = {
   '/': lazyPage(async () => (await import('./cluster-page.tsx')).ClusterPage),
@@ -17,11 +17,13 @@ const pages: Readonly<Record<string, ReturnType<typeof lazyPage>>> = {
   '/servers': lazyPage(async () => (await import('./verwalter/roles/servers-page.tsx')).ServersPage),
   '/logs': lazyPage(async () => (await import('./verwalter/logs/logs-page.tsx')).LogsPage),
   '/logs/tail': lazyPage(async () => (await import('./verwalter/logs/tail-page.tsx')).TailPage),
+  '/container-log': lazyPage(async () => (await import('./container-log/log-page.tsx')).ContainerLogPage),
   '/why': lazyPage(async () => (await import('./verwalter/why-page.tsx')).WhyPage),
   '/convergence': lazyPage(async () => (await import('./verwalter/convergence-page.tsx')).ConvergencePage),
   '/diff': lazyPage(async () => (await import('./verwalter/diff-page.tsx')).DiffPage),
   '/election': lazyPage(async () => (await import('./verwalter/election-page.tsx')).ElectionPage),
   '/backups': lazyPage(async () => (await import('./verwalter/backups-page.tsx')).BackupsPage),
+  '/terminal': lazyPage(async () => (await import('./terminal/terminal-page.tsx')).TerminalPage),
   '/api-links': lazyPage(async () => (await import('./verwalter/api-page.tsx')).ApiPage),
   '/verwalter/time-travel': lazyPage(async () => (await import('./verwalter/time-travel-page.tsx')).TimeTravelPage),
   '/verwalter/dry-run': lazyPage(async () => (await import('./verwalter/dry-run-page.tsx')).DryRunPage),
@@ -42,19 +44,34 @@ const pages: Readonly<Record<string, ReturnType<typeof lazyPage>>> = {
   '/remote/enable': lazyPage(async () => (await import('./cantal/remote-enable-page.tsx')).RemoteEnablePage),
 };
 
-export function App({ token }: { token: string | null }) {
+const NoClusterPage = lazyPage(async () => (await import('./cantal/no-cluster-page.tsx')).NoClusterPage);
+const LoginPage = lazyPage(async () => (await import('./login-page.tsx')).LoginPage);
+
+export function App() {
+  const session = useSession();
+  if (session.form !== null) return <Login />;
+  if (session.mayRead === null) return <main class="empty" aria-busy="true" />;
+  return <Parts />;
+}
+
+/** Follows the URL itself: in App, each change of the URL would render everything anew. */
+function Login() {
+  return <LoginPage place={usePlace()} />;
+}
+
+function Parts() {
   return (
     <StatusContext.Provider value={useStatusPoll()}>
       <ServedContext.Provider value={useServedPoll()}>
         <AnomaliesContext.Provider value={useAnomaliesPoll()}>
-          <Pages token={token} />
+          <Pages />
         </AnomaliesContext.Provider>
       </ServedContext.Provider>
     </StatusContext.Provider>
   );
 }
 
-function Pages({ token }: { token: string | null }) {
+function Pages() {
   const place = usePlace();
   const scheduler = useScheduler();
   const content = useRef<HTMLDivElement>(null);
@@ -75,22 +92,22 @@ function Pages({ token }: { token: string | null }) {
       </a>
       <SideBar path={place.path} />
       <div class="page" id="content" tabIndex={-1} ref={content}>
-        <Content place={place} token={token} />
+        <Content place={place} />
       </div>
     </>
   );
 }
 
 /** The page, as soon as it is known that this agent has what it asks for. */
-function Content({ place, token }: { place: Place; token: string | null }) {
+function Content({ place }: { place: Place }) {
   const scheduler = useScheduler();
   const inCluster = useInCluster();
   const Page = Object.hasOwn(pages, place.path) ? pages[place.path] : undefined;
   if (Page === undefined) return <NoSuchPage path={place.path} />;
   const ofOthers = place.path.startsWith('/remote/') || place.path === '/local/peers';
-  if (ofOthers && inCluster === false) return <NoClusterPage title={titleOf(place.path) ?? ''} />;
+  if (ofOthers && inCluster === false) return <NoClusterPage place={place} />;
   const there = isScheduling(place.path) ? scheduler === true : !ofOthers || inCluster === true;
-  return there ? <Page key={place.path} place={place} token={token} /> : <main class="empty" aria-busy="true" />;
+  return there ? <Page key={place.path} place={place} /> : <main class="empty" aria-busy="true" />;
 }
 
 function NoSuchPage({ path }: { path: string }) {

@@ -27,7 +27,9 @@ const firstRetryMs = 500;
 /** A restarted agent is shown again within this time. */
 const longestRetryMs = 4_000;
 
-export const retryDelayMs = (attempt: number) => Math.min(longestRetryMs, firstRetryMs * 2 ** Math.min(attempt, 10));
+export function retryDelayMs(attempt: number) {
+  return Math.min(longestRetryMs, firstRetryMs * 2 ** Math.min(attempt, 10));
+}
 
 export function connecting(nowMs: number): Connection {
   return { kind: 'connecting', attempt: 0, sinceMs: nowMs };

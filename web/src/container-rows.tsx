@@ -1,7 +1,10 @@
 import type { Container } from './api.ts';
+import { ContainerActions } from './container-actions.tsx';
 import type { ContainerGroup, ContainerRow } from './container-list.ts';
+import { containerLogHref } from './container-log/address.ts';
 import { endedBadly, endedWords } from './ended.ts';
 import { formatAge, formatBytes, formatCpu, formatDuration, unknown } from './format.ts';
+import { Link } from './link.tsx';
 import { Mark, type Tone } from './mark.tsx';
 
 interface Props {
@@ -46,8 +49,10 @@ function Row({ row, now }: { row: ContainerRow; now: number }) {
   return (
     <tr class={row.reachable ? undefined : 'unreachable'}>
       <th scope="row" title={container.name}>
-        {container.process}
-        <span class="muted">.{container.instance}</span>
+        <Link href={containerLogHref(container.name, row.hostname)}>
+          {container.process}
+          <span class="muted">.{container.instance}</span>
+        </Link>
       </th>
       <td data-label="Node">{row.hostname}</td>
       <td data-label="State" class="state">
@@ -59,6 +64,7 @@ function Row({ row, now }: { row: ContainerRow; now: number }) {
           </span>
         )}
         <State container={container} now={now} />
+        <ContainerActions row={row} />
       </td>
       <td data-label="PID" class="number mono">
         {container.pid ?? unknown}

@@ -1,23 +1,10 @@
-import type { LoadAction } from './action.ts';
-import { type ActionState, actionWords } from './action.ts';
 import { ConnectionState } from './connection-state.tsx';
+import { HomeButtons } from './home-buttons.tsx';
 import type { Live } from './live.ts';
-import { LoadButtons } from './load-buttons.tsx';
 
-interface Props {
-  readonly live: Live;
-  readonly canAct: boolean;
-  readonly loadFactor: number | null;
-  readonly action: ActionState;
-  readonly onPress: (action: LoadAction) => void;
-}
-
-export function Header({ live, canAct, loadFactor, action, onPress }: Props) {
+export function Header({ live }: { live: Live }) {
   const { overview } = live;
   const self = overview?.nodes.find((node) => node.id === overview.self);
-  const words = canAct
-    ? actionWords(action)
-    : 'Only showing: to act, open the URL with #token=… that npm start printed';
   return (
     <header class="top">
       <div class="brand">
@@ -31,12 +18,7 @@ export function Header({ live, canAct, loadFactor, action, onPress }: Props) {
         )}
       </div>
       <ConnectionState live={live} />
-      <div class="acting">
-        <LoadButtons canAct={canAct} loadFactor={loadFactor} action={action} onPress={onPress} />
-        <p class={`said ${action.kind}`} role="status" id="action-words">
-          {words}
-        </p>
-      </div>
+      <HomeButtons data={overview?.schedule?.data} />
     </header>
   );
 }

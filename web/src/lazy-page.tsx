@@ -4,8 +4,6 @@ import type { Place } from './place.ts';
 
 export interface PageProps {
   readonly place: Place;
-  /** Allows to change something; null: the page only shows. */
-  readonly token: string | null;
 }
 
 type Page = ComponentType<PageProps>;

@@ -40,7 +40,10 @@ function parseOverview(data: unknown): Overview | null {
   if (typeof data !== 'string') return null;
   try {
     const value: unknown = JSON.parse(data);
-    return typeof value === 'object' && value !== null && 'nodes' in value ? (value as Overview) : null;
+    // An agent that was replaced by an older one lists no problems.
+    return typeof value === 'object' && value !== null && 'nodes' in value
+      ? ({ problems: [], ...value } as unknown as Overview)
+      : null;
   } catch {
     // Half a message: the next whole one comes in 2 s, and a stream without any is given up as silent.
     return null;

@@ -54,17 +54,25 @@ export function titleOf(path: string): string | null {
   if (path === '/local/process_metrics') return 'Process';
   if (path === '/role') return 'Role';
   if (path === '/logs/tail') return 'Log';
+  if (path === '/container-log') return 'Output';
+  if (path === '/terminal') return 'Terminal';
   return [...cluster, ...local, ...remote].find((entry) => entry.path === path)?.title ?? null;
 }
 
-export const isScheduling = (path: string): boolean => cluster.some((entry) => entry.path === parentOf(path));
+export function isScheduling(path: string): boolean {
+  return cluster.some((entry) => entry.path === parentOf(path));
+}
 
 const parents: Readonly<Record<string, string>> = {
   '/local/process_metrics': '/local/processes',
   '/role': '/roles',
   '/logs/tail': '/logs',
+  '/container-log': '/',
+  '/terminal': '/',
 };
-const parentOf = (path: string): string => parents[path] ?? path;
+function parentOf(path: string): string {
+  return parents[path] ?? path;
+}
 
 /** The cluster, and below it either this host's pages or those that ask all hosts. */
 export function Menu({ path }: { path: string }) {

@@ -6,7 +6,9 @@ export interface Place {
   readonly params: URLSearchParams;
 }
 
-const here = (): Place => ({ path: location.pathname, params: new URLSearchParams(location.search) });
+function here(): Place {
+  return { path: location.pathname, params: new URLSearchParams(location.search) };
+}
 const changed = 'stellwerk-place';
 
 export function usePlace(): Place {

@@ -1,15 +1,18 @@
-import type { PlotAnswer } from './api.ts';
+import type { PlotAnswer, PlotFigures } from './api.ts';
 
 /** What the plots keep: one hour. Columns have the length of `timestamps`. */
 export interface PlotData {
   readonly timestamps: readonly number[];
-  readonly requestsPerMinute: Column;
-  readonly instances: Readonly<Record<string, Column>>;
+  readonly plots: readonly HeldPlot[];
+}
+
+export interface HeldPlot extends Omit<PlotFigures, 'lines'> {
+  readonly lines: readonly { readonly title: string; readonly column: Column }[];
 }
 
 export type Column = readonly (number | null)[];
 
-export const emptyPlots: PlotData = { timestamps: [], requestsPerMinute: [], instances: {} };
+export const emptyPlots: PlotData = { timestamps: [], plots: [] };
 
 /** The history that cantal keeps. */
 export const plotWindowMs = 3_600_000;
@@ -24,7 +27,7 @@ export function nextSince(held: PlotData): number | null {
 
 /**
  * Puts an answer into what is held: new stamps are inserted in order, a known figure replaces a held one of the same
- * stamp, null never replaces a figure, and what is older than the hour goes.
+ * stamp, null never replaces a figure, and what is older than the hour goes. Both are of the same declared plots.
  */
 export function mergePlots(held: PlotData, answer: PlotAnswer): PlotData {
   const latest = Math.max(held.timestamps.at(-1) ?? 0, answer.timestamps.at(-1) ?? 0);
@@ -39,13 +42,17 @@ export function mergePlots(held: PlotData, answer: PlotAnswer): PlotData {
     });
     return timestamps.map((stamp) => figures.get(stamp) ?? null);
   };
-  const processes = new Set([...Object.keys(held.instances), ...Object.keys(answer.series.instances)]);
   return {
     timestamps,
-    requestsPerMinute: merge(held.requestsPerMinute, answer.series.requestsPerMinute),
-    instances: Object.fromEntries(
-      [...processes].sort().map((name) => [name, merge(held.instances[name], answer.series.instances[name])]),
-    ),
+    plots: answer.plots.map(({ title, per, threshold, lines }, number) => ({
+      title,
+      per,
+      threshold,
+      lines: lines.map((line, index) => ({
+        title: line.title,
+        column: merge(held.plots[number]?.lines[index]?.column, line.values),
+      })),
+    })),
   };
 }
 

@@ -1,8 +1,35 @@
 import 'uplot/dist/uPlot.min.css';
 import uPlot from 'uplot';
 import { formatCount } from './format.ts';
-import type { PlotProps } from './plot.tsx';
-import { aligned } from './plot-data.ts';
+import { aligned, type Column } from './plot-data.ts';
+
+export interface PlotLine {
+  readonly label: string;
+  readonly column: Column;
+  /** Name of a custom property. */
+  readonly colour: string;
+  readonly dash: readonly number[];
+  readonly stepped: boolean;
+}
+
+export interface PlotProps {
+  readonly title: string;
+  readonly timestamps: readonly number[];
+  readonly range: { readonly from: number; readonly to: number };
+  readonly threshold: number | null;
+  readonly lines: readonly PlotLine[];
+  readonly format: (value: number | null) => string;
+  /** Of the value axis; default: counts, and at least 4 high. */
+  readonly axis?: {
+    readonly format: (value: number) => string;
+    readonly floor: number;
+    /** Steps of it are powers of two. */
+    readonly binary?: boolean;
+  };
+  readonly tall?: boolean;
+  /** Told of the stretch that was drawn with the pointer. */
+  readonly onZoom?: (range: { readonly from: number; readonly to: number }) => void;
+}
 
 /** Plots with one key share the cursor. */
 const cursorKey = 'hour';
@@ -77,7 +104,9 @@ export function drawPlot(place: HTMLElement, props: () => PlotProps, onCursor: (
 const wholeSteps = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1e3, 2e3, 5e3, 1e4, 2e4, 5e4, 1e5, 2e5, 5e5, 1e6];
 /** So that bytes read 512 KiB and 1 MiB. */
 const binarySteps = Array.from({ length: 60 }, (_, power) => 2 ** power);
-const headroom = (high: number, floor: number) => Math.max(high * 1.12, floor);
+function headroom(high: number, floor: number) {
+  return Math.max(high * 1.12, floor);
+}
 
 /** A click is a stretch of no width. */
 const narrowestPx = 6;
@@ -90,7 +119,9 @@ function zoom(plot: uPlot, told: PlotProps['onZoom']): void {
 }
 
 /** Less than a minute from mark to mark. */
-const isFine = (stamps: readonly number[]): boolean => (stamps[1] ?? Infinity) - (stamps[0] ?? 0) < 60_000;
+function isFine(stamps: readonly number[]): boolean {
+  return (stamps[1] ?? Infinity) - (stamps[0] ?? 0) < 60_000;
+}
 
 function clock(stamp: number, seconds: boolean): string {
   const minutes = { hour: '2-digit', minute: '2-digit' } as const;

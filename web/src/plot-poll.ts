@@ -1,17 +1,28 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { PlotAnswer } from './api.ts';
+import { asList } from './json.ts';
 import { emptyPlots, mergePlots, nextSince, type PlotData } from './plot-data.ts';
 
 /** cantal scans every 2 s. */
 const pollMs = 2_000;
 const requestTimeoutMs = 5_000;
 
-/** The whole hour once, then what is new; held figures stay while the agent is away. */
-export function usePlots(live: boolean): PlotData {
-  const [plots, setPlots] = useState(emptyPlots);
+interface Held {
+  readonly declared: string;
+  readonly data: PlotData;
+}
+
+/**
+ * The plots that the schedule declares: the whole hour once, then what is new. Held figures stay while the agent is
+ * away. Nothing is asked for where nothing is declared.
+ */
+export function usePlots(live: boolean, declaration: unknown): PlotData {
+  const declared = asList(declaration).length === 0 ? '' : JSON.stringify(declaration);
+  const [{ declared: heldFor, data }, setHeld] = useState<Held>({ declared, data: emptyPlots });
+  const plots = heldFor === declared ? data : emptyPlots;
 
   useEffect(() => {
-    if (!live) return;
+    if (!live || declared === '') return;
     let timer: ReturnType<typeof setTimeout> | undefined;
     let gone = false;
     let held = plots;
@@ -20,7 +31,7 @@ export function usePlots(live: boolean): PlotData {
       if (gone) return;
       if (answer) {
         held = mergePlots(held, answer);
-        setPlots(held);
+        setHeld({ declared, data: held });
       }
       timer = setTimeout(poll, pollMs);
     };
@@ -29,7 +40,7 @@ export function usePlots(live: boolean): PlotData {
       gone = true;
       clearTimeout(timer);
     };
-  }, [live]);
+  }, [live, declared]);
 
   return plots;
 }

@@ -2,34 +2,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type uPlot from 'uplot';
 import { formatCount } from './format.ts';
 import { aligned, type Column, lastKnown } from './plot-data.ts';
-
-export interface PlotLine {
-  readonly label: string;
-  readonly column: Column;
-  /** Name of a custom property. */
-  readonly colour: string;
-  readonly dash: readonly number[];
-  readonly stepped: boolean;
-}
-
-export interface PlotProps {
-  readonly title: string;
-  readonly timestamps: readonly number[];
-  readonly range: { readonly from: number; readonly to: number };
-  readonly threshold: number | null;
-  readonly lines: readonly PlotLine[];
-  readonly format: (value: number | null) => string;
-  /** Of the value axis; default: counts, and at least 4 high. */
-  readonly axis?: {
-    readonly format: (value: number) => string;
-    readonly floor: number;
-    /** Steps of it are powers of two. */
-    readonly binary?: boolean;
-  };
-  readonly tall?: boolean;
-  /** Told of the stretch that was drawn with the pointer. */
-  readonly onZoom?: (range: { readonly from: number; readonly to: number }) => void;
-}
+import type { PlotProps } from './plot-draw.ts';
 
 export function Plot(props: PlotProps) {
   const { title, timestamps, lines, threshold, format } = props;

@@ -4,8 +4,7 @@ import { Plot } from './plot.tsx';
 import { type PlotData, plotWindowMs } from './plot-data.ts';
 
 interface Props {
-  readonly plots: PlotData;
-  readonly thresholdPerMinute: number | null;
+  readonly data: PlotData;
   readonly now: number;
 }
 
@@ -22,13 +21,9 @@ const lineStyles = [
   { colour: '--line-4', dash: [9, 3, 2, 3] },
 ] as const;
 
-/** The load generator's single instance would only flatten the plot. */
-const plotted = (process: string) => process !== 'load';
-
-export function Plots({ plots, thresholdPerMinute, now }: Props) {
+export function Plots({ data, now }: Props) {
   const [windowMs, setWindowMs] = useState<number>(plotWindowMs);
   const range = { from: now - windowMs, to: now };
-  const processes = Object.keys(plots.instances).filter(plotted);
   return (
     <section aria-labelledby="plots-title">
       <div class="bar">
@@ -42,27 +37,23 @@ export function Plots({ plots, thresholdPerMinute, now }: Props) {
         </div>
       </div>
       <div class="plots">
-        <Plot
-          title="Requests per minute, all nodes"
-          timestamps={plots.timestamps}
-          range={range}
-          threshold={thresholdPerMinute}
-          lines={[{ label: 'requests', column: plots.requestsPerMinute, colour: '--line-1', dash: [], stepped: false }]}
-          format={formatCount}
-        />
-        <Plot
-          title="Instances running"
-          timestamps={plots.timestamps}
-          range={range}
-          threshold={null}
-          lines={processes.map((process, index) => ({
-            label: process,
-            column: plots.instances[process] ?? [],
-            ...(lineStyles[index % lineStyles.length] ?? lineStyles[0]),
-            stepped: true,
-          }))}
-          format={formatCount}
-        />
+        {data.plots.map(({ title, per, threshold, lines }, number) => (
+          <Plot
+            key={number}
+            title={title}
+            timestamps={data.timestamps}
+            range={range}
+            threshold={threshold}
+            lines={lines.map((line, index) => ({
+              label: line.title,
+              column: line.column,
+              ...(lineStyles[index % lineStyles.length] ?? lineStyles[0]),
+              // A rate is an average over time; a level holds until the next figure.
+              stepped: per === null,
+            }))}
+            format={formatCount}
+          />
+        ))}
       </div>
     </section>
   );

@@ -1,7 +1,7 @@
 import type { Overview } from './api.ts';
 import type { Decision } from './decision.ts';
 import { Foldable } from './foldable.tsx';
-import { formatAge, formatCount, shortHash } from './format.ts';
+import { formatAge, shortHash } from './format.ts';
 import { Mark } from './mark.tsx';
 import type { MatrixRow } from './matrix.ts';
 import { Matrix } from './matrix-table.tsx';
@@ -42,7 +42,6 @@ export function Schedule({ overview, decision, matrix, now }: Props) {
 }
 
 function Reasons({ decision }: { decision: Decision }) {
-  const { requestsPerMinute: rate, thresholdPerMinute: threshold } = decision;
   return (
     <div class="reasons">
       <h3>Why</h3>
@@ -60,11 +59,6 @@ function Reasons({ decision }: { decision: Decision }) {
         {decision.changes.map((change) => (
           <li key={change}>{change}</li>
         ))}
-        {rate !== null && threshold !== null && (
-          <li class="muted">
-            The scheduler saw {formatCount(rate)} requests per minute; its threshold is {formatCount(threshold)}.
-          </li>
-        )}
       </ul>
       {decision.reasons.length > 0 && (
         <Foldable summary="Placement, node by node">

@@ -10,7 +10,9 @@ const everyMs = 300_000;
 export const ServedContext = createContext<Polled<unknown>>(nothingPolled);
 
 /** GET /v1, for the whole page, once: asking for a path that is not served would be an error in the console. */
-export const useServedPoll = (): Polled<unknown> => usePoll<unknown>('/v1', everyMs);
+export function useServedPoll(): Polled<unknown> {
+  return usePoll<unknown>('/v1', everyMs);
+}
 
 /** Null: not known yet. Where the agent cannot be asked, all of its parts are thought to be there. */
 export function serves(path: string, { value, problem }: Polled<unknown>): boolean | null {
@@ -19,7 +21,9 @@ export function serves(path: string, { value, problem }: Polled<unknown>): boole
 }
 
 /** The cluster page is verwalter's: an agent of monitoring alone has none. Null: not known yet. */
-export const useScheduler = (): boolean | null => serves('/v1/overview', useContext(ServedContext));
+export function useScheduler(): boolean | null {
+  return serves('/v1/overview', useContext(ServedContext));
+}
 
 /** Whether this agent knows of others. Null: not known yet. */
 export function useInCluster(): boolean | null {

@@ -1,34 +1,24 @@
 import type { ComponentChildren } from 'preact';
 import type { Overview } from './api.ts';
-import type { Decision } from './decision.ts';
 import { formatCount } from './format.ts';
 import { Mark, type Tone } from './mark.tsx';
 import { fitOf, type MatrixRow } from './matrix.ts';
-import { lastKnown, type PlotData } from './plot-data.ts';
+import { type HeldPlot, lastKnown, type PlotData } from './plot-data.ts';
 
 interface Props {
   readonly overview: Overview;
   readonly matrix: readonly MatrixRow[];
-  readonly decision: Decision;
   readonly plots: PlotData;
 }
 
-export function Summary({ overview, matrix, decision, plots }: Props) {
-  const rate = lastKnown(plots.requestsPerMinute) ?? decision.requestsPerMinute;
-  const threshold = decision.thresholdPerMinute;
+export function Summary({ overview, matrix, plots }: Props) {
   const alive = overview.nodes.filter((node) => node.liveness === 'alive').length;
   const leader = overview.nodes.find((node) => node.id === overview.leaderId);
   return (
     <dl class="summary">
-      <Tile term="Requests per minute" value={formatCount(rate)}>
-        {threshold === null || rate === null ? (
-          'no threshold known'
-        ) : (
-          <>
-            {rate >= threshold ? 'above' : 'below'} the threshold of {formatCount(threshold)}
-          </>
-        )}
-      </Tile>
+      {plots.plots.map((plot, index) => (
+        <PlotTile key={index} plot={plot} />
+      ))}
       {matrix.map(({ process, total }) => (
         <Tile
           key={process}
@@ -46,6 +36,19 @@ export function Summary({ overview, matrix, decision, plots }: Props) {
         {leader ? `epoch ${overview.epoch}` : 'an election is under way'}
       </Tile>
     </dl>
+  );
+}
+
+/** What is compared with a threshold: one figure, not several. */
+function PlotTile({ plot: { title, threshold, lines } }: { plot: HeldPlot }) {
+  const [line, ...others] = lines;
+  if (threshold === null || line === undefined || others.length > 0) return null;
+  const value = lastKnown(line.column);
+  return (
+    <Tile term={title} value={formatCount(value)}>
+      {value === null ? 'no figures yet; ' : value >= threshold ? 'above ' : 'below '}
+      the threshold {value === null ? 'is' : 'of'} {formatCount(threshold)}
+    </Tile>
   );
 }
 

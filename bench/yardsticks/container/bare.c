@@ -1,6 +1,8 @@
-/* The least that a container start can cost: clone3, mounts, pivot_root, exec and wait, in plain C.
-   bare ROOT ROUNDS net|nonet [MIB]: prints the median in microseconds. ROOT holds /bin/true (static) and /proc. MIB of
-   memory are touched before: what a process of that size pays for its fork. */
+/*
+ * The minimum cost of starting a container: clone3, mounts, pivot_root, exec and wait, in plain C. `bare ROOT ROUNDS
+ * net|nonet [MIB]` prints the median in microseconds. ROOT contains /bin/true (static) and /proc. MIB of memory are
+ * used first, to measure the cost of a fork from a process of that size.
+ */
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <sched.h>

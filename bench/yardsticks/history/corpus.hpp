@@ -24,7 +24,7 @@ namespace stellwerk::bench {
 struct RecordedSeries {
   Kind kind{};
   std::vector<std::pair<std::string, std::string>> labels;
-  std::vector<std::uint64_t> words; // of every scan
+  std::vector<std::uint64_t> words; // one for each scan
   std::vector<bool> present;
 };
 
@@ -33,7 +33,7 @@ struct Corpus {
   std::vector<RecordedSeries> series;
 };
 
-// Reads the file of a corpus, or of keys: each u8 kind · u16 labels · labels.
+// Reads a corpus, or a file with only keys: each u8 kind · u16 labels · labels.
 class CorpusReader {
 public:
   explicit CorpusReader(const std::string& path) {
@@ -41,7 +41,7 @@ public:
     bytes_.assign(std::istreambuf_iterator<char>(file), {});
   }
 
-  // nullopt: not such a file, or cut short.
+  // std::nullopt: the file has another format or is truncated.
   std::optional<Corpus> read() {
     Corpus corpus;
     const auto series = number<std::uint32_t>();
@@ -55,7 +55,7 @@ public:
     return fine_ && at_ == bytes_.size() && series > 0 ? std::optional(std::move(corpus)) : std::nullopt;
   }
 
-  // Without samples.
+  // Reads series without samples.
   std::optional<std::vector<RecordedSeries>> readKeys() {
     std::vector<RecordedSeries> keys;
     while (fine_ && at_ < bytes_.size()) {
@@ -76,7 +76,7 @@ private:
   }
 
   RecordedSeries one(std::uint32_t scans) {
-    number<std::uint32_t>(); // its size: for readers that pick
+    number<std::uint32_t>(); // size of the series, for readers that skip it
     RecordedSeries series = key();
     bool present = true;
     while (series.present.size() < scans && fine_) {

@@ -1,6 +1,7 @@
-// Yardstick: the coding of "Gorilla: A Fast, Scalable, In-Memory Time Series Database" (Pelkonen et al., VLDB 2015,
-// section 4.1), written straight from the paper: stamps as deltas of deltas, values as XOR with the one before, bit by
-// bit, in blocks of two hours. Each series has its own stamps, in seconds; every value is a double, as there.
+// For comparison: the encoding of "Gorilla: A Fast, Scalable, In-Memory Time Series Database" (Pelkonen et al., VLDB
+// 2015, section 4.1), implemented from the paper. Time stamps are stored as deltas of deltas, and values as XOR with
+// the previous one, bit by bit, in blocks of two hours. As in the paper, each series has its own time stamps in
+// seconds, and every value is a double.
 #pragma once
 
 #include <bit>
@@ -25,7 +26,7 @@ public:
   }
   std::size_t bytes() const noexcept { return bytes_.size(); }
 
-  // sink(seconds, value), oldest first.
+  // Calls sink(seconds, value), oldest first.
   template <class Sink> void decode(Sink sink) const {
     std::size_t at = 0;
     auto take = [&](unsigned count) {
@@ -67,7 +68,7 @@ public:
   }
 
 private:
-  // After '10', '110', '1110' and '1111'.
+  // Widths for the prefixes '10', '110', '1110' and '1111'.
   static constexpr unsigned kWidths[] = {7, 9, 12, 32};
 
   void appendStamp(std::int64_t seconds) {

@@ -1,9 +1,8 @@
 // Replays a recorded hour through the real store.
-//   replay CORPUS SERIES                   and through Gorilla's coding; prints figures as JSON
-//   replay CORPUS KEYS SNAPSHOT NOW_MS     writes it as the snapshot of a host with these keys, ending at NOW_MS
-// The recorded series are used in turn until there are enough, each time begun at another place of the hour, so that no
-// two of them move together; where an hour's end meets its start there is one jump. Every sample is read back and
-// compared.
+//   replay CORPUS SERIES                   also uses Gorilla's encoding; prints the results as JSON
+//   replay CORPUS KEYS SNAPSHOT NOW_MS     writes a snapshot of a host with these keys that ends at NOW_MS
+// The recorded series are repeated until there are enough. Each copy starts at another time of the hour, so that no two of
+// them change together, and has one jump where the end of the hour meets its start. Every sample is read back and compared.
 #include "corpus.hpp"
 #include "gorilla.hpp"
 
@@ -35,7 +34,7 @@ std::size_t heapInUse() {
   return info.uordblks + info.hblkhd;
 }
 
-// A host that is busy misses a scan now and then: what lacks to an hour is taken from its start once more.
+// A busy host sometimes misses a scan. The missing part of the hour is filled with its first samples.
 constexpr std::uint32_t kHour = 1800;
 
 struct Fed {
@@ -89,8 +88,8 @@ double asDouble(Kind kind, std::uint64_t word) {
                                  : static_cast<double>(static_cast<std::int64_t>(word));
 }
 
-// What the anomaly marker costs and marks: the recorded hour as it was, and with a fault of a minute near its end, ten
-// times the level or the rate. Only faults that change anything count.
+// Measures the cost and the results of the anomaly detection: for the recorded hour itself, and with a fault of a
+// minute near its end that multiplies the value or the rate by ten. Faults that change nothing are not counted.
 struct Watched {
   double nanos = 0;
   std::uint64_t marked = 0;
@@ -200,7 +199,7 @@ int replay(const Corpus& corpus, std::uint32_t count) {
     different += equal(*history, fed, id) ? 0 : 1;
   }
 
-  // The recorded series once: Gorilla's blocks do not know of one another, more of them would change nothing.
+  // Each recorded series once, because Gorilla's blocks are independent, and more series would not change the result.
   std::uint64_t gorillaBytes = 0;
   std::uint64_t gorillaSamples = 0;
   double gorillaNanos = 0;
@@ -245,7 +244,7 @@ int replay(const Corpus& corpus, std::uint32_t count) {
   return different == 0 && gorillaDifferent == 0 ? 0 : 3;
 }
 
-// Each key has the next of the recorded series of its kind.
+// Assigns the next recorded series of the same kind to each key.
 int snapshot(const Corpus& corpus, const std::vector<RecordedSeries>& keys, const char* path, std::int64_t nowMs) {
   const Fed fed{corpus};
   std::array<std::vector<std::uint32_t>, 3> ofKind;

@@ -1,5 +1,5 @@
-// The least that a scan can cost: files named on standard input are opened once, and each round preads them whole.
-// Prints the median of the rounds, processor time in microseconds.
+// The minimum cost of a scan: opens the files named on standard input once, and reads all of them with pread in each
+// round. Prints the median processor time of a round in microseconds.
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
-// Time from a start to the first instruction of what is started in the end.
+// Measures the time from the start of a program to the first instruction of the command that it runs.
 //
-//   first-instruction                     prints CLOCK_MONOTONIC in ns, first of all: it is what runs inside
-//   first-instruction UID GID PROGRAM …   starts PROGRAM as that user; ns until the time that it prints, or, where it
-//                                         prints none, until it has ended
+//   first-instruction                     the command itself: prints CLOCK_MONOTONIC in ns at once
+//   first-instruction UID GID PROGRAM …   starts PROGRAM as that user; prints the ns until the time that the command has
+//                                         printed, or until PROGRAM has ended if it printed none
 #define _GNU_SOURCE
 #include <ctype.h>
 #include <grp.h>
@@ -20,7 +20,7 @@ static long long now(void) {
   return (long long)time.tv_sec * 1000000000LL + time.tv_nsec;
 }
 
-// crun, and podman with it, refuses hosts that have cgroups of both versions: it is shown one that has the second alone.
+// crun, which podman uses too, refuses hosts with cgroups of both versions. So this hides version 1.
 static int showOneCgroup(void) {
   if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0) return 0;
   return mount("cgroup2", "/sys/fs/cgroup", "cgroup2", 0, NULL) == 0;

@@ -37,12 +37,13 @@ class _Metric:
     def __init__(self, labels, size=_WORD):
         self.labels = labels
         self.size = size
-        # add() reads and writes: two threads must not do so at once. The store itself needs no lock.
+        # add() reads and writes the value, so two threads must not call it at the same time. A plain assignment needs
+        # no lock.
         self._lock = threading.Lock()
         self._attach(memoryview(bytearray(size)))
 
     def _attach(self, field):
-        # An item of a cast view is stored as one machine word, where slices may be copied byte by byte.
+        # Assigning an item of a cast memoryview writes a whole machine word. Assigning a slice may copy single bytes.
         self._field = field
         self._word = field[:_WORD].cast(self._code)
 
@@ -123,7 +124,8 @@ class State(_Metric):
         encoded = text.encode("utf-8", "replace")
         room = len(self._field) - _WORD
         kept = encoded if len(encoded) <= room else encoded[:room].decode("utf-8", "ignore").encode()
-        # The text first: the reader takes a state whose time stays the same for whole.
+        # The text is written before the time, because the reader considers a state complete if its time has not
+        # changed.
         self._field[_WORD:] = kept + bytes(room - len(kept))
         self._word[0] = now
         return len(kept) == len(encoded)
@@ -161,10 +163,10 @@ class _Exported:
         if folder:
             os.makedirs(folder, exist_ok=True)
         self._remove()
-        # 0644: cantal may run as a user of its own, and the numbers are no secret.
+        # 0644, because cantal may run as another user, and the metrics are not secret.
         fd = os.open(path + ".tmp", os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o644)
         try:
-            # Allocated at once: a full tmpfs is an error here, where a store into a hole would end the process.
+            # Allocates the file now. Otherwise a write to a full tmpfs would end the process later.
             os.posix_fallocate(fd, 0, max(size, 1))
             os.ftruncate(fd, size)
             self._map = mmap.mmap(fd, max(size, 1)) if size else None

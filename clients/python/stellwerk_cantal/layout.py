@@ -3,7 +3,7 @@
 import json
 
 _HEADS = {"counter": "counter", "signed": "level", "unsigned": "level", "float": "level", "state": "state"}
-# What the reader takes; beyond it the whole file would be refused.
+# The reader's limit. It refuses larger files.
 _MOST_META_BYTES = 1024 * 1024
 _MOST_ENTRIES = 10_000
 _CACHE_LINE = 64

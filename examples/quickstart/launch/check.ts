@@ -1,3 +1,5 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ContainerReport, Overview, OverviewNode } from '../../../src/agent/api.ts';
 import type { RunningCluster, RunningNode } from './cluster.ts';
 import { commandLine } from './cluster.ts';
@@ -13,6 +15,8 @@ const storyDeadlineMs = 160_000;
 const pollIntervalMs = 250;
 /** What the issue of the election promises after a leader's death. */
 const electionLimitMs = 5_000;
+/** Longer than an election on a busy machine. */
+const actionLimitMs = 20_000;
 
 class StepFailed extends Error {}
 
@@ -59,6 +63,14 @@ export async function playStory(cluster: RunningCluster, story: Story): Promise<
     return `${web} web + ${worker} worker run: ${spread.join(', ')}`;
   };
 
+  /** Whatever was killed is forgotten. How full this host is does not concern the cluster. */
+  const noProblems = async (): Promise<string> => {
+    const { problems } = await view.overview();
+    const left = problems.filter(({ kind }) => kind !== 'disk-full' && kind !== 'memory-low');
+    if (left.length > 0) throw new Error(left.map(({ message }) => message).join('; '));
+    return 'the cluster reports none';
+  };
+
   const rate = (from: number, to: number) => async (): Promise<string> => {
     const perMinute = await view.requestsPerMinute();
     if (perMinute === null || perMinute < from || perMinute >= to)
@@ -80,6 +92,7 @@ export async function playStory(cluster: RunningCluster, story: Story): Promise<
 
     await view.act('normal');
     done('back to 10 + 5', await until('back to 10 + 5', 60_000, counts(10, 5)));
+    done('no problems left', await until('no problems left', 30_000, noProblems));
   } catch (error) {
     if (!(error instanceof StepFailed)) throw error;
     story.say(`FAIL  ${error.message}`);
@@ -95,8 +108,10 @@ export async function playStory(cluster: RunningCluster, story: Story): Promise<
   return true;
 
   async function killLeader(): Promise<void> {
-    const before = await view.overview();
-    const leader = nodeOf(cluster, before.nodes.find((node) => node.leader)?.hostname);
+    const leader = await until('leader killed', 20_000, async () => {
+      const { nodes } = await view.overview();
+      return nodeOf(cluster, nodes.find((node) => node.leader)?.hostname);
+    });
     const identities = await view.identities();
     const killedAt = Date.now();
     leader.agent.kill(true);
@@ -252,14 +267,25 @@ function clusterView(cluster: RunningCluster) {
     async act(action: string): Promise<void> {
       const node = asked();
       const origin = `http://${node.layout.ip}:${node.layout.ports.agent}`;
-      const reply = await fetch(`${origin}/v1/action`, {
-        method: 'POST',
-        headers: { 'content-type': 'application/json', authorization: `Bearer ${cluster.layout.token}` },
-        body: JSON.stringify({ button: { role: 'load', action } }),
-        signal: AbortSignal.timeout(10_000),
-      });
-      if (!reply.ok)
-        throw new StepFailed(`the button "${action}" is answered with ${reply.status}: ${await reply.text()}`);
+      // Repeated requests with the same key act once.
+      const key = randomUUID();
+      for (const end = Date.now() + actionLimitMs; ; await sleep(pollIntervalMs)) {
+        const reply = await fetch(`${origin}/v1/action`, {
+          method: 'POST',
+          headers: {
+            'content-type': 'application/json',
+            authorization: `Bearer ${cluster.layout.token}`,
+            'idempotency-key': key,
+          },
+          body: JSON.stringify({ button: { role: 'load', action } }),
+          signal: AbortSignal.timeout(10_000),
+        });
+        if (reply.ok) return;
+        const text = await reply.text();
+        // 503: the cluster is electing a leader.
+        if (reply.status !== 503 || Date.now() > end)
+          throw new StepFailed(`the button "${action}" is answered with ${reply.status}: ${text}`);
+      }
     },
   };
 }

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { packageRoot } from '../../../src/native/load.ts';
 import { type Layout, type LayoutOptions, type NodeLayout, writeLayout } from './layout.ts';
 import { writeFirstConfig } from './nginx.ts';
@@ -48,7 +48,9 @@ export function startCluster(layout: Layout, options: StartOptions): RunningClus
 function startNode(layout: Layout, node: NodeLayout, options: StartOptions): RunningNode {
   const program = [process.execPath, join(packageRoot(), 'bin', 'stellwerk.js')] as const;
   const address = (each: NodeLayout): string => `${each.ip}:${each.ports.agent}`;
-  const env = { PATH: `${process.env.PATH ?? ''}:/usr/sbin`, STELLWERK_NODE: node.name };
+  // The templates call nginx by its name.
+  const nginxDir = options.nginxProgram === null ? '' : `:${dirname(options.nginxProgram)}`;
+  const env = { PATH: `${process.env.PATH ?? ''}:/usr/sbin${nginxDir}`, STELLWERK_NODE: node.name };
   const service = (
     name: string,
     argv: readonly [string, ...string[]],
@@ -116,7 +118,6 @@ function machineId(layout: Layout, node: NodeLayout): string {
 
 /** Programs of an earlier run that was killed before it could clean up: their pid files tell. */
 export function endLeftovers(dir: string, say: (line: string) => void): void {
-  mkdirSync(dir, { recursive: true });
   const pidFiles = readdirSync(dir, { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
     .flatMap((node) => ['agent', 'tree', 'nginx'].map((name) => join(dir, node.name, `${name}.pid`)));

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import { chmodSync, cpSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { chmodSync, cpSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { packageRoot } from '../../../src/native/load.ts';
 import type { Ports } from './ports.ts';
 
-/** Everything that one node of the quickstart owns, below `.stellwerk/`. */
+/** Everything that one node of the quickstart owns. */
 export interface NodeLayout {
   readonly name: string;
   readonly ip: string;
@@ -75,7 +75,7 @@ export function writeLayout(layout: Layout, options: LayoutOptions): void {
 
   rmSync(layout.configDir, { recursive: true, force: true });
   for (const part of ['scheduler', 'templates', 'runtime']) {
-    cpSync(join(example, part), join(layout.configDir, part), { recursive: true });
+    copyTree(join(example, part), join(layout.configDir, part));
   }
   writeFileSync(join(layout.configDir, 'runtime', 'quickstart', 'nodes.yaml'), nodesYaml(layout, options));
   for (const node of layout.nodes) writeNode(layout, node, options);
@@ -86,25 +86,40 @@ function writeSecret(file: string, text: string): void {
   chmodSync(file, 0o600);
 }
 
-/** A root that holds nothing but mount points and the three services; python3 comes from the host's /usr. */
+/** A copy that its owner may change and remove, also of an installation that nobody may write to. */
+function copyTree(from: string, to: string): void {
+  cpSync(from, to, { recursive: true });
+  chmodSync(to, 0o755);
+  for (const entry of readdirSync(to, { recursive: true, withFileTypes: true })) {
+    chmodSync(join(entry.parentPath, entry.name), entry.isDirectory() ? 0o755 : 0o644);
+  }
+}
+
+/**
+ * A root that holds nothing but mount points and the three services. They run in the Node.js that runs this program;
+ * its libraries come from the host's /usr.
+ */
 function writeImage(root: string, from: string): void {
   rmSync(root, { recursive: true, force: true });
-  for (const folder of ['dev', 'etc', 'proc', 'run', 'sys', 'tmp', 'usr'])
+  for (const folder of ['dev', 'etc', 'node', 'proc', 'run', 'sys', 'tmp', 'usr'])
     mkdirSync(join(root, folder), { recursive: true });
   for (const link of ['bin', 'lib', 'lib64', 'sbin']) symlinkSync(`usr/${link}`, join(root, link));
-  cpSync(join(from, 'app'), join(root, 'app'), { recursive: true });
-  cpSync(join(from, 'config'), join(root, 'config'), { recursive: true });
+  copyTree(join(from, 'app'), join(root, 'app'));
+  copyTree(join(from, 'config'), join(root, 'config'));
 }
 
 function writeNode(layout: Layout, node: NodeLayout, options: LayoutOptions): void {
   const lithos = join(node.dir, 'lithos');
+  const nodeDir = dirname(process.execPath);
   for (const folder of ['sandboxes', 'processes']) mkdirSync(join(lithos, folder), { recursive: true });
   for (const folder of ['run', 'log', 'verwalter', 'nginx']) mkdirSync(join(node.dir, folder), { recursive: true });
   writeFileSync(
     node.lithosMaster,
-    `# Written by npm start.
+    `# Written by the quickstart.
 runtime-dir: ${JSON.stringify(node.lithosRuntime)}
 cgroup-name: ${node.cgroupName}
+# Where root has no cgroup to write to, as in many containers, the services run without limits.
+limits-required: false
 default-log-dir: ${JSON.stringify(join(node.dir, 'log'))}
 stdio-log-dir: ${JSON.stringify(join(node.dir, 'log', 'stdio'))}
 config-log-dir: ${JSON.stringify(join(node.dir, 'log', 'config'))}
@@ -115,7 +130,7 @@ config-log-dir: ${JSON.stringify(join(node.dir, 'log', 'config'))}
     options.uid === 0 ? '[{inside: 0, outside: 231000, count: 65536}]' : `[{inside: 1000, outside: ${id}, count: 1}]`;
   writeFileSync(
     join(lithos, 'sandboxes', 'quickstart.yaml'),
-    `# Written by npm start. What the containers of this node may do at the most.
+    `# Written by the quickstart. What the containers of this node may do at the most.
 image-dir: ${JSON.stringify(join(layout.dir, 'images'))}
 allow-users: [1000]
 allow-groups: [1000]
@@ -123,8 +138,8 @@ default-user: 1000
 default-group: 1000
 uid-map: ${map(options.uid)}
 gid-map: ${map(options.gid)}
-readonly-paths: {/usr: /usr}
-executable-paths: [/usr]
+readonly-paths: {/usr: /usr, /node: ${JSON.stringify(nodeDir)}}
+executable-paths: [/usr, ${JSON.stringify(nodeDir)}]
 allow-tcp-ports: [1-65535]
 `,
   );
@@ -143,5 +158,5 @@ function nodesYaml(layout: Layout, options: LayoutOptions): string {
     nginx: ${options.nginx}
     root: ${options.uid === 0}`,
   );
-  return `# Written by npm start.\nnodes:\n${nodes.join('\n')}\n`;
+  return `# Written by the quickstart.\nnodes:\n${nodes.join('\n')}\n`;
 }

@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 
 /** First ports of the three nodes; each node has its own address, so the numbers are the same on all. */
 export interface Ports {
-  /** HTTP and UDP of the agents. */
+  /** HTTP and UDP of the agents. They use the second port above it for TLS between them. */
   readonly agent: number;
   /** nginx. */
   readonly router: number;
@@ -20,7 +20,12 @@ const addresses = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];
 
 /** The ports of the set that something else holds, as "127.0.0.1:8379/udp". */
 export async function portsInUse(ports: Ports): Promise<string[]> {
-  const tcp = [ports.agent, ports.router, ...Array.from({ length: webPortsPerNode }, (_, n) => ports.web + n)];
+  const tcp = [
+    ports.agent,
+    ports.agent + 2,
+    ports.router,
+    ...Array.from({ length: webPortsPerNode }, (_, n) => ports.web + n),
+  ];
   const used = await Promise.all(
     addresses.flatMap((address) => [
       ...tcp.map(async (port) => ((await tcpIsFree(address, port)) ? [] : [`${address}:${port}/tcp`])),
@@ -34,7 +39,7 @@ export async function portsInUse(ports: Ports): Promise<string[]> {
 export async function freePorts(seed: number): Promise<Ports> {
   for (let attempt = 0; attempt < 50; attempt++) {
     const agent = 20_000 + ((seed + attempt * 7) % 380) * 32;
-    const ports = { agent, router: agent + 1, web: agent + 2 };
+    const ports = { agent, router: agent + 1, web: agent + 3 };
     if ((await portsInUse(ports)).length === 0) return ports;
   }
   throw new Error('no free ports between 20000 and 32200');

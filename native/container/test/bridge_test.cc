@@ -36,7 +36,7 @@ ino_t ownNetworkInode() {
   return status.st_ino;
 }
 
-// The thread is inside the namespace for as long as this lives.
+// Keeps the thread inside the namespace for its lifetime.
 class Inside {
 public:
   explicit Inside(const Fd& netns) : before_(openOwnNetwork()) { EXPECT_EQ(setns(netns.get(), CLONE_NEWNET), 0); }
@@ -70,7 +70,7 @@ bool isUp(const char* name) {
   return ioctl(socket.get(), SIOCGIFFLAGS, &request) == 0 && (request.ifr_flags & IFF_UP) != 0;
 }
 
-// The lines of a file of /proc/thread-self/net that have the word.
+// The lines of a file in /proc/thread-self/net that contain the word.
 std::string linesAbout(const char* file, const char* word) {
   std::ifstream input(std::string("/proc/thread-self/net/") + file);
   std::string found;
@@ -94,7 +94,7 @@ Fd listenIn(const Fd& netns, const char* host) {
   return opened ? std::move(opened).value() : Fd();
 }
 
-// Does a TCP connection from the namespace to host:4000 come about in this time?
+// Whether a TCP connection from the namespace to host:4000 succeeds within this time.
 bool connects(const Fd& from, const char* host, int milliseconds) {
   const Inside inside(from);
   const std::vector<ListeningSocket> wanted = {{.host = host, .port = 4000}};
@@ -111,7 +111,7 @@ bool connects(const Fd& from, const char* host, int milliseconds) {
          getsockopt(client.get(), SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error == 0;
 }
 
-// Each test has a "host" network of its own, with a bridge br0 that is up and has an address of both families.
+// Each test has its own "host" network with a bridge br0 that is up and has an IPv4 and an IPv6 address.
 class Bridge : public testing::Test {
 protected:
   void SetUp() override {
@@ -193,7 +193,7 @@ TEST_F(Bridge, GivesTheContainerItsEndWithAddressAndRoute) {
   EXPECT_TRUE(isUp("lo"));
   EXPECT_NE(linesAbout("fib_trie", "-- 10.9.0.2"), "");
   const std::string routes = linesAbout("route", "li-a");
-  // 10.9.0.0 with 24 bits of mask, then destination 0 through 10.9.0.1, in the bytes' own order.
+  // 10.9.0.0/24, then the default route through 10.9.0.1; addresses are hexadecimal in host byte order.
   EXPECT_NE(routes.find("li-a\t0000090A\t00000000\t0001\t0\t0\t0\t00FFFFFF"), std::string::npos) << routes;
   EXPECT_NE(routes.find("li-a\t00000000\t0100090A\t0003"), std::string::npos) << routes;
 }
@@ -263,7 +263,7 @@ TEST_F(Bridge, WorksWithIpv6FromTheFirstMoment) {
               std::string::npos)
         << routes;
   }
-  // A tentative address could not be bound.
+  // Binding a tentative address would fail.
   const Fd server = listenIn(one, "fd09::2");
   EXPECT_TRUE(connects(two, "fd09::2", 5'000));
 }
@@ -335,7 +335,7 @@ TEST_F(Bridge, RefusesWhatIsMalformedBeforeItTouchesAnything) {
   const unsigned before = if_nametoindex("li_a");
   using Field = std::string BridgedNetwork::*;
   const std::vector<std::pair<Field, std::vector<std::string>>> cases = {
-      // The last address is fine by itself, but its gateway is IPv4.
+      // The last address is valid by itself, but its gateway is IPv4.
       {&BridgedNetwork::address,
        {"10.9.0", "10.9.0.256", "10.9.0.2/24", " 10.9.0.2", "fd09::2%eth0", "0.0.0.0", std::string("10.9.0.2\0x", 10),
         "fd09::2"}},

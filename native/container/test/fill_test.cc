@@ -111,9 +111,9 @@ TEST_F(Fill, MakesFoldersAndFilesWithTheModeThatIsAskedFor) {
   const Fd root = open("to");
   umask(077);
   ASSERT_TRUE(makeFolderInRoot(root.get(), {.target = "/open", .mode = 01777}));
-  ASSERT_TRUE(makeFolderInRoot(root.get(), {.target = "/open", .mode = 0750})); // one that is there gets the mode
+  ASSERT_TRUE(makeFolderInRoot(root.get(), {.target = "/open", .mode = 0750})); // an existing folder gets the mode
   ASSERT_TRUE(makeFileInRoot(root.get(), {.target = "/open/text", .mode = 0644, .text = "hello"}));
-  ASSERT_TRUE(makeFileInRoot(root.get(), {.target = "/open/text", .mode = 0600})); // no text: left as it is
+  ASSERT_TRUE(makeFileInRoot(root.get(), {.target = "/open/text", .mode = 0600})); // no text: the file is not changed
   EXPECT_EQ(status("to/open").st_mode & 07777, 0750u);
   EXPECT_EQ(read("to/open/text"), "hello");
   EXPECT_EQ(status("to/open/text").st_mode & 07777, 0644u);

@@ -18,7 +18,7 @@ namespace {
 class Layers : public testing::Test {
 protected:
   Layers() {
-    // Not /tmp where that is a tmpfs of an old kernel: the marks of folders are user attributes.
+    // /tmp may be a tmpfs, and old kernels do not support user attributes on it, which mark opaque folders.
     char folder[] = "/var/tmp/stellwerk-layers-XXXXXX";
     top = mkdtemp(folder);
     for (const char* name : {"low", "mid", "high", "out"}) {

@@ -21,7 +21,7 @@ Spec shared() {
   return spec;
 }
 
-// On the host's files, in `join`, with a user namespace of its own within that one.
+// Runs a script on the host's files, in `join`, with a new user namespace within it.
 Spec within(const KeptNamespaces& kept, const char* script) {
   Spec spec;
   spec.argv = {"/bin/sh", "-c", script};
@@ -75,7 +75,7 @@ TEST(Namespaces, CanBeMadeWithinOthers) {
   ASSERT_TRUE(inner) << describe(inner.failure());
   EXPECT_FALSE(inner.value().user);
   EXPECT_NE(inodeOf(inner.value().net.get()), inodeOf(outer.value().net.get()));
-  // The owner of both may change the inner one without a user namespace of its own.
+  // The owner of the outer namespace may change the inner one without a new user namespace.
   Spec owner = within(outer.value(), "ip link set lo down || exit 5; test $(id -u) = 0");
   owner.join.net = inner.value().net.get();
   owner.namespaces.user = false;
@@ -98,7 +98,7 @@ TEST(Namespaces, TellWhatTheKernelRefusesOfTheMaps) {
   ASSERT_TRUE(made);
   const KeptNamespaces kept = std::move(made).value();
   Spec spec = within(kept, "true");
-  spec.uidMap = {{0, 77, 1}}; // not an id of the namespace that is joined
+  spec.uidMap = {{0, 77, 1}}; // not an id of the joined namespace
   const auto started = start(spec);
   ASSERT_FALSE(started);
   EXPECT_STREQ(started.failure().step, "write id map");

@@ -45,21 +45,24 @@ Fd receive(const Fd& netns, const char* host) {
   return fd;
 }
 
-// Out of this thread's network. The sender is never told that it does not arrive.
+// Sends a packet from this thread's network. The sender never learns that a packet was dropped.
 void sendTo(const char* host) {
   const Fd fd(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
   const sockaddr_in peer = at(host);
   EXPECT_EQ(sendto(fd.get(), "x", 1, 0, reinterpret_cast<const sockaddr*>(&peer), sizeof peer), 1);
 }
 
-// Takes it. What arrives is there within a moment; what is dropped is not waited for long.
-bool hasPacket(const Fd& receiver) {
+// A busy machine may take long to deliver a packet. A dropped packet is assumed after a short time.
+enum class Wanted : int { Arrived = 10'000, Dropped = 300 };
+
+// Receives a packet.
+bool hasPacket(const Fd& receiver, Wanted wanted) {
   pollfd waiting = {.fd = receiver.get(), .events = POLLIN, .revents = 0};
   char byte = 0;
-  return poll(&waiting, 1, 300) == 1 && recv(receiver.get(), &byte, 1, 0) == 1;
+  return poll(&waiting, 1, static_cast<int>(wanted)) == 1 && recv(receiver.get(), &byte, 1, 0) == 1;
 }
 
-// What nft(8) makes of the rules in this thread's network.
+// The rules of this thread's network as nft(8) prints them.
 std::string ruleset() {
   std::string text;
   FILE* pipe = popen("nft list ruleset 2>&1", "r");
@@ -73,7 +76,7 @@ std::string ruleset() {
   return text;
 }
 
-// Each test is in a network of its own.
+// Each test has its own network.
 class Filter : public testing::Test {
 protected:
   void SetUp() override {
@@ -89,7 +92,7 @@ protected:
       ASSERT_EQ(setns(before_.get(), CLONE_NEWNET), 0);
     }
   }
-  // nft(8) is not needed for the work, only to look at it.
+  // nft(8) is needed only to inspect the rules.
   static bool withoutNft() { return system("command -v nft > /dev/null") != 0; }
 
   Fd before_;
@@ -191,27 +194,27 @@ TEST_F(Filter, IsOfOneNetworkAloneAndItsLoStaysOpen) {
                             inner.get()));
   const Fd receiver = receive(inner, "172.23.0.1");
   const Fd ofLoopback = receive(inner, "127.0.0.1");
-  const auto arrives = [&] {
+  const auto arrives = [&](Wanted wanted) {
     sendTo("172.23.0.1");
-    return hasPacket(receiver);
+    return hasPacket(receiver, wanted);
   };
-  EXPECT_TRUE(arrives());
+  EXPECT_TRUE(arrives(Wanted::Arrived));
   ASSERT_TRUE(filterPackets({.input = {.pass = false}, .forward = {}}, inner.get()));
-  EXPECT_FALSE(arrives());
+  EXPECT_FALSE(arrives(Wanted::Dropped));
   {
     auto visit = Visit::enter(inner.get());
     ASSERT_TRUE(visit);
     sendTo("127.0.0.1");
-    EXPECT_TRUE(hasPacket(ofLoopback));
+    EXPECT_TRUE(hasPacket(ofLoopback, Wanted::Arrived));
   }
   ASSERT_TRUE(filterPackets({.input = {.accept = {address("172.23.0.254")}, .pass = false}, .forward = {}}, inner.get()));
-  EXPECT_TRUE(arrives());
+  EXPECT_TRUE(arrives(Wanted::Arrived));
   ASSERT_TRUE(filterPackets({.input = {.drop = {address("172.23.0.254")}}, .forward = {}}, inner.get()));
-  EXPECT_FALSE(arrives());
+  EXPECT_FALSE(arrives(Wanted::Dropped));
   ASSERT_TRUE(filterPackets({.input = {.lossPercent = 100}, .forward = {}}, inner.get()));
-  EXPECT_FALSE(arrives());
+  EXPECT_FALSE(arrives(Wanted::Dropped));
   ASSERT_TRUE(filterPackets({}, inner.get()));
-  EXPECT_TRUE(arrives());
+  EXPECT_TRUE(arrives(Wanted::Arrived));
 }
 
 TEST_F(Filter, BridgeIsRefusedWithWhatIsWrong) {
@@ -220,7 +223,7 @@ TEST_F(Filter, BridgeIsRefusedWithWhatIsWrong) {
   const auto wrong = createBridge("children", "172.23.0", 24);
   ASSERT_FALSE(wrong);
   EXPECT_STREQ(wrong.failure().subject, "172.23.0");
-  // Nothing is left that would be in the way.
+  // No earlier state may be left.
   EXPECT_TRUE(createBridge("children", "172.23.0.254", 24));
   EXPECT_FALSE(createBridge("children", "172.23.0.254", 24));
 }

@@ -18,7 +18,7 @@ constexpr std::uint32_t kHere = AUDIT_ARCH_AARCH64;
 #endif
 constexpr std::uint32_t kEperm = SECCOMP_RET_ERRNO | EPERM;
 
-// Runs the filter as the kernel would (the instructions that it uses).
+// Interprets the filter as the kernel does, for the instructions that it uses.
 std::uint32_t verdict(std::uint32_t number, std::uint64_t first = 0, std::uint64_t second = 0,
                       std::uint32_t architecture = kHere) {
   seccomp_data data = {};

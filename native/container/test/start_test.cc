@@ -19,7 +19,7 @@ using namespace stellwerk;
 
 namespace {
 
-// A root of busybox and nothing else.
+// A root file system with busybox only.
 class BoxRoot {
 public:
   BoxRoot() {

@@ -63,7 +63,7 @@ TEST_P(EveryKernel, GivesShorterDigests) {
   EXPECT_EQ(digest(bytesOf("abc"), 32), "bddd813c634239723171ef3fee98579b94964e3bb1cb3e427262c8c068d52319");
 }
 
-// The expected value is OpenSSL's: BLAKE2b of the digests of all lengths in a row.
+// The expected value was computed with OpenSSL: BLAKE2b of the concatenated digests of all lengths.
 TEST_P(EveryKernel, AgreesWithOpensslForEveryLengthUpTo1024) {
   Blake2b all;
   for (std::size_t size = 0; size <= 1024; ++size) {
@@ -89,7 +89,7 @@ TEST_P(EveryKernel, TakesAStreamInPiecesOfAnySize) {
       const std::size_t taken = std::min<std::size_t>(size - at, random() % (random() % 2 == 0 ? 5 : 700));
       hash.update(std::span(bytes).subspan(at, taken));
       at += taken;
-      if (random() % 3 == 0) { // put down and taken up again
+      if (random() % 3 == 0) { // saves and restores the state
         const Blake2b::State state = hash.state();
         Blake2b other;
         ASSERT_TRUE(Blake2b::restore(state, other));

@@ -51,7 +51,7 @@ TEST(ListFolders, DoesNotListASymbolicLinksTarget) {
   tree.write("real/file", "");
   ASSERT_EQ(symlink("real", (tree.path + "/alias").c_str()), 0);
   EXPECT_FALSE(listFolders(tree.path, "", {"alias"}, 1));
-  EXPECT_TRUE(listFolders(tree.path, "alias", {"."}, 1)); // the way to the folder itself may be one
+  EXPECT_TRUE(listFolders(tree.path, "alias", {"."}, 1)); // the path to the folder may contain a symbolic link
 }
 
 TEST(ListFolders, TellsWhichFolderIsMissing) {

@@ -118,7 +118,7 @@ TEST(HashFiles, GivesTheSameForAnyNumberOfThreadsAndAnySizesOfFiles) {
   for (int index = 0; index < 120; ++index) {
     char name[16];
     snprintf(name, sizeof name, "f%04d", index);
-    // Mostly small, some at the edges of a piece, some of several pieces.
+    // Mostly small files, some of about the size of a piece, some of several pieces.
     const std::size_t edge = kJobBytes + random() % 5 - 2;
     const std::size_t size = index % 40 == 0 ? edge : index % 97 == 0 ? 3 * edge : random() % 3000;
     std::string content(size, static_cast<char>(random()));
@@ -189,8 +189,8 @@ TEST(HashFiles, TellsAFileThatVanishedByNameAndCall) {
   EXPECT_EQ(describe(hash.failure()), "read file: openat2: gone: No such file or directory");
 }
 
-// A hash that comes out may be of a moment between two writes; what must not be is a hash of two such moments at once,
-// which the times of the file give away (unless both fall into one tick of the kernel's clock).
+// A successful hash may show the file at any moment between two writes. It must never mix two such moments. The file's
+// times reveal that, unless both writes fall into one tick of the kernel's clock.
 TEST(HashFiles, RefusesAFileThatIsWrittenWhileItIsRead) {
   const Tree tree;
   const std::string path = tree.path + "/file";
@@ -271,7 +271,7 @@ TEST(FileList, ItsFingerprintMovesWithWhatTheHashDependsOnAndNothingElse) {
   chmod((tree.path + "/d").c_str(), 0711);
   const auto moved = print();
   EXPECT_NE(moved, first);
-  tree.write("d/file", "CONTENT"); // as long as before
+  tree.write("d/file", "CONTENT"); // same length as before
   EXPECT_NE(print(), moved);
 }
 

@@ -1,4 +1,4 @@
-// A folder of its own with files in it, gone at the end.
+// A temporary folder with files; the destructor removes it.
 #pragma once
 
 #include <cstdlib>

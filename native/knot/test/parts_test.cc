@@ -1,4 +1,4 @@
-// The small parts of a knot that read or change something of the host.
+// Tests parts of a knot that read or change state of the host.
 #include "container/folder.hpp"
 #include "container/sockets.hpp"
 #include "knot/confine.hpp"
@@ -15,6 +15,7 @@
 #include <gtest/gtest.h>
 #include <netinet/in.h>
 #include <random>
+#include <regex>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -77,7 +78,7 @@ TEST_F(Parts, SecretsAreTakenAndTheirFileGoes) {
 }
 
 TEST_F(Parts, OutputGoesOnInANewFileAndIsRotated) {
-  const OutputPlan plan = {.file = path("out"), .insideFile = {}, .mostBytes = 8, .files = 2, .copyToOwn = false};
+  const OutputPlan plan = {.file = path("out"), .insideFile = {}, .mostBytes = 8, .files = 2, .instanceLog = {}, .copyToOwn = false};
   Output output(plan);
   ASSERT_TRUE(output.openFile());
   for (const char* line : {"one one\n", "two two\n", "three\n"}) {
@@ -89,6 +90,97 @@ TEST_F(Parts, OutputGoesOnInANewFileAndIsRotated) {
   std::filesystem::remove(path("out"));
   output.append("four\n");
   EXPECT_EQ(read(path("out")), "four\n");
+}
+
+TEST_F(Parts, AnInstanceLogHasTheTimeInFrontOfEachLine) {
+  const OutputPlan plan = {.file = {}, .insideFile = {}, .mostBytes = 0, .files = 1, .instanceLog = path("web.0.log"),
+                           .copyToOwn = false};
+  const auto lines = [&] {
+    const std::string text = read(plan.instanceLog);
+    return std::regex_replace(text, std::regex("\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d\\.\\d{3}Z "), "@");
+  };
+  {
+    Output output(plan);
+    ASSERT_TRUE(output.openInstanceLog());
+    output.append("one\n\ntw");
+    output.append("o\nunfinished");
+    output.mark("Process ended");
+    output.append("cut o");
+  }
+  EXPECT_EQ(lines(), "@one\n@\n@two\n@unfinished\n@----- Process ended -----\n@cut o");
+  // The knot was killed in the middle of a line; the next one begins its own.
+  Output next(plan);
+  ASSERT_TRUE(next.openInstanceLog());
+  next.append("next\n");
+  EXPECT_TRUE(lines().ends_with("@cut o\n@next\n"));
+}
+
+TEST_F(Parts, AnInstanceLogIsLimitedBetweenLinesAndLosesNone) {
+  const OutputPlan plan = {.file = {}, .insideFile = {}, .mostBytes = 4096, .files = 50, .instanceLog = path("log"),
+                           .copyToOwn = false};
+  Output output(plan);
+  ASSERT_TRUE(output.openInstanceLog());
+  std::string expected;
+  std::string block;
+  for (int number = 0; number < 3000; number++) {
+    const std::string line = "line " + std::to_string(number) + "\n";
+    expected += line;
+    block += line;
+    if (block.size() > 700) { // ends in the middle of a line, as reads of a pipe do
+      output.append(block.substr(0, 700));
+      block.erase(0, 700);
+    }
+  }
+  output.append(block);
+  std::string found;
+  for (int number = 50; number >= 0; number--) {
+    const std::string file = plan.instanceLog + (number == 0 ? "" : "." + std::to_string(number));
+    std::ifstream stream(file);
+    for (std::string line; std::getline(stream, line);) {
+      ASSERT_GT(line.size(), 25u) << file;
+      found += line.substr(25) + "\n";
+    }
+    if (std::filesystem::exists(file)) {
+      EXPECT_LT(std::filesystem::file_size(file), 4096u + 64);
+    }
+  }
+  EXPECT_EQ(found, expected);
+  EXPECT_TRUE(std::filesystem::exists(plan.instanceLog + ".20"));
+}
+
+TEST_F(Parts, AnEndlessLineIsContinuedInTheNextLine) {
+  const OutputPlan plan = {.file = {}, .insideFile = {}, .mostBytes = 100'000, .files = 1, .instanceLog = path("log"),
+                           .copyToOwn = false};
+  Output output(plan);
+  ASSERT_TRUE(output.openInstanceLog());
+  for (int round = 0; round < 1000; round++) {
+    output.append(std::string(8192, 'x'));
+  }
+  EXPECT_LE(std::filesystem::file_size(path("log")), 100'000u + kMostLineBytes + 64);
+  EXPECT_LE(std::filesystem::file_size(path("log.1")), 100'000u + kMostLineBytes + 64);
+}
+
+TEST_F(Parts, TheEndOfWhatTheProgramPrintedIsKept) {
+  const OutputPlan plan = {.file = path("out"), .insideFile = {}, .mostBytes = 0, .files = 1, .instanceLog = {}, .copyToOwn = false};
+  Output output(plan);
+  ASSERT_TRUE(output.openFile());
+  auto writing = output.makePipe({.uid = getuid(), .gid = getgid()});
+  ASSERT_TRUE(writing);
+  const auto print = [&](const std::string& text) {
+    ASSERT_EQ(write(writing.value().get(), text.data(), text.size()), static_cast<ssize_t>(text.size()));
+    EXPECT_TRUE(output.take());
+  };
+  print("first\n");
+  output.append("a line of the knot\n");
+  print("second\n");
+  EXPECT_EQ(output.tail(), "first\nsecond\n");
+  print(std::string(2000, 'x') + "\n");
+  print(std::string(100, 'y') + "\n");
+  EXPECT_EQ(output.tail(), std::string(1946, 'x') + "\n" + std::string(100, 'y') + "\n");
+  print(std::string(5000, 'z'));
+  EXPECT_EQ(output.tail(), std::string(2048, 'z'));
+  output.forgetTail();
+  EXPECT_EQ(output.tail(), "");
 }
 
 TEST_F(Parts, LogLinesHaveTimeAndLevelAndAreCutNotLost) {
@@ -105,7 +197,7 @@ TEST_F(Parts, LogLinesHaveTimeAndLevelAndAreCutNotLost) {
   EXPECT_STREQ(timeText(951782399001).text, "2000-02-28T23:59:59.001Z");
 }
 
-// In a child: what is given up does not come back.
+// Runs in a child, because a process cannot undo its restrictions.
 TEST_F(Parts, AConfinedProcessOpensNothingButItsFolders) {
   std::ofstream(path("kept")) << "x";
   const pid_t child = fork();
@@ -115,7 +207,7 @@ TEST_F(Parts, AConfinedProcessOpensNothingButItsFolders) {
       _exit(1);
     }
     if (!confined.value()) {
-      _exit(77); // no Landlock here
+      _exit(77); // the kernel has no Landlock
     }
     const auto opens = [](const std::string& file, int flags) {
       const int fd = open(file.c_str(), flags, 0600);

@@ -61,7 +61,7 @@ TEST(Plan, NamesTheWordThatIsWrong) {
   EXPECT_EQ(problemOf({"argv", "/x"}), "plan: state-dir is missing");
 }
 
-// Random words of the language, with random bytes between: never a crash, always a plan or a problem.
+// Random words of the format with random bytes in between always give a plan or an error message, never a crash.
 TEST(Plan, SurvivesRandomBytes) {
   std::mt19937 random(1);
   const char* words[] = {"argv", "bind", "tmpfs", "uid-map", "rlimit", "state-dir", "/s", "7", "", "ro", "exec", "nofile",

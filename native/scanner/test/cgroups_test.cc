@@ -1,4 +1,4 @@
-// The numbers of cgroups: spec/cantal.md 4.4, on folders that look as the kernel's.
+// Metrics of cgroups, read from folders that imitate the kernel's.
 #include "fixture.hpp"
 #include "scanner/cgroups.hpp"
 

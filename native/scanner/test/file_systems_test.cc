@@ -38,7 +38,7 @@ TEST(FileSystems, OfAnyBytesAreSafe) {
   }
 }
 
-// A host with two mounts, of which /slow waits for as long as it is held.
+// A host with two mounts. A query of /slow blocks while it is held.
 struct Host {
   Host() {
     machine.write("self/mountinfo", "22 1 8:1 / / rw - ext4 /dev/a rw\n23 1 8:2 / /slow rw - nfs4 s:/x rw\n");
@@ -64,7 +64,7 @@ struct Host {
     state->held = held;
     state->changed.notify_all();
   }
-  // Until a value is there, or some seconds are over.
+  // Waits for the value for some seconds at most.
   std::optional<std::uint64_t> eventually(const char* metric, const char* mount) {
     for (int attempt = 0; attempt < 200; ++attempt) {
       scan();
@@ -112,10 +112,13 @@ TEST(FileSystems, ThatHangLoseOnlyThemselvesAndComeBack) {
   EXPECT_LT(std::chrono::steady_clock::now() - begin, std::chrono::seconds(2));
   EXPECT_EQ(host.eventually("fs.size", "/"), 1000u);
   EXPECT_FALSE(host.value("fs.size", "/slow"));
+  EXPECT_EQ(host.value("fs.hung", "/slow"), 1u);
   EXPECT_EQ(host.notes.take(),
             (std::vector<std::string>{"file system /slow does not answer; it is left out until it does"}));
   host.hold(false);
   EXPECT_EQ(host.eventually("fs.size", "/slow"), 1000u);
+  host.scan();
+  EXPECT_FALSE(host.value("fs.hung", "/slow"));
 }
 
 TEST(FileSystems, ComeBackEvenWhereThereIsNoOther) {

@@ -1,4 +1,4 @@
-// A machine made of folders: what the collectors' tests read.
+// Folders that imitate the /proc and /sys of a machine, for the tests of the collectors.
 #pragma once
 
 #include "scanner/scan.hpp"
@@ -26,13 +26,13 @@ public:
   TempDir& operator=(const TempDir&) = delete;
   ~TempDir() { fs::remove_all(path); }
 
-  // Parents are made.
+  // Creates missing parent folders.
   void write(const std::string& name, std::string_view text) const {
     const fs::path file = path + "/" + name;
     fs::create_directories(file.parent_path());
     std::ofstream(file, std::ios::binary | std::ios::trunc) << text;
   }
-  // As the libraries do: a new file under the old name.
+  // Replaces a file by a new one, as the client libraries do.
   void replace(const std::string& name, std::string_view text) const {
     write(name + ".next", text);
     fs::rename(path + "/" + name + ".next", path + "/" + name);
@@ -49,7 +49,7 @@ inline LabelMap labelsOf(std::string_view key) {
   return labels;
 }
 
-// The newest id of these labels; one that was retired has a younger twin.
+// The newest id for these labels; a retired series may have the same labels.
 inline std::optional<std::uint32_t> idOf(const SeriesTable& table, const LabelMap& labels) {
   for (std::uint32_t id = table.keyCount(); id-- > 0;) {
     if (table.key(id) && labelsOf(*table.key(id)) == labels) {
@@ -59,13 +59,13 @@ inline std::optional<std::uint32_t> idOf(const SeriesTable& table, const LabelMa
   return std::nullopt;
 }
 
-// The value that this very scan has seen.
+// The value, if the current scan has set it.
 inline std::optional<std::uint64_t> valueOf(const SeriesTable& table, const LabelMap& labels) {
   const auto id = idOf(table, labels);
   return id && table.fresh(*id) ? std::optional(table.value(*id)) : std::nullopt;
 }
 
-// A scan of one collector.
+// Runs scans with a single collector.
 struct Rig {
   explicit Rig(std::string root, std::uint32_t maxSeries = 100'000)
       : procRoot(root + "/proc"), sysRoot(root + "/sys"), series(maxSeries) {}
@@ -107,7 +107,7 @@ inline void writeStat(const TempDir& machine, const FakeProcess& process) {
   machine.write("proc/" + std::to_string(process.pid) + "/stat", stat);
 }
 
-// Its root is the folder `root` of the machine.
+// The process's root is the folder `root` of the machine.
 inline void writeProcess(const TempDir& machine, const FakeProcess& process) {
   const std::string folder = "proc/" + std::to_string(process.pid) + "/";
   writeStat(machine, process);
@@ -132,7 +132,7 @@ inline std::string words(std::initializer_list<std::uint64_t> values) {
   return bytes;
 }
 
-// Strings near to `seed`, and now and then far from it; the same ones at each run.
+// Generates strings that are similar to `seed`, and sometimes very different. Each run gives the same strings.
 class Mutator {
 public:
   explicit Mutator(std::uint64_t seed) : state_(seed) {}

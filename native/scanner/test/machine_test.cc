@@ -1,5 +1,5 @@
-// The collectors of the machine on what kernels have written: `recorded` has documents of real hosts; what no host of ours
-// has (disks in arrays, sensors, device-mapper) is written after the kernel's own documents.
+// Tests the collectors of machine-wide metrics. `recorded` contains files of real hosts. Files for other hardware (disk
+// arrays, sensors, device-mapper) follow the kernel's documentation.
 #include "fixture.hpp"
 #include "scanner/disk_alias.hpp"
 
@@ -140,6 +140,33 @@ TEST(Recorded, ProcessorsHaveTheirTicksTogetherAndEach) {
   EXPECT_TRUE(rig->value({{"metric", "cpu.forks"}}));
 }
 
+TEST(Processors, TimesThatStepBackALittleStayWhereTheyWere) {
+  const TempDir machine;
+  const LabelMap iowait{{"metric", "cpu.iowait"}};
+  const auto write = [&](unsigned ticks) {
+    machine.write("proc/stat", "cpu  9 0 0 0 " + std::to_string(ticks) + " 0 0 0 0 0\n");
+  };
+  Rig rig(machine.path);
+  const auto collector = makeCpuStat(optionsFor(machine.path));
+  const auto next = [&](unsigned ticks) {
+    write(ticks);
+    rig.collect(*collector);
+    return rig.value(iowait);
+  };
+  EXPECT_EQ(next(548'282), 548'282u);
+  EXPECT_EQ(next(548'250), 548'282u);
+  EXPECT_EQ(next(548'290), 548'290u);
+  EXPECT_EQ(next(12), 12u) << "the counter began again";
+}
+
+TEST(Memory, TheCacheOfZfsIsReclaimableDownToItsLeastSize) {
+  const TempDir machine;
+  machine.write("proc/meminfo", "MemTotal: 1000 kB\n");
+  EXPECT_FALSE(collected(makeMemInfo, machine.path)->value({{"metric", "memory.ZfsReclaimable"}}));
+  machine.write("proc/spl/kstat/zfs/arcstats", "13 1 0x01 96 26112 1 2\nname type data\nsize 4 5000\nc_min 4 2000\n");
+  EXPECT_EQ(collected(makeMemInfo, machine.path)->value({{"metric", "memory.ZfsReclaimable"}}), 3000u);
+}
+
 TEST(Processors, MoreThanSixtyFourHaveSeriesOfTheirOwnOnlyWhereAskedFor) {
   const TempDir machine;
   std::string text = "cpu  100 0 0 0 0 0 0 0 0 0\n";
@@ -249,7 +276,7 @@ TEST(Disks, OfKernelNamesHaveTheirAliasBeside) {
   EXPECT_EQ(reads("nvme0n1", "Samsung_SSD_980_S64A"), 2u);
   EXPECT_EQ(reads("nvme0n1p2", "Samsung_SSD_980_S64A-part2"), 3u);
   EXPECT_EQ(rig.value({{"device", "sda"}, {"metric", "disk.read.ops"}}), 4u);
-  // The number is given to another device.
+  // The device number now belongs to another device.
   machine.write("proc/diskstats", "8 0 sda 4\n");
   rig.collect(*disks);
   machine.write("sys/block/dm-0/dm/name", "vg-other\n");
@@ -278,7 +305,7 @@ TEST(Machine, OfAnyBytesIsSafe) {
         if (text.empty()) {
           text = "md0 : active raid1 a[0] b[1]\n 1 blocks [2/1] [U_]\n";
         }
-        // Small, so that the changes hit.
+        // Shortened, so that the changes affect parsed fields.
         machine.write(std::string("proc/") + file, mutator.mutate(text.substr(0, 400)));
       }
       rig.collect(*collector);

@@ -1,4 +1,4 @@
-// The parsers of outside bytes: examples of spec/cantal.md 3.2, then the same bytes mutated.
+// Parsers of untrusted input: valid examples, then the same bytes with random changes.
 #include "base/number.hpp"
 #include "fixture.hpp"
 #include "scanner/cgroup_mounts.hpp"
@@ -277,7 +277,7 @@ TEST(Number, IsWholeOrNothing) {
     const std::uint64_t wanted = random.next() >> random.next() % 64;
     ASSERT_TRUE(parseUnsigned(std::to_string(wanted), value));
     ASSERT_EQ(value, wanted);
-    // As long double, which has all 64 bits, sees it.
+    // Compares with long double, which holds all 64 bits.
     const std::string digits = std::to_string(random.next()) + std::to_string(random.next() % 100);
     ASSERT_EQ(parseUnsigned(digits, value), digits.size() <= 20 && std::stold(digits) < 18446744073709551616.0L) << digits;
   }
@@ -369,7 +369,7 @@ TEST(CgroupPath, IsThatOfTheHierarchyBelowItsVisibleRoot) {
   EXPECT_EQ(cgroupPathOf(kText, {false, {"name=systemd"}, "", "/"}), "/s");
   EXPECT_EQ(cgroupPathOf(kText, {false, {"cpu", "cpuacct"}, "", "/box"}), "/a:b.scope");
   EXPECT_FALSE(cgroupPathOf(kText, {false, {"memory"}, "", "/"}));
-  // Not below /bo, though its name begins so.
+  // The path begins with /bo, but is not below it.
   EXPECT_FALSE(cgroupPathOf(kText, {false, {"cpu"}, "", "/bo"}));
 }
 

@@ -1,4 +1,4 @@
-// What processes add up to: native/scanner/process_sums.hpp.
+// Sums of process metrics: native/scanner/process_sums.hpp.
 #include "fixture.hpp"
 
 using namespace stellwerk;
@@ -56,7 +56,7 @@ TEST(ProcessSums, NeverRunBackwardsWhenProcessesEndOrTheirNumbersAreReused) {
   machine.scan();
   EXPECT_EQ(machine.sum("number"), 1u);
   EXPECT_EQ(machine.sum("user_time"), 1060u);
-  // Another process under the same number, in the same scan.
+  // Another process gets the same pid within the same scan.
   writeProcess(machine.folder, {.pid = 101, .startTime = 9000, .userTime = 5});
   machine.scan();
   EXPECT_EQ(machine.sum("user_time"), 1065u);

@@ -1,4 +1,4 @@
-// Processes of a folder that looks as /proc: spec/cantal.md 4.2.
+// Processes, read from a folder that imitates /proc.
 #include "fixture.hpp"
 
 #include <sys/stat.h>
@@ -90,7 +90,7 @@ TEST(Processes, UnderAReusedNumberStartNewSeries) {
   machine.scan();
   const LabelMap labels{{"cgroup", "system.web"}, {"metric", "user_time"}, {"pid", "100"}};
   const auto first = idOf(machine.rig.series, labels);
-  // Within one interval: the same number, another start.
+  // Another process gets the same pid within one interval.
   writeProcess(machine.folder, {.startTime = 9000, .userTime = 90'000});
   machine.scan();
   EXPECT_FALSE(machine.rig.series.fresh(*first));
@@ -99,7 +99,7 @@ TEST(Processes, UnderAReusedNumberStartNewSeries) {
   EXPECT_NE(first, second) << "a rate would be made of two processes";
   EXPECT_EQ(machine.rig.series.value(*second), 90'000u);
   EXPECT_FALSE(machine.rig.series.fresh(*first));
-  // And after it was gone for a scan.
+  // The same after a scan without the process.
   fs::remove_all(machine.folder.path + "/proc/100");
   machine.scan();
   writeProcess(machine.folder, {.startTime = 9500, .userTime = 95'000});
@@ -155,11 +155,11 @@ TEST(Processes, ThatHaveNotRunAreNotReadAgainAtEachScan) {
   for (int scan = 0; scan < 3; ++scan) {
     machine.scan();
   }
-  // The stamp tells that it has run: all is read at once.
+  // The time stamp shows that the process has run, so all files are read at once.
   write(8, "1500 5 4\n", 1);
   machine.scan();
   EXPECT_EQ(machine.value("user_time"), 8u);
-  // Without, what others have changed is met a few scans later, and its numbers go on meanwhile.
+  // If only others changed it, the change is noticed a few scans later. The series continue in the meantime.
   write(9, "1500 5 4\n", 1);
   int scans = 0;
   do {
@@ -169,7 +169,7 @@ TEST(Processes, ThatHaveNotRunAreNotReadAgainAtEachScan) {
   } while (machine.value("user_time") == 8u && scans < 10);
   EXPECT_EQ(machine.value("user_time"), 9u);
   EXPECT_LE(scans, 5);
-  // Of several threads the stamp tells of one only.
+  // With several threads, the time stamp describes only one of them.
   write(10, "1500 5 4\n", 2);
   for (int scan = 0; scan < 5; ++scan) {
     machine.scan();

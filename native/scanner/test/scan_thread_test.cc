@@ -1,4 +1,4 @@
-// The thread of the scan: spec/cantal.md 9 and 10, rows 20 and 52.
+// The scanning thread keeps its interval, and ends the process if it ends.
 #include "fixture.hpp"
 #include "scanner/scan_thread.hpp"
 
@@ -15,7 +15,7 @@ ScanOptions optionsFor(const TempDir& machine, std::int64_t intervalMs) {
   return {intervalMs, 3'600'000, machine.path + "/proc", machine.path + "/sys", 1000};
 }
 
-// Death tests fork; the thread must be of the child.
+// Death tests fork, so the child must start its own thread.
 void scanUntil(const std::function<void()>& end) {
   const TempDir machine;
   Scan scan(optionsFor(machine, 10));
@@ -81,7 +81,7 @@ TEST(ScanThread, ThatTakesLongerThanItsPeriodCountsWhatItMissedAndNeverOverlaps)
     }
   }
   EXPECT_EQ(most, 1);
-  // Of a period of 10 ms with scans of 35 ms at least three are missed each time; told by the next scan.
+  // With a period of 10 ms and scans of 35 ms, each scan misses at least three periods. The next scan reports them.
   EXPECT_GE(scan.publication().health().missedScans, 3u * 4);
 }
 

@@ -37,7 +37,7 @@ TEST(SeriesTable, StartsANewSeriesWhereTheKindHasChanged) {
   EXPECT_NE(counter.id, level.id);
   EXPECT_FALSE(table.live(counter));
   EXPECT_TRUE(table.live(level));
-  table.expire(counter.id); // the key stays with the younger
+  table.expire(counter.id); // the newer series keeps the key
   EXPECT_EQ(intern(table, "a", Kind::Integer).id, level.id);
 }
 
@@ -62,8 +62,8 @@ TEST(SeriesTable, BehavesAsAMapOfKeysUnderAnySequence) {
   constexpr std::uint32_t kMost = 20;
   SeriesTable table(kMost);
   Mutator random(9);
-  std::map<std::string, SeriesRef> model; // what can be found
-  std::map<std::uint32_t, std::string> held; // ids not expired, retired ones too
+  std::map<std::string, SeriesRef> model; // series that can be found
+  std::map<std::uint32_t, std::string> held; // ids that have not expired, including retired ones
   for (int round = 0; round < 50'000; ++round) {
     const std::string name = std::to_string(random.next() % 30);
     const Kind kind = random.next() % 16 == 0 ? Kind::Float : Kind::Counter;

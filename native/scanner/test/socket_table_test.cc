@@ -16,7 +16,7 @@
 namespace stellwerk {
 namespace {
 
-// A listener on a free port of 127.0.0.1.
+// A socket that listens on a free port of 127.0.0.1.
 std::pair<Fd, std::uint16_t> listening() {
   Fd fd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   sockaddr_in address = {};
@@ -85,7 +85,7 @@ TEST(SocketTable, HasUdpSocketsWhereTheKernelTells) {
 TEST(SocketTable, OfAnyBytesReadsNothingBeyondThem) {
   std::mt19937 random(7);
   for (int round = 0; round < 20'000; ++round) {
-    // On the heap and of just this size, so that the sanitizer sees each byte too many.
+    // Allocated on the heap with the exact size, so that the sanitizer detects every read beyond the end.
     std::vector<std::uint8_t> bytes(random() % 200);
     for (auto& byte : bytes) {
       byte = static_cast<std::uint8_t>(random() % 4 == 0 ? random() : 0);

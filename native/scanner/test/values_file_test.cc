@@ -1,4 +1,4 @@
-// What applications export: spec/cantal.md 3, the acceptance table 1 to 15.
+// Metrics that applications export through PATH.meta and PATH.values.
 #include "fixture.hpp"
 
 #include <atomic>
@@ -40,7 +40,7 @@ struct Apps {
   std::optional<std::uint64_t> value(const std::string& metric, const std::string& pid = "100") const {
     return rig.value(labels(metric, pid));
   }
-  // Series of applications: without those of what processes add up to.
+  // Number of series of applications, without the sums of process metrics.
   std::uint32_t exported() const {
     std::uint32_t count = 0;
     for (std::uint32_t id = 0; id < rig.series.keyCount(); ++id) {
@@ -80,7 +80,7 @@ TEST(Values, FollowTheWriter) {
   Apps apps;
   apps.write(kCounter, words({1}));
   for (std::uint64_t value = 2; value < 30; ++value) {
-    apps.machine.write("root/run/app.values", words({value})); // in place, as through a mapping
+    apps.machine.write("root/run/app.values", words({value})); // in place, as a program does through a memory mapping
     apps.scan();
     ASSERT_EQ(apps.value("requests"), value);
   }
@@ -194,7 +194,7 @@ TEST(Values, AreNeverReadOutsideOfTheProcessesRoot) {
   apps.process(101, "CANTAL_PATH=/../secret");
   apps.scan();
   EXPECT_FALSE(apps.value("requests", "101"));
-  // A link that stays inside is followed.
+  // Symbolic links within the root are followed.
   apps.machine.write("root/secret.meta", kCounter);
   apps.machine.write("root/secret.values", words({43}));
   apps.scan();
@@ -226,7 +226,7 @@ TEST(Values, BeyondTheCapsAreRefusedUnread) {
   apps.write(meta, "");
   apps.scan();
   EXPECT_EQ(apps.rig.notes.rejected()["too-large"].count, 2u);
-  // Only what is described is read of a file with a terabyte of nothing.
+  // Reads only the described bytes of a sparse file of a terabyte.
   apps.write(kCounter, words({5}));
   fs::resize_file(apps.values(), std::uintmax_t{1} << 40);
   apps.scan();
@@ -243,7 +243,7 @@ TEST(Values, OfAMetaWithAMillionLinesAreRefusedQuickly) {
   apps.write(meta, words({1}));
   apps.scan();
   EXPECT_EQ(apps.rig.notes.rejected()["too-large"].count, 1u);
-  // As many as fit into 1 MiB.
+  // As many lines as fit into 1 MiB.
   apps.write(meta.substr(0, 1 << 20), words({1}));
   apps.scan();
   EXPECT_EQ(apps.rig.notes.rejected()["bad-meta"].count, 1u);
@@ -267,12 +267,12 @@ TEST(Values, OfAMetaOfGarbageAreRefusedOrRead) {
   EXPECT_EQ(apps.value("requests"), 5u);
 }
 
-// Each scan has the old generation or the new one, never the names of one with the numbers of the other.
+// Each scan sees either the old or the new version, never the names of one with the values of the other.
 TEST(Values, ReplacedWhileTheyAreReadAreOneGenerationOrTheOther) {
   Apps apps;
   std::atomic<bool> stop = false;
   const auto generation = [&](std::uint64_t number) {
-    // As the libraries do it: old .meta away, new .values, new .meta.
+    // The order of the client libraries: remove the old .meta, write the new .values, write the new .meta.
     fs::remove(apps.meta());
     apps.machine.replace("root/run/app.values", words({number, number}));
     apps.machine.replace("root/run/app.meta", number % 2 == 0
@@ -305,7 +305,7 @@ TEST(Values, ReplacedWhileTheyAreReadAreOneGenerationOrTheOther) {
   EXPECT_GT(seen, 0);
 }
 
-// Spec 10, row 8: some seconds here; STELLWERK_TRUNCATE_SECONDS=600 for the ten minutes.
+// Runs for a few seconds. STELLWERK_TRUNCATE_SECONDS=600 runs it for ten minutes.
 TEST(Values, TruncatedInALoopNeitherEndTheScannerNorShowWhatIsNotThere) {
   Apps apps;
   apps.write("counter 8: {\"metric\":\"a\"}\npad 65000\ncounter 8: {\"metric\":\"b\"}", "");
@@ -481,7 +481,7 @@ TEST(Values, OfOneCgroupHaveATopAndLeaveOtherGroupsUnharmed) {
   EXPECT_TRUE(apps.rig.notes.take().empty()) << "a second is no reason to say it again";
   apps.scan();
   EXPECT_EQ(apps.rig.notes.take(), said) << "a minute is";
-  // Where another of the group ends there is room.
+  // A process of the group that ends makes room.
   fs::remove_all(apps.machine.path + "/proc/100");
   apps.scan();
   EXPECT_TRUE(apps.value("m8999", "102"));
@@ -500,6 +500,26 @@ TEST(Values, WithoutDescriptorsToKeepAreReadAllTheSame) {
   apps.scan();
   apps.scan();
   EXPECT_EQ(apps.rig.notes.rejected()["bad-meta"].count, 2u);
+  EXPECT_EQ(apps.rig.notes.take().size(), 1u);
+}
+
+TEST(Values, WithoutDescriptorsToKeepAreDescribedOncePerGeneration) {
+  Apps apps;
+  apps.rig.reader.budget = FdBudget(0);
+  const std::string strange = "histogram 8: {\"metric\":\"h\"}\n";
+  apps.write(strange + kCounter, words({0, 5}));
+  apps.scan();
+  apps.scan();
+  const std::uint64_t first = apps.rig.reader.filesRead;
+  apps.scan();
+  const std::uint64_t steady = apps.rig.reader.filesRead - first;
+  EXPECT_EQ(apps.value("requests"), 5u);
+  EXPECT_EQ(apps.rig.notes.take().size(), 1u) << ".meta was parsed again";
+
+  apps.write(strange + "counter 8: {\"metric\":\"answered\"}\n", words({0, 6}));
+  apps.scan();
+  EXPECT_EQ(apps.rig.reader.filesRead - first, 2 * steady + 1) << "another generation is read";
+  EXPECT_EQ(apps.value("answered"), 6u);
   EXPECT_EQ(apps.rig.notes.take().size(), 1u);
 }
 

@@ -9,7 +9,7 @@ using namespace stellwerk::vagga;
 
 namespace {
 
-// A list of words that ends as argv and environ do.
+// A list of words that ends with a null pointer, like argv and environ.
 class Words {
 public:
   Words(std::initializer_list<const char*> words) {
@@ -85,7 +85,7 @@ TEST(CommandEnvironment, DecidesWhereAProgramIsLookedFor) {
   EXPECT_EQ(programCandidates("sh", {}).front(), "/usr/local/sbin/sh");
 }
 
-// The table of test/vagga/command.test.ts: both ways to run a command decide alike.
+// The same table as in test/vagga/command.test.ts, so that both ways to run a command behave alike.
 TEST(Job, SendsSignalsWhereAShellExpectsThem) {
   using Event = JobEvent::Kind;
   using Effect = JobEffect::Kind;

@@ -19,10 +19,11 @@ std::string join(const Words& words) {
   return text;
 }
 
-const Words kHead = {"stellwerk vagga plan 1", "package", "/p", "project", "/w", "command", "run", "caller", "1000", "1000", "ann",
+const Words kHead = {"stellwerk vagga plan 2", "package", "/p", "project", "/w", "command", "run", "caller", "1000", "1000", "ann",
                      "0 0 1\n", "0 0 1\n"};
 const Words kBody = {"file", "/w/vagga.yaml", "1", "2", "3", "-4", "5", "33188", "root", "/r", "argv", "sh",
-                     "uid-map", "0", "1000", "1", "gid-map", "0", "1000", "1", "proc", "/proc", "masked"};
+                     "unshare", "user", "unshare", "mount", "uid-map", "0", "1000", "1", "gid-map", "0", "1000", "1", "proc",
+                     "/proc"};
 
 Words whole(const Words& more = {}) {
   Words words = kHead;
@@ -41,8 +42,8 @@ std::string problemOf(const std::string& bytes) {
 TEST(VaggaPlan, KeepsWhatItSays) {
   auto decoded = decodePlan(join(whole({"no-variable", "HOME", "variable", "A", "b=c", "link", "/w/.vagga/c", ".roots/x",
                                         "absent", "/x", "touch", "/r/last_use", "work-folder", "/work/sub", "epilog", "bye\n",
-                                        "set", "A", "", "prefixed", "bind", "/t", "/s", "ro", "exec", "nodev", "make-file",
-                                        "/f", "644", "text", "", "copy", "/c", "/d", "owner", "5", "as-it-is"})));
+                                        "set", "A", "", "prefixed", "bind", "/s", "/t", "ro", "exec", "make-file", "/f",
+                                        "644", "text", "", "copy", "/d", "/c", "owner", "5"})));
   ASSERT_TRUE(std::holds_alternative<Plan>(decoded)) << std::get<std::string>(decoded);
   const Plan& plan = std::get<Plan>(decoded);
   EXPECT_EQ(plan.inputs.size(), 3u);
@@ -67,7 +68,7 @@ TEST(VaggaPlan, IsRefusedWhereAnyEndOfItIsMissing) {
   for (std::size_t size = 0; size < bytes.size(); size++) {
     EXPECT_NE(problemOf(bytes.substr(0, size)), "none") << size;
   }
-  EXPECT_EQ(problemOf(bytes + "x"), "bytes behind its end");
+  EXPECT_EQ(problemOf(bytes + "x"), "cut short, or followed by more");
 }
 
 TEST(VaggaPlan, IsRefusedWhereItLacksAPart) {
@@ -87,22 +88,22 @@ TEST(VaggaPlan, IsRefusedWhereItLacksAPart) {
 }
 
 TEST(VaggaPlan, NamesTheKeyThatIsWrong) {
-  EXPECT_EQ(problemOf(join({"stellwerk vagga plan 2"})), "another format");
+  EXPECT_EQ(problemOf(join({"stellwerk vagga plan 1"})), "another format");
   EXPECT_EQ(problemOf(join(whole({"volume"}))), "volume: unknown key");
-  EXPECT_EQ(problemOf(join(whole({"group", "-1"}))), "group: not a number in range");
-  EXPECT_EQ(problemOf(join(whole({"bind", "/t", "/s", "maybe", "exec", "nodev"}))), "bind: unknown value");
-  EXPECT_EQ(problemOf(join(whole({"tmpfs", "/t", "1", "10000", "open"}))), "tmpfs: no mode");
-  EXPECT_EQ(problemOf(join(whole({"touch", "relative"}))), "touch: not an absolute path");
-  EXPECT_EQ(problemOf(join(whole({"keep-capability", "FLY"}))), "keep-capability: unknown capability");
-  EXPECT_EQ(problemOf(join(whole({"set", "A=B", "c"}))), "set: no name of a variable");
+  EXPECT_EQ(problemOf(join(whole({"group", "-1"}))), "group -1: not a number in range");
+  EXPECT_EQ(problemOf(join(whole({"bind", "/t", "/s", "maybe", "exec"}))), "bind maybe: unknown value");
+  EXPECT_EQ(problemOf(join(whole({"tmpfs", "/t", "1", "10000"}))), "tmpfs: not a mode");
+  EXPECT_EQ(problemOf(join(whole({"touch", "relative"}))), "touch relative: not an absolute path");
+  EXPECT_EQ(problemOf(join(whole({"keep-capability", "FLY"}))), "keep-capability FLY: unknown capability");
+  EXPECT_EQ(problemOf(join(whole({"set", "A=B", "c"}))), "set: not the name of a variable");
   EXPECT_EQ(problemOf(std::string(kMostPlanBytes + 1, 'x')), "too large");
 }
 
-// Random words of the language with random bytes between, and a whole plan with bytes changed: never a crash.
+// Random words of the format with random bytes in between, and a valid plan with changed bytes, never cause a crash.
 TEST(VaggaPlan, SurvivesRandomBytes) {
   std::mt19937 random(1);
-  const Words words = {"argv", "bind", "tmpfs", "uid-map", "file", "entry", "/s", "7", "", "ro", "exec", "nodev", "caller", "end",
-                       "set", "A", "copy", "owner", "as-it-is", "\xff", "99999999999999999999", "-1", "work-folder", "link"};
+  const Words words = {"argv", "bind", "tmpfs", "uid-map", "file", "entry", "/s", "7", "", "ro", "exec", "devices", "caller", "end",
+                       "set", "A", "copy", "owner", "owner-group", "\xff", "99999999999999999999", "-1", "work-folder", "link"};
   const std::string good = join(whole());
   unsigned plans = 0;
   for (int round = 0; round < 50000; round++) {

@@ -46,7 +46,7 @@ protected:
   std::string folder_;
 };
 
-void later() { usleep(20'000); } // times of files are as coarse as the kernel's tick
+void later() { usleep(20'000); } // file times have only the resolution of the kernel's tick
 
 TEST_F(Proof, HoldsWhileNothingChanges) {
   write("file", "x");

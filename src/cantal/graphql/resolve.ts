@@ -7,22 +7,22 @@ import type { Remote } from '../remote/remote.ts';
 import type { NodeName } from '../routes.ts';
 import type { Cantal, CantalStatus } from '../shell.ts';
 
-/** What can be asked. */
+/** The data behind the schema. */
 export interface World {
   readonly cantal: Pick<Cantal, 'status' | 'processes' | 'moment' | 'query' | 'onScan'>;
-  /** Null: in no cluster. */
+  /** Null: the node is in no cluster. */
   readonly remote: ClusterQueries | null;
   readonly node: NodeName | null;
-  /** Told of each change among the peers; returns the way to unsubscribe. */
+  /** Calls the listener after each change among the peers. Returns a function that unsubscribes. */
   readonly onPeers: (listener: () => void) => () => void;
   readonly cost: CostLimit;
-  /** Told of bugs. */
+  /** Reports unexpected errors. */
   readonly report: (what: string, error: unknown) => void;
 }
 
 export type ClusterQueries = Pick<Remote, 'queryByHost' | 'members'>;
 
-/** Of one run of an operation. */
+/** The context of one execution of an operation. */
 export interface Context {
   readonly budget: Budget;
 }
@@ -36,7 +36,7 @@ interface RuleArguments {
 
 const longestDeadlineMs = 10_000;
 
-/** The fields of all root types: what is a function is called with its arguments when it is asked for. */
+/** The fields of all root types. Functions are called with the field's arguments on request. */
 export function rootOf(world: World): object {
   const { cantal, remote } = world;
   return {
@@ -76,14 +76,18 @@ export function rootOf(world: World): object {
   };
 }
 
-const ruleOf = ({ source, condition, extract, functions }: RuleArguments) => ({
-  series: { source, condition },
-  ...(extract === undefined || extract === null ? {} : { extract }),
-  functions: functions ?? [],
-});
+function ruleOf({ source, condition, extract, functions }: RuleArguments) {
+  return {
+    series: { source, condition },
+    ...(extract === undefined || extract === null ? {} : { extract }),
+    functions: functions ?? [],
+  };
+}
 
-/** Paths begin at the argument: the rule has no name here. */
-const refusal = (message: string) => new GraphQLError(message.replace(/^rules\.metrics(\.series)?\.?/, ''));
+/** The path starts at the argument, because the rule has no name here. */
+function refusal(message: string) {
+  return new GraphQLError(message.replace(/^rules\.metrics(\.series)?\.?/, ''));
+}
 
 function statusOf({ cantal, remote, node }: World) {
   const status: CantalStatus & { readonly threads_report?: unknown } = cantal.status();
@@ -126,7 +130,19 @@ function processOf(row: ProcessRow) {
   const { pid, ppid, rss, vsize, uid, gid, swap, name, readBytes, writeBytes, cgroup, startTimestamp } = row;
   const cpuTime = row.userTime + row.systemTime;
   return {
-    ...{ pid, ppid, rss, vsize, uid, gid, swap, name, readBytes, writeBytes, cgroup, startTimestamp, cpuTime },
+    pid,
+    ppid,
+    rss,
+    vsize,
+    uid,
+    gid,
+    swap,
+    name,
+    readBytes,
+    writeBytes,
+    cgroup,
+    startTimestamp,
+    cpuTime,
     numThreads: row.threads,
     accumCpuTime: cpuTime + row.childUserTime + row.childSystemTime,
     command: row.cmdline.split('\0', 1)[0] ?? '',
@@ -176,6 +192,10 @@ function datasetOf(dataset: Dataset) {
   }
 }
 
-const seriesOf = ([key, [kind, values], timestamps]: SeriesJson) => ({ key, kind, values, timestamps });
+function seriesOf([key, [kind, values], timestamps]: SeriesJson) {
+  return { key, kind, values, timestamps };
+}
 
-const tipOf = ([key, [kind, value], [newest, oldest]]: TipJson) => ({ key, kind, value, newest, oldest });
+function tipOf([key, [kind, value], [newest, oldest]]: TipJson) {
+  return { key, kind, value, newest, oldest };
+}

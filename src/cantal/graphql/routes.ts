@@ -13,9 +13,11 @@ const example = `{
   }
 }`;
 
-const loaded = (world: World) => async (): Promise<GraphqlService> => (await import('./service.ts')).serviceOf(world);
+function loaded(world: World) {
+  return async (): Promise<GraphqlService> => (await import('./service.ts')).serviceOf(world);
+}
 
-/** GraphQL over HTTP: spec cantal 7.3. */
+/** GraphQL over HTTP. */
 export function graphqlRoutes(world: World): readonly Route[] {
   const summary =
     'GraphQL: {"query", "operationName"?, "variables"?} → {"data", "errors"?}; subscriptions over WebSocket';
@@ -25,5 +27,7 @@ export function graphqlRoutes(world: World): readonly Route[] {
   ];
 }
 
-/** GraphQL over WebSocket: spec cantal 7.3. */
-export const graphqlStream = (world: World): Stream => stream(path, loaded(world));
+/** GraphQL over WebSocket. */
+export function graphqlStream(world: World): Stream {
+  return stream(path, loaded(world));
+}

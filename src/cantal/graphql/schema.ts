@@ -1,6 +1,6 @@
 import { buildSchema, type GraphQLSchema } from 'graphql';
 
-/** Spec cantal 7.3. Texts in quotes are what a client's explorer shows. */
+/** The schema of cantal's GraphQL API. GraphQL explorers show the texts in quotes. */
 const definition = `
 "Milliseconds since 1970."
 scalar Timestamp
@@ -40,7 +40,8 @@ type Status {
   currentTime: Timestamp!
   "Of the newest scan, ms."
   scanDuration: Float!
-  bootTime: Timestamp
+  "When the host was started, seconds since the epoch."
+  bootTime: Float
   selfReport: Json
   threadsReport: Json
   "How many processes the host has."

@@ -4,10 +4,10 @@ import { mostSamplesPerQuery } from '../query/extract.ts';
 import { type Context, rootOf, type World } from './resolve.ts';
 import { schema } from './schema.ts';
 
-/** Half of what two lists of all cgroups with all their processes cost, or some queries of history. */
+/** Half of the cost of two lists of all cgroups with all their processes, or of a few queries of history. */
 const weights = {
   lists: new Set(['processes', 'cgroups', 'peers', 'hosts', 'series', 'tips', 'chart']),
-  // Each of these reads history.
+  // These fields read history.
   queries: new Set(['metrics', 'remote']),
 };
 

@@ -1,21 +1,21 @@
 import type { Labels } from '../query/dataset.ts';
 
-/** What Prometheus calls a series: Prometheus data model, "Metric names and labels". */
+/** The Prometheus name of a metric: Prometheus data model, "Metric names and labels". */
 export interface Family {
-  /** `[a-z_][a-z0-9_]*`, snake case; without the `_total` of counters. */
+  /** In snake case (`[a-z_][a-z0-9_]*`), without the suffix `_total` of counters. */
   readonly name: string;
-  /** Ours, as `memory.MemFree`. */
+  /** The original name, such as `memory.MemFree`. */
   readonly original: string;
 }
 
 const prefix = 'cantal_';
-/** Numbers of bytes that do not say so in their name; a gauge may not end in `_total` either (MemTotal). */
+/** Metrics in bytes whose names do not contain the unit. This also avoids gauges that end with `_total` (MemTotal). */
 const inBytes =
   /^(memory\.(?!HugePages_)|cgroup\.memory\.(current|peak|max|high|working_set)$|cgroup\.swap\.|processes\.(vsize|rss|swap)$)/;
-/** Of histograms and summaries alone. */
+/** Reserved for histograms and summaries. */
 const reservedLabels: ReadonlySet<string> = new Set(['le', 'quantile']);
 
-/** The family of a series by its labels `metric` and `state`, which say what it is in our own terms. */
+/** The Prometheus name of a series, derived from its labels `metric` and `state`. */
 export function familyOf(labels: Labels, counts: boolean): Family {
   const { metric, state } = labels;
   const original = metric ?? (state === undefined ? '' : 'state_since_seconds');
@@ -25,7 +25,10 @@ export function familyOf(labels: Labels, counts: boolean): Family {
   return { name: name.endsWith('_total') ? `${name}_value` : name, original };
 }
 
-/** All labels but `metric`, under names that Prometheus takes, sorted. Two that become the same stay apart by a number. */
+/**
+ * All labels except `metric`, sorted, with names that are valid in Prometheus. If two names become equal, one gets a
+ * number.
+ */
 export function labelsOf(labels: Labels): readonly (readonly [name: string, value: string])[] {
   const named = new Map<string, string>();
   for (const [label, value] of Object.entries(labels)) {
@@ -40,8 +43,8 @@ export function labelsOf(labels: Labels): readonly (readonly [name: string, valu
 }
 
 /**
- * `net.TcpExt.TCPOFOQueue` → `net_tcp_ext_tcpofo_queue`. A single capital stays with its word (`SReclaimable`,
- * `DirectMap2M`): alone it would pass for a unit.
+ * `net.TcpExt.TCPOFOQueue` → `net_tcp_ext_tcpofo_queue`. A single capital letter stays with the next word
+ * (`SReclaimable`, `DirectMap2M`), because alone it would look like a unit.
  */
 function snakeCase(text: string): string {
   return text

@@ -4,18 +4,19 @@ import { type Family, familyOf, labelsOf } from './name.ts';
 
 export interface NamedSeries<T> {
   readonly of: T;
-  /** Of the family: `cantal_cpu_user`. */
+  /** Name of the family: `cantal_cpu_user`. */
   readonly family: string;
-  /** Ours: `cpu.user`. */
+  /** Original name: `cpu.user`. */
   readonly original: string;
   readonly type: 'counter' | 'gauge';
-  /** Without the name. */
+  /** The labels except the name. */
   readonly pairs: readonly (readonly [label: string, value: string])[];
 }
 
-/** What a sample is called: that of a counter has `_total` behind it. */
-export const sampleName = (family: string, type: NamedSeries<unknown>['type']): string =>
-  type === 'counter' ? `${family}_total` : family;
+/** The name of a sample. Counters have the suffix `_total`. */
+export function sampleName(family: string, type: NamedSeries<unknown>['type']): string {
+  return type === 'counter' ? `${family}_total` : family;
+}
 
 interface Known {
   readonly counts: boolean;
@@ -23,7 +24,7 @@ interface Known {
   readonly pairs: NamedSeries<unknown>['pairs'];
 }
 
-/** Labels of a series stay one object for as long as it lives, and their names take most of the work. */
+/** A series keeps its labels object for its whole life, and translating the names is the most expensive part. */
 const known = new WeakMap<Labels, Known>();
 
 function nameOf(labels: Labels, counts: boolean): Known {
@@ -35,9 +36,9 @@ function nameOf(labels: Labels, counts: boolean): Known {
 }
 
 /**
- * Names of all series together, because they must not meet: a family has one type, so a gauge that is called like a
- * counter gives way; and of names that Prometheus cannot tell apart all but the first by the alphabet bring their own
- * along as the label `original`.
+ * Resolves conflicts between the names of all series. A family has one type, so a gauge with the name of a counter gets
+ * a suffix. If several names become equal in Prometheus' spelling, all but the alphabetically first keep theirs in the
+ * label `original`.
  */
 export function nameAll<T extends { readonly labels: Labels; readonly kind: NumberKind | 'State' }>(
   all: readonly T[],
@@ -62,7 +63,7 @@ export function nameAll<T extends { readonly labels: Labels; readonly kind: Numb
 }
 
 function withOriginal(pairs: NamedSeries<unknown>['pairs'], original: string): NamedSeries<unknown>['pairs'] {
-  // One that is called so already is somebody's own label; it is told apart by its value.
+  // If the application has set a label `original`, ours gets another name.
   const free = pairs.some(([label]) => label === 'original') ? 'original_name' : 'original';
   return [...pairs, [free, original] as const];
 }

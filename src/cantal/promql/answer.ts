@@ -1,46 +1,66 @@
 import { type Expr, typeOf } from './ast.ts';
-import { type Line, type Moment, prepare, samplesOf } from './evaluate.ts';
-import { type Tags, toObject } from './tags.ts';
-import { Unanswerable, type Vector } from './vector.ts';
+import { prepare, samplesOf } from './evaluate.ts';
+import type { Notes } from './notes.ts';
+import type { Storage } from './storage.ts';
+import { finalTags, noTags, type Tags, toObject } from './tags.ts';
+import { checkDistinct, Unanswerable, type Vector } from './vector.ts';
 
-/** As Prometheus: so many steps fill the widest screen several times. */
+/** The same limit as in Prometheus, several times the width of the widest screen. */
 export const mostSteps = 11_000;
 
 type Point = readonly [seconds: number, value: string];
 type Metric = Readonly<Record<string, string>>;
 
-/** `data` of a reply: Prometheus, HTTP API, "Expression query result formats". */
+/** The field `data` of a reply: Prometheus, HTTP API, "Expression query result formats". */
 export type Data =
   | { readonly resultType: 'scalar'; readonly result: Point }
+  | { readonly resultType: 'string'; readonly result: Point }
   | { readonly resultType: 'vector'; readonly result: readonly { readonly metric: Metric; readonly value: Point }[] }
   | {
       readonly resultType: 'matrix';
       readonly result: readonly { readonly metric: Metric; readonly values: readonly Point[] }[];
     };
 
-/** The value at one time. Throws Unanswerable. */
-export function instant(expr: Expr, moment: Moment, ms: number): Data {
-  if (expr.kind === 'range') return matrix(samplesOf(expr, moment, ms));
-  const made = prepare(expr, moment, ms, ms);
+/** What an expression reads, and where doubts about its result go. */
+export interface Reading {
+  readonly storage: Storage;
+  readonly notes: Notes;
+}
+
+/** A series over time, oldest sample first. */
+interface Line {
+  readonly tags: Tags;
+  readonly points: (readonly [ms: number, value: number])[];
+}
+
+/** Evaluates the expression at one time. Throws Unanswerable. */
+export function instant(expr: Expr, { storage, notes }: Reading, ms: number): Data {
+  if (expr.kind === 'string') return { resultType: 'string', result: [ms / 1000, expr.value] };
+  if (expr.kind === 'range' || expr.kind === 'subquery') {
+    const lines = samplesOf(expr, storage, notes, ms).map(({ series: { tags, times, values }, from, to }): Line => {
+      const points = Array.from(times.subarray(from, to), (time, index) => [time, values[from + index] ?? 0] as const);
+      return { tags: finalTags(tags), points };
+    });
+    return matrix(lines);
+  }
+  const made = prepare(expr, storage, notes, ms, ms);
   if (made.kind === 'scalar') return { resultType: 'scalar', result: point(ms, made.at(ms)) };
-  const vector = made.at(ms);
-  checkDistinct(vector);
+  const vector = finished(made.at(ms));
   return {
     resultType: 'vector',
     result: vector.map(({ tags, value }) => ({ metric: toObject(tags), value: point(ms, value) })),
   };
 }
 
-/** The values at each step. Throws Unanswerable. */
-export function overRange(expr: Expr, moment: Moment, fromMs: number, toMs: number, stepMs: number): Data {
+/** Evaluates the expression at each step. Throws Unanswerable. */
+export function overRange(expr: Expr, { storage, notes }: Reading, fromMs: number, toMs: number, stepMs: number): Data {
   if (typeOf(expr) === 'range')
     throw new Unanswerable('a range vector cannot be drawn: put a function around it, as rate(x[5m])');
-  const made = prepare(expr, moment, fromMs, toMs);
-  const lines = new Map<string, { readonly tags: Tags; readonly points: (readonly [number, number])[] }>();
+  const made = prepare(expr, storage, notes, fromMs, toMs);
+  const lines = new Map<string, Line>();
   for (let step = 0; fromMs + step * stepMs <= toMs; step++) {
     const ms = fromMs + step * stepMs;
-    const vector: Vector = made.kind === 'scalar' ? [{ tags: nothing, value: made.at(ms) }] : made.at(ms);
-    checkDistinct(vector);
+    const vector: Vector = made.kind === 'scalar' ? [{ tags: noTags, value: made.at(ms) }] : finished(made.at(ms));
     for (const { tags, value } of vector) {
       const known = lines.get(tags.id);
       if (known === undefined) lines.set(tags.id, { tags, points: [[ms, value]] });
@@ -50,25 +70,25 @@ export function overRange(expr: Expr, moment: Moment, fromMs: number, toMs: numb
   return matrix([...lines.values()].sort((a, b) => (a.tags.id < b.tags.id ? -1 : 1)));
 }
 
-const nothing: Tags = { pairs: [], id: '[]' };
-
-function checkDistinct(vector: Vector): void {
-  const seen = new Set<string>();
-  for (const { tags } of vector) {
-    if (seen.has(tags.id)) throw new Unanswerable('vector cannot contain metrics with the same labelset');
-    seen.add(tags.id);
-  }
+function finished(vector: Vector): Vector {
+  const named = vector.map(({ tags, value }) => ({ tags: finalTags(tags), value }));
+  checkDistinct(named);
+  return named;
 }
 
-const matrix = (lines: readonly Line[]): Data => ({
-  resultType: 'matrix',
-  result: lines.map(({ tags, points }) => ({
-    metric: toObject(tags),
-    values: points.map(([ms, value]) => point(ms, value)),
-  })),
-});
+function matrix(lines: readonly Line[]): Data {
+  return {
+    resultType: 'matrix',
+    result: lines.map(({ tags, points }) => ({
+      metric: toObject(tags),
+      values: points.map(([ms, value]) => point(ms, value)),
+    })),
+  };
+}
 
-const point = (ms: number, value: number): Point => [ms / 1000, valueText(value)];
+function point(ms: number, value: number): Point {
+  return [ms / 1000, valueText(value)];
+}
 
 function valueText(value: number): string {
   if (value === Number.POSITIVE_INFINITY) return '+Inf';

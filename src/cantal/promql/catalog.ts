@@ -5,7 +5,10 @@ import type { SeriesSource } from '../query/source.ts';
 import type { Matcher } from './ast.ts';
 import { labelValue, type Tags, tagsOf } from './tags.ts';
 
-/** Number series under the names of /metrics, those of single processes too. States have no history and are not here. */
+/**
+ * All numeric series under the names of /metrics, including those of single processes. States have no history and are
+ * not included.
+ */
 export interface Catalog {
   readonly all: readonly Entry[];
   find(matchers: readonly Matcher[]): readonly Entry[];
@@ -15,11 +18,11 @@ export interface Entry {
   readonly id: number;
   readonly tags: Tags;
   readonly type: 'counter' | 'gauge';
-  /** Ours: `cpu.user`. */
+  /** Original name: `cpu.user`. */
   readonly original: string;
 }
 
-/** Made anew only where series came or went. */
+/** Rebuilt only after series were added or removed. */
 export function catalogs(): (source: SeriesSource) => Catalog {
   let last: { readonly index: LabelIndex; readonly revision: number; readonly catalog: Catalog } | null = null;
   return (source) => {
@@ -30,7 +33,7 @@ export function catalogs(): (source: SeriesSource) => Catalog {
   };
 }
 
-/** Series keep their labels object: their tags are made once. */
+/** Series keep their labels object, so their tags are computed once. */
 const tagsKnown = new WeakMap<object, Tags>();
 
 function catalogOf(source: SeriesSource): Catalog {

@@ -1,265 +1,457 @@
-import type { Budget } from '../query/cost.ts';
-import { mostSamplesPerQuery } from '../query/extract.ts';
-import type { SeriesSource } from '../query/source.ts';
 import { aggregate } from './aggregate.ts';
-import { type Expr, type Selector, typeOf } from './ast.ts';
-import type { Catalog } from './catalog.ts';
+import {
+  type Aggregate,
+  type Binary,
+  type Call,
+  type Expr,
+  isCalendar,
+  isElementwise,
+  type Matcher,
+  type RangeExpr,
+  type Selector,
+  type Shift,
+  typeOf,
+} from './ast.ts';
+import { bucketFraction, bucketQuantile, histogramsOf } from './classic-histogram.ts';
+import { elementwise, partOfTime, roundedTo } from './elementwise.ts';
+import { labelJoin, labelReplace, sortedByLabels } from './label-functions.ts';
+import type { Notes } from './notes.ts';
 import { overTime } from './over-time.ts';
-import { nameless, narrowed, noTags, remembered, type Tags } from './tags.ts';
-import { calculate, ofVectors, tagRules, Unanswerable, type Vector, withNumber } from './vector.ts';
+import { type Series, type Storage, searcher } from './storage.ts';
+import { labelValue, nameLabel, narrowed, noTags, remembered, type Tags, tagsOf, unnamed, withLabel } from './tags.ts';
+import { calculate, checkDistinct, ofVectors, tagRules, Unanswerable, type Vector, withNumber } from './vector.ts';
 
-/** As Prometheus: a series that was last seen longer ago has no value any more. */
-export const lookBackMs = 5 * 60_000;
-/** Reading one sample in one window of one step: 40 million take some 200 ms. */
+/** As in Prometheus, a series without a newer sample than this has no value. */
+const lookBackMs = 5 * 60_000;
+/** Limit of samples read, counted for each window of each step. 40 million take about 200 ms. */
 const mostWork = 40_000_000;
 
-export interface Moment {
-  readonly source: SeriesSource;
-  readonly catalog: Catalog;
-  readonly budget: Budget;
-}
-
-/** One value at each step; a function of the time in ms. */
+/** The value at each step, as a function of the time in ms. */
 export type AtTime =
   | { readonly kind: 'scalar'; at(ms: number): number }
   | { readonly kind: 'vector'; at(ms: number): Vector };
 
-/** A series over time: oldest first. */
-export interface Line {
-  readonly tags: Tags;
-  readonly points: readonly (readonly [ms: number, value: number])[];
+type VectorAt = (ms: number) => Vector;
+
+/** A part of a series, as the samples of a range. */
+export interface Part {
+  readonly series: Series;
+  /** Index of the first sample, and the index after the last. */
+  readonly from: number;
+  readonly to: number;
 }
 
-interface Loaded {
-  readonly tags: Tags;
-  /** Aligned with the times; oldest first; NaN = missing. */
-  readonly values: Float64Array;
+interface Ranges {
+  /** The end of the range that belongs to a time of the evaluation. */
+  endOf(ms: number): number;
+  /** The series with samples in that range. */
+  at(ms: number): readonly Part[];
 }
 
-/** Reads what the expression needs between two times, once, and gives what answers it at any time between. */
-export function prepare(expr: Expr, { source, catalog, budget }: Moment, fromMs: number, toMs: number): AtTime {
-  const times = Float64Array.from(source.scanTimes.toReversed());
-  const work = { left: mostWork };
+/**
+ * Reads all data that the expression needs between two times. Returns a function that evaluates it at any time in
+ * between. Throws Unanswerable, as does that function.
+ */
+export function prepare(expr: Expr, storage: Storage, notes: Notes, fromMs: number, toMs: number): AtTime {
+  return evaluator(storage, notes).build(expr, fromMs, toMs);
+}
 
-  const load = ({ matchers, offsetMs }: Selector, backMs: number): readonly Loaded[] => {
-    const oldest = lastAtOrBefore(times, fromMs - offsetMs - backMs) + 1;
-    const samples = toMs - offsetMs < (times[oldest] ?? Number.POSITIVE_INFINITY) ? 0 : times.length - oldest;
-    const found = samples === 0 ? [] : catalog.find(matchers);
-    budget.samples -= found.length * samples;
-    if (budget.samples < 0) {
-      throw new Unanswerable(
-        `${found.length} series of ${samples} samples are more than the ${mostSamplesPerQuery} that a query may read: narrow the selector or the time`,
-      );
+/** The samples of a range, as an instant query returns them. */
+export function samplesOf(expr: RangeExpr, storage: Storage, notes: Notes, ms: number): readonly Part[] {
+  return evaluator(storage, notes).ranges(expr, ms, ms).at(ms);
+}
+
+function evaluator(storage: Storage, notes: Notes) {
+  let workLeft = mostWork;
+  const spend = (amount: number): void => {
+    workLeft -= amount;
+    if (workLeft < 0)
+      throw new Unanswerable('the query is too expensive: use fewer steps, shorter ranges or fewer series');
+  };
+
+  /** The value of each series at a time, with the index of its sample. */
+  const selected = (selector: Selector, fromMs: number, toMs: number) => {
+    const { matchers } = selector;
+    const all = storage.select(matchers, shiftedTime(selector, fromMs) - lookBackMs, shiftedTime(selector, toMs));
+    const indexAt = searcher();
+    const endAt = searcher();
+    return (ms: number): readonly { readonly series: Series; readonly index: number }[] => {
+      const wanted = shiftedTime(selector, ms);
+      spend(all.length);
+      return all.flatMap((series) => {
+        const index = indexAt(series.times, wanted);
+        const time = series.times[index];
+        if (time === undefined || wanted - time >= lookBackMs) return [];
+        const hasEnded = series.ends !== null && (series.ends[endAt(series.ends, wanted)] ?? time) > time;
+        return hasEnded ? [] : [{ series, index }];
+      });
+    };
+  };
+
+  const vectorOf = (selector: Selector, fromMs: number, toMs: number): VectorAt => {
+    const at = selected(selector, fromMs, toMs);
+    return (ms) => at(ms).map(({ series, index }) => ({ tags: series.tags, value: series.values[index] ?? 0 }));
+  };
+
+  const ranges = (expr: RangeExpr, fromMs: number, toMs: number): Ranges => {
+    const shift: Shift = expr.kind === 'range' ? expr.selector : expr;
+    const [first, last] = [shiftedTime(shift, fromMs), shiftedTime(shift, toMs)];
+    const all =
+      expr.kind === 'range'
+        ? storage.select(expr.selector.matchers, first - expr.ms, last)
+        : subquery(expr, first - expr.ms, last);
+    const startAt = searcher();
+    const endAt = searcher();
+    return {
+      endOf: (ms) => shiftedTime(shift, ms),
+      at(ms) {
+        const end = shiftedTime(shift, ms);
+        let samples = all.length;
+        const parts = all.flatMap((series) => {
+          const from = startAt(series.times, end - expr.ms) + 1;
+          const to = endAt(series.times, end) + 1;
+          samples += to - from;
+          return to > from ? [{ series, from, to }] : [];
+        });
+        spend(samples);
+        return parts;
+      },
+    };
+  };
+
+  /** Evaluates the inner expression once at each of its steps. These are multiples of the step. */
+  const subquery = (
+    { of, stepMs }: Extract<RangeExpr, { readonly kind: 'subquery' }>,
+    afterMs: number,
+    toMs: number,
+  ): readonly Series[] => {
+    let firstMs = stepMs * Math.trunc(afterMs / stepMs);
+    if (firstMs <= afterMs) firstMs += stepMs;
+    if (firstMs > toMs) return [];
+    const inner = build(of, firstMs, toMs);
+    const lines = new Map<string, { tags: Tags; readonly times: number[]; readonly values: number[] }>();
+    for (let ms = firstMs; ms <= toMs; ms += stepMs) {
+      const vector = inner.kind === 'scalar' ? [{ tags: noTags, value: inner.at(ms) }] : inner.at(ms);
+      spend(vector.length + 1);
+      checkDistinct(vector);
+      for (const { tags, value } of vector) {
+        const known = lines.get(tags.id);
+        if (known === undefined) lines.set(tags.id, { tags, times: [ms], values: [value] });
+        else {
+          known.times.push(ms);
+          known.values.push(value);
+        }
+      }
     }
-    return found.map(({ id, tags }) => {
-      const values = new Float64Array(times.length).fill(Number.NaN);
-      const floats = source.floats(id, samples);
-      if (floats !== null) {
-        for (let back = 0; back < floats.length; back++) values[times.length - 1 - back] = floats[back] ?? Number.NaN;
-        return { tags, values };
-      }
-      for (const [back, value] of source.history(id, samples).entries()) {
-        if (value !== null) values[times.length - 1 - back] = Number(value);
-      }
-      return { tags, values };
-    });
-  };
-
-  const vectorAt = (selector: Selector): AtTime => {
-    const loaded = load(selector, lookBackMs);
-    return {
-      kind: 'vector',
-      at(ms) {
-        const wanted = ms - selector.offsetMs;
-        const at = lastAtOrBefore(times, wanted);
-        if (at < 0 || wanted - (times[at] ?? 0) >= lookBackMs) return [];
-        spend(work, loaded.length);
-        return present(loaded, ({ values }) => values[at] ?? null);
-      },
-    };
-  };
-
-  const rangeCall = (expr: Extract<Expr, { readonly kind: 'call' }>): AtTime => {
-    const [range] = expr.args;
-    if (range?.kind !== 'range') throw new Error('stellwerk: a function of a range without one');
-    const { selector, ms: rangeMs } = range;
-    const loaded = load(selector, rangeMs).map(({ tags, values }) => ({
-      values,
-      // The last value is still that series; what is made of many is not.
-      tags: expr.name === 'last_over_time' ? tags : nameless(tags),
+    return Array.from(lines.values(), ({ tags, times, values }) => ({
+      tags,
+      times: Float64Array.from(times),
+      values: Float64Array.from(values),
+      ends: null,
     }));
-    return {
-      kind: 'vector',
-      at(ms) {
-        const endMs = ms - selector.offsetMs;
-        const from = lastAtOrBefore(times, endMs - rangeMs) + 1;
-        const to = lastAtOrBefore(times, endMs) + 1;
-        spend(work, loaded.length * (to - from + 1));
-        return present(loaded, ({ values }) => overTime(expr.name, { times, values, from, to, endMs, rangeMs }));
-      },
+  };
+
+  const build = (expr: Expr, fromMs: number, toMs: number): AtTime => {
+    const vector = (of: Expr | undefined): VectorAt => {
+      const made = of === undefined ? null : build(of, fromMs, toMs);
+      if (made?.kind !== 'vector') throw new Error('stellwerk: a vector was expected');
+      return made.at;
+    };
+    const scalar = (of: Expr | undefined): ((ms: number) => number) => {
+      const made = of === undefined ? null : build(of, fromMs, toMs);
+      if (made?.kind !== 'scalar') throw new Error('stellwerk: a number was expected');
+      return made.at;
+    };
+    const mapped = (of: Expr | undefined, make: (ms: number) => (value: number) => number): AtTime => {
+      const inner = vector(of);
+      return {
+        kind: 'vector',
+        at(ms) {
+          const change = make(ms);
+          return inner(ms).map(({ tags, value }) => ({ tags: unnamed(tags), value: change(value) }));
+        },
+      };
+    };
+
+    switch (expr.kind) {
+      case 'number':
+        return { kind: 'scalar', at: () => expr.value };
+      case 'string':
+        throw new Unanswerable('a text has no value over time');
+      case 'selector':
+        return { kind: 'vector', at: vectorOf(expr, fromMs, toMs) };
+      case 'range':
+      case 'subquery':
+        throw new Unanswerable('a range vector has no value at a time: put a function around it, as rate(x[5m])');
+      case 'negate': {
+        if (typeOf(expr.of) === 'vector') return mapped(expr.of, () => (value) => -value);
+        const inner = scalar(expr.of);
+        return { kind: 'scalar', at: (ms) => -inner(ms) };
+      }
+      case 'aggregate':
+        return { kind: 'vector', at: aggregated(expr, vector(expr.of), scalar) };
+      case 'binary':
+        return binary(expr, build(expr.left, fromMs, toMs), build(expr.right, fromMs, toMs));
+      case 'call':
+        return call(expr, { vector, scalar, mapped, fromMs, toMs });
+      default:
+        return expr satisfies never;
+    }
+  };
+
+  const aggregated = (
+    { op, parameter, grouping: { by, labels }, place }: Aggregate,
+    inner: VectorAt,
+    scalar: (of: Expr) => (ms: number) => number,
+  ): VectorAt => {
+    const group = remembered((tags) => narrowed(tags, by, labels));
+    if (parameter?.kind === 'string') return (ms) => aggregate(op, inner(ms), parameter.value, group);
+    const number = parameter === null ? null : scalar(parameter);
+    return (ms) => {
+      const value = number?.(ms) ?? null;
+      if (op === 'quantile') checkShare(value, place);
+      return aggregate(op, inner(ms), value, group);
     };
   };
 
-  const call = (expr: Extract<Expr, { readonly kind: 'call' }>): AtTime => {
-    const [first, second] = expr.args;
-    switch (expr.name) {
+  const checkShare = (q: number | null | undefined, place: string): void => {
+    if (q !== null && q !== undefined && !(q >= 0 && q <= 1)) {
+      notes.warn(`quantile value should be between 0 and 1, got ${goText(q)}`, place);
+    }
+  };
+
+  const binary = (expr: Binary, left: AtTime, right: AtTime): AtTime => {
+    if (left.kind === 'scalar' && right.kind === 'scalar') {
+      return { kind: 'scalar', at: (ms) => calculate(expr.op, left.at(ms), right.at(ms)) };
+    }
+    const rules = tagRules(expr, left.kind !== right.kind);
+    if (left.kind === 'scalar' && right.kind === 'vector') {
+      return { kind: 'vector', at: (ms) => withNumber(expr, right.at(ms), left.at(ms), true, rules) };
+    }
+    if (left.kind === 'vector' && right.kind === 'scalar') {
+      return { kind: 'vector', at: (ms) => withNumber(expr, left.at(ms), right.at(ms), false, rules) };
+    }
+    if (left.kind === 'vector' && right.kind === 'vector') {
+      return { kind: 'vector', at: (ms) => ofVectors(expr, left.at(ms), right.at(ms), rules) };
+    }
+    throw new Error('stellwerk: two sides of no known kind');
+  };
+
+  interface Inner {
+    readonly vector: (of: Expr | undefined) => VectorAt;
+    readonly scalar: (of: Expr | undefined) => (ms: number) => number;
+    readonly mapped: (of: Expr | undefined, make: (ms: number) => (value: number) => number) => AtTime;
+    readonly fromMs: number;
+    readonly toMs: number;
+  }
+
+  const call = (expr: Call, inner: Inner): AtTime => {
+    const { vector, scalar, mapped } = inner;
+    const { name, args, places } = expr;
+    const [first, second, third] = args;
+    const giving = (at: VectorAt): AtTime => ({ kind: 'vector', at });
+    const relabelled = (change: (tags: Tags) => Tags): AtTime => {
+      const of = vector(first);
+      return giving((ms) => {
+        const changed = of(ms).map(({ tags, value }) => ({ tags: change(tags), value }));
+        checkDistinct(changed);
+        return changed;
+      });
+    };
+    if (isElementwise(name)) return mapped(first, () => elementwise[name]);
+    if (isCalendar(name)) {
+      if (first !== undefined) return mapped(first, () => (value) => partOfTime(name, value));
+      return giving((ms) => [{ tags: noTags, value: partOfTime(name, ms / 1000) }]);
+    }
+    switch (name) {
       case 'time':
         return { kind: 'scalar', at: (ms) => ms / 1000 };
+      case 'pi':
+        return { kind: 'scalar', at: () => Math.PI };
+      case 'start':
+      case 'end':
+      case 'step':
+      case 'range':
+        throw new Error(`stellwerk: ${name}() is a number since it was read`);
       case 'scalar': {
         const of = vector(first);
         return { kind: 'scalar', at: (ms) => only(of(ms)) };
       }
       case 'vector': {
         const of = scalar(first);
-        return { kind: 'vector', at: (ms) => [{ tags: noTags, value: of(ms) }] };
+        return giving((ms) => [{ tags: noTags, value: of(ms) }]);
       }
-      case 'abs':
-        return mapped(first, () => Math.abs);
-      case 'ceil':
-        return mapped(first, () => Math.ceil);
-      case 'floor':
-        return mapped(first, () => Math.floor);
-      case 'sqrt':
-        return mapped(first, () => Math.sqrt);
+      case 'round': {
+        const nearest = second === undefined ? () => 1 : scalar(second);
+        return mapped(first, (ms) => {
+          const step = nearest(ms);
+          return (value) => roundedTo(value, step);
+        });
+      }
+      case 'clamp': {
+        const [of, low, high] = [mapped(first, () => (value) => value), scalar(second), scalar(third)];
+        return giving((ms) => {
+          const [least, most] = [low(ms), high(ms)];
+          if (most < least || of.kind !== 'vector') return [];
+          return of.at(ms).map(({ tags, value }) => ({ tags, value: Math.max(least, Math.min(most, value)) }));
+        });
+      }
       case 'clamp_min': {
         const low = scalar(second);
-        return mapped(first, (ms) => atLeast(low(ms)));
+        return mapped(first, (ms) => {
+          const least = low(ms);
+          return (value) => Math.max(least, value);
+        });
       }
       case 'clamp_max': {
         const high = scalar(second);
-        return mapped(first, (ms) => atMost(high(ms)));
+        return mapped(first, (ms) => {
+          const most = high(ms);
+          return (value) => Math.min(most, value);
+        });
+      }
+      case 'timestamp': {
+        if (first?.kind !== 'selector') return mapped(first, (ms) => () => ms / 1000);
+        const at = selected(first, inner.fromMs, inner.toMs);
+        return giving((ms) =>
+          at(ms).map(({ series, index }) => ({ tags: unnamed(series.tags), value: (series.times[index] ?? 0) / 1000 })),
+        );
+      }
+      case 'absent': {
+        const tags = tagsOfAbsent(first?.kind === 'selector' ? first.matchers : []);
+        const of = vector(first);
+        return giving((ms) => (of(ms).length === 0 ? [{ tags, value: 1 }] : []));
+      }
+      case 'absent_over_time': {
+        const of = rangeOf(first);
+        const tags = tagsOfAbsent(of.kind === 'range' ? of.selector.matchers : []);
+        const found = ranges(of, inner.fromMs, inner.toMs);
+        return giving((ms) => (found.at(ms).length === 0 ? [{ tags, value: 1 }] : []));
+      }
+      case 'sort':
+      case 'sort_desc': {
+        const of = vector(first);
+        const sign = name === 'sort' ? 1 : -1;
+        // NaN comes last.
+        const order = (a: number, b: number) =>
+          Number.isNaN(a) ? (Number.isNaN(b) ? 0 : 1) : Number.isNaN(b) ? -1 : a === b ? 0 : sign * (a - b);
+        return giving((ms) => of(ms).toSorted((a, b) => order(a.value, b.value)));
+      }
+      case 'sort_by_label':
+      case 'sort_by_label_desc': {
+        const of = vector(first);
+        const labels = args.slice(1).map(textOf);
+        return giving((ms) => sortedByLabels(of(ms), labels, name === 'sort_by_label' ? 1 : -1));
+      }
+      case 'label_replace':
+        return relabelled(labelReplace(args.slice(1).map(textOf)));
+      case 'label_join':
+        return relabelled(labelJoin(args.slice(1).map(textOf)));
+      case 'histogram_quantile': {
+        const [q, of] = [scalar(first), vector(second)];
+        const [here = '', there = ''] = places;
+        return giving((ms) => {
+          const share = q(ms);
+          checkShare(share, here);
+          const found = histogramsOf(of(ms), notes, there);
+          return found.map((each) => ({ tags: each.tags, value: bucketQuantile(share, each, notes, there) }));
+        });
+      }
+      case 'histogram_quantiles': {
+        const of = vector(first);
+        const label = textOf(second);
+        const shares = args.slice(2).map((each) => scalar(each));
+        return giving((ms) => {
+          const found = histogramsOf(of(ms), notes, places[0] ?? '');
+          return shares.flatMap((share, index) => {
+            const q = share(ms);
+            checkShare(q, places[index + 2] ?? '');
+            return found.map((each) => ({
+              tags: withLabel(each.tags, label, Number.isInteger(q) ? `${q}.0` : goText(q)),
+              value: bucketQuantile(q, each, notes, places[0] ?? ''),
+            }));
+          });
+        });
+      }
+      case 'histogram_fraction': {
+        const [from, to, of] = [scalar(first), scalar(second), vector(third)];
+        return giving((ms) => {
+          const found = histogramsOf(of(ms), notes, places[2] ?? '');
+          return found.map((each) => ({ tags: each.tags, value: bucketFraction(from(ms), to(ms), each) }));
+        });
       }
       default:
-        return rangeCall(expr);
+        return giving(overRange({ ...expr, name }, inner));
     }
   };
 
-  const mapped = (of: Expr | undefined, make: (ms: number) => (value: number) => number): AtTime => {
-    const inner = vector(of);
-    const rename = remembered(nameless);
-    return {
-      kind: 'vector',
-      at(ms) {
-        const change = make(ms);
-        return inner(ms).map(({ tags, value }) => ({ tags: rename(tags), value: change(value) }));
-      },
+  const overRange = (
+    { name, args, places }: Omit<Call, 'name'> & { readonly name: Parameters<typeof overTime>[0] },
+    { scalar, fromMs, toMs }: Inner,
+  ): VectorAt => {
+    const rangeIndex = args.findIndex((each) => typeOf(each) === 'range');
+    const range = rangeOf(args[rangeIndex]);
+    const found = ranges(range, fromMs, toMs);
+    const numbers = args.filter((each) => typeOf(each) === 'scalar').map((each) => scalar(each));
+    // These values still belong to the series. A value computed from several samples does not.
+    const keepsName = name === 'last_over_time' || name === 'first_over_time';
+    const counts = name === 'rate' || name === 'increase';
+    return (ms) => {
+      const parts = found.at(ms);
+      const given = numbers.map((number) => number(ms));
+      if (name === 'quantile_over_time') checkShare(given[0], places[0] ?? '');
+      const about = { endMs: found.endOf(ms), rangeMs: range.ms, nowMs: ms, numbers: given };
+      return parts.flatMap(({ series, from, to }) => {
+        const value = overTime(name, { ...about, times: series.times, values: series.values, from, to });
+        if (value === null) return [];
+        if (counts) checkCounter(series.tags, places[rangeIndex] ?? '');
+        return [{ tags: keepsName ? series.tags : unnamed(series.tags), value }];
+      });
     };
   };
 
-  const vector = (of: Expr | undefined): ((ms: number) => Vector) => {
-    const made = of === undefined ? null : build(of);
-    if (made?.kind !== 'vector') throw new Error('stellwerk: a vector was expected');
-    return made.at;
+  const checkCounter = (tags: Tags, place: string): void => {
+    const name = labelValue(tags, nameLabel);
+    if (name === '' || /_(?:total|sum|count|bucket)$/.test(name)) return;
+    notes.inform(
+      `metric might not be a counter, name does not end in _total/_sum/_count/_bucket: ${JSON.stringify(name)}`,
+      place,
+    );
   };
 
-  const scalar = (of: Expr | undefined): ((ms: number) => number) => {
-    const made = of === undefined ? null : build(of);
-    if (made?.kind !== 'scalar') throw new Error('stellwerk: a number was expected');
-    return made.at;
-  };
-
-  const binary = (expr: Extract<Expr, { readonly kind: 'binary' }>): AtTime => {
-    const { op, bool } = expr;
-    const left = build(expr.left);
-    const right = build(expr.right);
-    if (left.kind === 'scalar' && right.kind === 'scalar') {
-      return { kind: 'scalar', at: (ms) => calculate(op, left.at(ms), right.at(ms)) };
-    }
-    const rules = tagRules(expr, left.kind !== right.kind, remembered);
-    if (left.kind === 'scalar' && right.kind === 'vector') {
-      return { kind: 'vector', at: (ms) => withNumber(op, bool, right.at(ms), left.at(ms), true, rules) };
-    }
-    if (left.kind === 'vector' && right.kind === 'scalar') {
-      return { kind: 'vector', at: (ms) => withNumber(op, bool, left.at(ms), right.at(ms), false, rules) };
-    }
-    if (left.kind === 'vector' && right.kind === 'vector') {
-      return { kind: 'vector', at: (ms) => ofVectors(op, bool, left.at(ms), right.at(ms), rules) };
-    }
-    throw new Error('stellwerk: two sides of no known kind');
-  };
-
-  const build = (of: Expr): AtTime => {
-    switch (of.kind) {
-      case 'number':
-        return { kind: 'scalar', at: () => of.value };
-      case 'selector':
-        return vectorAt(of);
-      case 'range':
-        throw new Unanswerable('a range vector has no value at a time: put a function around it, as rate(x[5m])');
-      case 'call':
-        return call(of);
-      case 'negate': {
-        if (typeOf(of.of) === 'vector') return mapped(of.of, () => (value) => -value);
-        const inner = scalar(of.of);
-        return { kind: 'scalar', at: (ms) => -inner(ms) };
-      }
-      case 'aggregate': {
-        const inner = vector(of.of);
-        const parameter = of.parameter === null ? () => Number.NaN : scalar(of.parameter);
-        const { by, labels } = of.grouping;
-        const group = remembered((tags) => narrowed(tags, by, labels));
-        return { kind: 'vector', at: (ms) => aggregate(of.op, inner(ms), parameter(ms), group) };
-      }
-      case 'binary':
-        return binary(of);
-      default:
-        return of satisfies never;
-    }
-  };
-  return build(expr);
+  return { build, ranges };
 }
 
-/** The samples themselves of a range selector, as an instant query shows them. */
-export function samplesOf(
-  { selector, ms }: Extract<Expr, { readonly kind: 'range' }>,
-  moment: Moment,
-  atMs: number,
-): readonly Line[] {
-  const { source, catalog, budget } = moment;
-  const end = atMs - selector.offsetMs;
-  const found = catalog.find(selector.matchers);
-  const samples = source.scanTimes.findIndex((time) => time <= end - ms);
-  const wanted = samples < 0 ? source.scanTimes.length : samples;
-  budget.samples -= found.length * wanted;
-  if (budget.samples < 0) throw new Unanswerable('that is more than a query may read: narrow the selector or the time');
-  return found.flatMap(({ id, tags }) => {
-    const points = source.history(id, wanted).flatMap((value, back) => {
-      const time = source.scanTimes[back] ?? 0;
-      return value === null || time > end ? [] : [[time, Number(value)] as const];
-    });
-    return points.length === 0 ? [] : [{ tags, points: points.reverse() }];
-  });
+function shiftedTime({ offsetMs, atMs }: Shift, ms: number): number {
+  return (atMs ?? ms) - offsetMs;
 }
 
-/** Those that have a value. */
-function present(loaded: readonly Loaded[], value: (series: Loaded) => number | null): Vector {
-  const there: { readonly tags: Tags; readonly value: number }[] = [];
-  for (const series of loaded) {
-    const found = value(series);
-    // A missing sample is NaN; a function gives null.
-    if (found !== null && !Number.isNaN(found)) there.push({ tags: series.tags, value: found });
+function rangeOf(expr: Expr | undefined): RangeExpr {
+  if (expr?.kind !== 'range' && expr?.kind !== 'subquery') throw new Error('stellwerk: a range was expected');
+  return expr;
+}
+
+function textOf(expr: Expr | undefined): string {
+  if (expr?.kind !== 'string') throw new Error('stellwerk: a text was expected');
+  return expr.value;
+}
+
+/** The labels that a selector fixes to one value. */
+function tagsOfAbsent(matchers: readonly Matcher[]): Tags {
+  const seen = new Map<string, string>();
+  for (const matcher of matchers) {
+    if (matcher.label === nameLabel) continue;
+    seen.set(matcher.label, matcher.op === '=' && !seen.has(matcher.label) ? matcher.value : '');
   }
-  return there;
+  return tagsOf([...seen]);
 }
 
-function spend(work: { left: number }, amount: number): void {
-  work.left -= amount;
-  if (work.left < 0) throw new Unanswerable('that is too much work: take fewer steps, shorter ranges or fewer series');
+function only(vector: Vector): number {
+  return vector.length === 1 ? (vector[0]?.value ?? Number.NaN) : Number.NaN;
 }
 
-const atLeast = (low: number) => (value: number) => (Number.isNaN(low) ? low : Math.max(low, value));
-const atMost = (high: number) => (value: number) => (Number.isNaN(high) ? high : Math.min(high, value));
-
-const only = (vector: Vector): number => (vector.length === 1 ? (vector[0]?.value ?? Number.NaN) : Number.NaN);
-
-/** Index of the last of the rising times that is not after `ms`; -1 where there is none. */
-export function lastAtOrBefore(times: Float64Array, ms: number): number {
-  let low = 0;
-  let high = times.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((times[middle] ?? 0) <= ms) low = middle + 1;
-    else high = middle;
-  }
-  return low - 1;
+/** A number as Go prints it. */
+function goText(value: number): string {
+  if (value === Number.POSITIVE_INFINITY) return '+Inf';
+  return value === Number.NEGATIVE_INFINITY ? '-Inf' : String(value);
 }

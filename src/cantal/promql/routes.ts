@@ -3,15 +3,17 @@ import { helpOf } from '../openmetrics/exposition.ts';
 import { type CostLimit, costLimit } from '../query/cost.ts';
 import { mostSamplesPerQuery } from '../query/extract.ts';
 import type { Cantal } from '../shell.ts';
-import { type Data, instant, mostSteps, overRange } from './answer.ts';
+import { type Data, instant, mostSteps, overRange, type Reading } from './answer.ts';
 import { type Catalog, catalogs, type Entry } from './catalog.ts';
-import type { Moment } from './evaluate.ts';
+import { historyStorage } from './history.ts';
+import { type Notes, takeNotes } from './notes.ts';
+import type { QueryTimes } from './parse.ts';
 import { labelValue, toObject } from './tags.ts';
 import { durationOf, numberOf } from './text.ts';
 import { Unanswerable } from './vector.ts';
 
 type Parser = typeof import('./parse.ts');
-type Answer = (request: HttpRequest, catalog: Catalog, parser: Parser) => unknown;
+type Answer = (request: HttpRequest, catalog: Catalog, parser: Parser, notes: Notes) => unknown;
 
 interface Failure {
   readonly status: number;
@@ -20,7 +22,10 @@ interface Failure {
   readonly error: string;
 }
 
-/** Thrown within this file; becomes the reply. */
+/** Grafana offers functions and uses paths according to this version. */
+const languageVersion = '3.0.0';
+
+/** Thrown and caught within this file; becomes the reply. */
 class Refused extends Error {
   readonly failure: Failure;
 
@@ -31,8 +36,8 @@ class Refused extends Error {
 }
 
 /**
- * The part of Prometheus' HTTP API that its data sources read with, so that Grafana and promtool can be pointed at an
- * agent. docs/cantal.md, "PromQL", says which part of the language is answered.
+ * The part of Prometheus' HTTP API that data sources use, so that Grafana and promtool can query an agent.
+ * docs/cantal-queries.md, "PromQL", lists the supported part of the language.
  */
 export function promqlRoutes(
   cantal: Pick<Cantal, 'moment'>,
@@ -43,9 +48,16 @@ export function promqlRoutes(
 
   const asked = async (request: HttpRequest, answer: Answer): Promise<HttpReply> => {
     try {
-      // The grammar's tables are of no use until somebody asks.
+      // Loaded on demand, because the parser's tables are large.
       const parser = await import('./parse.ts');
-      return json({ status: 'success', data: answer(request, catalogOf(cantal.moment()), parser) });
+      const notes = takeNotes();
+      const data = answer(request, catalogOf(cantal.moment()), parser, notes);
+      return json({
+        status: 'success',
+        data,
+        ...(notes.warnings.size > 0 ? { warnings: [...notes.warnings] } : {}),
+        ...(notes.infos.size > 0 ? { infos: [...notes.infos] } : {}),
+      });
     } catch (error) {
       if (error instanceof Refused) return failed(error.failure);
       if (error instanceof Unanswerable) return failed({ status: 422, errorType: 'execution', error: error.message });
@@ -53,15 +65,15 @@ export function promqlRoutes(
     }
   };
 
-  /** Runs a query and writes down what it cost. */
-  const evaluated = ({ query, remoteAddress }: HttpRequest, run: (moment: Moment) => Data): Data => {
+  /** Runs a query and charges its cost to the client. */
+  const evaluated = ({ query, remoteAddress }: HttpRequest, notes: Notes, run: (reading: Reading) => Data): Data => {
     const wait = cost.refusal(remoteAddress);
-    if (wait !== null) throw new Refused(`you have asked for too much: try again in ${wait} s`, 429, 'execution');
+    if (wait !== null) throw new Refused(`too much data requested: try again in ${wait} s`, 429, 'execution');
     if (query.get('query') === null) throw new Refused('the parameter query is missing');
     const source = cantal.moment();
     const budget = { samples: mostSamplesPerQuery };
     try {
-      return run({ source, catalog: catalogOf(source), budget });
+      return run({ storage: historyStorage({ source, catalog: catalogOf(source), budget }), notes });
     } finally {
       cost.charge(remoteAddress, mostSamplesPerQuery - budget.samples);
     }
@@ -70,26 +82,31 @@ export function promqlRoutes(
   const both = (path: string, summary: string, answer: Answer) =>
     (['GET', 'POST'] as const).map(
       (method): Route => ({
-        ...{ method, path, access: 'read', summary, form: method === 'POST' },
+        method,
+        path,
+        access: 'read',
+        summary,
+        form: method === 'POST',
         handle: (request) => asked(request, answer),
       }),
     );
 
   return [
-    ...both('/api/v1/query', 'PromQL at one time: ?query=EXPR&time=T', (request, _catalog, parser) =>
-      evaluated(request, (moment) => {
-        const at = request.query.get('time');
-        return instant(exprOf(request, parser), moment, at === null ? nowMs() : timeOf('time', at));
+    ...both('/api/v1/query', 'PromQL at one time: ?query=EXPR&time=T', (request, _catalog, parser, notes) =>
+      evaluated(request, notes, (reading) => {
+        const given = request.query.get('time');
+        const ms = given === null ? nowMs() : timeOf('time', given);
+        return instant(exprOf(request, parser, { startMs: ms, endMs: ms, stepMs: 0 }), reading, ms);
       }),
     ),
     ...both(
       '/api/v1/query_range',
       'PromQL over time: ?query=EXPR&start=T&end=T&step=DURATION',
-      (request, _catalog, parser) =>
-        evaluated(request, (moment) => {
-          const expr = exprOf(request, parser);
+      (request, _catalog, parser, notes) =>
+        evaluated(request, notes, (reading) => {
           const { start, end, step } = rangeOf(request.query);
-          return overRange(expr, moment, start, end, step);
+          const expr = exprOf(request, parser, { startMs: start, endMs: end, stepMs: step });
+          return overRange(expr, reading, start, end, step);
         }),
     ),
     ...both('/api/v1/series', 'Series that fulfil ?match[]=SELECTOR', ({ query }, catalog, parser) => {
@@ -100,7 +117,9 @@ export function promqlRoutes(
       sorted(matching(query, catalog, parser).flatMap(({ tags }) => tags.pairs.map(([label]) => label))),
     ),
     {
-      ...{ method: 'GET', path: '/api/v1/label/:name/values', access: 'read' },
+      method: 'GET',
+      path: '/api/v1/label/:name/values',
+      access: 'read',
       summary: 'Values of a label; ?match[]=SELECTOR narrows',
       handle: (request) =>
         asked(request, ({ query, params }, catalog, parser) =>
@@ -112,7 +131,20 @@ export function promqlRoutes(
         ),
     },
     {
-      ...{ method: 'GET', path: '/api/v1/metadata', access: 'read' },
+      method: 'GET',
+      path: '/api/v1/status/buildinfo',
+      access: 'read',
+      summary: 'The version of Prometheus whose language is answered, as data sources ask for it',
+      handle: () =>
+        json({
+          status: 'success',
+          data: { version: languageVersion, revision: '', branch: '', buildUser: '', buildDate: '', goVersion: '' },
+        }),
+    },
+    {
+      method: 'GET',
+      path: '/api/v1/metadata',
+      access: 'read',
       summary: 'What metrics are: {NAME: [{type, help, unit}]}; ?metric=NAME narrows',
       handle: (request) =>
         asked(request, ({ query }, catalog) => metadataOf(catalog, query.get('metric'), limitOf(query.get('limit')))),
@@ -120,18 +152,21 @@ export function promqlRoutes(
   ];
 }
 
-const failed = ({ status, errorType, error }: Failure): HttpReply =>
-  json({ status: 'error', errorType, error }, status);
+function failed({ status, errorType, error }: Failure): HttpReply {
+  return json({ status: 'error', errorType, error }, status);
+}
 
-const sorted = (values: readonly string[]): readonly string[] => [...new Set(values)].sort();
+function sorted(values: readonly string[]): readonly string[] {
+  return [...new Set(values)].sort();
+}
 
-function exprOf({ query }: HttpRequest, { parsePromql }: Parser) {
-  const parsed = parsePromql(query.get('query') ?? '');
+function exprOf({ query }: HttpRequest, { parsePromql }: Parser, times: QueryTimes) {
+  const parsed = parsePromql(query.get('query') ?? '', times);
   if (parsed.kind === 'bad') throw new Refused(`query: ${parsed.reason}`);
   return parsed.expr;
 }
 
-/** All, or those of any of the selectors. */
+/** All series, or those that match any of the selectors. */
 function matching(query: URLSearchParams, catalog: Catalog, { parseSelector }: Parser): readonly Entry[] {
   const written = query.getAll('match[]');
   if (written.length === 0) return catalog.all;
@@ -155,12 +190,12 @@ function metadataOf(catalog: Catalog, metric: string | null, limit: number) {
   return Object.fromEntries(made);
 }
 
-const limitOf = (text: string | null): number => {
+function limitOf(text: string | null): number {
   const limit = text === null ? Number.NaN : Number(text);
   return limit > 0 ? limit : Number.POSITIVE_INFINITY;
-};
+}
 
-/** Seconds since 1970, or RFC 3339. In ms. */
+/** Converts seconds since the epoch, or an RFC 3339 time, to milliseconds. */
 function timeOf(name: string, text: string): number {
   const seconds = numberOf(text);
   const ms = seconds === null ? (/^\d{4}-\d\d-\d\dT/.test(text) ? Date.parse(text) : Number.NaN) : seconds * 1000;

@@ -1,4 +1,6 @@
-/** Literals of PromQL; each reader gives null where the text is none. */
+import { isUtf8 } from 'node:buffer';
+
+/** Parses literals of PromQL. Each function returns null if the text is invalid. */
 
 const units: readonly (readonly [unit: string, ms: number])[] = [
   ['y', 365 * 24 * 3_600_000],
@@ -11,7 +13,7 @@ const units: readonly (readonly [unit: string, ms: number])[] = [
 ];
 const durationShape = new RegExp(`^${units.map(([unit]) => `(?:(\\d+)${unit})?`).join('')}$`);
 
-/** "1h30m", or seconds as a plain number, in ms. */
+/** "1h30m", or a number of seconds. Returns milliseconds. */
 export function durationOf(text: string): number | null {
   const found = durationShape.exec(text);
   if (found !== null && text !== '') {
@@ -21,7 +23,7 @@ export function durationOf(text: string): number | null {
   return seconds === null ? null : seconds * 1000;
 }
 
-/** As Go reads it: decimal, hexadecimal, with exponent, Inf, NaN. A sign may stand before. */
+/** A number as in Go: decimal or hexadecimal, with exponent, Inf or NaN, and an optional sign. */
 export function numberOf(text: string): number | null {
   const sign = text.startsWith('-') ? -1 : 1;
   const plain = text.replace(/^[+-]\s*/, '').toLowerCase();
@@ -32,28 +34,38 @@ export function numberOf(text: string): number | null {
 }
 
 const escapes: Readonly<Record<string, string>> = {
-  ...{ a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v', '\\': '\\', '"': '"', "'": "'" },
+  a: '\x07',
+  b: '\b',
+  f: '\f',
+  n: '\n',
+  r: '\r',
+  t: '\t',
+  v: '\v',
+  '\\': '\\',
+  '"': '"',
+  "'": "'",
 };
 
-/** In quotes of one of three kinds; those of backticks have no escapes. */
+const escapeShape = /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-7]{3})|([\s\S])|$)/g;
+
+/** A text in one of three kinds of quotes. Text in backticks has no escapes. `\x` and octal numbers are bytes of UTF-8. */
 export function stringOf(text: string): string | null {
   const quote = text[0];
   if (text.length < 2 || quote === undefined || text.at(-1) !== quote) return null;
   const inner = text.slice(1, -1);
-  if (quote === '`') return inner;
-  let good = true;
-  const read = inner.replace(
-    /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-7]{3})|([\s\S])|$)/g,
-    (_all, x, u, big, octal, one) => {
-      const code = x ?? u ?? big;
-      if (code !== undefined && Number.parseInt(code, 16) <= 0x10_ffff) {
-        return String.fromCodePoint(Number.parseInt(code, 16));
-      }
-      if (octal !== undefined) return String.fromCodePoint(Number.parseInt(octal, 8));
-      const plain = one === undefined ? undefined : escapes[one];
-      if (plain === undefined) good = false;
-      return plain ?? '';
-    },
-  );
-  return good ? read : null;
+  if (quote === '`' || !inner.includes('\\')) return inner;
+  const bytes: Buffer[] = [];
+  let end = 0;
+  for (const found of inner.matchAll(escapeShape)) {
+    const [all, byte, short, long, octal, one] = found;
+    const code = Number.parseInt(short ?? long ?? '', 16);
+    if (code > 0x10_ffff) return null;
+    const plain = Number.isNaN(code) ? escapes[one ?? ''] : String.fromCodePoint(code);
+    const value = Number.parseInt(byte ?? octal ?? '', byte === undefined ? 8 : 16);
+    if (plain === undefined && !(value <= 0xff)) return null;
+    bytes.push(Buffer.from(inner.slice(end, found.index)), plain === undefined ? Buffer.of(value) : Buffer.from(plain));
+    end = found.index + all.length;
+  }
+  const whole = Buffer.concat([...bytes, Buffer.from(inner.slice(end))]);
+  return isUtf8(whole) ? whole.toString() : null;
 }

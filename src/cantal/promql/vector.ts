@@ -1,5 +1,15 @@
-import { type BinaryOp, comparisonOps, type Expr, type Matching } from './ast.ts';
-import { narrowed, type Tags } from './tags.ts';
+import { type Binary, type BinaryOp, comparisonOps } from './ast.ts';
+import {
+  labelValue,
+  narrowed,
+  remembered,
+  type Tags,
+  tagsText,
+  unnamed,
+  withLabel,
+  without,
+  withoutName,
+} from './tags.ts';
 
 export interface Sample {
   readonly tags: Tags;
@@ -7,12 +17,23 @@ export interface Sample {
 }
 export type Vector = readonly Sample[];
 
-/** An expression that cannot be answered with these series. */
+/** The expression has no valid result for these series. */
 export class Unanswerable extends Error {}
 
-export const isComparison = (op: BinaryOp): boolean => (comparisonOps as readonly string[]).includes(op);
+export function isComparison(op: BinaryOp): boolean {
+  return (comparisonOps as readonly string[]).includes(op);
+}
 
-/** Of two numbers; a comparison gives 1 or 0. */
+/** Each series of a vector must have its own labels. */
+export function checkDistinct(vector: Vector): void {
+  const seen = new Set<string>();
+  for (const { tags } of vector) {
+    if (seen.has(tags.id)) throw new Unanswerable('vector cannot contain metrics with the same labelset');
+    seen.add(tags.id);
+  }
+}
+
+/** Combines two numbers. A comparison returns 1 or 0. */
 export function calculate(op: BinaryOp, a: number, b: number): number {
   switch (op) {
     case '+':
@@ -26,8 +47,10 @@ export function calculate(op: BinaryOp, a: number, b: number): number {
     case '%':
       return a % b;
     case '^':
-      // In Go, 1 to any power is 1.
+      // In Go, 1 to any power is 1, also for NaN.
       return a === 1 ? 1 : a ** b;
+    case 'atan2':
+      return Math.atan2(a, b);
     case '==':
       return Number(a === b);
     case '!=':
@@ -49,40 +72,30 @@ export function calculate(op: BinaryOp, a: number, b: number): number {
   }
 }
 
-/** What one binary expression does to tags, remembered over all steps. */
+type Change = (tags: Tags) => Tags;
+
+/** How a binary expression changes tags, cached over all steps. */
 export interface TagRules {
-  /** By what both sides find each other. */
-  readonly match: (tags: Tags) => Tags;
-  /** What the result is called. */
-  readonly result: (tags: Tags) => Tags;
+  /** The labels by which series of both sides are matched. */
+  readonly match: Change;
+  /** The labels of a result with one series on each side, and of results with a number. */
+  readonly result: Change;
 }
 
-export function tagRules(
-  { op, bool, matching }: Extract<Expr, { readonly kind: 'binary' }>,
-  oneVector: boolean,
-  remember: (make: (tags: Tags) => Tags) => (tags: Tags) => Tags,
-): TagRules {
+export function tagRules({ op, bool, matching }: Binary, oneVector: boolean): TagRules {
+  const { on, labels, many } = matching;
   const keepsName = isComparison(op) && !bool;
-  const result = (tags: Tags): Tags => {
-    if (oneVector) return keepsName ? tags : narrowed(tags, false, []);
-    return keepsName && !matching.on ? without(tags, matching) : narrowed(tags, matching.on, matching.labels);
-  };
-  return { match: remember((tags) => narrowed(tags, matching.on, matching.labels)), result: remember(result) };
+  const match = remembered((tags) => narrowed(tags, on, labels));
+  if (oneVector) return { match, result: keepsName ? (tags) => tags : unnamed };
+  const result = remembered((tags) => {
+    const own = many !== null ? tags : on ? narrowed(tags, true, labels) : without(tags, labels);
+    return keepsName ? own : bool ? unnamed(own) : withoutName(own);
+  });
+  return { match, result };
 }
-
-/** All labels but the ignored ones, with the name. */
-const without = (tags: Tags, { labels }: Matching): Tags =>
-  labels.length === 0
-    ? tags
-    : narrowed(
-        tags,
-        true,
-        tags.pairs.map(([label]) => label).filter((label) => !labels.includes(label)),
-      );
 
 export function withNumber(
-  op: BinaryOp,
-  bool: boolean,
+  { op, bool }: Pick<Binary, 'op' | 'bool'>,
   vector: Vector,
   number: number,
   numberIsLeft: boolean,
@@ -96,33 +109,49 @@ export function withNumber(
   });
 }
 
-export function ofVectors(op: BinaryOp, bool: boolean, left: Vector, right: Vector, rules: TagRules): Vector {
+export function ofVectors(expr: Binary, left: Vector, right: Vector, rules: TagRules): Vector {
+  const { op, bool, matching } = expr;
   if (op === 'and' || op === 'or' || op === 'unless') return ofSets(op, left, right, rules);
-  const partners = new Map<string, Sample>();
-  for (const sample of right) {
-    const { id } = rules.match(sample.tags);
-    if (partners.has(id)) {
-      throw new Unanswerable(
-        `several series on the right of ${op} belong to ${id}: many-to-many matching is not allowed`,
-      );
-    }
-    partners.set(id, sample);
-  }
+  const swapped = matching.many === 'right';
+  const [manySide, oneSide] = swapped ? [right, left] : [left, right];
+  const partners = onlyPartners(oneSide, swapped ? 'left' : 'right', rules);
   const filters = isComparison(op) && !bool;
   const taken = new Set<string>();
-  return left.flatMap(({ tags, value }) => {
-    const { id } = rules.match(tags);
+  const claim = (id: string, problem: string): void => {
+    if (taken.has(id)) throw new Unanswerable(`multiple matches for labels: ${problem}`);
+    taken.add(id);
+  };
+  return manySide.flatMap((sample) => {
+    const { id } = rules.match(sample.tags);
     const partner = partners.get(id);
     if (partner === undefined) return [];
-    if (taken.has(id))
-      throw new Unanswerable(
-        `several series on the left of ${op} belong to ${id}: many-to-one matching is not answered here`,
-      );
-    taken.add(id);
-    const result = calculate(op, value, partner.value);
-    if (filters) return result === 1 ? [{ tags: rules.result(tags), value }] : [];
-    return [{ tags: rules.result(tags), value: result }];
+    if (matching.many === null) claim(id, 'many-to-one matching must be explicit (group_left/group_right)');
+    const [a, b] = swapped ? [partner.value, sample.value] : [sample.value, partner.value];
+    const result = calculate(op, a, b);
+    if (filters && result !== 1) return [];
+    const tags = included(rules.result(sample.tags), partner.tags, matching.include);
+    if (matching.many !== null) claim(tags.id, 'grouping labels must ensure unique matches');
+    return [{ tags, value: filters ? a : result }];
   });
+}
+
+function onlyPartners(side: Vector, name: 'left' | 'right', { match }: TagRules): ReadonlyMap<string, Sample> {
+  const partners = new Map<string, Sample>();
+  for (const sample of side) {
+    const group = match(sample.tags);
+    const other = partners.get(group.id);
+    if (other !== undefined) {
+      throw new Unanswerable(
+        `found duplicate series for the match group ${tagsText(group)} on the ${name} hand-side of the operation: [${tagsText(other.tags)}, ${tagsText(sample.tags)}];many-to-many matching not allowed: matching labels must be unique on one side`,
+      );
+    }
+    partners.set(group.id, sample);
+  }
+  return partners;
+}
+
+function included(tags: Tags, from: Tags, labels: readonly string[]): Tags {
+  return labels.reduce((so, label) => withLabel(so, label, labelValue(from, label)), tags);
 }
 
 function ofSets(op: 'and' | 'or' | 'unless', left: Vector, right: Vector, { match }: TagRules): Vector {

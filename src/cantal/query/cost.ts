@@ -1,33 +1,34 @@
 import type { HttpReply } from '../../http/route.ts';
 
-/** What a query may still read, counted down. */
+/** The number of samples that a query may still read. */
 export interface Budget {
   samples: number;
 }
 
 /**
- * Bounds what one client makes the event loop do: each may read so many samples a second in the long run, and some more
- * at once. A query is let in while its client has no debt; what it read is then written down.
+ * Limits the work that one client causes on the event loop. Each client may read a number of samples per second on
+ * average, and more for a short time. A query is accepted if its client has no debt. What it has read is charged
+ * afterwards.
  */
 export interface CostLimit {
-  /** Null: let in. Otherwise the seconds until it will be. */
+  /** Returns null if the query is accepted, otherwise the seconds to wait. */
   refusal(client: string): number | null;
   charge(client: string, samples: number): void;
 }
 
-/** Reading and answering costs about 0.1 µs a sample: so this is a fifth of the event loop for each client. */
+/** Reading and sending a sample takes about 0.1 µs, so a client can use a fifth of the event loop. */
 const samplesPerSecond = 2_000_000;
-/** Ten of the largest queries. */
+/** Enough for ten of the largest queries. */
 const burst = 20_000_000;
-/** Of one that goes to all hosts, whatever it reads there: four a second in the long run. */
+/** The cost of a query to all hosts, whatever it reads there: four per second on average. */
 export const clusterQueryCost = 500_000;
-/** Beyond it clients that owe nothing are forgotten. */
+/** Beyond this number, clients without debt are removed. */
 const mostClients = 1_000;
 
 export function costLimit(nowMs: () => number = () => performance.now()): CostLimit {
   const owed = new Map<string, { readonly samples: number; readonly at: number }>();
 
-  /** Below the burst it is credit, above it debt. */
+  /** Below the burst limit it is credit, above it debt. */
   const owes = (client: string): number => {
     const known = owed.get(client);
     if (known === undefined) return 0;
@@ -48,8 +49,8 @@ export function costLimit(nowMs: () => number = () => performance.now()): CostLi
   };
 }
 
-/** Where a query is not let in. */
+/** The reply if a query is refused. */
 export function tooMuchAsked(seconds: number): HttpReply {
-  const error = `you have asked for so much that others would wait: try again in ${seconds} s`;
+  const error = `too much data requested: try again in ${seconds} s`;
   return { status: 429, json: { error }, headers: { 'retry-after': String(seconds) } };
 }

@@ -1,11 +1,12 @@
 import { toCbor } from '../../http/format.ts';
 import type { Conflict, Dataset, Labels, SeriesJson, TipJson } from './dataset.ts';
+import { originalShape } from './original-shape.ts';
 import type { DatasetName } from './rule.ts';
 import type { NumberKind } from './sample.ts';
 
 /**
- * Datasets as CBOR has them (spec cantal 7.2): the JSON form with numbers for names, keys as bytes, and numbers beyond
- * 2^53 as the integers that they are.
+ * Encodes datasets as CBOR. The structure is that of the JSON form, with numbers instead of names, keys as bytes, and
+ * integers beyond 2^53 as integers.
  */
 const datasetTags: Readonly<Record<DatasetName, number>> = {
   SingleSeries: 100,
@@ -48,16 +49,24 @@ export function datasetToCbor(dataset: Dataset): unknown {
   }
 }
 
-export function datasetsToCbor(values: Readonly<Record<string, Dataset>>): unknown {
-  return Object.fromEntries(Object.entries(values).map(([id, dataset]) => [id, datasetToCbor(dataset)]));
+type Rules = Readonly<Record<string, unknown>>;
+
+/** Answers to rules, in the variants of the original. */
+export function datasetsToCbor(values: Readonly<Record<string, Dataset>>, rules: Rules): unknown {
+  return Object.fromEntries(
+    Object.entries(values).map(([id, dataset]) => [id, datasetToCbor(originalShape(dataset, rules[id]))]),
+  );
 }
 
 /** Host id → rule id → dataset. */
-export function byHostToCbor(byHost: Readonly<Record<string, Readonly<Record<string, Dataset>>>>): unknown {
-  return Object.fromEntries(Object.entries(byHost).map(([id, values]) => [id, datasetsToCbor(values)]));
+export function byHostToCbor(
+  byHost: Readonly<Record<string, Readonly<Record<string, Dataset>>>>,
+  rules: Rules,
+): unknown {
+  return Object.fromEntries(Object.entries(byHost).map(([id, values]) => [id, datasetsToCbor(values, rules)]));
 }
 
-/** Spec cantal 3.5: a CBOR map of text to text, sorted by name (byte order); the empty key is no bytes. */
+/** Encodes a key as a CBOR map from text to text, sorted by the bytes of the names. The empty key has no bytes. */
 export function keyToCbor(labels: Labels): Uint8Array {
   const sorted = Object.entries(labels)
     .map(([name, value]) => [Buffer.from(name), name, value] as const)
@@ -77,12 +86,17 @@ function seriesToCbor([key, [kind, values], timestamps]: SeriesJson): readonly u
   return [keyToCbor(key), [kindTags[kind], chunk], timestamps];
 }
 
-const tipToCbor = ([key, value, span]: TipJson): readonly unknown[] => [keyToCbor(key), valueToCbor(value), span];
+function tipToCbor([key, value, span]: TipJson): readonly unknown[] {
+  return [keyToCbor(key), valueToCbor(value), span];
+}
 
 type NumberJson = number | string | null;
 
-const exact = (value: NumberJson): number | bigint | null => (typeof value === 'string' ? BigInt(value) : value);
+function exact(value: NumberJson): number | bigint | null {
+  return typeof value === 'string' ? BigInt(value) : value;
+}
 
-/** Infinities are texts in JSON. */
-const floats = (values: readonly NumberJson[]): readonly (number | null)[] =>
-  values.map((value) => (value === null ? null : Number(value)));
+/** In JSON, infinities are strings. */
+function floats(values: readonly NumberJson[]): readonly (number | null)[] {
+  return values.map((value) => (value === null ? null : Number(value)));
+}

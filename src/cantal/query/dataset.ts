@@ -8,19 +8,19 @@ export interface Series {
   readonly kind: NumberKind;
   /** Milliseconds since the epoch, newest first. */
   readonly timestamps: readonly number[];
-  /** As many as timestamps. */
+  /** One value for each time stamp. */
   readonly values: readonly Sample[];
 }
 
 export type TipValue =
   | { readonly kind: NumberKind; readonly value: Sample }
-  /** `since` 0 = left. */
+  /** `since` 0: the state has ended. */
   | { readonly kind: 'State'; readonly since: number; readonly text: string };
 
 export interface Tip {
   readonly key: Labels;
   readonly value: TipValue;
-  /** Newest and oldest sample that it was made of; the same for a plain value. */
+  /** The times of the newest and the oldest sample that it was computed from; equal for a plain value. */
   readonly span: readonly [newest: number, oldest: number];
 }
 
@@ -30,17 +30,17 @@ export type Conflict =
   | 'CantSumTimestamps'
   | 'CantSumStates'
   | 'CantDerive'
-  /** Not in the original: what `Expect` says. */
+  /** Not in the original cantal: the message of `Expect`. */
   | 'Unexpected';
 
-/** What functions work on. */
+/** The intermediate result to which functions are applied. */
 export type Result =
   | { readonly kind: 'series'; readonly series: readonly Series[] }
   | { readonly kind: 'tips'; readonly tips: readonly Tip[] }
   | { readonly kind: 'chart'; readonly counts: ReadonlyMap<string, number> }
   | { readonly kind: 'incompatible'; readonly conflict: Conflict };
 
-/** The JSON form of spec/cantal.md 7.2: variants are lists with their name first. */
+/** The JSON form of a dataset. A variant is a list that starts with its name. */
 export type Dataset =
   | readonly ['SingleSeries', ...SeriesJson]
   | readonly ['MultiSeries', readonly SeriesJson[]]
@@ -109,7 +109,7 @@ function tipJson({ key, value, span }: Tip): TipJson {
   return [key, [value.kind, sampleToJson(value.value)], span];
 }
 
-/** As much of a foreign dataset's shape as tells what it is. */
+/** Checks enough of the structure of another host's dataset to identify its type. */
 export function isDataset(value: unknown): value is Dataset {
   return Array.isArray(value) && datasetNames.some((name) => name === value[0]);
 }

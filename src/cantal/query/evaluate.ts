@@ -16,7 +16,7 @@ export type Results =
   | { readonly kind: 'results'; readonly results: ReadonlyMap<string, Result> }
   | Extract<Evaluated, { readonly kind: 'tooMuch' }>;
 
-/** Answers all rules from one moment. What is read is taken from the budget. */
+/** Answers all rules with data of the same moment. Samples read are taken from the budget. */
 export function evaluate(rules: ReadonlyMap<string, Rule>, source: SeriesSource, budget?: Budget): Evaluated {
   const evaluated = resultsOf(rules, source, budget);
   if (evaluated.kind === 'tooMuch') return evaluated;
@@ -26,7 +26,7 @@ export function evaluate(rules: ReadonlyMap<string, Rule>, source: SeriesSource,
   };
 }
 
-/** The same before it is written down. */
+/** The same before conversion to JSON. */
 export function resultsOf(
   rules: ReadonlyMap<string, Rule>,
   source: SeriesSource,
@@ -34,7 +34,7 @@ export function resultsOf(
 ): Results {
   const known = new Map<string, Result>();
 
-  // The rules have been checked: a ratio leads to no circle.
+  // This recursion ends, because the rules were checked for circular ratios.
   const resultOf = (id: string): Result => {
     const before = known.get(id);
     const rule = rules.get(id);
@@ -59,7 +59,7 @@ export function resultsOf(
   return { kind: 'results', results };
 }
 
-/** What the rule reads, with as many of its first functions applied as can be while it is read. */
+/** Reads the series of the rule, and applies as many of its first functions as possible while reading. */
 function begin(rule: Rule, source: SeriesSource, budget: Budget): Summed {
   const sums = extractSums(rule, source, budget);
   if (sums !== null) return sums;

@@ -6,8 +6,8 @@ import { subtract } from './sample.ts';
 import type { SeriesSource } from './source.ts';
 
 /**
- * Reading is synchronous. Measured on the 2-core test machine, without the scanner's own decoding: 1000 series of an
- * hour (1.8 million samples) take 60 ms to read, and 200 ms to write as 36 MB of JSON.
+ * Reading is synchronous. On a machine with 2 cores, 1000 series of an hour (1.8 million samples) take 60 ms to read
+ * and 200 ms to write as 36 MB of JSON, without the scanner's own decoding.
  */
 export const mostSamplesPerQuery = 2_000_000;
 
@@ -15,12 +15,12 @@ export class TooMuch extends Error {}
 
 export interface Selected {
   readonly ids: readonly number[];
-  /** How many scans are asked for. */
+  /** Number of scans to read. */
   readonly samples: number;
   readonly timestamps: readonly number[];
 }
 
-/** Which series the rule means, and how much of them; taken from what the query may still read. */
+/** Selects the series of a rule and how many samples to read of them, and takes that from the budget. */
 export function select(rule: Rule, source: SeriesSource, budget: Budget): Selected {
   const ids = source.index.match(rule.condition).filter((id) => source.kind(id) !== undefined);
   if (source.scanTimes.length === 0) return { ids: [], samples: 0, timestamps: [] };
@@ -34,7 +34,7 @@ export function select(rule: Rule, source: SeriesSource, budget: Budget): Select
   return { ids, samples, timestamps: source.scanTimes.slice(0, samples) };
 }
 
-/** What the rule's series hold; `budget` is what the query may still read. */
+/** Reads the series of the rule. `budget`: the samples that the query may still read. */
 export function extract(rule: Rule, source: SeriesSource, budget: Budget): Result {
   if (rule.source === 'Tip') return { kind: 'tips', tips: statesOf(rule, source) };
   const { ids, samples, timestamps } = select(rule, source, budget);
@@ -55,14 +55,41 @@ export function extract(rule: Rule, source: SeriesSource, budget: Budget): Resul
     case 'tip':
       return {
         kind: 'tips',
-        tips: series.map(
-          ({ key, kind, values }): Tip => ({ key, value: { kind, value: values[0] ?? null }, span: [newest, newest] }),
-        ),
+        tips: series.map(({ key, kind, values }, index): Tip => {
+          const value = values[0] ?? null;
+          // Sums are of what is there now; a list shows ended series too, and the span tells of when they are.
+          const last = value === null && rule.functions.length === 0 ? lastOf(ids[index] ?? -1, source, budget) : null;
+          return last === null
+            ? { key, value: { kind, value }, span: [newest, newest] }
+            : { key, value: { kind, value: last.value }, span: [last.time, last.time] };
+        }),
       };
     case 'diff':
       return { kind: 'tips', tips: series.map(difference) };
     default:
       return rule.extract satisfies never;
+  }
+}
+
+const firstLook = 16;
+const lookGrowth = 8;
+
+/** The newest sample of a series that has ended; null where there is none, or the query may read no more. */
+function lastOf(
+  id: number,
+  source: SeriesSource,
+  budget: Budget,
+): { readonly value: number | bigint; readonly time: number } | null {
+  const { scanTimes } = source;
+  for (let samples = firstLook; ; samples *= lookGrowth) {
+    const reads = Math.min(samples, scanTimes.length);
+    if (budget.samples < reads) return null;
+    budget.samples -= reads;
+    const values = source.history(id, reads);
+    const at = values.findIndex((value) => value !== null);
+    const value = values[at];
+    if (value !== undefined && value !== null) return { value, time: scanTimes[at] ?? 0 };
+    if (reads === scanTimes.length) return null;
   }
 }
 
@@ -77,7 +104,7 @@ function statesOf(rule: Rule, source: SeriesSource): readonly Tip[] {
     }));
 }
 
-/** How many scans to read. */
+/** Number of scans to read. */
 function samplesOf(extract: Extract, scanTimes: readonly number[]): number {
   switch (extract.kind) {
     case 'tip':
@@ -97,8 +124,8 @@ function samplesOf(extract: Extract, scanTimes: readonly number[]): number {
 }
 
 /**
- * Newest minus oldest sample that is there. A counter is only followed back to its last reset, so that what it counted
- * since is never negative; the span tells how far that was.
+ * The newest minus the oldest present sample. A counter is followed back only to its last reset, so that the difference
+ * is never negative. `span` shows how far that was.
  */
 function difference({ key, kind, values, timestamps }: Series): Tip {
   const newestTime = timestamps[0] ?? 0;

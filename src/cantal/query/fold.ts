@@ -1,10 +1,13 @@
 import { type Conflict, datasetName, type Labels, type Result, type Series, type Tip } from './dataset.ts';
 import { ownLabel } from './label-index.ts';
+import { withoutParts } from './parts.ts';
 import { quantile, step, topK } from './reduce.ts';
 import type { Across, Fold } from './rule.ts';
 import { add, type NumberKind, type Sample, sameTimes, subtract } from './sample.ts';
 
-/** Applies one function of a rule, but `Ratio`, which needs another rule. Once something is incompatible it stays so. */
+/**
+ * Applies a function of a rule, except `Ratio`, which needs another rule. An incompatible result stays incompatible.
+ */
 export function fold(result: Result, what: Exclude<Fold, { readonly kind: 'ratio' }>): Result {
   if (result.kind === 'incompatible' && what.kind !== 'expect') return result;
   switch (what.kind) {
@@ -31,7 +34,9 @@ export function fold(result: Result, what: Exclude<Fold, { readonly kind: 'ratio
   }
 }
 
-const incompatible = (conflict: Conflict): Result => ({ kind: 'incompatible', conflict });
+function incompatible(conflict: Conflict): Result {
+  return { kind: 'incompatible', conflict };
+}
 
 function overSeries(result: Result, apply: (series: readonly Series[]) => Result): Result {
   if (result.kind === 'series') return apply(result.series);
@@ -39,7 +44,7 @@ function overSeries(result: Result, apply: (series: readonly Series[]) => Result
   return incompatible('CantDerive');
 }
 
-/** Per second, from each sample to the one before it; null where either is missing or the value fell. */
+/** The growth per second from each sample to the previous one; null if either is missing or the value has decreased. */
 export function derivative({ key, values, timestamps }: Series): Series {
   return {
     key,
@@ -53,10 +58,11 @@ export function derivative({ key, values, timestamps }: Series): Series {
   };
 }
 
-const growth = (newer: number | bigint, older: number | bigint): number =>
-  typeof newer === 'bigint' || typeof older === 'bigint'
+function growth(newer: number | bigint, older: number | bigint): number {
+  return typeof newer === 'bigint' || typeof older === 'bigint'
     ? Number(subtract(newer, older, Number.isInteger(Number(newer)) ? 'Integer' : 'Float'))
     : newer - older;
+}
 
 export function rate({ key, values, timestamps }: Series): Tip {
   const there = timestamps.filter((_, index) => (values[index] ?? null) !== null);
@@ -69,8 +75,8 @@ export function rate({ key, values, timestamps }: Series): Tip {
 }
 
 /**
- * Mean growth per second, from newest to oldest; steps over a reset count neither in value nor in time, and of a missing
- * sample the next one that is there stands for it. Null where there is no step.
+ * Mean growth per second from the oldest to the newest sample. Steps across a reset count neither in value nor in time,
+ * and missing samples are skipped. Returns null if there is no valid step.
  */
 export function meanGrowth(values: readonly Sample[], timestamps: readonly number[]): number | null {
   let grown = 0;
@@ -105,7 +111,8 @@ function across(result: Result, how: Across): Result {
   }
 }
 
-function joinSeries(series: readonly Series[], key: Labels, how: Across): Result {
+function joinSeries(all: readonly Series[], key: Labels, how: Across): Result {
+  const series = how === 'sum' ? withoutParts(all) : all;
   const [first, ...others] = series;
   if (first === undefined) return { kind: 'series', series: [] };
   if (others.length === 0 && how === 'sum') return { kind: 'series', series };
@@ -120,7 +127,8 @@ function joinSeries(series: readonly Series[], key: Labels, how: Across): Result
   return { kind: 'series', series: [{ key, kind: kindAfter(first.kind, how), timestamps: first.timestamps, values }] };
 }
 
-function joinTips(tips: readonly Tip[], key: Labels, how: Across): Result {
+function joinTips(all: readonly Tip[], key: Labels, how: Across): Result {
+  const tips = how === 'sum' ? withoutParts(all) : all;
   const [first, ...others] = tips;
   if (first === undefined) return { kind: 'tips', tips: [] };
   const { kind } = first.value;
@@ -134,7 +142,7 @@ function joinTips(tips: readonly Tip[], key: Labels, how: Across): Result {
       {
         key,
         value: { kind: kindAfter(kind, how), value: combine(columns, 0, kind, how) },
-        // Differences may reach back unequally far: the span covers them all.
+        // The differences may cover different times, so the span covers all of them.
         span: [Math.max(...tips.map(({ span }) => span[0])), Math.min(...tips.map(({ span }) => span[1]))],
       },
     ],
@@ -157,8 +165,8 @@ export function kindAfter(kind: NumberKind, how: Across): NumberKind {
 }
 
 /**
- * One row across all columns. Missing samples are ignored; where all are missing, so is what they make. Only a count
- * then is 0. One pass and no list per row: a query may have two million samples.
+ * Combines one row across all columns. Ignores missing samples. If all are missing, the result is missing too, except
+ * that a count is 0. Works in one pass without a list for each row, because a query may have two million samples.
  */
 function combine(columns: readonly (readonly Sample[])[], row: number, kind: NumberKind, how: Across): Sample {
   let there = 0;
@@ -173,7 +181,7 @@ function combine(columns: readonly (readonly Sample[])[], row: number, kind: Num
   return how === 'avg' && joined !== null ? Number(joined) / there : joined;
 }
 
-/** The same for all rows of floats, column by column: each is read as it lies in memory. */
+/** The same for all rows of floats. Works column by column, in the order of the memory. */
 function combineFloats(columns: readonly (readonly Sample[])[], rows: number, how: Across): readonly Sample[] {
   const joined = new Float64Array(rows);
   const there = new Uint32Array(rows);
@@ -231,7 +239,7 @@ function acrossBy(result: Result, how: Across, labels: readonly string[], total:
   }
 }
 
-/** By the values of all `labels`; what lacks one of them is dropped. */
+/** Groups by the values of all `labels`. Series without one of them are dropped. */
 export function groups<T extends { readonly key: Labels }>(
   all: readonly T[],
   labels: readonly string[],
@@ -248,7 +256,7 @@ export function groups<T extends { readonly key: Labels }>(
   return [...found.values()];
 }
 
-/** A group of one passes unchanged, but is still the group. */
+/** A group with a single member keeps its values, but gets the key of the group. */
 function rekeyed(result: Result, key: Labels): Result {
   switch (result.kind) {
     case 'series':
@@ -260,7 +268,7 @@ function rekeyed(result: Result, key: Labels): Result {
   }
 }
 
-/** The groups as one result, with their total behind them where there are several and it is asked for. */
+/** Combines the groups to one result. If there are several and `total` is set, their total follows. */
 export function gathered(sums: readonly Result[], total: boolean): Result {
   const broken = sums.find(({ kind }) => kind === 'incompatible');
   if (broken !== undefined) return broken;
@@ -274,7 +282,7 @@ export function gathered(sums: readonly Result[], total: boolean): Result {
   return whole;
 }
 
-/** How often each state text occurs, the most frequent first; states that were left do not count. */
+/** The number of occurrences of each state text, most frequent first. States that have ended do not count. */
 function stateChart(result: Result, top: number): Result {
   if (result.kind !== 'tips' || result.tips.some(({ value }) => value.kind !== 'State'))
     return incompatible('Unexpected');

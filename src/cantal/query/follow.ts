@@ -4,47 +4,60 @@ import { type Evaluated, evaluate } from './evaluate.ts';
 import type { Fold, Rule } from './rule.ts';
 import type { SeriesSource } from './source.ts';
 
-/** What a rule says at the newest scan, as far as it has not been said. */
+/** The result of rules at the newest scan, reduced to what the client does not know yet. */
 export type Following =
   | {
       readonly kind: 'newer';
-      /** Of the newest scan, ms since the epoch. */
+      /** Time of the newest scan, in ms since the epoch. */
       readonly timestamp: number;
-      /** Of the answer before; null: this is the first. */
+      /** Time of the previous answer; null: this is the first. */
       readonly after: number | null;
-      /** Rules whose series hold only what is newer than `after`; the other datasets replace the ones before. */
+      /** Rules whose series contain only samples newer than `after`. Other datasets replace the previous ones. */
       readonly appends: readonly string[];
       readonly values: Readonly<Record<string, Dataset>>;
     }
-  /** There was no scan since. */
+  /** There was no new scan. */
   | { readonly kind: 'nothing' }
   | Extract<Evaluated, { readonly kind: 'tooMuch' }>;
 
-/** Each of these makes a sample of the samples of its own moment (and of the one before it): the past stays as it was said. */
+/**
+ * Each of these functions computes a sample only from samples of the same moment and the one before, so earlier results
+ * never change.
+ */
 const momentary: ReadonlySet<Fold['kind']> = new Set(['derivative', 'across', 'sumBy', 'quantile']);
 
-/** Its older samples stay what they are when newer ones come. */
-export const appendable = ({ source, extract, functions }: Rule): boolean =>
-  source === 'Fine' &&
-  (extract.kind === 'byNum' || extract.kind === 'byTime') &&
-  functions.every(({ kind }) => momentary.has(kind));
+/** Whether older results stay valid when new samples arrive. */
+export function appendable({ source, extract, functions }: Rule): boolean {
+  return (
+    source === 'Fine' &&
+    (extract.kind === 'byNum' || extract.kind === 'byTime') &&
+    functions.every(({ kind }) => momentary.has(kind))
+  );
+}
 
-/** Rules asked at each scan, for a reader who keeps what it got. */
-export function follow(rules: ReadonlyMap<string, Rule>): (source: SeriesSource, budget?: Budget) => Following {
-  // What a ratio divides by has to be as long as the ratio itself.
+/** Evaluates rules for a client that keeps earlier answers. `since`: the last scan that it knows; null: none. */
+export function follow(
+  rules: ReadonlyMap<string, Rule>,
+  since: number | null = null,
+): (source: SeriesSource, budget?: Budget) => Following {
+  // The divisor of a ratio must have as many samples as the ratio itself.
   const divisors = new Set(
     [...rules.values()].flatMap(({ functions }) =>
       functions.flatMap((each) => (each.kind === 'ratio' ? [each.by] : [])),
     ),
   );
   const appends = [...rules].filter(([id, rule]) => appendable(rule) && !divisors.has(id)).map(([id]) => id);
-  let after: number | null = null;
+  let after = since;
+  let movedMs = 0;
 
   return (source, budget) => {
     const timestamp = source.scanTimes[0];
+    // The clock was set, so the times that the client knows are no longer valid.
+    if (source.movedMs !== movedMs) after = null;
+    ({ movedMs } = source);
     if (timestamp === undefined || timestamp === after) return { kind: 'nothing' };
     const known = after === null ? -1 : source.scanTimes.findIndex((time) => time <= (after ?? 0));
-    // A history that was trimmed down to what is new, or a first answer: everything is new.
+    // Everything is new if this is the first answer, or if the known scan is no longer in the history.
     const whole = known < 0;
     const evaluated = evaluate(whole ? rules : narrowed(rules, appends, known), source, budget);
     if (evaluated.kind === 'tooMuch') return evaluated;
@@ -61,7 +74,7 @@ export function follow(rules: ReadonlyMap<string, Rule>): (source: SeriesSource,
   };
 }
 
-/** With as many samples as are new, and those that derivatives need before them. */
+/** Reads only as many samples as are new, and those before them that derivatives need. */
 function narrowed(
   rules: ReadonlyMap<string, Rule>,
   appends: readonly string[],

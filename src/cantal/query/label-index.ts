@@ -9,28 +9,28 @@ export interface IndexedKey {
 export interface LabelIndex {
   add(key: IndexedKey): void;
   clear(): void;
-  /** Changes whenever what is in it does. */
+  /** Changes with each change of the index. */
   revision(): number;
-  /** The smallest id above all that were added. */
+  /** The smallest id above all ids added so far. */
   nextId(): number;
-  /** All, ascending. */
+  /** All ids in ascending order. */
   ids(): number[];
   labels(id: number): Labels | undefined;
-  /** Ids that carry the label with this value, ascending. */
+  /** Ids with this value of the label, in ascending order. */
   withLabel(label: string, value: string): readonly number[];
-  /** Ids whose labels fulfil the condition, ascending. */
+  /** Ids whose labels match the condition, in ascending order. */
   match(condition: Condition): number[];
 }
 
-/** The value is kept once: ten thousand series of a host share a few hundred texts. */
+/** The value is stored once, because ten thousand series of a host share a few hundred texts. */
 interface Posting {
   readonly value: string;
   readonly ids: number[];
 }
 
 /**
- * Label → value → ids. A condition looks at each distinct value once, however many series carry it, and then only
- * marks ids: an Eq on 100 000 series costs as much as there are answers, a regular expression as there are values.
+ * Maps labels to values to ids. A condition checks each distinct value only once, however many series have it. So an Eq
+ * on 100 000 series costs as much as there are results, and a regular expression as much as there are values.
  */
 export function labelIndex(): LabelIndex {
   const byId: (Labels | undefined)[] = [];
@@ -111,7 +111,7 @@ export function labelIndex(): LabelIndex {
   };
 }
 
-/** The same for one set of labels, where there is no index. */
+/** Checks a single set of labels without an index. */
 export function fulfils(labels: Labels, condition: Condition): boolean {
   switch (condition.kind) {
     case 'eq':
@@ -137,7 +137,7 @@ export function fulfils(labels: Labels, condition: Condition): boolean {
   }
 }
 
-/** Labels come from applications: "constructor" is a label like any other. */
+/** Reads only own properties, because applications choose the labels, and "constructor" is a valid one. */
 export function ownLabel(labels: Labels, label: string): string | undefined {
   return Object.hasOwn(labels, label) ? labels[label] : undefined;
 }

@@ -6,9 +6,9 @@ import type { Rule } from './rule.ts';
 import type { SeriesSource } from './source.ts';
 
 /**
- * A rule that reads history and begins with a rate, which is what most do: each series is read and reduced before the
- * next one, on plain numbers, so that an hour of a thousand series leaves no heap of lists behind. The result is the same
- * as that of extract() and fold(); null where the rule is another.
+ * Evaluates rules that start with a rate over history, which are the most common ones. Each series is read and reduced
+ * before the next one, as plain numbers, so that an hour of a thousand series does not fill the heap with lists. The
+ * result equals that of extract() and fold(). Returns null for other rules.
  */
 export function extractRates(rule: Rule, source: SeriesSource, budget: Budget): Result | null {
   const [first] = rule.functions;
@@ -34,14 +34,16 @@ export function extractRates(rule: Rule, source: SeriesSource, budget: Budget): 
     const floats = source.floats(id, samples);
     if (floats === null) return { ...derivative(seriesOf(id)), timestamps: shared };
     return {
-      ...{ key: source.index.labels(id) ?? {}, kind: 'Float', timestamps: shared },
+      key: source.index.labels(id) ?? {},
+      kind: 'Float',
+      timestamps: shared,
       values: derivativeOfFloats(floats, timestamps),
     };
   });
   return { kind: 'series', series };
 }
 
-/** meanGrowth() of fold.ts, and the times between which it was. */
+/** meanGrowth() of fold.ts with the times that it covers. */
 function rateOfFloats(key: Tip['key'], values: Float64Array, timestamps: readonly number[]): Tip {
   let grown = 0;
   let ms = 0;
@@ -71,7 +73,7 @@ function derivativeOfFloats(values: Float64Array, timestamps: readonly number[])
     const newer = values[index] ?? Number.NaN;
     const older = values[index + 1] ?? Number.NaN;
     const seconds = ((timestamps[index] ?? 0) - (timestamps[index + 1] ?? 0)) / 1000;
-    // What is missing is in no order.
+    // Missing samples are NaN, so this comparison is false for them.
     steps.push(newer >= older && seconds > 0 ? (newer - older) / seconds : null);
   }
   return steps;

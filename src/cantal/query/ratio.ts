@@ -2,9 +2,9 @@ import type { Conflict, Labels, Result } from './dataset.ts';
 import { type Sample, sameTimes } from './sample.ts';
 
 /**
- * One rule's result divided by another's, float by float; null where either is missing or the divisor is 0. A single
- * divisor goes for all, several are found by the same key: what has no partner is left out. The keys are those of the
- * dividend.
+ * Divides the result of one rule by that of another, value by value; null if either is missing or the divisor is 0. A
+ * single divisor applies to all series. Several divisors are matched by key, and series without a match are dropped.
+ * The result has the keys of the dividend.
  */
 export function ratio(dividend: Result, divisor: Result): Result {
   if (dividend.kind === 'incompatible') return dividend;
@@ -32,17 +32,24 @@ export function ratio(dividend: Result, divisor: Result): Result {
     }));
     return { kind: 'tips', tips };
   }
-  // Nothing is both no series and no tips.
+  // An empty result is valid both as series and as tips.
   if (isEmpty(dividend) || isEmpty(divisor)) return { kind: 'series', series: [] };
   return incompatible('Dissimilar');
 }
 
-const incompatible = (conflict: Conflict): Result => ({ kind: 'incompatible', conflict });
+function incompatible(conflict: Conflict): Result {
+  return { kind: 'incompatible', conflict };
+}
 
-const isEmpty = (result: Result): boolean =>
-  (result.kind === 'series' && result.series.length === 0) || (result.kind === 'tips' && result.tips.length === 0);
+function isEmpty(result: Result): boolean {
+  return (
+    (result.kind === 'series' && result.series.length === 0) || (result.kind === 'tips' && result.tips.length === 0)
+  );
+}
 
-const numberOf = (value: { readonly kind: string; readonly value?: Sample }): Sample => value.value ?? null;
+function numberOf(value: { readonly kind: string; readonly value?: Sample }): Sample {
+  return value.value ?? null;
+}
 
 function quotient(above: Sample, below: Sample): number | null {
   if (above === null || below === null || Number(below) === 0) return null;
@@ -64,4 +71,6 @@ function paired<T extends { readonly key: Labels }>(
   });
 }
 
-const nameOf = (key: Labels): string => JSON.stringify(Object.entries(key).sort(([a], [b]) => (a < b ? -1 : 1)));
+function nameOf(key: Labels): string {
+  return JSON.stringify(Object.entries(key).sort(([a], [b]) => (a < b ? -1 : 1)));
+}

@@ -1,13 +1,15 @@
 import type { Conflict, Result, Series, Tip } from './dataset.ts';
 import { type Sample, sameTimes } from './sample.ts';
 
-/** Functions that are not in the original: fewer series, or fewer samples. */
+/** Functions that the original cantal does not have. They reduce the number of series or of samples. */
 
-const incompatible = (conflict: Conflict): Result => ({ kind: 'incompatible', conflict });
+function incompatible(conflict: Conflict): Result {
+  return { kind: 'incompatible', conflict };
+}
 
 /**
- * The `n` largest, the largest first: of tips by their value, of series by the mean of what is there. Missing ones come
- * last; of equals the one that stood first. States have no size.
+ * The `n` largest series, largest first: tips by value, series by the mean of their present samples. Missing values
+ * come last, and equal ones keep their order. States cannot be compared.
  */
 export function topK(result: Result, n: number): Result {
   switch (result.kind) {
@@ -33,8 +35,9 @@ function largest<T>(all: readonly T[], n: number, size: (each: T) => number | nu
     .map(([each]) => each);
 }
 
-const numberOf = ({ value }: Tip): number | null =>
-  value.kind === 'State' || value.value === null ? null : Number(value.value);
+function numberOf({ value }: Tip): number | null {
+  return value.kind === 'State' || value.value === null ? null : Number(value.value);
+}
 
 function mean(values: readonly Sample[]): number | null {
   let sum = 0;
@@ -48,8 +51,8 @@ function mean(values: readonly Sample[]): number | null {
 }
 
 /**
- * At each time the value below which the share `q` of the series lies, between two of them in proportion (as
- * Prometheus' quantile()). All have to have the same times.
+ * The `q` quantile of the series at each time, interpolated linearly (as in Prometheus' quantile()). All series must
+ * have the same times.
  */
 export function quantile(result: Result, q: number): Result {
   switch (result.kind) {
@@ -89,13 +92,13 @@ function quantileOf(samples: readonly Sample[], q: number): number | null {
   const below = sorted[Math.floor(rank)];
   const above = sorted[Math.ceil(rank)];
   if (below === undefined || above === undefined) return null;
-  // Infinities have no middle.
+  // Interpolating between infinities would give NaN.
   return below === above ? below : below + (above - below) * (rank - Math.floor(rank));
 }
 
 /**
- * One sample for each `ms` of the clock, stamped with the newest time in it. Each series becomes three, told apart by
- * the label `stat`: `min`, `avg` and `max`, so that no peak is lost.
+ * Reduces each series to one sample per `ms`, with the newest time stamp in it. Each series becomes three with the
+ * label `stat`: `min`, `avg` and `max`, so that peaks remain visible.
  */
 export function step(result: Result, ms: number): Result {
   if (result.kind === 'incompatible') return result;
@@ -113,7 +116,9 @@ function stepped({ key, kind, timestamps, values }: Series, ms: number): readonl
   }
   const times = buckets.map(({ time }) => time);
   const made = (stat: string, of: (there: readonly (number | bigint)[]) => Sample): Series => ({
-    ...{ key: { ...key, stat }, timestamps: times, kind: stat === 'avg' ? 'Float' : kind },
+    key: { ...key, stat },
+    timestamps: times,
+    kind: stat === 'avg' ? 'Float' : kind,
     values: buckets.map(({ there }) => (there.length === 0 ? null : of(there))),
   });
   return [

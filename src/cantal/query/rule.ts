@@ -1,6 +1,6 @@
 import { compileRegex, type Regex } from './regex.ts';
 
-/** The query language of spec/cantal.md 7.2, checked. */
+/** A validated rule of the query language. */
 export interface Rule {
   readonly source: 'Fine' | 'Tip';
   readonly condition: Condition;
@@ -10,7 +10,7 @@ export interface Rule {
 
 export type Condition =
   | { readonly kind: 'eq'; readonly label: string; readonly value: string }
-  /** The label must exist. */
+  /** Series without the label do not match. */
   | { readonly kind: 'notEq'; readonly label: string; readonly value: string }
   | { readonly kind: 'like'; readonly label: string; readonly test: Regex }
   | { readonly kind: 'has'; readonly label: string }
@@ -19,7 +19,7 @@ export type Condition =
 
 export type Extract =
   | { readonly kind: 'tip' }
-  /** Newest minus the oldest sample at most `samples` scans back. */
+  /** The newest minus the oldest sample, at most `samples` scans back. */
   | { readonly kind: 'diff'; readonly samples: number }
   | { readonly kind: 'byNum'; readonly samples: number }
   | { readonly kind: 'byTime'; readonly ms: number };
@@ -35,34 +35,34 @@ export const datasetNames = [
 ] as const;
 export type DatasetName = (typeof datasetNames)[number];
 
-/** How many series become one. */
+/** How several series are combined to one. */
 export type Across = 'sum' | 'avg' | 'min' | 'max' | 'count';
 
 export type Fold =
   | { readonly kind: 'derivative' }
   | { readonly kind: 'rate' }
   | { readonly kind: 'across'; readonly how: Across }
-  /** By the values of labels; `total` only of sums. */
+  /** Combines series with equal values of these labels. `total` is available only for sums. */
   | { readonly kind: 'sumBy'; readonly how: Across; readonly labels: readonly string[]; readonly total: boolean }
   | { readonly kind: 'topK'; readonly n: number }
   | { readonly kind: 'quantile'; readonly q: number }
   | { readonly kind: 'step'; readonly ms: number }
   | { readonly kind: 'expect'; readonly dataset: DatasetName }
   | { readonly kind: 'stateChart'; readonly top: number }
-  /** Divided by what another rule of the query gives. */
+  /** Divides by the result of another rule of the query. */
   | { readonly kind: 'ratio'; readonly by: string };
 
 export type Checked<T> =
   | { readonly kind: 'ok'; readonly value: T }
-  /** `path` names the bad part: "rules.load.extract[1]". */
+  /** `path` identifies the invalid part: "rules.load.extract[1]". */
   | { readonly kind: 'bad'; readonly path: string; readonly reason: string };
 
-/** A person writes some dozens; these bound what one request can cost. */
+/** Users write some dozens. These limits bound the cost of a request. */
 export const mostRules = 100;
 const mostFunctions = 16;
 const mostConditions = 200;
 const deepestCondition = 32;
-/** More than an hour at the shortest scan period of 100 ms. */
+/** More than an hour at the shortest scan interval of 100 ms. */
 const mostSamples = 100_000;
 const longestMs = 7 * 24 * 3_600_000;
 
@@ -109,7 +109,7 @@ function rulesOf(value: unknown, path: string): ReadonlyMap<string, Rule> {
   return rules;
 }
 
-/** Each rule that a ratio names is there, and none needs itself. */
+/** Checks that the rules named by ratios exist, and that no rule depends on itself. */
 function checkRatios(rules: ReadonlyMap<string, Rule>, path: string): void {
   const done = new Set<string>();
   const visit = (id: string, above: readonly string[]): void => {
@@ -137,7 +137,7 @@ function ruleOf(value: unknown, path: string): Rule {
   return {
     source,
     condition: conditionOf(series.condition, `${path}.series.condition`, left, 1),
-    // Source Tip ignores the extract, so it need not be there.
+    // The source Tip ignores `extract`, so it may be missing.
     extract:
       source === 'Tip' && rule.extract === undefined ? { kind: 'tip' } : extractOf(rule.extract, `${path}.extract`),
     functions: functions.map((each, index) => foldOf(each, `${path}.functions[${index}]`)),
@@ -288,7 +288,7 @@ function list(value: unknown, path: string): readonly unknown[] {
   return Array.isArray(value) ? value : fail(path, `a list, not ${shown(value)}`);
 }
 
-/** A variant is a list with its name first. */
+/** A variant is a list that starts with its name. */
 function variant(value: unknown, path: string): readonly [name: string, args: readonly unknown[]] {
   const [name, ...args] = list(value, path);
   return typeof name === 'string' ? [name, args] : fail(`${path}[0]`, `a name, not ${shown(name)}`);

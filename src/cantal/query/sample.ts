@@ -1,9 +1,9 @@
-/** A value of a number series: whole numbers beyond 2^53 as bigint, null = missing. */
+/** A value of a numeric series. Integers beyond 2^53 are bigints; null means missing. */
 export type Sample = number | bigint | null;
 
 export type NumberKind = 'Counter' | 'Integer' | 'Float';
 
-/** Exact for whole numbers of any size. */
+/** Exact for integers of any size. */
 export function add(a: number | bigint, b: number | bigint, kind: NumberKind): number | bigint {
   if (kind === 'Float') return Number(a) + Number(b);
   if (typeof a === 'number' && typeof b === 'number') {
@@ -22,19 +22,19 @@ export function subtract(a: number | bigint, b: number | bigint, kind: NumberKin
   return small(BigInt(a) - BigInt(b));
 }
 
-/** As a number wherever a number is exact, so that equal values have one form. */
+/** Returns a number whenever it is exact, so that equal values have the same form. */
 export function small(value: bigint): number | bigint {
   return value <= Number.MAX_SAFE_INTEGER && value >= Number.MIN_SAFE_INTEGER ? Number(value) : value;
 }
 
-/** JSON has neither large integers nor infinities: those are strings. */
+/** JSON supports neither large integers nor infinities, so these become strings. */
 export function sampleToJson(sample: Sample): number | string | null {
   if (sample === null) return null;
   if (typeof sample === 'bigint' || !Number.isFinite(sample)) return String(sample);
   return sample;
 }
 
-/** Time stamps of two series; most often one list. */
+/** Compares the time stamps of two series, which usually are the same list. */
 export function sameTimes(a: readonly number[], b: readonly number[]): boolean {
   return a === b || (a.length === b.length && a.every((time, index) => time === b[index]));
 }

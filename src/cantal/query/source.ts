@@ -2,20 +2,25 @@ import type { StateValue } from '../../native/scanner.ts';
 import type { LabelIndex } from './label-index.ts';
 import type { NumberKind, Sample } from './sample.ts';
 
-/** What a query reads. One object stands for one moment: the newest scan does not change under it. */
+/** The data that a query reads. An object shows one moment: its newest scan does not change. */
 export interface SeriesSource {
   readonly index: LabelIndex;
-  /** Of all kept scans, milliseconds since the epoch, newest first. */
+  /** Times of all stored scans in milliseconds since the epoch, newest first. */
   readonly scanTimes: readonly number[];
-  /** Of a number series; undefined where the id is of no number series (any more). */
+  /**
+   * How far the times were moved since the start, because the clock was set. A caller that keeps a time must move it by
+   * the difference.
+   */
+  readonly movedMs: number;
+  /** The kind of a numeric series; undefined if there is no numeric series with this id. */
   kind(id: number): NumberKind | undefined;
-  /** The value in the newest scan; null where the series was not seen in it. */
+  /** The value in the newest scan; null if the scan has not seen the series. */
   tip(id: number): Sample;
-  /** `values[i]` belongs to `scanTimes[i]`, for the newest `samples` scans; null = missing. */
+  /** `values[i]` belongs to `scanTimes[i]`, for the newest `samples` scans; null means missing. */
   history(id: number, samples: number): readonly Sample[];
   /**
-   * The same as plain numbers, NaN = missing; null where one of them is beyond what a number holds exactly. Good until
-   * the next call of floats() or history(), and not to be changed.
+   * The same as plain numbers; NaN means missing. Returns null if a number cannot represent one of them exactly. The
+   * result is valid until the next call of floats() or history(), and must not be changed.
    */
   floats(id: number, samples: number): Float64Array | null;
   states(): readonly StateValue[];

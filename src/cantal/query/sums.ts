@@ -2,11 +2,12 @@ import type { Budget } from './cost.ts';
 import type { Labels, Result, Series } from './dataset.ts';
 import { select } from './extract.ts';
 import { gathered, groups, kindAfter } from './fold.ts';
+import { withoutParts } from './parts.ts';
 import type { Across, Fold, Rule } from './rule.ts';
 import type { NumberKind, Sample } from './sample.ts';
 import type { SeriesSource } from './source.ts';
 
-/** What the first functions of a rule made of its series, and how many functions those were. */
+/** The result of the first functions of a rule, and how many functions were applied. */
 export interface Summed {
   readonly result: Result;
   readonly functions: number;
@@ -25,9 +26,9 @@ interface Columns {
 }
 
 /**
- * A rule that reads history and puts it together, of its values or of their derivative: each series is added to its sum
- * as it is read, so that an hour of a thousand series is never a list. The result is the same as that of extract() and
- * fold(); null where the rule is another, or where plain numbers do not hold what it is about: that is for fold().
+ * Evaluates rules that combine the values or derivatives of series over history. Each series is added to its sum while
+ * it is read, so that an hour of a thousand series never becomes a list. The result equals that of extract() and
+ * fold(). Returns null for other rules, and if plain numbers are not exact, which fold() handles.
  */
 export function extractSums(rule: Rule, source: SeriesSource, budget: Budget): Summed | null {
   const { extract } = rule;
@@ -54,7 +55,7 @@ function joined(
   if (join.kind === 'across') {
     const [only] = members;
     if (only === undefined) return { kind: 'series', series: [] };
-    // A sum of one is that one.
+    // The sum of a single series keeps its key.
     const key = members.length === 1 && join.how === 'sum' ? only.key : {};
     const series = joinedSeries(key, members, join.how, source, columns);
     return series === null ? null : { kind: 'series', series: [series] };
@@ -70,11 +71,12 @@ function joined(
 
 function joinedSeries(
   key: Labels,
-  members: readonly Member[],
+  all: readonly Member[],
   how: Across,
   source: SeriesSource,
   { samples, timestamps, derived }: Columns,
 ): Series | null {
+  const members = how === 'sum' ? withoutParts(all) : all;
   const kind = members[0]?.kind ?? 'Float';
   if (members.some((member) => member.kind !== kind)) return null;
   const rows = derived ? Math.max(0, timestamps.length - 1) : timestamps.length;
@@ -93,16 +95,20 @@ function joinedSeries(
   return { key, kind: kindAfter(kind, how), timestamps: shared, values: samplesOf(sum, how) };
 }
 
-const secondsAfter = (timestamps: readonly number[], row: number): number =>
-  ((timestamps[row] ?? 0) - (timestamps[row + 1] ?? 0)) / 1000;
+function secondsAfter(timestamps: readonly number[], row: number): number {
+  return ((timestamps[row] ?? 0) - (timestamps[row + 1] ?? 0)) / 1000;
+}
 
-/** Growth per second, NaN where there is none; false: of two infinities, whose difference is no missing sample. */
+/**
+ * Computes the growth per second; NaN where there is none. Returns false for the difference of two infinities, which is
+ * not a missing sample.
+ */
 function derive(values: Float64Array, seconds: Float64Array, into: Float64Array): boolean {
   let newer = values[0] ?? Number.NaN;
   for (let row = 0; row < into.length; row++) {
     const older = values[row + 1] ?? Number.NaN;
     const lasted = seconds[row] ?? 0;
-    // What is missing is in no order.
+    // Missing samples are NaN, so this comparison is false for them.
     const grew = newer >= older && lasted > 0;
     const step = grew ? (newer - older) / lasted : Number.NaN;
     if (grew && Number.isNaN(step)) return false;
@@ -112,7 +118,10 @@ function derive(values: Float64Array, seconds: Float64Array, into: Float64Array)
   return true;
 }
 
-/** derive() and addTo() in one pass: what pages ask most. No step is below 0, so that each can be added to nothing. */
+/**
+ * Combines derive() and addTo() in one pass, because pages use this most. No derivative is negative, so each can be
+ * added to an empty sum.
+ */
 function addDerivative({ values, there }: Sum, column: Float64Array, seconds: Float64Array): boolean {
   let newer = column[0] ?? Number.NaN;
   for (let row = 0; row < values.length; row++) {
@@ -131,11 +140,11 @@ function addDerivative({ values, there }: Sum, column: Float64Array, seconds: Fl
 
 interface Sum {
   readonly values: Float64Array;
-  /** How many of each row's samples are there. */
+  /** Number of present samples in each row. */
   readonly there: Uint32Array;
 }
 
-/** False: a whole number has left what a plain one holds exactly. */
+/** Returns false if the sum of integers exceeds what a plain number represents exactly. */
 function addTo({ values, there }: Sum, column: Float64Array, kind: NumberKind, how: Across): boolean {
   const adds = how === 'sum' || how === 'avg';
   const largest = adds && kind !== 'Float' ? Number.MAX_SAFE_INTEGER : Number.POSITIVE_INFINITY;
@@ -155,10 +164,11 @@ function addTo({ values, there }: Sum, column: Float64Array, kind: NumberKind, h
   return true;
 }
 
-const samplesOf = ({ values, there }: Sum, how: Across): readonly Sample[] =>
-  Array.from(values, (value, row): Sample => {
+function samplesOf({ values, there }: Sum, how: Across): readonly Sample[] {
+  return Array.from(values, (value, row): Sample => {
     const count = there[row] ?? 0;
     if (how === 'count') return count;
     if (count === 0) return null;
     return how === 'avg' ? value / count : value;
   });
+}

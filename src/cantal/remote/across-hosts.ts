@@ -1,5 +1,5 @@
 import type { Cantal } from '../shell.ts';
-import { type ClusterMember, type ClusterView, RefusedQuery } from './by-host.ts';
+import { ageOfOwn, type ClusterMember, type ClusterView, RefusedQuery } from './by-host.ts';
 import { answerPart, type ClusterAnswer, type ClusterQuery, continued, readParts, windowOf } from './cluster-query.ts';
 import { type Folded, foldParts, type Part } from './fold.ts';
 import { type PeerPost, pull } from './pull.ts';
@@ -7,42 +7,51 @@ import { type HostFacts, selects } from './select.ts';
 import type { Streams } from './streams.ts';
 
 export interface AcrossHostsOptions {
-  readonly cantal: Pick<Cantal, 'moment'>;
+  readonly cantal: Pick<Cantal, 'moment' | 'scanAgeMs'>;
   readonly cluster: ClusterView;
   readonly http: PeerPost;
-  /** Beacons bring labels. */
+  /** Used for the labels of hosts, which beacons contain. */
   readonly streams: Streams | null;
   readonly self: HostFacts;
 }
 
-/** Where peers ask each other for their parts. */
+/** The route at which peers request their parts from each other. */
 export const peerFoldPath = '/v1/peer/fold';
-/** Labels change with a restart only; a host that got others is asked again after so long. */
+/** Labels change only with a restart, so a host with other labels is queried again after this time. */
 const labelsKeptMs = 60_000;
-/** Queries of open pages: the closed buckets of each are kept for as long as it is asked. */
+/** For queries of open pages. The closed buckets of each query are kept while it is repeated. */
 const mostKeptQueries = 16;
 const partsKeptMs = 180_000;
 
 type Labels = HostFacts['labels'];
+/** Rule → the first requested bucket. */
+type Since = Readonly<Record<string, number>>;
 type PeerReply =
   | {
       readonly kind: 'parts';
       readonly parts: ReadonlyMap<string, Part>;
       readonly ageMs: number | null;
       readonly labels: Labels;
+      /** Changes when the host's clock was set; null: the host does not report it. */
+      readonly clock: string | null;
     }
   | { readonly kind: 'left-out'; readonly labels: Labels }
   | { readonly kind: 'refused'; readonly reason: string; readonly labels: Labels };
 
+interface KeptHost {
+  readonly clock: string | null;
+  /** By rule. */
+  readonly parts: ReadonlyMap<string, Part>;
+}
+
 interface KeptQuery {
   usedMs: number;
-  /** Host → rule → part. */
-  readonly hosts: Map<string, ReadonlyMap<string, Part>>;
+  readonly hosts: Map<string, KeptHost>;
 }
 
 /**
- * Pushes the part of each host down to it, and folds the parts. A query that comes again is told only the buckets that
- * may have changed. Hosts whose labels are known not to be meant are not asked.
+ * Sends the query to the hosts, which compute their parts, and combines these. A repeated query requests only the
+ * buckets that may have changed. Hosts that the query cannot select, judged by their known labels, are not asked.
  */
 export function acrossHosts({ cantal, cluster, http, streams, self }: AcrossHostsOptions) {
   const labels = new Map<string, { readonly labels: Labels; readonly atMs: number }>();
@@ -64,7 +73,7 @@ export function acrossHosts({ cantal, cluster, http, streams, self }: AcrossHost
     const key = JSON.stringify([query.raw.rules, query.raw.fold]);
     const found = kept.get(key) ?? { usedMs: now, hosts: new Map() };
     found.usedMs = now;
-    // Again at the end: the first is the one that was not used for longest.
+    // Moves the entry to the end, so that the first one is the least recently used.
     kept.delete(key);
     kept.set(key, found);
     const [oldest] = kept.keys();
@@ -80,54 +89,55 @@ export function acrossHosts({ cantal, cluster, http, streams, self }: AcrossHost
     const asked = alive.filter((member) => mayBeMeant(query, member));
     const known = keptOf(query);
 
-    // Hosts of which the same is known are asked the same.
-    const bodies = new Map<
-      string,
-      { readonly since: Readonly<Record<string, number>>; readonly hosts: ClusterMember[] }
-    >();
-    for (const member of asked) {
-      const since = sinceOf(query, known.hosts.get(member.id));
-      const key = JSON.stringify(since);
-      const same = bodies.get(key) ?? { since, hosts: [] };
-      same.hosts.push(member);
-      bodies.set(key, same);
-    }
     const replies = new Map<string, PeerReply>();
-    const rounds = [...bodies.values()].map(async ({ since, hosts }) => {
-      const body = { ...query.raw, since };
-      const read = (reply: unknown) => replyOf(reply, query);
-      const answers = await pull(hosts, { http, path: peerFoldPath, body, deadlineMs, read });
-      for (const [id, reply] of answers) {
-        labels.set(id, { labels: reply.labels, atMs: performance.now() });
-        if (reply.kind !== 'parts') {
-          replies.set(id, reply);
-          continue;
-        }
-        const parts = new Map(
-          [...reply.parts].map(([rule, part]): [string, Part] => {
-            const before = known.hosts.get(id)?.get(rule);
-            const checked = query.rules.get(rule);
-            const window = checked === undefined ? null : windowOf(checked, query.fold);
-            const from = since[rule];
-            return before === undefined || window === null || from === undefined
-              ? [rule, part]
-              : [rule, continued(before, part, from, window)];
-          }),
-        );
-        // A clock that was set back: what is known is of another time.
-        if (isBehind(reply.parts, since)) known.hosts.delete(id);
-        else known.hosts.set(id, parts);
-        replies.set(id, { ...reply, parts });
+    const endMs = performance.now() + deadlineMs;
+    /**
+     * Returns the hosts whose clocks were set since the last query, because their known buckets are no longer valid.
+     */
+    const askAll = async (members: readonly ClusterMember[]): Promise<readonly ClusterMember[]> => {
+      // Hosts with the same known buckets get the same request.
+      const bodies = new Map<string, { readonly since: Since; readonly hosts: ClusterMember[] }>();
+      for (const member of members) {
+        const since = sinceOf(query, known.hosts.get(member.id)?.parts);
+        const key = JSON.stringify(since);
+        const same = bodies.get(key) ?? { since, hosts: [] };
+        same.hosts.push(member);
+        bodies.set(key, same);
       }
-    });
-    await Promise.all(rounds);
+      const again: ClusterMember[] = [];
+      const rounds = [...bodies.values()].map(async ({ since, hosts }) => {
+        const body = { ...query.raw, since };
+        const read = (reply: unknown) => replyOf(reply, query);
+        const leftMs = Math.max(1, endMs - performance.now());
+        const answers = await pull(hosts, { http, path: peerFoldPath, body, deadlineMs: leftMs, read });
+        for (const member of hosts) {
+          const reply = answers.get(member.id);
+          if (reply === undefined) continue;
+          labels.set(member.id, { labels: reply.labels, atMs: performance.now() });
+          const before = known.hosts.get(member.id);
+          if (reply.kind !== 'parts') replies.set(member.id, reply);
+          else if (before !== undefined && (before.clock !== reply.clock || isBehind(reply.parts, since))) {
+            known.hosts.delete(member.id);
+            again.push(member);
+          } else {
+            const parts = joined(query, before?.parts, reply.parts, since);
+            known.hosts.set(member.id, { clock: reply.clock, parts });
+            replies.set(member.id, { ...reply, parts });
+          }
+        }
+      });
+      await Promise.all(rounds);
+      return again;
+    };
+    const again = await askAll(asked);
+    if (again.length > 0) await askAll(again);
     for (const id of known.hosts.keys()) if (!alive.some((member) => member.id === id)) known.hosts.delete(id);
 
     const all = new Map<string, ReadonlyMap<string, Part>>();
     const sources: [string, ClusterAnswer['sources'][string]][] = [];
     if (own.kind === 'parts') {
       all.set(self.id, own.parts);
-      sources.push([self.id, { from: 'own', age_ms: Math.max(0, Date.now() - (moment.scanTimes[0] ?? 0)) }]);
+      sources.push([self.id, { from: 'own', age_ms: ageOfOwn(cantal) }]);
     }
     const refused: [string, string][] = [];
     for (const [id, reply] of replies) {
@@ -156,11 +166,32 @@ export function acrossHosts({ cantal, cluster, http, streams, self }: AcrossHost
   };
 }
 
-const isBehind = (parts: ReadonlyMap<string, Part>, since: Readonly<Record<string, number>>): boolean =>
-  [...parts].some(([rule, part]) => part.kind === 'series' && part.newest < (since[rule] ?? 0));
+/** Combines the known buckets of a host with the new ones. */
+function joined(
+  query: ClusterQuery,
+  known: ReadonlyMap<string, Part> | undefined,
+  told: ReadonlyMap<string, Part>,
+  since: Since,
+): ReadonlyMap<string, Part> {
+  return new Map(
+    [...told].map(([rule, part]): [string, Part] => {
+      const before = known?.get(rule);
+      const checked = query.rules.get(rule);
+      const window = checked === undefined ? null : windowOf(checked, query.fold);
+      const from = since[rule];
+      return before === undefined || window === null || from === undefined
+        ? [rule, part]
+        : [rule, continued(before, part, from, window)];
+    }),
+  );
+}
 
-/** The newest bucket may have been half full: it is told again. */
-function sinceOf(query: ClusterQuery, known: ReadonlyMap<string, Part> | undefined): Readonly<Record<string, number>> {
+function isBehind(parts: ReadonlyMap<string, Part>, since: Since): boolean {
+  return [...parts].some(([rule, part]) => part.kind === 'series' && part.newest < (since[rule] ?? 0));
+}
+
+/** The newest bucket may have been incomplete, so it is requested again. */
+function sinceOf(query: ClusterQuery, known: ReadonlyMap<string, Part> | undefined): Since {
   const since: [string, number][] = [];
   for (const [id, rule] of query.rules) {
     const part = known?.get(id);
@@ -182,7 +213,8 @@ function replyOf(reply: unknown, query: ClusterQuery): PeerReply | null {
   const { scan_time: scan, current_time: current } = fields;
   const ageMs =
     typeof scan === 'number' && typeof current === 'number' ? Math.max(0, Math.round(current - scan)) : null;
-  return { kind: 'parts', parts, ageMs, labels };
+  const clock = typeof fields.clock === 'string' ? fields.clock.slice(0, 100) : null;
+  return { kind: 'parts', parts, ageMs, labels, clock };
 }
 
 function labelsIn(value: unknown): Labels {

@@ -9,17 +9,17 @@ import { type PeerPost, pull } from './pull.ts';
 import type { PeerLink } from './state.ts';
 import type { Streams } from './streams.ts';
 
-/** What a cluster-wide query needs to know of the cluster; the agent brings it. */
+/** What queries over the cluster need to know about it. The agent implements this. */
 export interface ClusterView {
   readonly self: { readonly id: string };
-  /** Others only. */
+  /** Only the other nodes. */
   members(): readonly ClusterMember[];
 }
 
 export interface ClusterMember {
   /** 32 hex digits. */
   readonly id: string;
-  /** "ip:port" of its agent. */
+  /** "ip:port" of the node's agent. */
   readonly addr: string;
   readonly hostname: string;
   readonly name: string;
@@ -27,42 +27,45 @@ export interface ClusterMember {
   readonly knownSince: number;
   readonly lastReportDirect: number | null;
   readonly liveness: 'alive' | 'suspect' | 'dead';
-  /** It holds connections to the others for queries. */
+  /** Whether it holds connections to the other nodes for queries. */
   readonly hasRemote?: boolean;
 }
 
 type Values = Readonly<Record<string, Dataset>>;
 
-/** Where a host's answer is from. */
+/** The source of a host's answer. */
 export interface Source {
-  /** This host, a stream that stands, the host itself just now, or what is left of a stream that broke. */
+  /**
+   * `own`: this host. `stream`: an open stream. `asked`: a request just now. `mirror`: the data left from a broken
+   * stream.
+   */
   readonly from: 'own' | 'stream' | 'asked' | 'mirror';
-  /** Of the newest scan in it; null: the host did not say. */
+  /** Age of the newest scan in the answer; null: not reported. */
   readonly age_ms: number | null;
 }
 
 export interface ByHost {
-  /** Host id → rule id → dataset; this host is among them. */
+  /** Host id → rule id → dataset, including this host. */
   readonly byHost: Readonly<Record<string, Values>>;
-  /** Ids of hosts that are not dead and did not answer in time. */
+  /** Ids of hosts that are not dead, but did not answer in time. */
   readonly missing: readonly string[];
-  /** What was known of hosts that do not answer now: null where time went by since. */
+  /** Last known data of hosts that do not answer; null for the time since then. */
   readonly kept: Readonly<Record<string, Values>>;
   /** For each host in `byHost` and `kept`. */
   readonly sources: Readonly<Record<string, Source>>;
 }
 
 export interface ByHostOptions {
-  readonly cantal: Pick<Cantal, 'query' | 'brief'>;
+  readonly cantal: Pick<Cantal, 'query' | 'scanAgeMs'>;
   readonly cluster: ClusterView;
   readonly http: PeerPost;
-  /** Null: every query asks every host. */
+  /** Null: every query is sent to every host. */
   readonly streams: Streams | null;
-  /** This node's scan period. */
+  /** This node's scan interval. */
   readonly intervalMs: number;
 }
 
-/** The rules are wrong, or ask for too much. */
+/** The rules are invalid or request too much. */
 export class RefusedQuery extends Error {
   readonly path: string;
 
@@ -73,13 +76,13 @@ export class RefusedQuery extends Error {
   }
 }
 
-/** Where peers ask each other. */
+/** The route at which peers query each other. */
 export const peerQueryPath = '/v1/peer/query';
-/** A stream whose newest message is older, in scan periods, is asked instead. */
+/** If the newest message of a stream is older than this many scan intervals, the host is asked directly. */
 const freshPeriods = 3;
 const leastFreshMs = 2_000;
 
-/** Rejects with RefusedQuery where the rules cannot be answered at all; a host that fails is only missing. */
+/** Rejects with a RefusedQuery if the rules cannot be answered at all. Hosts that fail are only listed as missing. */
 export async function queryByHost(
   { cantal, cluster, http, streams, intervalMs }: ByHostOptions,
   rules: Readonly<Record<string, unknown>>,
@@ -93,9 +96,7 @@ export async function queryByHost(
   if (filters !== null && filters.size > 0) streams?.ask(distinct(filters));
 
   const byHost = new Map<string, Values>([[cluster.self.id, own.values]]);
-  const sources = new Map<string, Source>([
-    [cluster.self.id, { from: 'own', age_ms: Math.max(0, Date.now() - cantal.brief().scan_time) }],
-  ]);
+  const sources = new Map<string, Source>([[cluster.self.id, { from: 'own', age_ms: ageOfOwn(cantal) }]]);
   const members = cluster.members();
   const asked: ClusterMember[] = [];
   for (const member of members) {
@@ -146,31 +147,30 @@ interface Answered {
 type Filters = ReadonlyMap<string, WantedFilter>;
 type Rules = ReadonlyMap<string, Rule>;
 
-/** Null where the stream is not there, not fresh, or does not reach far enough back for all of the rules. */
+/** Returns null if there is no stream, or if its data is too old or does not reach back far enough for all rules. */
 function fromStream(streams: Streams, id: string, rules: Rules, filters: Filters): Answered | null {
   const peer = streams.state().peers.get(id);
-  if (peer === undefined || peer.link.kind !== 'open' || peer.beacon === null || peer.beaconWallMs === null)
-    return null;
-  const { beacon, beaconWallMs } = peer;
-  if (Date.now() - beaconWallMs > Math.max(leastFreshMs, freshPeriods * beacon.interval)) return null;
+  if (peer === undefined || peer.link.kind !== 'open' || peer.beacon === null || peer.beaconMs === null) return null;
+  const { beacon, beaconMs } = peer;
+  if (streams.nowMs() - beaconMs > Math.max(leastFreshMs, freshPeriods * beacon.interval)) return null;
   const mirrorOf = (filter: string, rule: Rule): Mirror | null => {
     const mirror = streams.live(peer, filter);
     if (mirror === null || !mirror.covers(rule)) return null;
-    // The beacon comes before the stats of its scan: one scan behind is on its way.
+    // The beacon arrives before the data of its scan, so the data may be one scan behind.
     const newest = mirror.newest();
     const late = newest !== null && beacon.scan_time - newest > freshPeriods * beacon.interval;
     return late ? null : mirror;
   };
   const values = valuesOf(rules, filters, mirrorOf, (mirror) => mirror.source(beacon.scan_time, null));
-  return values === null ? null : { values, source: { from: 'stream', age_ms: ageOf(peer) } };
+  return values === null ? null : { values, source: { from: 'stream', age_ms: ageOf(peer, streams) } };
 }
 
-/** With nulls up to now, on the peer's clock as far as it is known. */
+/** Filled up with nulls until now, on the peer's clock as far as it is known. */
 function fromMirror(streams: Streams, id: string, rules: Rules, filters: Filters): Answered | null {
   const peer = streams.state().peers.get(id);
-  if (peer?.beacon === undefined || peer.beacon === null || peer.beaconWallMs === null) return null;
+  if (peer?.beacon === undefined || peer.beacon === null || peer.beaconMs === null) return null;
   const { beacon } = peer;
-  const nowMs = beacon.current_time + (Date.now() - peer.beaconWallMs);
+  const nowMs = beacon.current_time + (streams.nowMs() - peer.beaconMs);
   const until = { nowMs, intervalMs: Math.max(1, beacon.interval) };
   const values = valuesOf(
     rules,
@@ -178,7 +178,7 @@ function fromMirror(streams: Streams, id: string, rules: Rules, filters: Filters
     (filter) => streams.kept(id, filter),
     (mirror) => mirror.source(beacon.scan_time, until),
   );
-  return values === null ? null : { values, source: { from: 'mirror', age_ms: ageOf(peer) } };
+  return values === null ? null : { values, source: { from: 'mirror', age_ms: ageOf(peer, streams) } };
 }
 
 function valuesOf(
@@ -200,13 +200,18 @@ function valuesOf(
   return Object.fromEntries(values);
 }
 
-/** Of the peer's newest scan: how old it was when told, and how long that is ago. */
-function ageOf({ beacon, beaconWallMs }: PeerLink): number | null {
-  if (beacon === null || beaconWallMs === null) return null;
-  return Math.max(0, Math.round(Date.now() - beaconWallMs + beacon.current_time - beacon.scan_time));
+/** The age of the peer's newest scan: its age when reported, plus the time since then. */
+function ageOf({ beacon, beaconMs }: PeerLink, streams: Pick<Streams, 'nowMs'>): number | null {
+  if (beacon === null || beaconMs === null) return null;
+  return Math.max(0, Math.round(streams.nowMs() - beaconMs + beacon.current_time - beacon.scan_time));
 }
 
-/** A peer's answer, as far as it answers what was asked; null where it is none. */
+export function ageOfOwn(cantal: Pick<Cantal, 'scanAgeMs'>): number | null {
+  const ageMs = cantal.scanAgeMs();
+  return Number.isFinite(ageMs) ? Math.round(ageMs) : null;
+}
+
+/** The part of a peer's answer that matches the query; null if the answer is invalid. */
 function answerOf(
   reply: unknown,
   rules: Readonly<Record<string, unknown>>,
@@ -220,7 +225,7 @@ function answerOf(
   return { values: Object.fromEntries(entries) as Values, ageMs: ageIn(reply) };
 }
 
-/** Null where a peer of an older version does not say. */
+/** Returns null if an older version of the peer does not report it. */
 function ageIn(reply: object): number | null {
   const { scan_time: scan, current_time: current } = reply as Readonly<Record<string, unknown>>;
   return typeof scan === 'number' && typeof current === 'number' ? Math.max(0, Math.round(current - scan)) : null;

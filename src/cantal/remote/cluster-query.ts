@@ -6,28 +6,28 @@ import type { SeriesSource } from '../query/source.ts';
 import { checkFold, type FoldSpec, type Group, type Part, partOf, readPart } from './fold.ts';
 import { checkHosts, type HostFacts, type HostSelector, selects } from './select.ts';
 
-/** A query about sums over hosts: {"rules": {ID: rule}, "fold": {…}, "hosts": …}, checked. */
+/** A validated query for sums over hosts: {"rules": {ID: rule}, "fold": {…}, "hosts": …}. */
 export interface ClusterQuery {
   readonly rules: ReadonlyMap<string, Rule>;
   readonly fold: FoldSpec;
   readonly selector: HostSelector;
-  /** Rule → the first bucket that is asked for; for peers. */
+  /** Rule → the first requested bucket; set in queries between peers. */
   readonly since: ReadonlyMap<string, number>;
-  /** As it came, for the peers. */
+  /** The original values, for the request to peers. */
   readonly raw: { readonly rules: unknown; readonly fold: unknown; readonly hosts: unknown };
 }
 
 export interface ClusterAnswer {
   readonly values: Readonly<Record<string, Dataset>>;
-  /** Rule → how many hosts are in each bucket, newest first. */
+  /** Rule → number of hosts in each bucket, newest first. */
   readonly hosts_per_bucket: Readonly<Record<string, readonly number[]>>;
-  /** Ids of the hosts in it, and where their part is from. */
+  /** Ids of the hosts that are included, with the source of their parts. */
   readonly sources: Readonly<Record<string, { readonly from: 'own' | 'asked'; readonly age_ms: number | null }>>;
-  /** Ids of hosts that are not dead, may be meant, and did not answer in time. */
+  /** Ids of hosts that are not dead and may be selected, but did not answer in time. */
   readonly missing: readonly string[];
   /** Host → why it cannot answer. */
   readonly refused: Readonly<Record<string, string>>;
-  /** How many hosts the selection leaves out. */
+  /** Number of hosts that the selection excludes. */
   readonly left_out: number;
 }
 
@@ -66,10 +66,10 @@ export type HostAnswer =
   | { readonly kind: 'left-out' }
   | { readonly kind: 'refused'; readonly path: string; readonly reason: string };
 
-/** Derivatives need the sample before the first bucket; scans are at most a minute apart. */
+/** Derivatives need the sample before the first bucket, and scans are at most a minute apart. */
 const marginMs = 120_000;
 
-/** What one host has to say. */
+/** Computes the answer of one host. */
 export function answerPart(query: ClusterQuery, host: HostFacts, moment: SeriesSource): HostAnswer {
   if (!selects(query.selector, host)) return { kind: 'left-out' };
   const newest = moment.scanTimes[0] ?? 0;
@@ -97,7 +97,7 @@ export function answerPart(query: ClusterQuery, host: HostFacts, moment: SeriesS
 
 type SeriesPart = Extract<Part, { readonly kind: 'series' }>;
 
-/** The newest `rows` buckets of it. */
+/** Keeps only the newest `rows` buckets. */
 function cut(part: SeriesPart, rows: number): SeriesPart {
   const length = Math.max(0, rows);
   return {
@@ -110,7 +110,7 @@ function cut(part: SeriesPart, rows: number): SeriesPart {
   };
 }
 
-/** The parts of a peer's reply; null where it is none. */
+/** Reads the parts of a peer's reply; null if it is invalid. */
 export function readParts(reply: unknown, rules: ReadonlyMap<string, Rule>): ReadonlyMap<string, Part> | null {
   if (typeof reply !== 'object' || reply === null) return null;
   const entries = Object.entries(reply).map(([id, part]) => [id, readPart(part)] as const);
@@ -118,12 +118,12 @@ export function readParts(reply: unknown, rules: ReadonlyMap<string, Rule>): Rea
   return new Map(entries as [string, Part][]);
 }
 
-/** Rules whose closed buckets stay what they are, with how many buckets they reach back. */
+/** How many buckets the rule covers if closed buckets never change; otherwise null. */
 export function windowOf(rule: Rule, { step }: FoldSpec): number | null {
   return rule.extract.kind === 'byTime' && appendable(rule) ? Math.ceil(rule.extract.ms / step) + 1 : null;
 }
 
-/** What is known of a host, and what it told of the buckets since `since`. */
+/** Combines the known buckets of a host with those that it reported from `since` on. */
 export function continued(known: Part, told: Part, since: number, window: number): Part {
   if (known.kind !== 'series' || told.kind !== 'series') return told;
   const fresh = told.newest - since + 1;
@@ -149,7 +149,7 @@ export function continued(known: Part, told: Part, since: number, window: number
       counts: counted ? Array.from({ length }, (_, row) => bucket(row, ({ counts }) => counts) ?? 0) : null,
     };
   });
-  // A group that has nothing left in the window is gone.
+  // Removes groups without data in the window.
   return {
     kind: 'series',
     newest: told.newest,
@@ -157,5 +157,6 @@ export function continued(known: Part, told: Part, since: number, window: number
   };
 }
 
-const longest = ({ groups }: SeriesPart): number =>
-  groups.reduce((most, { values }) => Math.max(most, values.length), 0);
+function longest({ groups }: SeriesPart): number {
+  return groups.reduce((most, { values }) => Math.max(most, values.length), 0);
+}

@@ -1,4 +1,4 @@
-import { BoundedBuffer } from '../../cluster/wire/bounded-buffer.ts';
+import { BoundedBuffer } from '../../base/bounded-buffer.ts';
 import type { Labels } from '../query/dataset.ts';
 import { Beacon as WireBeacon } from './generated/beacon.ts';
 import { Frame } from './generated/frame.ts';
@@ -14,11 +14,15 @@ export type Decoded<T> =
   | { readonly kind: 'message'; readonly message: T }
   | { readonly kind: 'refused'; readonly reason: string };
 
-/** Neither throws, whatever the bytes: a key holder may run another version, or a broken one. */
-export const decodeRequest = (body: Uint8Array): Decoded<Request> => guarded(() => readRequest(body));
-export const decodeReply = (body: Uint8Array): Decoded<Reply> => guarded(() => readReply(body));
+/** Neither function throws, whatever the bytes are, because the sender may run another or a faulty version. */
+export function decodeRequest(body: Uint8Array): Decoded<Request> {
+  return guarded(() => readRequest(body));
+}
+export function decodeReply(body: Uint8Array): Decoded<Reply> {
+  return guarded(() => readReply(body));
+}
 
-/** Many lists may point to one long text: what is made of a message is bounded, not only the message. */
+/** Several lists may refer to the same long text, so the total length of the decoded texts is limited too. */
 const mostTextLength = 8 * limits.mostMessageBytes;
 
 interface Reader {
@@ -26,7 +30,9 @@ interface Reader {
   textLeft: number;
 }
 
-const readerOf = (body: Uint8Array): Reader => ({ body, textLeft: mostTextLength });
+function readerOf(body: Uint8Array): Reader {
+  return { body, textLeft: mostTextLength };
+}
 
 class Refused extends Error {}
 
@@ -77,7 +83,9 @@ function readReply(body: Uint8Array): Reply {
   }
 }
 
-const filterOf = (wire: bigint): string => wire.toString(16).padStart(16, '0');
+function filterOf(wire: bigint): string {
+  return wire.toString(16).padStart(16, '0');
+}
 
 function readBeacon(wire: WireBeacon, reader: Reader): Beacon {
   const id = wire.id() ?? '';
@@ -141,7 +149,10 @@ function readStats(wire: WireStats, reader: Reader): Stats {
   };
 }
 
-/** The library makes this view without a look at the bounds; and the bytes are not ours to keep. */
+/**
+ * The library creates this view without checking the bounds. The bytes are copied, because the message buffer is
+ * reused.
+ */
 function rowsOf(wire: WireStats, body: Uint8Array): Uint8Array {
   const length = wire.rowsLength();
   if (length === 0) return new Uint8Array();
@@ -152,14 +163,15 @@ function rowsOf(wire: WireStats, body: Uint8Array): Uint8Array {
   return view.slice();
 }
 
-/** A list that says it holds more than fit is refused before it is read. */
+/** A list that claims more items than can fit is refused before it is read. */
 function listOf<T>(length: number, { body }: Reader, itemBytes: number, read: (index: number) => T): T[] {
   if (length < 0 || length * itemBytes > body.length) refuse(`a list of ${length}`);
   return Array.from({ length }, (_, index) => read(index));
 }
 
-const textsOf = (length: number, reader: Reader, read: (index: number) => string | null): string[] =>
-  listOf(length, reader, 4, (index) => text(reader, read(index)));
+function textsOf(length: number, reader: Reader, read: (index: number) => string | null): string[] {
+  return listOf(length, reader, 4, (index) => text(reader, read(index)));
+}
 
 function text(reader: Reader, value: string | null): string {
   if (value === null) return refuse('a missing text');
@@ -170,10 +182,12 @@ function text(reader: Reader, value: string | null): string {
 function labelsOf(length: number, reader: Reader, read: (index: number) => string | null): Labels {
   if (length % 2 !== 0 || length > 128) refuse('labels without values');
   const flat = textsOf(length, reader, read);
-  // No prototype can be reached by fromEntries: "__proto__" is a label like any other.
+  // Object.fromEntries cannot set the prototype, so "__proto__" is an ordinary label.
   return Object.fromEntries(
     Array.from({ length: length / 2 }, (_, index) => [flat[index * 2] ?? '', flat[index * 2 + 1] ?? '']),
   );
 }
 
-const finite = (value: number): number => (Number.isFinite(value) ? value : refuse('a time that is none'));
+function finite(value: number): number {
+  return Number.isFinite(value) ? value : refuse('a time that is none');
+}

@@ -50,13 +50,18 @@ function frame(builder: Builder, type: Message, message: Offset): Uint8Array {
   return builder.asUint8Array();
 }
 
-const filter = (id: string): bigint => BigInt(`0x${id}`);
+function filter(id: string): bigint {
+  return BigInt(`0x${id}`);
+}
 
-/** Texts that occur again in one message stand in it once. The library takes an empty one for none there. */
-const texts = (builder: Builder, list: readonly string[]): Offset[] =>
-  list.map((text) => (text === '' ? builder.createString(text) : builder.createSharedString(text)));
+/** Stores each text only once per message. The library cannot share empty texts. */
+function texts(builder: Builder, list: readonly string[]): Offset[] {
+  return list.map((text) => (text === '' ? builder.createString(text) : builder.createSharedString(text)));
+}
 
-const flat = (labels: Labels): string[] => Object.entries(labels).flat();
+function flat(labels: Labels): string[] {
+  return Object.entries(labels).flat();
+}
 
 function beacon(builder: Builder, told: Beacon): Offset {
   const version = builder.createString(told.version);

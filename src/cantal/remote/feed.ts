@@ -9,15 +9,15 @@ import type { SeriesKey, StateRow } from './message.ts';
 import { encodeRows } from './rows.ts';
 
 /**
- * What one filter selects here, for all who subscribed to it: what is new is written down once, however many they are.
- * Who missed a step gets a chunk of the newest rows instead.
+ * The data that one filter selects on this node, for all its subscribers. Changes are encoded once, however many
+ * subscribers there are. A subscriber that missed a step gets a message with the newest rows instead.
  */
 export interface Feed {
-  /** Takes in the scans since the last call. */
+  /** Adds the scans since the last call. */
   advance(source: SeriesSource): void;
-  /** How many rows there were; of two places the later one is higher. */
+  /** The number of rows so far. It only increases. */
   place(): number;
-  /** An encoded message for somebody who is at `place` (null: at the beginning) and wants so many rows. */
+  /** An encoded message for a subscriber at `place` (null: at the start) that wants this many rows. */
   next(place: number | null, samples: number, source: SeriesSource): FeedMessage;
 }
 
@@ -27,14 +27,16 @@ export type FeedMessage =
   | { readonly kind: 'refused'; readonly reason: string };
 
 interface Slot {
-  /** Null: its id belongs to another series now. */
+  /** Null: the id belongs to another series now. */
   id: number | null;
   readonly kind: NumberKind;
   readonly labels: Labels;
   missingFor: number;
 }
 
-/** Series that were not seen for a mirror's length fill no dictionary, once they are most of it. */
+/**
+ * If more than this share of the dictionary has not been seen for the length of a mirror, the dictionary is rebuilt.
+ */
 const deadShare = 0.5;
 const fewDead = 64;
 
@@ -47,12 +49,13 @@ function seriesFeed(filter: string, rule: Rule): Feed {
   let byId = new Map<number, number>();
   let last: Sample[] = [];
   let newest: number | null = null;
+  let movedMs = 0;
   let place = 0;
-  /** From the place before to this one. */
+  /** The message from the previous place to the current one. */
   let increment: { readonly from: number; readonly body: Uint8Array } | null = null;
   let refused: string | null = null;
 
-  /** The dictionary from nothing: what the last rows had. */
+  /** Rebuilds the dictionary from the series of the newest rows. */
   const begin = (source: SeriesSource, missed: number): void => {
     slots = [];
     byId = new Map();
@@ -76,7 +79,7 @@ function seriesFeed(filter: string, rule: Rule): Feed {
     return slot;
   };
 
-  /** Slots of series that are not what they were are left; new ones are made. Returns the keys of those. */
+  /** Gives new slots to series whose slot has become invalid. Returns the keys of the new slots. */
   const follow = (source: SeriesSource): SeriesKey[] => {
     const keys: SeriesKey[] = [];
     for (const id of source.index.match(rule.condition)) {
@@ -92,7 +95,9 @@ function seriesFeed(filter: string, rule: Rule): Feed {
     return keys;
   };
 
-  /** What the next increment builds on: a scan that ended since the last advance is not in it. */
+  /**
+   * Must match the state on which the next increment is based, so it excludes a scan that ended after the last advance.
+   */
   const snapshot = (samples: number, source: SeriesSource): FeedMessage => {
     const ahead = newest === null ? -1 : source.scanTimes.indexOf(newest);
     if (ahead < 0) return { kind: 'nothing' };
@@ -104,7 +109,10 @@ function seriesFeed(filter: string, rule: Rule): Feed {
       const body = encodeReply({
         kind: 'stats',
         stats: {
-          ...{ filter, anew: true, times, states: null },
+          filter,
+          anew: true,
+          times,
+          states: null,
           keys: slots.map(({ kind, labels }) => ({ kind, labels })),
           rows: encodeRows(rows, { kinds: slots.map(({ kind }) => kind), last: [] }),
           whole: count === there,
@@ -118,6 +126,9 @@ function seriesFeed(filter: string, rule: Rule): Feed {
   return {
     advance(source) {
       const now = source.scanTimes[0];
+      // The clock was set, so the times sent before are no longer valid.
+      if (source.movedMs !== movedMs) newest = null;
+      ({ movedMs } = source);
       if (now === undefined || now === newest) return;
       const known = newest === null ? -1 : source.scanTimes.indexOf(newest);
       const dead = slots.filter(({ missingFor }) => missingFor > limits.mostSamples).length;
@@ -158,7 +169,7 @@ function seriesFeed(filter: string, rule: Rule): Feed {
   };
 }
 
-/** States have no history: whoever asks gets them as they are. */
+/** States have no history, so subscribers get the current ones. */
 function statesFeed(filter: string, rule: Rule): Feed {
   let place = 0;
   let text = '';
@@ -195,7 +206,9 @@ function statesFeed(filter: string, rule: Rule): Feed {
   };
 }
 
-const tooMany = (count: number): string => `it selects ${count} series, more than ${limits.mostSlots}`;
+function tooMany(count: number): string {
+  return `it selects ${count} series, more than ${limits.mostSlots}`;
+}
 
 function sameLabels(a: Labels, b: Labels): boolean {
   if (a === b) return true;

@@ -1,25 +1,28 @@
 import { createHash } from 'node:crypto';
+import { parseShallowJson } from '../../base/shallow-json.ts';
 import { checkRules, type Rule } from '../query/rule.ts';
 import { limits } from './limits.ts';
 
-/** What a subscription selects: source and condition of a rule. */
+/** The selection of a subscription: source and condition of a rule. */
 export interface Filter {
-  /** 16 hex digits, the same on both sides. */
+  /** 16 hex digits, equal on both sides. */
   readonly id: string;
   /** JSON: [source, condition]. */
   readonly text: string;
 }
 
 export interface WantedFilter extends Filter {
-  /** Rows that a query needs of it. */
+  /** Number of rows that a query needs. */
   readonly samples: number;
 }
 
-export const filterId = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 16);
+export function filterId(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 16);
+}
 
 /**
- * The filters of a query's rules, by rule, if all of them can be answered from mirrors; null where one looks back
- * farther. `rules` are checked already.
+ * The filters for the rules of a query, by rule, if mirrors can answer all of them; null if a rule looks back too far.
+ * `rules` must be validated.
  */
 export function filtersOf(
   rules: Readonly<Record<string, unknown>>,
@@ -47,17 +50,17 @@ function rowsOf({ extract }: Rule, intervalMs: number): number {
     case 'byNum':
       return extract.samples;
     case 'byTime':
-      // One before the window shows that all of it is there.
+      // One more sample before the window shows that the window is complete.
       return Math.ceil(extract.ms / intervalMs) + 2;
     default:
       return extract satisfies never;
   }
 }
 
-/** The rule of a filter that came from a peer; null where it is none. */
+/** The rule of a peer's filter; null if it is invalid. */
 export function ruleOfFilter(text: string): Rule | null {
   try {
-    const value: unknown = JSON.parse(text);
+    const value: unknown = parseShallowJson(text);
     if (!Array.isArray(value) || value.length !== 2) return null;
     const [source, condition] = value as readonly unknown[];
     const checked = checkRules({ filter: { series: { source, condition }, extract: ['Tip'] } });

@@ -4,23 +4,24 @@ import type { Checked } from '../query/rule.ts';
 import type { Sample } from '../query/sample.ts';
 
 /**
- * Sums over hosts: each host makes of a rule's series the few numbers per bucket of time that the sum needs (its part),
- * and who asked folds the parts. Buckets are of the wall clock, the same on all hosts, as far as their clocks agree.
+ * Sums over hosts. Each host reduces the series of a rule to the few numbers per time bucket that the sum needs (its
+ * part). The node that received the query combines the parts. Buckets follow the wall clock, so they are equal on all
+ * hosts as far as their clocks agree.
  */
 export interface FoldSpec {
-  /** Length of a bucket, ms. */
+  /** Length of a bucket in ms. */
   readonly step: number;
   readonly across: Across;
-  /** Labels of series and hosts (`host`: the host's name) whose values are kept apart. */
+  /** Labels of series and hosts (`host`: the host's name) by which results are grouped. */
   readonly by: readonly string[];
 }
 
 export type Across =
   | { readonly how: 'Sum' | 'Avg' | 'Min' | 'Max' | 'Count' }
-  /** Over hosts, each with the sum of its series. */
+  /** Over the hosts, where each contributes the sum of its series. */
   | { readonly how: 'Quantile'; readonly q: number };
 
-/** What a host tells of one rule. Lists of values are newest first, from the bucket `newest` on; null = nothing there. */
+/** A host's result for one rule. Lists of values start at the bucket `newest`, newest first; null means no data. */
 export type Part =
   | {
       readonly kind: 'series';
@@ -33,19 +34,22 @@ export type Part =
 
 export interface Group {
   readonly key: Labels;
-  /** Sum, least or largest, by `across`: of the means of the series in a bucket; the number of series for Count. */
+  /**
+   * Sum, minimum or maximum, according to `across`, of the mean values of the series in a bucket; for Count, the number
+   * of series.
+   */
   readonly values: readonly (number | null)[];
-  /** For Avg: how many series there were in it. */
+  /** For Avg: the number of series. */
   readonly counts: readonly number[] | null;
 }
 
-/** A part is at most this many numbers: half a megabyte. */
+/** The most numbers in a part, which is half a megabyte. */
 export const mostNumbers = 50_000;
-/** Nobody looks at more points, and an hour in steps of 10 s has 360. */
+/** More points than a page can show. An hour in steps of 10 s has 360. */
 export const mostBuckets = 2_000;
 const leastStepMs = 100;
 const longestStepMs = 24 * 3_600_000;
-/** Digits of what travels: more than any sum of rates is good for, and half the bytes. */
+/** Significant digits sent to other hosts. They are sufficient for sums of rates and halve the size. */
 const digits = 9;
 
 export function checkFold(value: unknown): Checked<FoldSpec> {
@@ -80,7 +84,7 @@ function acrossOf(value: unknown): Across | null {
   return how === undefined ? null : { how };
 }
 
-/** The host's part; text: why it has none. */
+/** The part of this host, or a text with the reason why there is none. */
 export function partOf(result: Result, spec: FoldSpec, host: Labels): Part | string {
   switch (result.kind) {
     case 'incompatible':
@@ -134,7 +138,7 @@ function bucketsOf({ timestamps, values }: Series, step: number, top: number): r
   const lists: number[][] = [];
   for (const [row, time] of timestamps.entries()) {
     const index = top - Math.floor(time / step);
-    // Beyond what is answered at all only the length counts.
+    // Beyond the limit, only the length matters, because the result is refused.
     if (index > mostBuckets) return Array.from({ length: index + 1 }, () => null);
     while (lists.length <= index) lists.push([]);
     const value = values[row] ?? null;
@@ -202,15 +206,17 @@ function joined(row: readonly Bucket[], how: Across['how']): number | null {
 }
 
 /** JSON has no infinities. */
-const rounded = (value: number): number | null => (Number.isFinite(value) ? Number(value.toPrecision(digits)) : null);
+function rounded(value: number): number | null {
+  return Number.isFinite(value) ? Number(value.toPrecision(digits)) : null;
+}
 
 export interface Folded {
   readonly dataset: Dataset;
-  /** How many hosts had something in each bucket of the dataset, newest first. */
+  /** Number of hosts with data in each bucket of the dataset, newest first. */
   readonly hosts: readonly number[];
 }
 
-/** The parts of all hosts as one. */
+/** Combines the parts of all hosts. */
 export function foldParts(parts: readonly Part[], { step, across }: FoldSpec, nowMs: number): Folded {
   const conflict = parts.find((part) => part.kind === 'incompatible');
   if (conflict?.kind === 'incompatible') {
@@ -221,7 +227,7 @@ export function foldParts(parts: readonly Part[], { step, across }: FoldSpec, no
   if (series.length > 0 && tips.length > 0) return { dataset: ['Incompatible', 'Dissimilar'], hosts: [] };
   if (tips.length > 0) return foldTips(tips, across);
   if (series.length === 0) return { dataset: ['Empty'], hosts: [] };
-  // A host whose clock is ahead must not push the others out: what is from the future is left out.
+  // Ignores buckets in the future, so that a host with a wrong clock cannot displace the others.
   const latest = Math.floor(nowMs / step) + 1;
   const newest = series.reduce((max, part) => Math.max(max, Math.min(part.newest, latest)), 0);
   const rows = Math.min(
@@ -259,8 +265,9 @@ function foldTips(parts: readonly Extract<Part, { kind: 'tips' }>[], across: Acr
   return { dataset, hosts: [parts.length] };
 }
 
-const longest = (groups: readonly Group[]): number =>
-  groups.reduce((most, { values }) => Math.max(most, values.length), 0);
+function longest(groups: readonly Group[]): number {
+  return groups.reduce((most, { values }) => Math.max(most, values.length), 0);
+}
 
 interface Member {
   readonly group: Group;
@@ -310,7 +317,7 @@ function fold(members: readonly Member[], row: number, across: Across): number |
   }
 }
 
-/** A part that came from a peer; null where it is none, or more than one may be. */
+/** Reads a peer's part; null if it is invalid or too large. */
 export function readPart(value: unknown): Part | null {
   if (typeof value !== 'object' || value === null) return null;
   const { kind, newest, span, groups, conflict } = value as Readonly<Record<string, unknown>>;

@@ -1,7 +1,7 @@
 import type { Labels } from '../query/dataset.ts';
 import type { NumberKind } from '../query/sample.ts';
 
-/** What agents say to one another over a peer stream: schema/remote.fbs. */
+/** Messages between agents over a peer stream: schema/remote.fbs. */
 
 export type Request =
   | {
@@ -14,7 +14,7 @@ export type Request =
     }
   | { readonly kind: 'unsubscribe'; readonly filter: string };
 
-/** What an agent says of itself after each scan; names as in spec cantal 6.5, times in ms since the epoch. */
+/** What an agent reports of itself after each scan. Times are in ms since the epoch. */
 export interface Beacon {
   readonly version: string;
   readonly id: string;
@@ -28,7 +28,7 @@ export interface Beacon {
   readonly boot_time: number;
   readonly scan_time: number;
   readonly scan_duration: number;
-  /** Its scan period, ms. */
+  /** Its scan interval in ms. */
   readonly interval: number;
   readonly processes: number;
   readonly tip_values: number;
@@ -49,7 +49,7 @@ export interface SeriesKey {
 
 export interface StateRow {
   readonly labels: Labels;
-  /** Of the scan that saw it last; null: the newest one. */
+  /** Time of the last scan that saw it; null: the newest scan. */
   readonly timestamp: number | null;
   readonly since: number;
   readonly text: string;
@@ -57,16 +57,16 @@ export interface StateRow {
 
 export interface Stats {
   readonly filter: string;
-  /** Dictionary and values before start anew. */
+  /** The dictionary and the previous values are reset. */
   readonly anew: boolean;
   /** Oldest first. */
   readonly times: readonly number[];
   readonly keys: readonly SeriesKey[];
-  /** rows.ts */
+  /** Encoded by rows.ts. */
   readonly rows: Uint8Array;
-  /** There was nothing before the first of `times`. */
+  /** There is no data before the first of `times`. */
   readonly whole: boolean;
-  /** Null: as before. */
+  /** Null: unchanged. */
   readonly states: readonly StateRow[] | null;
 }
 

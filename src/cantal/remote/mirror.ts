@@ -7,25 +7,26 @@ import { limits } from './limits.ts';
 import type { StateRow, Stats } from './message.ts';
 import { DamagedRows, decodeRows } from './rows.ts';
 
-/** What one filter selects at one peer, as far as it was told: the newest scans, at most `limits.mostSamples`. */
+/** A copy of the data that one filter selects on a peer: the newest scans, at most `limits.mostSamples`. */
 export interface Mirror {
-  /** What is wrong with the stats; null: they are in. Nothing is changed by wrong ones. */
+  /** Adds received data. Returns what is wrong with it, or null. Invalid data changes nothing. */
   merge(stats: Stats, intervalMs: number): string | null;
-  /** Series times rows. */
+  /** Number of series times number of rows. */
   samples(): number;
   series(): number;
-  /** Newest scan, ms since the epoch on the peer's clock; null: none yet. */
+  /** Time of the newest scan in ms since the epoch, on the peer's clock; null: none yet. */
   newest(): number | null;
   covers(rule: Rule): boolean;
   /**
-   * As a query sees it. `until`: the peer's clock now, where it has fallen silent; what should have come since is null.
+   * The mirror as data source of a query. `until`: the peer's current time if it has stopped sending; the missing scans
+   * since then are null.
    */
   source(scanTime: number, until: { readonly nowMs: number; readonly intervalMs: number } | null): SeriesSource;
 }
 
-/** A scan that is later than this many periods left something out. */
+/** A scan that comes later than this many intervals after the last one indicates missing scans. */
 const gapPeriods = 2.5;
-/** Rows above the most, so that they are not cut at each scan. */
+/** Additional rows, so that old ones need not be removed at each scan. */
 const slackRows = 50;
 
 interface Slot {
@@ -102,10 +103,11 @@ export function createMirror(): Mirror {
   };
 }
 
-const nameOf = ({ kind, labels }: Pick<Slot, 'kind' | 'labels'>): string =>
-  JSON.stringify([kind, ...Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1))]);
+function nameOf({ kind, labels }: Pick<Slot, 'kind' | 'labels'>): string {
+  return JSON.stringify([kind, ...Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1))]);
+}
 
-/** Null rows where scans should have been between the newest and `time`. */
+/** Adds null rows for the scans that are missing between the newest one and `time`. */
 function fillGap(times: number[], slots: readonly Slot[], time: number, intervalMs: number): void {
   const newest = times.at(-1);
   if (newest === undefined) return;
@@ -115,7 +117,7 @@ function fillGap(times: number[], slots: readonly Slot[], time: number, interval
   }
 }
 
-/** Between two scans; the newest `limits.mostSamples` of them. */
+/** The times of missing scans between two scans, at most the newest `limits.mostSamples`. */
 function missingTimes(from: number, to: number, intervalMs: number): readonly number[] {
   if (intervalMs <= 0 || to - from <= gapPeriods * intervalMs) return [];
   const count = Math.floor((to - from) / intervalMs - 0.5);
@@ -144,7 +146,7 @@ function sourceOf(
   until: { readonly nowMs: number; readonly intervalMs: number } | null,
 ): SeriesSource {
   const newest = times.at(-1);
-  // Newest first, as all lists from here on.
+  // From here on, all lists are newest first.
   const silent =
     until === null || newest === undefined
       ? []
@@ -156,7 +158,7 @@ function sourceOf(
     return row < silent.length ? null : (values[values.length - 1 - (row - silent.length)] ?? null);
   };
   return {
-    // The filter selected the series already.
+    // The filter has already selected the series.
     index: {
       add() {},
       clear() {},
@@ -168,6 +170,7 @@ function sourceOf(
       match: () => [...ids],
     },
     scanTimes,
+    movedMs: 0,
     kind: (id) => slots[id]?.kind,
     tip: (id) => valueAt(id, 0),
     history: (id, samples) => Array.from({ length: Math.min(samples, scanTimes.length) }, (_, row) => valueAt(id, row)),

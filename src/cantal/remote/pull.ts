@@ -1,4 +1,6 @@
-/** Asks peers over signed HTTP, each once, and takes what came by the deadline. */
+import { workOn } from '../../base/at-once.ts';
+
+/** Sends a signed HTTP request to each peer once, and returns the answers that arrive before the deadline. */
 
 export interface PeerPost {
   postJson(addr: string, path: string, body: unknown, timeoutMs: number, maxBytes: number): Promise<unknown>;
@@ -9,15 +11,15 @@ export interface Pull<T> {
   readonly path: string;
   readonly body: unknown;
   readonly deadlineMs: number;
-  /** Null where the reply is none. */
+  /** Returns null if the reply is invalid. */
   readonly read: (reply: unknown) => T | null;
 }
 
-/** Spec cantal 6.5. */
+/** The largest accepted reply of a peer. */
 const mostBytesPerPeer = 1024 * 1024;
 const mostInFlight = 64;
 
-/** By id, those who answered in time. */
+/** The answers that arrived in time, by node id. */
 export async function pull<T>(
   peers: readonly { readonly id: string; readonly addr: string }[],
   { http, path, body, deadlineMs, read }: Pull<T>,
@@ -25,26 +27,22 @@ export async function pull<T>(
   const answers = new Map<string, T>();
   if (peers.length === 0) return answers;
   const deadline = performance.now() + deadlineMs;
-  const waiting = [...peers];
-  const askOn = async (): Promise<void> => {
-    for (let peer = waiting.shift(); peer !== undefined; peer = waiting.shift()) {
-      const left = deadline - performance.now();
-      if (left <= 0) return;
-      try {
-        const answer = read(await http.postJson(peer.addr, path, body, left, mostBytesPerPeer));
-        if (answer !== null && performance.now() <= deadline) answers.set(peer.id, answer);
-      } catch {
-        // It is missing then, and named so.
-      }
+  const asked = workOn(peers, mostInFlight, async (peer) => {
+    const left = deadline - performance.now();
+    if (left <= 0) return;
+    try {
+      const answer = read(await http.postJson(peer.addr, path, body, left, mostBytesPerPeer));
+      if (answer !== null && performance.now() <= deadline) answers.set(peer.id, answer);
+    } catch {
+      // The caller lists the host as missing.
     }
-  };
+  });
   let timer: NodeJS.Timeout | undefined;
   const timeUp = new Promise<void>((resolve) => {
     timer = setTimeout(resolve, deadlineMs);
   });
-  const workers = Array.from({ length: Math.min(mostInFlight, peers.length) }, askOn);
-  await Promise.race([Promise.all(workers), timeUp]);
+  await Promise.race([asked, timeUp]);
   clearTimeout(timer);
-  // What comes later is for nobody.
+  // Ignores later answers.
   return new Map(answers);
 }

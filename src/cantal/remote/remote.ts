@@ -1,3 +1,4 @@
+import type { PeerConnector } from '../../http/peer-connector.ts';
 import type { PeerStream } from '../../http/peer-streams.ts';
 import type { Labels } from '../query/dataset.ts';
 import type { Cantal } from '../shell.ts';
@@ -12,10 +13,12 @@ import { memInfo, remoteStats } from './stats.ts';
 import { type Streams, startStreams } from './streams.ts';
 
 export interface RemoteOptions {
-  readonly cantal: Pick<Cantal, 'query' | 'moment' | 'onScan' | 'brief'>;
+  readonly cantal: Pick<Cantal, 'query' | 'moment' | 'onScan' | 'brief' | 'bootTimeMs' | 'scanAgeMs'>;
   readonly cluster: RemoteCluster;
   readonly http: PeerPost;
   readonly keys: readonly Uint8Array[];
+  /** Opens the connections to the peers; default: without TLS. */
+  readonly connector?: PeerConnector | undefined;
   readonly host: HostFacts & { readonly addr: string; readonly clusterName: string; readonly version: string };
   readonly intervalMs: number;
   readonly log: (line: string) => void;
@@ -26,29 +29,30 @@ export interface RemoteCluster extends ClusterView {
   announceRemote(on: boolean): void;
 }
 
-/** Queries about the whole cluster (spec cantal 6.5), and this agent's answers to those of others. */
+/** Queries over the whole cluster, and this agent's answers to such queries of others. */
 export interface Remote {
-  /** Rejects with RefusedQuery where the rules cannot be answered at all; a host that fails is only missing. */
+  /** Rejects with a RefusedQuery if the rules cannot be answered at all. Hosts that fail are only listed as missing. */
   queryByHost(rules: Readonly<Record<string, unknown>>, deadlineMs: number): Promise<ByHost>;
-  /** Sums over hosts. Rejects with RefusedQuery. */
+  /** Sums over hosts. Rejects with a RefusedQuery. */
   queryCluster(query: ClusterQuery, deadlineMs: number): Promise<ClusterAnswer>;
   members(): readonly ClusterMember[];
-  /** Connects before the first query. */
+  /** Opens the connections before the first query. */
   start(): void;
-  /** What this host answers to /v1/peer/fold. */
+  /** This host's answer to /v1/peer/fold. */
   part(query: ClusterQuery): unknown;
   stats(): unknown;
-  /** Null while off. */
+  /** Null while the connections are closed. */
   memInfo(): unknown;
   readonly labels: Labels;
-  /** Where other agents subscribe. */
+  /** The stream to which other agents subscribe. */
   readonly stream: PeerStream;
   stop(): void;
 }
 
-export function startRemote({ cantal, cluster, http, keys, host, intervalMs, log }: RemoteOptions): Remote {
+export function startRemote({ cantal, cluster, http, connector, keys, host, intervalMs, log }: RemoteOptions): Remote {
   const streams = startStreams({
     keys,
+    connector,
     members: () => cluster.members(),
     onMembers: (listener) => cluster.onChange(listener),
     announce: (on) => cluster.announceRemote(on),
@@ -73,7 +77,9 @@ export function startRemote({ cantal, cluster, http, keys, host, intervalMs, log
       if (answer.kind === 'left-out') return { selected: false, labels };
       if (answer.kind === 'refused') return { refused: `${answer.path}: ${answer.reason}`, labels };
       const times = { scan_time: moment.scanTimes[0] ?? 0, current_time: Date.now() };
-      return { parts: Object.fromEntries(answer.parts), labels, ...times };
+      // After the clock was set, older buckets are no longer valid.
+      const clock = `${cantal.brief().startup_time} ${moment.movedMs}`;
+      return { parts: Object.fromEntries(answer.parts), labels, clock, ...times };
     },
     stats: () => remoteStats(streams, service.clients()),
     memInfo: () => memInfo(streams, cantal.moment()),
@@ -105,7 +111,7 @@ function beaconNow({ cantal, cluster, host, intervalMs, streams }: BeaconParts):
     pid: process.pid,
     current_time: Date.now(),
     startup_time: brief.startup_time,
-    boot_time: brief.boot_time,
+    boot_time: cantal.bootTimeMs,
     scan_time: scanTimes[0] ?? 0,
     scan_duration: brief.scan_duration,
     interval: intervalMs,

@@ -7,11 +7,11 @@ import { peerQueryPath, RefusedQuery } from './by-host.ts';
 import { checkClusterQuery } from './cluster-query.ts';
 import type { Remote } from './remote.ts';
 
-/** Spec verwalter 3.4: what is not there after 2 s is not worth waiting for. */
+/** Most hosts answer within this time or not at all. */
 const defaultDeadlineMs = 2_000;
 const longestDeadlineMs = 10_000;
 
-/** Queries about the whole cluster. `remote` null: a node of no cluster. */
+/** Queries over the whole cluster. `remote` null: the node is in no cluster. */
 export function remoteRoutes(
   cantal: Pick<Cantal, 'query' | 'brief'>,
   remote: Remote | null,
@@ -26,7 +26,7 @@ export function remoteRoutes(
       cost.charge(remoteAddress, clusterQueryCost);
       const { byHost: answers, kept, missing, sources } = await there.queryByHost(rules, deadlineMs);
       const all = { ...kept, ...answers };
-      const inCbor = () => byHostToCbor(all);
+      const inCbor = () => byHostToCbor(all, rules);
       if (!whole) return { status: 200, json: all, cbor: inCbor };
       const json = { by_host: all, missing, sources };
       return { status: 200, json, cbor: () => ({ ...json, by_host: inCbor() }) };
@@ -44,6 +44,7 @@ export function remoteRoutes(
       method: 'POST',
       path: '/remote/query_by_host',
       access: 'read',
+      anyType: true,
       summary: '{"rules": {ID: rule}} → {HOST_ID: {ID: dataset}} of all hosts that answer within ?deadline_ms=2000',
       handle: (request) => byHost(request, false),
     },
@@ -86,7 +87,7 @@ export function remoteRoutes(
       method: 'POST',
       path: '/start_remote',
       access: 'admin',
-      summary: 'Connects to all agents before the first query; they are let go 3 min after the last one',
+      summary: 'Connects to all agents before the first query; the connections close 3 min after the last one',
       handle() {
         if (remote === null) return problem(404, noCluster);
         remote.start();
@@ -97,7 +98,7 @@ export function remoteRoutes(
       method: 'GET',
       path: '/remote_stats',
       access: 'read',
-      summary: 'Connections to the other agents, what is subscribed, their newest beacons',
+      summary: 'Connections to the other agents, with subscriptions and newest beacons',
       handle: () => json(remote?.stats() ?? { peers: [] }),
     },
     {

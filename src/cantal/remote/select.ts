@@ -3,8 +3,8 @@ import { fulfils } from '../query/label-index.ts';
 import { type Checked, type Condition, checkRules } from '../query/rule.ts';
 
 /**
- * Which hosts a query is about: a condition over what a host is called (`hostname`, `name`, `id`) and its labels
- * (`--label`), or {LABEL: VALUE} as the short form of all of them being equal. Null: all.
+ * Selects hosts by a condition on their names (`hostname`, `name`, `id`) and labels (`--label`). {LABEL: VALUE} is a
+ * short form that requires all values to be equal. Null: all hosts.
  */
 export type HostSelector = Condition | null;
 
@@ -32,15 +32,16 @@ function equalities(value: unknown): unknown {
   return others.reduce((left: unknown, right) => ['And', left, right], first);
 }
 
-/** What a host is called wins over a label of that name. */
-export const selects = (selector: HostSelector, { labels, id, hostname, name }: HostFacts): boolean =>
-  selector === null || fulfils({ ...labels, id, hostname, name }, selector);
+/** Names take precedence over labels with the same key. */
+export function selects(selector: HostSelector, { labels, id, hostname, name }: HostFacts): boolean {
+  return selector === null || fulfils({ ...labels, id, hostname, name }, selector);
+}
 
-/** Labels travel in each beacon and answer: these keep them a line, not a document. */
+/** Labels are part of each beacon and answer, so these limits keep them short. */
 export const mostLabels = 16;
 const mostValueBytes = 64;
 
-/** Reads "role=web". Text: what is wrong with it. */
+/** Parses "role=web". Returns a text if it is invalid. */
 export function parseLabel(text: string): readonly [name: string, value: string] | string {
   const match = /^(?<name>[A-Za-z_][\w.-]{0,31})=(?<value>.*)$/su.exec(text);
   const { name, value } = match?.groups ?? {};

@@ -9,26 +9,27 @@ import type { Beacon } from './message.ts';
 
 export interface ServeOptions {
   readonly cantal: Pick<Cantal, 'moment' | 'onScan'>;
-  /** What this agent says of itself now. */
+  /** Returns the current beacon of this agent. */
   readonly beacon: () => Beacon;
 }
 
 export interface PeerService {
   readonly stream: PeerStream;
-  /** Agents that are connected to this one. */
+  /** Number of agents connected to this one. */
   clients(): number;
   stop(): void;
 }
 
 interface Subscriber {
   readonly samples: number;
-  /** Of its feed; null: at the beginning. */
+  /** Position in the feed; null: at the start. */
   place: number | null;
 }
 
 /**
- * The side that is asked. A peer that reads slowly gets nothing until it has read what it was sent; then what it missed,
- * in one chunk for each filter. So at most one message waits for it, and it is never disconnected for being slow.
+ * The serving side of peer streams. A peer that reads slowly gets its next message only after it has read the last one.
+ * That message then contains everything it missed, in one part for each filter. So at most one message waits for each
+ * peer, and slow peers are never disconnected.
  */
 export function servePeers({ cantal, beacon }: ServeOptions): PeerService {
   const feeds = new Map<string, { readonly feed: Feed; subscribers: number }>();
@@ -71,7 +72,7 @@ export function servePeers({ cantal, beacon }: ServeOptions): PeerService {
       const subscribers = new Map<string, Subscriber>();
       let heard = -1;
 
-      /** Sends as long as the outlet takes it at once. */
+      /** Sends as long as the connection accepts messages at once. */
       const pump = (): void => {
         if (outlet.backlog() > 0) return;
         if (heard !== round) {

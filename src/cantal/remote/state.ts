@@ -1,9 +1,12 @@
 import type { WantedFilter } from './filter.ts';
 import type { Beacon } from './message.ts';
 
-/** The side that asks, as a machine: step.ts. Times are on the monotonic clock of Env unless they say wall. */
+/**
+ * The state of the requesting side; step.ts changes it. Times are on the monotonic clock of Env unless their names
+ * contain "wall".
+ */
 
-/** One outgoing connection; a socket's number is never used again. */
+/** An outgoing connection. The number of a socket is never reused. */
 export type Link =
   | { readonly kind: 'waiting'; readonly untilMs: number }
   | { readonly kind: 'connecting'; readonly socket: number; readonly sinceMs: number }
@@ -11,25 +14,25 @@ export type Link =
       readonly kind: 'open';
       readonly socket: number;
       readonly heardMs: number;
-      /** Filter → rows that were asked for. */
+      /** Filter → number of requested rows. */
       readonly subscribed: ReadonlyMap<string, number>;
-      /** Filter → why the peer, or this node's memory, does not have it. */
+      /** Filter → why there is no data: refused by the peer, or no memory left on this node. */
       readonly refused: ReadonlyMap<string, string>;
-      /** The first message said who it is. */
+      /** Whether the peer has identified itself with its first message. */
       readonly known: boolean;
     };
 
 export interface PeerLink {
   readonly id: string;
   readonly addr: string;
-  /** Gossip does not call it dead. */
+  /** Whether gossip considers it alive. */
   readonly alive: boolean;
   readonly link: Link;
-  /** How the newest attempt ended; null: none did. */
+  /** How the last attempt ended; null: none has ended. */
   readonly lastAttempt: { readonly wallMs: number; readonly reason: string } | null;
   readonly beacon: Beacon | null;
-  readonly beaconWallMs: number | null;
-  /** When it was last heard of, over any connection. */
+  readonly beaconMs: number | null;
+  /** Time of the last message over any connection. */
   readonly heardMs: number | null;
 }
 
@@ -38,11 +41,11 @@ export interface Wanted extends WantedFilter {
 }
 
 export interface RemoteState {
-  /** Empty while off. */
+  /** Empty while the connections are closed. */
   readonly peers: ReadonlyMap<string, PeerLink>;
   readonly members: readonly MemberAddr[];
   readonly wanted: ReadonlyMap<string, Wanted>;
-  /** When somebody last wished it to be on, beside queries; null: never. */
+  /** When the connections were last requested explicitly; null: never. */
   readonly startedMs: number | null;
   readonly on: boolean;
   readonly nextCleanMs: number;

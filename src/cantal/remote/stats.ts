@@ -1,13 +1,13 @@
 import type { SeriesSource } from '../query/source.ts';
 import type { Streams } from './streams.ts';
 
-/** What can be looked at: spec cantal 7.1, /remote_stats and /remote/mem_info. */
+/** The data of GET /remote_stats and GET /remote/mem_info. */
 
 export function remoteStats(streams: Streams, clients: number): unknown {
   const { peers, on, wanted } = streams.state();
   return {
     on,
-    /** Agents that are connected to this one. */
+    /** Agents connected to this one. */
     clients,
     subscriptions: [...wanted.values()].map(({ id, text, samples, askedMs }) => ({
       id,
@@ -15,7 +15,7 @@ export function remoteStats(streams: Streams, clients: number): unknown {
       samples,
       asked_ms_ago: Math.round(performance.now() - askedMs),
     })),
-    peers: [...peers.values()].map(({ id, addr, link, lastAttempt, beacon, beaconWallMs }) => ({
+    peers: [...peers.values()].map(({ id, addr, link, lastAttempt, beacon, beaconMs }) => ({
       id,
       current_addr: addr,
       addresses: beacon?.addresses ?? [addr],
@@ -24,7 +24,7 @@ export function remoteStats(streams: Streams, clients: number): unknown {
       received: streams.received(id),
       refused: link.kind === 'open' ? Object.fromEntries(link.refused) : {},
       last_attempt: lastAttempt === null ? null : [lastAttempt.wallMs, lastAttempt.reason],
-      last_beacon_time: beaconWallMs,
+      last_beacon_time: beaconMs === null ? null : Math.round(Date.now() - (streams.nowMs() - beaconMs)),
       last_beacon: beacon,
     })),
   };

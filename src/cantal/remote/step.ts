@@ -1,4 +1,4 @@
-import { type Env, uniform } from '../../cluster/env.ts';
+import { type Env, uniform } from '../../base/env.ts';
 import type { Loss } from '../../http/peer-socket.ts';
 import type { WantedFilter } from './filter.ts';
 import { limits } from './limits.ts';
@@ -9,15 +9,15 @@ export type RemoteEvent =
   | { readonly kind: 'tick' }
   /** A query that mirrors can answer. */
   | { readonly kind: 'ask'; readonly filters: readonly WantedFilter[] }
-  /** Somebody wishes connections before the first query. */
+  /** Requests connections before the first query. */
   | { readonly kind: 'start' }
   | { readonly kind: 'members'; readonly members: readonly MemberAddr[] }
   | { readonly kind: 'opened'; readonly id: string; readonly socket: number }
   | { readonly kind: 'lost'; readonly id: string; readonly socket: number; readonly why: Loss; readonly reason: string }
   | { readonly kind: 'message'; readonly id: string; readonly socket: number; readonly message: Reply }
-  /** What came cannot be read, or does not fit what came before. */
+  /** The received data is invalid or does not match earlier data. */
   | { readonly kind: 'damaged'; readonly id: string; readonly socket: number; readonly reason: string }
-  /** The mirrors are full. */
+  /** There is no memory left for mirrors. */
   | { readonly kind: 'too-much'; readonly id: string; readonly filter: string };
 
 export type RemoteEffect =
@@ -31,9 +31,9 @@ export type RemoteEffect =
       readonly stats: Stats;
       readonly intervalMs: number;
     }
-  /** Mirrors that nobody needs: of a peer, of a filter, of one filter at one peer. */
+  /** Removes mirrors: all of a peer, all of a filter, or one filter at one peer. */
   | { readonly kind: 'forget'; readonly id: string | null; readonly filter: string | null }
-  /** What gossip is to say. */
+  /** What gossip reports of this node. */
   | { readonly kind: 'remote'; readonly on: boolean };
 
 export interface RemoteStep {
@@ -77,7 +77,7 @@ export function step(before: RemoteState, event: RemoteEvent, env: Env): RemoteS
     case 'damaged': {
       if (linkOf(draft, event.id, event.socket) === null) break;
       draft.out.push({ kind: 'close', socket: event.socket });
-      // It may be of another version: it is not asked again at once, and for ever.
+      // The peer may run another version, so it is retried after the usual delay for refusals.
       lose(draft, event.id, 'refused', event.reason);
       break;
     }
@@ -94,7 +94,7 @@ export function step(before: RemoteState, event: RemoteEvent, env: Env): RemoteS
   return { state, effects: draft.out };
 }
 
-/** When the next step is due if nothing happens before. */
+/** When the next step is due if no event arrives before. */
 export function remoteWakeMs(state: RemoteState): number {
   if (!state.on) return Number.POSITIVE_INFINITY;
   let wake = state.nextCleanMs;
@@ -132,7 +132,10 @@ function turnOn(draft: Draft): void {
   follow(draft);
 }
 
-/** The peers are what gossip says: new ones are connected to, those with another address again, those that left no more. */
+/**
+ * Follows the peers that gossip reports: connects to new ones, reconnects if an address has changed, and disconnects
+ * removed ones.
+ */
 function follow(draft: Draft): void {
   const { state, env } = draft;
   const members = new Map(state.members.slice(0, limits.mostPeers).map((member) => [member.id, member]));
@@ -146,7 +149,7 @@ function follow(draft: Draft): void {
   for (const { id, addr, alive } of members.values()) {
     const peer = state.peers.get(id);
     if (peer === undefined) {
-      const empty = { lastAttempt: null, beacon: null, beaconWallMs: null, heardMs: null };
+      const empty = { lastAttempt: null, beacon: null, beaconMs: null, heardMs: null };
       state.peers.set(id, { id, addr, alive, link: soon(), ...empty });
     } else if (peer.addr !== addr) {
       hangUp(draft, peer.link);
@@ -176,7 +179,7 @@ function subscribe(draft: Draft, peer: PeerLink, id: string): void {
   const wanted = draft.state.wanted.get(id);
   if (link.kind !== 'open' || wanted === undefined || link.refused.has(id)) return;
   if (!link.subscribed.has(id) && link.subscribed.size >= limits.mostFilters) return;
-  // What was missed since the connection before is part of the first chunk.
+  // The first message includes the data since the previous connection.
   const { heardMs, beacon } = peer;
   const missed =
     heardMs === null || beacon === null || beacon.interval <= 0
@@ -192,7 +195,7 @@ function subscribe(draft: Draft, peer: PeerLink, id: string): void {
   draft.state.peers.set(peer.id, { ...peer, link: { ...link, subscribed } });
 }
 
-/** The peer whose newest socket this is; null for one that is over already. */
+/** The peer to which this socket belongs; null if the connection has been replaced. */
 function linkOf(draft: Draft, id: string, socket: number): PeerLink | null {
   const peer = draft.state.peers.get(id);
   if (peer === undefined || peer.link.kind === 'waiting' || peer.link.socket !== socket) return null;
@@ -203,8 +206,12 @@ function opened(draft: Draft, id: string, socket: number): void {
   const peer = linkOf(draft, id, socket);
   if (peer === null || peer.link.kind !== 'connecting') return;
   const link: Link = {
-    ...{ kind: 'open', socket, heardMs: draft.env.nowMs, known: false },
-    ...{ subscribed: new Map(), refused: new Map() },
+    kind: 'open',
+    socket,
+    heardMs: draft.env.nowMs,
+    known: false,
+    subscribed: new Map(),
+    refused: new Map(),
   };
   draft.state.peers.set(id, { ...peer, link });
 }
@@ -232,9 +239,9 @@ function receive(draft: Draft, id: string, socket: number, message: Reply): void
         return;
       }
       const connected = { wallMs: env.wallMs, reason: 'connected' };
-      const told = { ...heard, beacon, beaconWallMs: env.wallMs, link: { ...heard.link, known: true } };
+      const told = { ...heard, beacon, beaconMs: env.nowMs, link: { ...heard.link, known: true } };
       state.peers.set(id, link.known ? told : { ...told, lastAttempt: connected });
-      // Only who said who it is, is asked; `heardMs` of before tells what was missed.
+      // Requests data only after the peer has identified itself. The previous `heardMs` shows what was missed.
       if (!link.known) {
         for (const filter of state.wanted.keys()) {
           const now = state.peers.get(id);
@@ -247,7 +254,7 @@ function receive(draft: Draft, id: string, socket: number, message: Reply): void
     }
     case 'stats':
       state.peers.set(id, heard);
-      // What was under way when we unsubscribed is for nobody.
+      // Ignores data that was sent before the peer received the unsubscription.
       if (link.subscribed.has(message.stats.filter)) {
         const intervalMs = peer.beacon?.interval ?? 0;
         draft.out.push({ kind: 'merge', id, socket, stats: message.stats, intervalMs });
@@ -305,9 +312,11 @@ function timers(draft: Draft): void {
   }
 }
 
-const waitsUntil = ({ link }: PeerLink): number => (link.kind === 'waiting' ? link.untilMs : 0);
+function waitsUntil({ link }: PeerLink): number {
+  return link.kind === 'waiting' ? link.untilMs : 0;
+}
 
-/** What nobody asked for lately is let go; with nothing left, everything. */
+/** Drops filters without recent queries. If none are left, closes the connections. */
 function clean(draft: Draft): void {
   const { state, env } = draft;
   state.nextCleanMs = env.nowMs + limits.cleanMs;
@@ -337,4 +346,6 @@ function clean(draft: Draft): void {
   draft.out.push({ kind: 'remote', on: false });
 }
 
-const between = (env: Env, [least, most]: readonly [number, number]): number => uniform(env, least, most);
+function between(env: Env, [least, most]: readonly [number, number]): number {
+  return uniform(env, least, most);
+}

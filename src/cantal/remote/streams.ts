@@ -1,4 +1,5 @@
-import type { Env } from '../../cluster/env.ts';
+import type { Env } from '../../base/env.ts';
+import type { PeerConnector } from '../../http/peer-connector.ts';
 import { openPeerSocket, type PeerSocket } from '../../http/peer-socket.ts';
 import { decodeReply } from './decode.ts';
 import { encodeRequest } from './encode.ts';
@@ -9,28 +10,32 @@ import { initialState, type MemberAddr, type PeerLink, type RemoteState } from '
 import { type RemoteEffect, type RemoteEvent, remoteWakeMs, step } from './step.ts';
 
 export interface StreamsOptions {
-  /** The first signs. Empty: unsigned, for a cluster on one machine. */
+  /** The first key signs. Empty: unsigned, for a cluster on a single machine. */
   readonly keys: readonly Uint8Array[];
   readonly members: () => readonly { readonly id: string; readonly addr: string; readonly liveness: string }[];
   readonly onMembers: (listener: () => void) => () => void;
-  /** What gossip is to say of this node. */
+  /** Sets what gossip reports of this node. */
   readonly announce: (on: boolean) => void;
-  /** Told of peers that send what cannot be read. */
+  /** Called with a message if a peer sends invalid data. */
   readonly log: (line: string) => void;
   readonly clock?: { nowMs(): number; wallMs(): number; random(): number };
   readonly connect?: typeof openPeerSocket;
+  /** Opens the connections to the peers; default: without TLS. */
+  readonly connector?: PeerConnector | undefined;
 }
 
-/** The effects of step.ts: sockets to the peers, and the mirrors that what they say is kept in. */
+/** Executes the effects of step.ts: connections to the peers, and mirrors with the received data. */
 export interface Streams {
   ask(filters: readonly WantedFilter[]): void;
   start(): void;
   state(): RemoteState;
-  /** What a peer told of a filter over the connection that stands; null: nothing (yet). */
+  /** The current time on the clock that the state uses. */
+  nowMs(): number;
+  /** The peer's data for a filter from the open connection; null: none yet. */
   live(peer: PeerLink, filter: string): Mirror | null;
-  /** The same, whatever became of the connection. */
+  /** The same, also after the connection has ended. */
   kept(peer: string, filter: string): Mirror | null;
-  /** What came from a peer since the connections are on. */
+  /** Traffic from a peer since the connections were opened. */
   received(peer: string): Traffic;
   mirrorSizes(): ReadonlyMap<string, { readonly filters: number; readonly series: number; readonly samples: number }>;
   stop(): void;
@@ -45,16 +50,16 @@ const noTraffic: Traffic = { messages: 0, bytes: 0 };
 
 interface Kept {
   readonly mirror: Mirror;
-  /** The connection that it was last told over. */
+  /** The connection over which it was last updated. */
   socket: number;
 }
 
 const systemClock = { nowMs: () => performance.now(), wallMs: () => Date.now(), random: () => Math.random() };
-/** setTimeout has 31 bits. */
+/** The limit of setTimeout is 31 bits. */
 const longestTimerMs = 2 ** 30;
 
 export function startStreams(options: StreamsOptions): Streams {
-  const { keys, log, clock = systemClock, connect = openPeerSocket } = options;
+  const { keys, connector, log, clock = systemClock, connect = openPeerSocket } = options;
   const sockets = new Map<number, PeerSocket>();
   /** Peer → filter → mirror. */
   const mirrors = new Map<string, Map<string, Kept>>();
@@ -114,7 +119,7 @@ export function startStreams(options: StreamsOptions): Streams {
       take({ kind: 'damaged', id, socket, reason });
     };
     const opened = connect(
-      { addr, path: peerStreamPath, keys, maxMessageBytes: limits.mostMessageBytes + 1024 },
+      { addr, path: peerStreamPath, keys, connector, maxMessageBytes: limits.mostMessageBytes + 1024 },
       {
         opened: () => take({ kind: 'opened', id, socket }),
         message(body) {
@@ -141,7 +146,7 @@ export function startStreams(options: StreamsOptions): Streams {
     const before = kept.mirror.samples();
     const problem = kept.mirror.merge(stats, intervalMs);
     if (problem !== null) {
-      // An effect may not step the machine that it belongs to.
+      // Runs later, because an effect must not start another step of the same state machine.
       queueMicrotask(() => take({ kind: 'damaged', id, socket, reason: problem }));
       return;
     }
@@ -171,6 +176,7 @@ export function startStreams(options: StreamsOptions): Streams {
     ask: (filters) => take({ kind: 'ask', filters }),
     start: () => take({ kind: 'start' }),
     state: () => state,
+    nowMs: clock.nowMs,
     live({ id, link }, filter) {
       const kept = mirrors.get(id)?.get(filter);
       return kept !== undefined && link.kind === 'open' && kept.socket === link.socket ? kept.mirror : null;

@@ -6,18 +6,18 @@ import { type CarbonConfig, carbonSchema } from './carbon/config.ts';
 import { type OtlpConfig, otlpSchema } from './otlp/config.ts';
 import { type RemoteWriteConfig, remoteWriteSchema } from './remote-write/config.ts';
 
-/** One receiver, by the end of its file's name. */
+/** A receiver. The suffix of the file name determines its protocol. */
 export type SinkConfig =
   | ({ readonly kind: 'carbon' } & CarbonConfig)
   | ({ readonly kind: 'remote-write' } & RemoteWriteConfig)
   | ({ readonly kind: 'otlp' } & OtlpConfig);
 
 export interface SinkFiles {
-  /** File name without `.yaml`, as `main.carbon` → what is in it. */
+  /** File name without `.yaml`, such as `main.carbon` → configuration. */
   readonly sinks: ReadonlyMap<string, SinkConfig>;
-  /** A line for each file that is not used, and why. */
+  /** One line with the reason for each ignored file. */
   readonly warnings: readonly string[];
-  /** One of them is meant to be a receiver, or the folder cannot be read. */
+  /** A file for a receiver is invalid, or the folder cannot be read. */
   readonly broken: boolean;
 }
 
@@ -25,7 +25,10 @@ const schemas = { carbon: carbonSchema, 'remote-write': remoteWriteSchema, otlp:
 const names = Object.keys(schemas) as readonly SinkConfig['kind'][];
 const suffixes = names.map((kind) => `.${kind}.yaml`);
 
-/** Reads a folder of receivers. What is wrong in one file leaves the others alone; a folder that is not there has none. */
+/**
+ * Reads the configuration of all receivers from a folder. An error in one file does not affect the others. A missing
+ * folder means no receivers.
+ */
 export function loadSinks(folder: string): SinkFiles {
   let files: readonly string[];
   try {

@@ -1,26 +1,27 @@
 import type { ProcessRow } from '../../native/scanner.ts';
 import type { SeriesSource } from '../query/source.ts';
 
-/** What there is to send at one moment. */
+/** The data to send at one moment. */
 export interface Moment {
   readonly source: SeriesSource;
   readonly processes: readonly GroupedProcess[];
-  /** Null: in no cluster. */
+  /** Null: the node is in no cluster. */
   readonly cluster: string | null;
   readonly hostname: string;
   readonly peers: { readonly known: number; readonly stale: number };
 }
 
-/** What is summed of a process for its group. */
+/** The values of a process that are summed for its group. */
 export type GroupedProcess = Pick<ProcessRow, 'pid' | 'cgroup' | 'vsize' | 'rss' | 'swap' | 'threads'>;
 
-/** The same as it was at the scan `scanTimes[index]`, as far as the history tells: that of peers is not kept. */
+/** The same at the scan `scanTimes[index]`, as far as the history contains it. Data about peers has no history. */
 export function momentAt(moment: Moment, index: number): Moment {
   if (index === 0) return moment;
   const { source: now } = moment;
   const source: SeriesSource = {
     index: now.index,
     scanTimes: now.scanTimes.slice(index),
+    movedMs: now.movedMs,
     kind: (id) => now.kind(id),
     tip: (id) => now.history(id, index + 1)[index] ?? null,
     history: (id, samples) => now.history(id, samples + index).slice(index),
@@ -30,19 +31,22 @@ export function momentAt(moment: Moment, index: number): Moment {
   return { ...moment, source, processes: pastProcesses(source) };
 }
 
-/** Names of the series of a process, and of the same in its table. */
+/** Names of the series of a process, and of the corresponding fields in the process table. */
 const fields: Readonly<Record<string, 'vsize' | 'rss' | 'swap' | 'threads'>> = {
-  ...{ vsize: 'vsize', rss: 'rss', swap: 'swap', num_threads: 'threads' },
+  vsize: 'vsize',
+  rss: 'rss',
+  swap: 'swap',
+  num_threads: 'threads',
 };
 
-/** The table is of the newest scan only, but its numbers are series of their own. */
+/** The process table exists only for the newest scan, but its values are also stored as series. */
 function pastProcesses(source: SeriesSource): readonly GroupedProcess[] {
   const rows = new Map<string, { -readonly [Name in keyof GroupedProcess]: GroupedProcess[Name] }>();
   for (const metric of Object.keys(fields)) {
     for (const id of source.index.withLabel('metric', metric)) {
       const { pid, cgroup, ...others } = source.index.labels(id) ?? {};
       const field = fields[metric];
-      // An application can have a metric of the same name, beside labels of its own.
+      // An application's metric may have the same name, but has additional labels.
       if (pid === undefined || cgroup === undefined || field === undefined || Object.keys(others).length > 1) continue;
       const value = source.tip(id);
       if (value === null) continue;

@@ -1,15 +1,18 @@
-/** Lines on their way to a receiver: at most `most`, beyond that the oldest that can still be left out go, and are counted. */
+/**
+ * A queue of lines for a receiver with at most `most` entries. If it is full, drops and counts the oldest lines that
+ * are not being sent.
+ */
 export interface LineQueue {
-  /** Those that were taken and neither confirmed nor given back are among them. */
+  /** Includes lines that were taken but neither confirmed nor given back. */
   readonly size: number;
   /** Since the start. */
   readonly dropped: number;
   push(lines: readonly string[]): void;
-  /** The oldest, at most so many characters of them but at least one line; null: none waits. */
+  /** Takes the oldest lines, up to this many characters but at least one line; null: the queue is empty. */
   take(characters: number): readonly string[] | null;
-  /** What was taken first of all that is on its way has left. */
+  /** Confirms the first of the lines that are being sent. */
   confirm(): void;
-  /** What is on its way may not have arrived; it is older than all that waits. */
+  /** Puts all lines that are being sent back at the front, because they may not have arrived. */
   giveBack(): void;
 }
 

@@ -1,23 +1,25 @@
-/** What did not leave yet, and what never will: carbon's lines, of the others whole scans. */
+/** Data that is waiting or was dropped: lines for carbon, whole scans for the other protocols. */
 export interface Backlog {
   readonly queued: number;
   readonly dropped: number;
 }
 
-/** One receiver of whatever protocol. Nothing in it ever waits for the scan, nor the scan for it. */
+/** A receiver with any protocol. It never delays the scan. */
 export interface Sink {
-  /** Nothing is enabled, so nothing would be sent. */
+  /** Nothing is enabled, so nothing is sent. */
   readonly idle: boolean;
-  /** Called each period. */
+  /** Called at each interval. */
   push(): void;
-  /** For /v1/sinks. */
+  /** The data for /v1/sinks. */
   status(): object;
   backlog(): Backlog;
-  /** Gives what waits so much time to leave. */
+  /** Waits at most this long until the remaining data is sent. */
   stop(graceMs: number): Promise<void>;
 }
 
-export const total = (all: readonly Backlog[]): Backlog => ({
-  queued: all.reduce((sum, { queued }) => sum + queued, 0),
-  dropped: all.reduce((sum, { dropped }) => sum + dropped, 0),
-});
+export function total(all: readonly Backlog[]): Backlog {
+  return {
+    queued: all.reduce((sum, { queued }) => sum + queued, 0),
+    dropped: all.reduce((sum, { dropped }) => sum + dropped, 0),
+  };
+}

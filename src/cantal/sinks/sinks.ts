@@ -7,29 +7,29 @@ import { remoteWrite } from './remote-write/encode.ts';
 import { type Backlog, type Sink, total } from './sink.ts';
 
 export interface SinksOptions {
-  /** Of the receivers' files: config.ts. */
+  /** Folder with the configuration of the receivers, see config.ts. */
   readonly folder: string;
-  /** What is sent is read at each period of each receiver. */
+  /** Called for each receiver at each of its intervals. */
   readonly moment: () => Moment;
   readonly version: string;
-  /** Since when the machine's counters count; default: not known. */
+  /** Start of the machine's counters; default: unknown. */
   readonly bootTimeMs?: number;
   readonly log: (line: string) => void;
 }
 
-/** What more there is depends on the kind: carbon/sender.ts, push/pusher.ts. */
+/** Further fields depend on the protocol: carbon/sender.ts, push/pusher.ts. */
 export interface SinkStatus {
   /** File name without `.KIND.yaml`. */
   readonly name: string;
   readonly kind: SinkConfig['kind'];
-  /** Seconds. */
+  /** In seconds. */
   readonly interval: number;
 }
 
 export interface Sinks {
   status(): readonly SinkStatus[];
   backlog(): { readonly carbon: Backlog; readonly others: Backlog };
-  /** Reads the folder again; receivers that did not change keep their connections and queues. */
+  /** Reads the folder again. Unchanged receivers keep their connections and queues. */
   reload(): void;
   stop(): Promise<void>;
 }
@@ -40,10 +40,10 @@ interface Running {
   stop(graceMs: number): Promise<void>;
 }
 
-/** What is queued may leave when the agent stops. */
+/** Time for sending queued data when the agent stops. */
 const graceMs = 1_000;
 
-/** Pushes to whoever has a file in the folder. */
+/** Sends metrics to all receivers configured in the folder. */
 export function startSinks({ folder, moment, version, bootTimeMs = 0, log }: SinksOptions): Sinks {
   const all = new Map<string, Running>();
 
@@ -59,7 +59,9 @@ export function startSinks({ folder, moment, version, bootTimeMs = 0, log }: Sin
       }
       case 'otlp': {
         const resource = {
-          ...{ 'service.name': 'cantal', 'service.version': version, 'service.instance.id': hostname },
+          'service.name': 'cantal',
+          'service.version': version,
+          'service.instance.id': hostname,
           'host.name': hostname,
           ...(cluster === null ? {} : { 'cantal.cluster': cluster }),
         };
@@ -81,7 +83,8 @@ export function startSinks({ folder, moment, version, bootTimeMs = 0, log }: Sin
         log(`${name}: ${(error as Error).message}`);
       }
     };
-    // Each host at its own moment of the period: a receiver must not get all of a cluster at once.
+    // Each host sends at its own time within the interval, so that a receiver does not get the data of the whole
+    // cluster at once.
     const phase = setTimeout(() => {
       push();
       period = setInterval(push, periodMs);

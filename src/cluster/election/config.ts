@@ -1,7 +1,7 @@
-/** Every duration in milliseconds; the values of spec/verwalter.md 4.2 unless a reason says otherwise. */
+/** Timing and limits of the election. All durations are in milliseconds. */
 export interface ElectionConfig {
   readonly startMs: number;
-  /** Uniform in [from, below), drawn anew at every ping and vote. */
+  /** A random time in [from, below), chosen anew at each ping and vote. */
   readonly intervalMs: readonly [number, number];
   readonly heartbeatMs: number;
   readonly candidateMs: readonly [number, number];
@@ -10,21 +10,29 @@ export interface ElectionConfig {
   readonly settleMs: number;
   readonly peersFreshMs: number;
   readonly reportedMs: number;
-  /** Quorum of the nodes directly reported within `reportedMs` instead of all known ones. */
+  /** Computes the quorum from the nodes heard directly within `reportedMs` instead of all known nodes. */
   readonly allowMinority: boolean;
   /**
-   * Other nodes that were known before a restart. The quorum counts at least so many until `rememberedMs` after the start,
-   * as it would have without the restart.
+   * Number of other nodes known before a restart. Until `rememberedMs` after the start, the quorum counts at least this
+   * many nodes, as it would have without the restart.
    */
   readonly remembered: number;
+  /** Their ids, so that removed ones are subtracted; null: only their number is known. */
+  readonly rememberedIds: readonly string[] | null;
   readonly rememberedMs: number;
-  /** Never lead while fewer nodes than this are visible, self included. 0: no limit. */
+  /** Do not lead while fewer nodes than this are visible, including this one. 0: no limit. */
   readonly minCluster: number;
-  /** Size of the whole cluster, self included: quorum from it instead of the known list. Null: from the list. */
+  /**
+   * Size of the whole cluster, including this node, from which the quorum is computed. Null: use the list of known
+   * nodes.
+   */
   readonly expectedPeers: number | null;
-  /** Votes and follows, never leads. */
+  /** Vote and follow, but never lead. */
   readonly neverLead: boolean;
-  /** Leads at once and whatever others say. For looking at one node alone; breaks every promise of this protocol. */
+  /**
+   * Lead at once, whatever other nodes say. Only for tests of a single node, because it breaks all guarantees of the
+   * protocol.
+   */
   readonly forceLeader: boolean;
 }
 
@@ -32,21 +40,23 @@ export const election: ElectionConfig = {
   startMs: 5_000,
   intervalMs: [1_600, 4_000],
   heartbeatMs: 500,
-  // Uniform, so that two candidates that tied do not tie for ever.
+  // Random, so that two candidates with equal votes do not tie again.
   candidateMs: [500, 1_000],
-  // Asks and votes are sent again to who has not answered: with 5 % loss a candidate of three would otherwise wait for
-  // its deadline in every tenth election. Three tries fit into the shortest candidature.
+  // Requests and votes are repeated to nodes that have not answered. With 5 % packet loss, a candidate in a cluster of
+  // three would otherwise wait for its deadline in every tenth election. Three attempts fit into the shortest
+  // candidacy.
   resendMs: 150,
-  // A leader that hears no quorum for so long steps down at its next heartbeat: before a voter that restarted since may
-  // vote again (4 s), with half a second to spare for packets on their way.
+  // A leader without a quorum for this long steps down at its next heartbeat. A voter that restarted in the meantime
+  // votes again after 4 s at the earliest, which leaves half a second for delayed packets.
   leaseMs: 3_000,
-  // Who has just voted grants no pre-vote to the next: the shortest candidature gets its time.
+  // After a vote, a node refuses pre-votes for this long, so that the shortest candidacy can finish.
   settleMs: 500,
   peersFreshMs: 1_500,
   reportedMs: 75_000,
   allowMinority: false,
   remembered: 0,
-  // As long as gossip remembers a node that nobody hears (gossip/config.ts, forgetMs).
+  rememberedIds: null,
+  // As long as gossip remembers a silent node (forgetMs in gossip/config.ts).
   rememberedMs: 172_800_000,
   minCluster: 0,
   expectedPeers: null,

@@ -1,32 +1,36 @@
 import type { ScheduleStamp } from '../member.ts';
 
 /**
- * `life` is a number drawn at a process's start: an answer to somebody's question in an earlier life, delayed or
- * replayed, counts nothing in this one.
+ * `life` is a random number chosen when a process starts. It identifies answers to a question from an earlier life,
+ * which are ignored.
  */
 export type ElectionMessage =
-  /** From the leader; the stamp of what it made in this leadership. */
+  /** Sent by the leader, with the stamp of the schedule that it made in this term. */
   | { readonly kind: 'ping'; readonly epoch: number; readonly schedule: ScheduleStamp | null }
-  /** From a follower to its leader. */
+  /** Sent by a follower to its leader. */
   | {
       readonly kind: 'pong';
       readonly epoch: number;
       readonly schedule: ScheduleStamp | null;
       readonly errors: number;
     }
-  /** From the candidate to all with itself as target; from a voter to the target only. `life` is the target's. */
+  /**
+   * A candidate sends its own id as the target to all nodes. A voter sends its vote only to the target. `life` is that
+   * of the target. `forgotten` is the version of the sender's list of removed nodes; nodes before 0.2.0 have none.
+   */
   | {
       readonly kind: 'vote';
       readonly epoch: number;
       readonly target: string;
       readonly life: number;
       readonly schedule: ScheduleStamp | null;
+      readonly forgotten?: number;
     }
-  /** Pre-vote: would you vote for me in this epoch? Binds nobody. */
-  | { readonly kind: 'ask'; readonly epoch: number; readonly life: number }
-  /** I would. `life` is the asker's. */
+  /** Pre-vote: asks whether the receiver would vote for the sender in this epoch. The answer is not binding. */
+  | { readonly kind: 'ask'; readonly epoch: number; readonly life: number; readonly forgotten?: number }
+  /** Positive answer to `ask`. `life` is that of the node that asked. */
   | { readonly kind: 'grant'; readonly epoch: number; readonly life: number }
-  /** Your epoch is past, or your question is idle: this is the epoch, and who leads in it as far as I know. */
+  /** Sent if the receiver's epoch is old or its question unnecessary: the current epoch, and its leader if known. */
   | { readonly kind: 'current'; readonly epoch: number; readonly leader: string | null };
 
 export interface ElectionPacket {

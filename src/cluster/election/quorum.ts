@@ -1,11 +1,12 @@
-import type { ElectionState, Voter } from './state.ts';
+import type { ElectionConfig } from './config.ts';
+import { type ElectionState, isForgotten, type Voter } from './state.ts';
 
-/** spec/verwalter.md 4.5: of 1, 1; of 2, 2; else a majority. */
+/** The number of votes needed: 1 of 1, 2 of 2, otherwise a majority. */
 export function quorum(size: number): number {
   return size <= 2 ? size : Math.floor(size / 2) + 1;
 }
 
-/** Nodes that count towards the quorum, self included. */
+/** Number of nodes that count towards the quorum, including this one. */
 export function countedSize(state: ElectionState, nowMs: number): number {
   if (state.config.expectedPeers !== null) return state.config.expectedPeers;
   if (!state.config.allowMinority) return knownSize(state, nowMs);
@@ -14,19 +15,32 @@ export function countedSize(state: ElectionState, nowMs: number): number {
   return size;
 }
 
-/** All nodes that are known or were before a restart, dead ones and self included. */
-export function knownSize({ config, startedMs, peers }: ElectionState, nowMs: number): number {
-  const remembered = nowMs - startedMs < config.rememberedMs ? config.remembered : 0;
-  return Math.max(peers.size, remembered) + 1;
+/** Number of known nodes, including dead ones, this one, and those known before a restart. */
+export function knownSize(state: ElectionState, nowMs: number): number {
+  const { config, startedMs, peers, forgotten, forgottenMs } = state;
+  const remembered = nowMs - startedMs < config.rememberedMs ? stillRemembered(config, forgotten.ids) : 0;
+  const remaining = nowMs - forgottenMs < config.rememberedMs ? (forgotten.remaining ?? 1) : 1;
+  return Math.max(peers.size + 1, remembered + 1, remaining);
 }
 
-export const neededVotes = (state: ElectionState, nowMs: number): number => quorum(countedSize(state, nowMs));
+/** Number of nodes known before a restart, without removed ones. */
+export function stillRemembered(
+  { remembered, rememberedIds }: Pick<ElectionConfig, 'remembered' | 'rememberedIds'>,
+  forgotten: ReadonlySet<string>,
+): number {
+  const removed = rememberedIds === null ? forgotten.size : rememberedIds.filter((id) => forgotten.has(id)).length;
+  return Math.max(0, remembered - removed);
+}
+
+export function neededVotes(state: ElectionState, nowMs: number): number {
+  return quorum(countedSize(state, nowMs));
+}
 
 function isReported(state: ElectionState, peer: Voter, nowMs: number): boolean {
   return peer.lastReportDirectMs !== null && nowMs - peer.lastReportDirectMs < state.config.reportedMs;
 }
 
-/** Not believed dead, self included. */
+/** Number of nodes that are not considered dead, including this one. */
 export function visibleSize(state: ElectionState): number {
   let size = 1;
   for (const peer of state.peers.values()) if (peer.visible) size += 1;
@@ -37,12 +51,14 @@ export function peersAreFresh(state: ElectionState, nowMs: number): boolean {
   return state.peersMs !== null && nowMs - state.peersMs < state.config.peersFreshMs;
 }
 
-/** Whether this node may lead at all now. */
+/** Whether the configuration and the visible nodes allow this node to lead. */
 export function mayLead(state: ElectionState): boolean {
-  return !state.config.neverLead && state.willing && visibleSize(state) >= state.config.minCluster;
+  return (
+    !isForgotten(state) && !state.config.neverLead && state.willing && visibleSize(state) >= state.config.minCluster
+  );
 }
 
-/** A leader heard so many within its lease, itself included, that no quorum without it can have formed unnoticed. */
+/** Whether the leader has heard enough nodes within its lease that no quorum can have formed without it. */
 export function holdsQuorum(state: ElectionState, heardMs: ReadonlyMap<string, number>, nowMs: number): boolean {
   let heard = 1;
   for (const [id, at] of heardMs) if (state.peers.has(id) && nowMs - at < state.config.leaseMs) heard += 1;

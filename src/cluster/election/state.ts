@@ -1,20 +1,21 @@
-import type { Env } from '../env.ts';
-import { uniform } from '../env.ts';
+import type { Env } from '../../base/env.ts';
+import { uniform } from '../../base/env.ts';
+import { type Forgotten, nobodyForgotten } from '../forgotten.ts';
 import type { ScheduleStamp } from '../member.ts';
 import type { ElectionConfig } from './config.ts';
 
-/** What the election needs of a known node. Times on the monotonic clock. */
+/** The data about a known node that the election needs. Times are on the monotonic clock. */
 export interface Voter {
   readonly id: string;
   readonly lastReportDirectMs: number | null;
-  /** Not believed dead. */
+  /** Not considered dead. */
   readonly visible: boolean;
 }
 
 export type Role =
-  /** Has no fresh word of others, or has just begun: follows whoever pings, asks nobody. */
+  /** Has just started or has no recent list of peers. It follows any node that pings it, but does not ask for votes. */
   | { readonly kind: 'starting'; readonly deadlineMs: number }
-  /** Pre-vote for `asked`; the node's own epoch stays. */
+  /** Asks for pre-votes for the epoch `asked`. The node's own epoch does not change. */
   | {
       readonly kind: 'asking';
       readonly asked: number;
@@ -25,7 +26,7 @@ export type Role =
     }
   | {
       readonly kind: 'electing';
-      /** Quorum at the start; the count may have grown since. */
+      /** The quorum at the start of the election; the number of nodes may have grown since. */
       readonly needed: number;
       readonly votes: ReadonlySet<string>;
       readonly resendMs: number;
@@ -42,11 +43,11 @@ export type Role =
       readonly kind: 'leader';
       readonly sinceMs: number;
       readonly nextPingMs: number;
-      /** Who elected us. */
+      /** Nodes that voted for this one. */
       readonly votes: ReadonlySet<string>;
-      /** Last pong in this leadership, by id. */
+      /** Time of the last pong in this term, by node id. */
       readonly heardMs: ReadonlyMap<string, number>;
-      /** Stamp of what we made in this leadership. */
+      /** Stamp of the schedule made in this term. */
       readonly schedule: ScheduleStamp | null;
     }
   | {
@@ -62,19 +63,23 @@ export interface ElectionState {
   readonly id: string;
   readonly life: number;
   readonly startedMs: number;
-  /** The highest epoch taken part in; 0 before the first. At most one vote in each, for the life of the process. */
+  /** The highest epoch in which this node took part; 0 before the first. A process votes at most once in each epoch. */
   readonly epoch: number;
   readonly role: Role;
   readonly peers: ReadonlyMap<string, Voter>;
   /** When the list of peers was last confirmed; null: never. */
   readonly peersMs: number | null;
-  /** Last ping of the leader whom we follow, or followed last; null: we know of it by hearsay only. */
+  /** Time of the last ping of the current or last leader; null: the leader is known only from other nodes. */
   readonly leaderHeardMs: number | null;
   readonly schedule: ScheduleStamp | null;
   readonly errors: number;
-  /** What uses the cluster says of itself: false where it would not know what to do as a leader. */
+  /** Set by the program that uses the cluster: false if it could not do a leader's work. */
   readonly willing: boolean;
-  /** For looking at: how often each thing happened. */
+  /** Does not contain a peer, but perhaps this node. */
+  readonly forgotten: Forgotten;
+  /** When it was learned. */
+  readonly forgottenMs: number;
+  /** Counters of events, for diagnosis. */
   readonly counts: {
     readonly asked: number;
     readonly elections: number;
@@ -98,6 +103,8 @@ export function startElection(config: ElectionConfig, id: string, life: number, 
     schedule: null,
     errors: 0,
     willing: true,
+    forgotten: nobodyForgotten,
+    forgottenMs: env.nowMs,
     counts: { asked: 0, elections: 0, won: 0, steppedDown: 0 },
   };
 }
@@ -120,9 +127,15 @@ export function electionWakeMs(state: ElectionState): number {
 }
 
 /**
- * Memory of votes ends with the process: until every candidature that an earlier life may have voted in is over, this
- * life votes for nobody, itself included. The longest election interval is four times the longest candidature.
+ * Votes are not stored on disk. After a start, a node votes for nobody, including itself, until every candidacy in
+ * which it may have voted before the restart is over. The longest election interval is four times the longest
+ * candidacy.
  */
 export function canVote(state: ElectionState, nowMs: number): boolean {
-  return nowMs >= state.startedMs + state.config.intervalMs[1];
+  return !isForgotten(state) && nowMs >= state.startedMs + state.config.intervalMs[1];
+}
+
+/** Whether this node was removed from the cluster. */
+export function isForgotten({ forgotten, id, config }: ElectionState): boolean {
+  return forgotten.ids.has(id) && !config.forceLeader;
 }

@@ -1,33 +1,39 @@
-import type { Env } from '../env.ts';
-import { uniform } from '../env.ts';
+import type { Env } from '../../base/env.ts';
+import { uniform } from '../../base/env.ts';
+import type { Forgotten } from '../forgotten.ts';
 import type { ScheduleStamp } from '../member.ts';
 import { sameStamp } from '../member.ts';
 import type { ElectionMessage } from './message.ts';
 import { holdsQuorum, mayLead, neededVotes, peersAreFresh } from './quorum.ts';
-import { canVote, type ElectionState, electionWakeMs, type Role, type Voter } from './state.ts';
+import { canVote, type ElectionState, electionWakeMs, isForgotten, type Role, type Voter } from './state.ts';
 
 /**
- * The election of spec/verwalter.md 4, as a pure machine. Where it says more than that page:
- * - Whoever would begin an election first asks (`asking`); the epoch rises only when a quorum would vote. A candidate
- *   whose time is over asks again too: cut off, it would otherwise count up epochs and depose the leader on return.
- * - Two leaders of one epoch that meet, and a leader that is told of a later epoch without a leader, begin an election
- *   at once: those who follow them would grant nobody a pre-vote.
- * - A leader that hears no quorum steps down, so that a minority has none.
+ * The leader election as a pure state machine. It avoids unnecessary elections and leaders in a minority:
+ *
+ * A node asks for pre-votes (`asking`) before it starts an election, and raises the epoch only if a quorum would vote
+ * for it. A candidate whose time is over asks again. Otherwise a node that is cut off would keep raising its epoch, and
+ * depose the leader when it returns.
+ *
+ * If two leaders of the same epoch meet, or a leader learns of a later epoch without a leader, it starts an election at
+ * once, because its followers would refuse pre-votes.
+ *
+ * A leader that hears no quorum steps down, so that a minority has no leader.
  */
 export type ElectionEvent =
   | { readonly kind: 'tick' }
   | { readonly kind: 'peers'; readonly peers: ReadonlyMap<string, Voter> }
-  /** Authentic, and from a known node: the caller has seen to both. */
+  /** The caller has authenticated the packet and checked that the sender is known. */
   | { readonly kind: 'packet'; readonly from: string; readonly message: ElectionMessage }
   | { readonly kind: 'announce'; readonly schedule: ScheduleStamp | null; readonly errors: number }
-  /** Whether this node would know what to do as a leader. One that is forced leads all the same. */
-  | { readonly kind: 'willing'; readonly willing: boolean };
+  /** Whether this node could do a leader's work. With forceLeader it leads anyway. */
+  | { readonly kind: 'willing'; readonly willing: boolean }
+  /** Nodes were removed from the cluster, or taken back. */
+  | { readonly kind: 'forgotten'; readonly forgotten: Forgotten };
 
-export interface ElectionEffect {
-  readonly kind: 'send';
-  readonly to: string;
-  readonly message: ElectionMessage;
-}
+export type ElectionEffect =
+  | { readonly kind: 'send'; readonly to: string; readonly message: ElectionMessage }
+  /** The candidate `id` gets no vote because it does not know all removed nodes. */
+  | { readonly kind: 'outdated'; readonly id: string };
 
 export interface ElectionStep {
   readonly state: ElectionState;
@@ -42,8 +48,8 @@ interface Draft {
 
 export function stepElection(state: ElectionState, event: ElectionEvent, env: Env): ElectionStep {
   const draft: Draft = { state, env, effects: [] };
-  // What is due comes before what arrives: a process that slept must not count a vote after its deadline, nor answer
-  // as the leader that it was.
+  // Timers run before the event is handled. A process that was suspended must not count a vote after its deadline, and
+  // must not answer as a leader if its term is over.
   if (event.kind !== 'peers') timers(draft);
   switch (event.kind) {
     case 'tick':
@@ -59,8 +65,12 @@ export function stepElection(state: ElectionState, event: ElectionEvent, env: En
       break;
     case 'willing':
       change(draft, { willing: event.willing });
-      // Others notice within an election interval, as of a crash.
+      // The others notice within an election interval, as after a crash.
       if (draft.state.role.kind === 'leader' && !event.willing && !state.config.forceLeader) restart(draft);
+      break;
+    case 'forgotten':
+      change(draft, { forgotten: event.forgotten, forgottenMs: env.nowMs });
+      if (isForgotten(draft.state)) restart(draft);
       break;
     default:
       event satisfies never;
@@ -105,7 +115,7 @@ function timers(draft: Draft): void {
 function heartbeat(draft: Draft, role: Extract<Role, { kind: 'leader' }>): void {
   const { state, env } = draft;
   const { config } = state;
-  // The votes are the first lease; they are up to a candidature old.
+  // At the start of a term, the votes replace the first lease. They may be as old as the longest candidacy.
   const settled = env.nowMs - role.sinceMs >= config.leaseMs - config.candidateMs[1];
   const lost = settled && !holdsQuorum(state, role.heardMs, env.nowMs);
   if (!config.forceLeader && (lost || !mayLead(state))) {
@@ -119,7 +129,7 @@ function heartbeat(draft: Draft, role: Extract<Role, { kind: 'leader' }>): void 
 }
 
 function receive(draft: Draft, from: string, message: ElectionMessage): void {
-  if (from === draft.state.id || !draft.state.peers.has(from)) return;
+  if (from === draft.state.id || !draft.state.peers.has(from) || isForgotten(draft.state)) return;
   switch (message.kind) {
     case 'ping':
       onPing(draft, from, message.epoch, message.schedule);
@@ -131,7 +141,7 @@ function receive(draft: Draft, from: string, message: ElectionMessage): void {
       onVote(draft, from, message);
       return;
     case 'ask':
-      onAsk(draft, from, message.epoch, message.life);
+      onAsk(draft, from, message);
       return;
     case 'grant':
       onGrant(draft, from, message);
@@ -152,7 +162,7 @@ function onPing(draft: Draft, from: string, epoch: number, schedule: ScheduleSta
   }
   if (state.role.kind === 'leader') {
     if (state.config.forceLeader) return;
-    // Two partitions met: neither may go on in an epoch that the other led as well.
+    // Two partitions have met. Neither leader may continue in this epoch, because both have led in it.
     if (epoch === state.epoch) {
       elect(draft, epoch + 1);
       return;
@@ -172,7 +182,8 @@ function onPong(draft: Draft, from: string, epoch: number): void {
     become(draft, { ...role, heardMs: new Map(role.heardMs).set(from, env.nowMs) });
     return;
   }
-  // Somebody believes that we lead, and we know better. If we are not well served ourselves, put it to the vote.
+  // The sender believes that this node leads, which is wrong. If this node has no working leader either, it starts an
+  // election.
   if (state.config.forceLeader || role.kind === 'starting' || role.kind === 'asking' || hearsLeader(state, env)) return;
   ask(draft, epoch + 1);
 }
@@ -187,6 +198,7 @@ function onVote(draft: Draft, from: string, message: Extract<ElectionMessage, { 
   }
   if (message.epoch > state.epoch) {
     if (!candidature || state.config.forceLeader || !canVote(state, env.nowMs)) return;
+    if (isOutdated(draft, from, message)) return;
     const deadlineMs = env.nowMs + uniform(env, ...state.config.intervalMs);
     if (role.kind === 'leader') count(draft, 'steppedDown');
     become(draft, { kind: 'voted', peer: from, life: message.life, sinceMs: env.nowMs, deadlineMs }, message.epoch);
@@ -202,17 +214,18 @@ function onVote(draft: Draft, from: string, message: Extract<ElectionMessage, { 
     }
     return;
   }
-  // The candidate has not heard our vote: the same vote once more is no second one.
+  // The candidate has not received our vote. Repeating it is not a second vote.
   if (role.kind === 'voted' && candidature && role.peer === from && role.life === message.life) {
     confirm(draft, from, message.life);
   }
 }
 
-function onAsk(draft: Draft, from: string, epoch: number, life: number): void {
+function onAsk(draft: Draft, from: string, message: Extract<ElectionMessage, { kind: 'ask' }>): void {
+  const { epoch, life } = message;
   const { state, env } = draft;
   const { role } = state;
   if (role.kind === 'leader') {
-    // The answer to "would you?" is "I am here".
+    // A leader answers a pre-vote request with a ping.
     send(draft, from, { kind: 'ping', epoch: state.epoch, schedule: role.schedule });
     return;
   }
@@ -222,7 +235,15 @@ function onAsk(draft: Draft, from: string, epoch: number, life: number): void {
   }
   if (!canVote(state, env.nowMs)) return;
   if (role.kind === 'voted' && env.nowMs - role.sinceMs < state.config.settleMs) return;
+  if (isOutdated(draft, from, message)) return;
   send(draft, from, { kind: 'grant', epoch, life });
+}
+
+/** Whether the candidate does not know all removed nodes, and so may count them and their votes. */
+function isOutdated(draft: Draft, from: string, { forgotten }: { readonly forgotten?: number }): boolean {
+  if (forgotten === undefined || forgotten >= draft.state.forgotten.version) return false;
+  draft.effects.push({ kind: 'outdated', id: from });
+  return true;
 }
 
 function onGrant(draft: Draft, from: string, message: Extract<ElectionMessage, { kind: 'grant' }>): void {
@@ -246,7 +267,7 @@ function onCurrent(draft: Draft, epoch: number, leader: string | null): void {
   }
   switch (role.kind) {
     case 'leader':
-      // We have a quorum that hears us; ours is the quickest way to one epoch for all.
+      // This node has a quorum that hears it, so its election is the fastest way to a common epoch.
       elect(draft, epoch + 1);
       return;
     case 'asking':
@@ -271,7 +292,7 @@ function announce(draft: Draft, schedule: ScheduleStamp | null, errors: number):
   change(draft, { schedule, errors });
   if (role.kind !== 'leader' || !isNew || schedule.origin !== state.id) return;
   become(draft, { ...role, schedule });
-  // Followers fetch at once instead of at the next heartbeat.
+  // Tells followers at once, so that they need not wait for the next heartbeat.
   broadcast(draft, { kind: 'ping', epoch: state.epoch, schedule });
 }
 
@@ -295,7 +316,7 @@ function ask(draft: Draft, epoch: number): void {
     resendMs: env.nowMs + state.config.resendMs,
     deadlineMs: env.nowMs + uniform(env, ...state.config.candidateMs),
   });
-  broadcast(draft, { kind: 'ask', epoch, life: state.life });
+  broadcast(draft, preVote(state, epoch));
 }
 
 function elect(draft: Draft, epoch: number): void {
@@ -340,7 +361,7 @@ function follow(draft: Draft, leader: string, epoch: number, schedule: ScheduleS
   become(draft, { kind: 'follower', leader, schedule, deadlineMs }, epoch);
 }
 
-/** Back to the start, with the epoch kept: votes given in it are still given. */
+/** Returns to the initial role. Keeps the epoch, because the votes given in it remain valid. */
 function restart(draft: Draft): void {
   const { state, env } = draft;
   if (state.role.kind === 'leader') count(draft, 'steppedDown');
@@ -352,18 +373,24 @@ function resend(draft: Draft, role: Extract<Role, { kind: 'asking' | 'electing' 
   const { state, env } = draft;
   become(draft, { ...role, resendMs: env.nowMs + state.config.resendMs });
   const answered = role.kind === 'asking' ? role.grants : role.votes;
-  const message: ElectionMessage =
-    role.kind === 'asking' ? { kind: 'ask', epoch: role.asked, life: state.life } : candidature(state);
+  const message: ElectionMessage = role.kind === 'asking' ? preVote(state, role.asked) : candidature(state);
   for (const id of state.peers.keys()) if (!answered.has(id)) send(draft, id, message);
 }
 
-const candidature = (state: ElectionState): ElectionMessage => ({
-  kind: 'vote',
-  epoch: state.epoch,
-  target: state.id,
-  life: state.life,
-  schedule: state.schedule,
-});
+function preVote({ life, forgotten }: ElectionState, epoch: number): ElectionMessage {
+  return { kind: 'ask', epoch, life, forgotten: forgotten.version };
+}
+
+function candidature(state: ElectionState): ElectionMessage {
+  return {
+    kind: 'vote',
+    epoch: state.epoch,
+    target: state.id,
+    life: state.life,
+    schedule: state.schedule,
+    forgotten: state.forgotten.version,
+  };
+}
 
 function confirm(draft: Draft, target: string, life: number): void {
   const { epoch, schedule } = draft.state;
@@ -377,12 +404,13 @@ function tellCurrent(draft: Draft, to: string): void {
     send(draft, to, { kind: 'ping', epoch: state.epoch, schedule: role.schedule });
     return;
   }
-  // Only whom we hear ourselves: hearsay of hearsay would give a minority the leader that it has lost, node after node.
+  // Reports only a leader that this node hears itself. Otherwise the nodes of a minority would keep telling each other
+  // of a leader that all of them have lost.
   const leader = role.kind === 'follower' && hearsLeader(state, draft.env) ? role.leader : null;
   send(draft, to, { kind: 'current', epoch: state.epoch, leader });
 }
 
-/** Heard its leader within the shortest election interval: nobody has a reason to think it gone. */
+/** Whether the leader was heard within the shortest election interval, so that nobody has a reason to replace it. */
 function hearsLeader(state: ElectionState, env: Env): boolean {
   const { role, leaderHeardMs, config } = state;
   return role.kind === 'follower' && leaderHeardMs !== null && env.nowMs - leaderHeardMs < config.intervalMs[0];

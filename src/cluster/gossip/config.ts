@@ -1,8 +1,8 @@
-/** Every duration in milliseconds. `lan` is for hosts in one or some neighbouring rooms. */
+/** Timing and limits of gossip. All durations are in milliseconds. `lan` is for hosts on a local network. */
 export interface GossipConfig {
   readonly probeIntervalMs: number;
   readonly probeTimeoutMs: number;
-  /** A node is probed by somebody who waits no longer than this many rounds for its turn. */
+  /** Each round probes one node for every `peersPerProbe` living peers. */
   readonly peersPerProbe: number;
   readonly mostProbesPerRound: number;
   readonly indirectProbes: number;
@@ -32,51 +32,52 @@ export interface GossipConfig {
 }
 
 export const lan: GossipConfig = {
-  // One probe a second finds a dead node of three within 2 s and costs nothing.
+  // One probe a second finds a dead node in a cluster of three within 2 s, at a negligible cost.
   probeIntervalMs: 1_000,
-  // A healthy LAN answers in 1 ms; half of the interval leaves the other half for indirect probes.
+  // A healthy LAN answers within 1 ms. Half of the interval remains for indirect probes.
   probeTimeoutMs: 500,
-  // With 20 peers a probe, each peer is heard directly about every 10 s whatever the size: the election's minority
-  // mode counts who was heard within 75 s, and 20 s of silence is shown as pre-fail.
+  // With 20 peers per probe, each peer is heard directly about every 10 s, whatever the size of the cluster. A minority
+  // counts nodes heard within 75 s, and 20 s of silence is shown as pre-fail.
   peersPerProbe: 20,
-  // spec/cantal.md 6.3: bounds traffic however large the cluster is.
+  // Limits the traffic in large clusters.
   mostProbesPerRound: 10,
-  // SWIM: three relays reach a living peer with 5 % loss in all but 1 of 1000 tries.
+  // SWIM: with 5 % packet loss, three relays reach a living peer in 999 of 1000 attempts.
   indirectProbes: 3,
-  // A relay says "not yet" at 80 % of the timeout, so that the asker hears it before it judges.
+  // A relay answers "not yet" at 80 % of the timeout, so that the answer arrives before the asking node decides.
   nackShare: 0.8,
-  // Lifeguard: at worst, nine times slower before others are blamed for what may be our own fault.
+  // Lifeguard: a node that has trouble itself takes up to nine times longer to suspect others.
   mostHealth: 8,
-  // Time for a suspect to hear of it and object: 4 rounds × log10(n).
+  // Gives a suspect time to learn of the suspicion and to refute it: 4 rounds × log10(n).
   suspicionMult: 4,
-  // Without anyone else's word a suspicion may be our own deafness: six times longer.
+  // If no other node confirms a suspicion, the fault may be ours, so it lasts six times longer.
   suspicionMaxMult: 6,
-  // News that waits for the next probe is up to 1 s old at every hop; while there is any, it is sent five times a second.
+  // News that waited for the next probe would be delayed by up to 1 s at every hop. So it is sent five times a second
+  // while there is any.
   spreadIntervalMs: 200,
   spreadFanout: 3,
-  // Each word is sent 4 × log10(n + 1) times by each node: enough for every node to hear it, with room for loss.
+  // Each node sends each piece of news 4 × log10(n + 1) times. This reaches all nodes, even with packet loss.
   retransmitMult: 4,
-  // One Ethernet frame without fragments, authentication and envelope included.
+  // Fits into one Ethernet frame together with authentication and envelope.
   newsBudgetBytes: 1_000,
-  // Repairs what rumours missed; ten seconds is how long a lost word may stay lost.
+  // Repairs what gossip has missed. Lost news is delayed by about this long.
   syncIntervalMs: 10_000,
-  // 28 bytes each: a digest stays below 6 KiB.
+  // With 28 bytes each, a digest stays below 6 KiB.
   digestEntries: 200,
-  // A newcomer gets at most this many packets at once; what is left comes with the next digest.
+  // The most packets that a new node gets at once. The rest follows after the next digest.
   mostPushPackets: 16,
-  // One dead peer every 5 s: a healed partition is noticed in seconds, as every node on both sides knocks.
+  // One dead peer every 5 s. Since all nodes on both sides do this, the end of a partition is noticed within seconds.
   deadProbeIntervalMs: 5_000,
-  // spec/cantal.md 6.3, add_host.
+  // Delay before the first attempt to reach an introduced host.
   joinFirstMs: [50, 150],
   joinAttempts: 5,
   joinMostMs: 3_600_000,
-  // A configured address is a wish for good: knocked at as long as nobody alive has it.
+  // Configured addresses are retried for ever, as long as no living node has them.
   seedRetryMs: 30_000,
-  // A node that is alone goes on knocking at every address that it ever had, once a minute each at the latest.
+  // A node without living peers retries every address it has ever known, each at least once a minute.
   aloneRetryMs: 60_000,
-  // 40 bytes each, and only in acks that have no news to tell.
+  // 40 bytes each. They are sent only in acks without news.
   sightingsPerAck: 3,
-  // spec/cantal.md 6.3 and 6.4.
+  // Silence after which a peer is shown as pre-fail, stale or failing, and finally forgotten.
   preFailMs: 20_000,
   staleMs: 600_000,
   failMs: 3_600_000,

@@ -1,17 +1,17 @@
-import type { Env } from '../env.ts';
+import type { Env } from '../../base/env.ts';
 import type { GossipMessage } from './message.ts';
-import { place } from './roster.ts';
+import { place } from './sorted.ts';
 import type { GossipState, Join, Peer, Probe, Relay } from './state.ts';
 import { VersionedMap } from './versioned-map.ts';
 
 export type GossipEffect =
   | { readonly kind: 'send'; readonly addr: string; readonly message: GossipMessage }
-  /** Members, their liveness or what they tell of themselves changed. */
+  /** The members, their liveness or their reported data have changed. */
   | { readonly kind: 'changed' }
-  /** A node calls itself by another name than before: somebody renamed it, or two machines share an id. */
+  /** A node reports another name than before. It was renamed, or two machines have the same id. */
   | { readonly kind: 'renamed'; readonly id: string; readonly from: string; readonly to: string };
 
-/** One step in the making: a private copy of the state, so that the step may write while callers see only values. */
+/** A private copy of the state that a single step may modify. Callers see only immutable values. */
 export interface Edit {
   readonly env: Env;
   readonly state: {
@@ -49,9 +49,14 @@ export function send(draft: Edit, addr: string, message: GossipMessage): void {
   draft.sends.push({ kind: 'send', addr, message });
 }
 
-export const isLive = (peer: Peer): boolean => peer.record.liveness !== 'dead';
+export function isLive(peer: Peer): boolean {
+  return peer.record.liveness !== 'dead';
+}
 
-/** Puts a peer in place of what was held of it: the only way in, as the roster and the count of the living follow. */
+/**
+ * Adds or replaces a peer. All changes must use this function, because it updates the roster and the count of living
+ * peers.
+ */
 export function put(draft: Edit, peer: Peer): void {
   const { state } = draft;
   const { id } = peer.record;
@@ -75,5 +80,7 @@ export function remove(draft: Edit, peer: Peer): void {
   state.suspects.delete(id);
 }
 
-/** Self included. */
-export const liveSize = (draft: Edit): number => draft.state.live + 1;
+/** Number of living nodes, including this one. */
+export function liveSize(draft: Edit): number {
+  return draft.state.live + 1;
+}

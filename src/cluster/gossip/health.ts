@@ -1,11 +1,13 @@
 import type { GossipConfig } from './config.ts';
 
 /**
- * Lifeguard's local health: 0 is well. Probes that fail without a word from the relays, and suspicions of ourselves
- * that we had to refute, speak against us rather than against others, and slow down our judging.
+ * The local health of Lifeguard; 0 is healthy. Probes without any answer from relays, and refuted suspicions against
+ * this node, indicate a problem of this node. It then takes longer to suspect others.
  */
 export function adjusted(config: GossipConfig, health: number, delta: number): number {
   return Math.min(config.mostHealth, Math.max(0, health + delta));
 }
 
-export const stretched = (health: number, ms: number): number => ms * (health + 1);
+export function stretched(health: number, ms: number): number {
+  return ms * (health + 1);
+}

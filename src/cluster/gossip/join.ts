@@ -1,9 +1,9 @@
-import { uniform } from '../env.ts';
+import { uniform } from '../../base/env.ts';
 import { addressesOf } from './addresses.ts';
 import { type Edit, isLive, send } from './edit.ts';
 import { takeNews } from './rumours.ts';
 
-/** Asked by a person or a script: a few tries, unless nobody else is there. */
+/** Called on request of a user or a script. Gives up after a few attempts, unless no other node is known. */
 export function addHost(draft: Edit, addr: string): void {
   const { state, env } = draft;
   if (addr === state.self.addr || state.self.otherAddrs.includes(addr) || state.joins.has(addr)) return;
@@ -38,7 +38,7 @@ export function joinTimers(draft: Edit): void {
   }
 }
 
-/** Somebody answered from there. */
+/** A node answered from this address. */
 export function settle(draft: Edit, addr: string): void {
   const { state, env } = draft;
   const join = state.joins.get(addr);

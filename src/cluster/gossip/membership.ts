@@ -8,9 +8,10 @@ import type { Peer } from './state.ts';
 import { confirm, deadlineMs, suspect } from './suspicion.ts';
 
 /**
- * Takes in the sender's own record. Returns what we hold of it instead where that is newer or worse, so that the
- * caller can tell it: a node that restarts with a low incarnation, or that we believe dead, can only object to what it
- * hears (memberlist's pull request 345 is the story of a cluster where it never did).
+ * Stores the record that the sender reports of itself. If our own record of the sender is newer or worse, returns it,
+ * so that the caller can send it. A node that restarts with a low incarnation, or that is considered dead here, can
+ * refute only what it receives. Without this, a cluster may never recover after a mass restart (memberlist, pull
+ * request 345).
  */
 export function meet(draft: Edit, { me, report, message }: GossipPacket, addr: string): Rumour | null {
   const { env, state } = draft;
@@ -19,7 +20,7 @@ export function meet(draft: Edit, { me, report, message }: GossipPacket, addr: s
   const pingsReceived = (known?.pingsReceived ?? 0) + (message.kind === 'ping' ? 1 : 0);
   const pongsReceived = (known?.pongsReceived ?? 0) + (message.kind === 'ack' ? 1 : 0);
   if (known === undefined) {
-    // Whatever it says: here it can be answered.
+    // Uses the address of the packet whatever the node reports, because answers reach it there.
     const record = reachable(state.self, me) ?? { ...me, addr, otherAddrs: [] };
     const told = { addr, lastReportDirectMs: atMs, lastSignMs: atMs, report: { ...report, atMs } };
     add(draft, record, { ...told, pingsReceived, pongsReceived });
@@ -34,7 +35,8 @@ export function meet(draft: Edit, { me, report, message }: GossipPacket, addr: s
   const outdated =
     told.incarnation < held.incarnation ||
     (told.incarnation === held.incarnation && (held.liveness !== 'alive' || !sameContent(told, held)));
-  // Field by field, here and in rumourOf: every packet comes through, and a spread costs several times as much.
+  // Copied field by field here and in rumourOf, because this runs for every packet and a spread is several times
+  // slower.
   const heard: Peer = {
     record: held,
     addr,
@@ -63,13 +65,14 @@ export function meet(draft: Edit, { me, report, message }: GossipPacket, addr: s
   return null;
 }
 
-/** A word of somebody about somebody, perhaps about us. */
+/** Handles news from one node about another, which may be this one. */
 export function hear(draft: Edit, rumour: Rumour): void {
   const { env, state } = draft;
   if (rumour.id === state.self.id) {
     object(draft, rumour);
     return;
   }
+  if (state.forgotten.has(rumour.id)) return;
   const known = state.peers.get(rumour.id);
   if (known === undefined) {
     const record = reachable(state.self, rumour);
@@ -102,9 +105,10 @@ export function hear(draft: Edit, rumour: Rumour): void {
         if (later) put(draft, { ...known, record: { ...held, incarnation: rumour.incarnation } });
         return;
       }
-      // Where we thought it well, it gets the time to object: after a partition both sides call each other dead.
+      // If we consider the node healthy, it gets time to refute. After a partition, both sides consider each other
+      // dead, and say so several times.
       if (later) revive(draft, told, record);
-      if (held.liveness === 'suspect' && !later) bury(draft, rumour.id);
+      if (held.liveness === 'suspect' && !later && !heardSince(known, rumour, env.nowMs)) bury(draft, rumour.id);
       else accuse(draft, rumour.id, rumour.accuser ?? rumour.id, rumour.incarnation);
       return;
     default:
@@ -112,7 +116,15 @@ export function hear(draft: Edit, rumour: Rumour): void {
   }
 }
 
-/** Suspects a peer, or counts one more accuser. `accuser` may be ourselves. */
+/**
+ * Whether we have heard the peer so much later than the sender of the rumour that the sender was cut off from it. If a
+ * node dies, others last heard it at different times too, but these differ by less than a suspicion takes.
+ */
+function heardSince({ lastSignMs, suspicion }: Peer, rumour: Rumour, nowMs: number): boolean {
+  return rumour.silentMs - (nowMs - lastSignMs) > (suspicion?.leastMs ?? 0);
+}
+
+/** Suspects a peer, or counts another accuser. `accuser` may be this node. */
 export function accuse(draft: Edit, id: string, accuser: string, incarnation: number): void {
   const { env, state } = draft;
   const peer = state.peers.get(id);
@@ -142,7 +154,10 @@ export function bury(draft: Edit, id: string): void {
   spread(draft, id);
 }
 
-/** Where a node is by hearsay: where its packets came from, unless it said meanwhile that it is elsewhere. */
+/**
+ * The address of a node that is known from others: the one from which its packets came, unless it has since reported
+ * another one.
+ */
 function whereabouts(
   self: NodeRecord,
   { addr, seenAt: sawAt, record: held, lastReportDirectMs }: Peer,
@@ -173,7 +188,7 @@ function add(draft: Edit, record: NodeRecord, first: Pick<Peer, 'addr' | 'lastSi
     suspicion: null,
     ...first,
   });
-  // At a random place of the present turn, so that newcomers are not all probed at its end.
+  // At a random position in the remaining turn, so that new nodes are not all probed at its end.
   const rest = state.turn.length - state.turnDone;
   const place = state.turnDone + Math.floor(env.random() * (rest + 1));
   state.turn = [...state.turn.slice(state.turnDone, place), record.id, ...state.turn.slice(place)];
@@ -182,7 +197,7 @@ function add(draft: Edit, record: NodeRecord, first: Pick<Peer, 'addr' | 'lastSi
   spread(draft, record.id);
 }
 
-/** Takes a later word of the node as alive. */
+/** Accepts newer information that the node is alive. */
 function revive(draft: Edit, peer: Peer, record: NodeRecord): void {
   const { env, state } = draft;
   const plain: NodeRecord = { ...plainRecord(record), liveness: 'alive' };
@@ -198,7 +213,7 @@ function revive(draft: Edit, peer: Peer, record: NodeRecord): void {
   spread(draft, held.id);
 }
 
-/** Somebody holds an old or a bad word of us: say something newer. */
+/** Another node has old or wrong information about this one, so this node publishes a newer record. */
 function object(draft: Edit, rumour: Rumour): void {
   const { state } = draft;
   const own = state.self;
@@ -210,7 +225,7 @@ function object(draft: Edit, rumour: Rumour): void {
   spread(draft, own.id);
 }
 
-/** We have just met, or met again: compare what we know, soon, but not all at the same instant. */
+/** Two nodes have met, possibly again. They will compare their views soon, but not all nodes at the same time. */
 function met(draft: Edit, id: string): void {
   const { env, state } = draft;
   state.syncWith = id;
@@ -225,5 +240,8 @@ function plainRecord(record: NodeRecord): NodeRecord {
 
 type Word = Pick<NodeRecord, 'incarnation' | 'liveness'>;
 
-export const worse = (a: Word, b: Word): boolean =>
-  a.incarnation > b.incarnation || (a.incarnation === b.incarnation && gravity[a.liveness] > gravity[b.liveness]);
+export function worse(a: Word, b: Word): boolean {
+  return (
+    a.incarnation > b.incarnation || (a.incarnation === b.incarnation && gravity[a.liveness] > gravity[b.liveness])
+  );
+}

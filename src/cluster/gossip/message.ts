@@ -1,33 +1,33 @@
 import type { Liveness, NodeRecord, Rumour } from '../member.ts';
 
-/** What one node's version of a member amounts to, for comparing two views without sending them. */
+/** Identifies the version of a member's record, to compare two views without sending them. */
 export interface DigestEntry {
   readonly id: string;
   readonly incarnation: number;
   readonly liveness: Liveness;
 }
 
-/** A node's figures: they change with each scan, so they are no content that an incarnation orders. */
+/** A node's measurements. They change with each scan, so the incarnation does not cover them. */
 export interface Report {
-  /** Other nodes that it holds for alive. */
+  /** Number of other nodes that it considers alive. */
   readonly peers: number;
-  /** Of its newest scan; null: none yet. */
+  /** Duration of its newest scan; null: none yet. */
   readonly scanMs: number | null;
 }
 
-/** What the teller knows at first hand of a living third: a sign of life, its figures, the round trip to it. */
+/** Direct knowledge of a living third node: how long ago it was heard, its measurements, and the round-trip time. */
 export interface Sighting {
   readonly id: string;
-  /** Since its last packet to the teller. */
+  /** Time since its last packet to the sender. */
   readonly ageMs: number;
   readonly report: Report;
   readonly roundtrip: { readonly ageMs: number; readonly tookMs: number } | null;
 }
 
 export type GossipMessage =
-  /** `target` null: whoever is there (a join). */
+  /** `target` null: any node that receives it (used to join). */
   | { readonly kind: 'ping'; readonly seq: number; readonly target: string | null; readonly news: readonly Rumour[] }
-  /** `wallMs`: the answerer's clock. */
+  /** `wallMs`: clock of the answering node. */
   | {
       readonly kind: 'ack';
       readonly seq: number;
@@ -42,10 +42,13 @@ export type GossipMessage =
       readonly targetAddr: string;
       readonly news: readonly Rumour[];
     }
-  /** A relay lives but has not heard from the target: tells a dead target from a deaf asker (Lifeguard). */
+  /**
+   * The relay is alive, but has not heard from the target. This distinguishes a dead target from a node that receives
+   * nothing (Lifeguard).
+   */
   | { readonly kind: 'nack'; readonly seq: number }
   | { readonly kind: 'news'; readonly news: readonly Rumour[] }
-  /** All that the sender knows of ids from `from` (inclusive) up to `to` (exclusive; null: no end). */
+  /** A digest of all ids that the sender knows from `from` (inclusive) up to `to` (exclusive; null: no end). */
   | {
       readonly kind: 'digest';
       readonly from: string;
@@ -54,7 +57,10 @@ export type GossipMessage =
     }
   | { readonly kind: 'want'; readonly ids: readonly string[] };
 
-/** Every gossip packet carries its sender's own record and figures: each one is a sign of life and an introduction. */
+/**
+ * Every gossip packet contains the sender's own record and measurements, so that it also shows that the sender is
+ * alive.
+ */
 export interface GossipPacket {
   readonly channel: 'gossip';
   readonly me: NodeRecord;

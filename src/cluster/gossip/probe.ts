@@ -1,4 +1,4 @@
-import { sample } from '../env.ts';
+import { sample } from '../../base/env.ts';
 import { elsewhere, pingAddr } from './addresses.ts';
 import { type Edit, isLive, put, send } from './edit.ts';
 import { adjusted, stretched } from './health.ts';
@@ -7,7 +7,10 @@ import { draw } from './roster.ts';
 import { rumourOf, takeNews } from './rumours.ts';
 import type { Peer } from './state.ts';
 
-/** SWIM's failure detector: probe some, ask others to probe where no answer comes, suspect where none comes either. */
+/**
+ * The failure detector of SWIM: probes some nodes. If a node does not answer, asks others to probe it. If that fails
+ * too, suspects it.
+ */
 export function probeRound(draft: Edit): void {
   const { config, live } = draft.state;
   const count = Math.min(config.mostProbesPerRound, Math.ceil(live / config.peersPerProbe));
@@ -18,7 +21,9 @@ export function probeRound(draft: Edit): void {
   draft.state.nextRoundMs = draft.env.nowMs + stretched(draft.state.health, config.probeIntervalMs);
 }
 
-/** Every living peer once a turn, in an order of chance (SWIM 4.3: bounds the time until a failure is found). */
+/**
+ * Each living peer once per turn, in random order. This limits the time until a failure is found (SWIM, section 4.3).
+ */
 function nextTarget(draft: Edit): string | null {
   const { state, env } = draft;
   for (let turns = 0; turns < 2; turns += 1) {
@@ -53,7 +58,7 @@ function probe(draft: Edit, target: string): void {
   ping(draft, peer, addr, state.seq);
 }
 
-/** Whoever is suspected or dead hears so first of all, that it may object. */
+/** Tells a suspected or dead node of that first, so that it can refute. */
 function ping(draft: Edit, peer: Peer, addr: string, seq: number): void {
   const { nowMs } = draft.env;
   put(draft, { ...peer, lastProbe: { atMs: nowMs, addr }, probesSent: peer.probesSent + 1 });
@@ -61,7 +66,7 @@ function ping(draft: Edit, peer: Peer, addr: string, seq: number): void {
   send(draft, addr, { kind: 'ping', seq, target: peer.record.id, news: takeNews(draft, accusation) });
 }
 
-/** One knock at a dead peer's door: how a healed partition is noticed. */
+/** Pings one dead peer, to notice the end of a partition. */
 export function probeDead(draft: Edit): void {
   const { state, env } = draft;
   state.nextDeadProbeMs = env.nowMs + state.config.deadProbeIntervalMs;
@@ -77,7 +82,7 @@ export function probeTimers(draft: Edit): void {
   const { state, env } = draft;
   for (const [seq, probe] of state.probes) {
     if (probe.deadlineMs > env.nowMs) continue;
-    // A process that slept through both deadlines still owes the target its relays: our sleep is not its death.
+    // If this process was suspended past both deadlines, it must still ask the relays, because the target may be alive.
     if (probe.phase === 'direct') askRelays(draft, seq);
     else fail(draft, seq);
   }
@@ -108,7 +113,7 @@ function askRelays(draft: Edit, seq: number): void {
     const news = takeNews(draft);
     send(draft, relay.addr, { kind: 'ping-request', seq, target: probe.target, targetAddr: target.addr, news });
   }
-  // Its first address may be all that died: another one is asked at once, long before anybody is buried.
+  // Perhaps only the node's first address has failed, so another one is tried at once.
   const other = elsewhere(draft, target);
   if (other !== null) ping(draft, target, other, seq);
   const least = env.nowMs + state.config.probeIntervalMs - state.config.probeTimeoutMs;
@@ -125,11 +130,11 @@ function fail(draft: Edit, seq: number): void {
   const probe = state.probes.get(seq);
   state.probes.delete(seq);
   if (probe === undefined) return;
-  // Relays that said nothing at all point at our own hearing.
+  // If no relay answered at all, the problem is probably on this node.
   const missed = probe.nacksExpected === 0 ? 1 : probe.nacksExpected - probe.nacks;
   state.health = adjusted(state.config, state.health, missed);
   const peer = state.peers.get(probe.target);
-  // A packet of its own that came meanwhile is as good as the answer.
+  // A packet that the node sent by itself counts as an answer.
   if (peer === undefined || (peer.lastReportDirectMs ?? Number.NEGATIVE_INFINITY) > probe.sentMs) return;
   accuse(draft, probe.target, state.self.id, peer.record.incarnation);
 }
@@ -141,7 +146,7 @@ export function answered(draft: Edit, from: string, seq: number, wallMs: number)
     state.probes.delete(seq);
     state.health = adjusted(state.config, state.health, -1);
     const peer = state.peers.get(from);
-    // Through a relay the time is the relay's too: no measure.
+    // The time through a relay is not a valid round-trip time.
     if (peer !== undefined && probe.target === from && probe.phase === 'direct') {
       const tookMs = env.nowMs - probe.sentMs;
       const skewMs = Math.round(wallMs - (env.wallMs - tookMs / 2));

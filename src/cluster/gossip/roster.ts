@@ -1,20 +1,8 @@
-import { sample } from '../env.ts';
+import { sample } from '../../base/env.ts';
 import type { Edit } from './edit.ts';
 import type { Peer } from './state.ts';
 
-/** Where `id` is in a sorted list, or would have to be put. */
-export function place(sorted: readonly string[], id: string): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((sorted[middle] as string) < id) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
-/** Up to `count` different peers at random of those that fit. */
+/** Up to `count` different random peers that match. */
 export function draw(draft: Edit, count: number, fits: (peer: Peer) => boolean): Peer[] {
   const { peers, roster } = draft.state;
   const drawn = roster.length <= exactBelow ? [] : tryToDraw(draft, count, fits);
@@ -23,8 +11,8 @@ export function draw(draft: Edit, count: number, fits: (peer: Peer) => boolean):
 }
 
 /**
- * By trial, for most peers fit in a healthy cluster, and a list of all would have to be made anew for each packet. Where
- * few fit, they are missed now and then.
+ * Tries random peers instead of listing all matching ones for each packet, because most peers of a healthy cluster
+ * match. If only a few match, it may miss them.
  */
 export function tryToDraw(draft: Edit, count: number, fits: (peer: Peer) => boolean): Peer[] {
   const { peers, roster } = draft.state;
@@ -36,6 +24,6 @@ export function tryToDraw(draft: Edit, count: number, fits: (peer: Peer) => bool
   return drawn;
 }
 
-/** Looking at all of so few costs no more than trying. */
+/** For so few peers, checking all of them costs no more than random attempts. */
 const exactBelow = 32;
 const trialsEach = 4;

@@ -3,9 +3,10 @@ import { seenFrom } from './addresses.ts';
 import type { Edit } from './edit.ts';
 import type { Peer } from './state.ts';
 
-/** Upper bound of a rumour's bytes in a packet: its texts, and what FlatBuffers adds to them at most. */
-export const rumourBytes = (rumour: Rumour): number =>
-  recordBytes(rumour) + (rumour.seenAt === null ? 0 : 12 + Buffer.byteLength(rumour.seenAt));
+/** Upper bound of the size of a rumour in a packet: its texts and the overhead of FlatBuffers. */
+export function rumourBytes(rumour: Rumour): number {
+  return recordBytes(rumour) + (rumour.seenAt === null ? 0 : 12 + Buffer.byteLength(rumour.seenAt));
+}
 
 function recordBytes(record: NodeRecord): number {
   const texts =
@@ -36,9 +37,11 @@ export function rumourOf(peer: Peer, nowMs: number): Rumour {
   };
 }
 
-const rumourOfSelf = (record: NodeRecord): Rumour => ({ ...record, accuser: null, silentMs: 0, seenAt: null });
+function rumourOfSelf(record: NodeRecord): Rumour {
+  return { ...record, accuser: null, silentMs: 0, seenAt: null };
+}
 
-/** The record of `id`, if others are told of it. Long-silent nodes are not passed on (spec/cantal.md 6.3: fail). */
+/** The record of `id`, if others are told about it. Nodes that have been silent for long are not passed on. */
 export function toldAbout(draft: Edit, id: string): NodeRecord | null {
   const { config, peers, self } = draft.state;
   if (id === self.id) return self;
@@ -48,7 +51,7 @@ export function toldAbout(draft: Edit, id: string): NodeRecord | null {
   return failing ? null : peer.record;
 }
 
-/** What is held of `id`, to tell others. */
+/** The known data of `id`, to pass on. */
 export function rumourAbout(draft: Edit, id: string): Rumour | null {
   const { peers, self } = draft.state;
   if (toldAbout(draft, id) === null) return null;
@@ -57,15 +60,15 @@ export function rumourAbout(draft: Edit, id: string): Rumour | null {
   return peer === undefined ? null : rumourOf(peer, draft.env.nowMs);
 }
 
-/** From now on, tell of it as of something new. */
+/** Sends the record of `id` again as news. */
 export function spread(draft: Edit, id: string): void {
   if (draft.state.rumours.size === 0) draft.state.nextSpreadMs = draft.env.nowMs + draft.state.config.spreadIntervalMs;
   draft.state.rumours.set(id, 0);
 }
 
 /**
- * The news for one packet: least-told first, within the budget; each is counted, and dropped when told often enough.
- * `first` goes in whatever was told before.
+ * Chooses the news for one packet: those sent least often first, within the size limit. Counts each one, and drops it
+ * once it was sent often enough. The news in `first` is always included.
  */
 export function takeNews(draft: Edit, first: readonly Rumour[] = []): Rumour[] {
   const { config, rumours, peers } = draft.state;
@@ -89,7 +92,7 @@ export function takeNews(draft: Edit, first: readonly Rumour[] = []): Rumour[] {
   return news;
 }
 
-/** Of the least told ones as many as one packet may hold; a cluster that starts has hundreds of them. */
+/** The least sent news, as many as a packet may hold. A starting cluster has hundreds of them. */
 function leastTold(rumours: ReadonlyMap<string, number>, count: number): (readonly [string, number])[] {
   const least: (readonly [string, number])[] = [];
   for (const rumour of rumours) {
@@ -106,7 +109,7 @@ function leastTold(rumours: ReadonlyMap<string, number>, count: number): (readon
 
 const fewestRumourBytes = 150;
 
-/** Cuts a long list into packets of one frame each. */
+/** Splits a long list into packets that fit into one frame. */
 export function inFrames(draft: Edit, all: readonly Rumour[]): Rumour[][] {
   const frames: Rumour[][] = [];
   let frame: Rumour[] = [];

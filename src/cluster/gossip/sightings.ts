@@ -4,8 +4,8 @@ import { tryToDraw } from './roster.ts';
 import type { Peer } from './state.ts';
 
 /**
- * Some of what we know at first hand, for whoever pings us: in a large cluster two nodes meet seldom, and yet each is
- * to know of all that they are well, what they report and how far they are from somebody.
+ * Selects some of this node's direct knowledge for a node that pings it. In a large cluster two nodes rarely meet, but
+ * each should know of all others that they are alive, what they report and the round-trip time to one node.
  */
 export function sightings(draft: Edit, receiver: string): Sighting[] {
   const { env, state } = draft;
@@ -26,9 +26,11 @@ export function sightings(draft: Edit, receiver: string): Sighting[] {
   );
 }
 
-const age = (nowMs: number, atMs: number): number => Math.max(0, Math.round(nowMs - atMs));
+function age(nowMs: number, atMs: number): number {
+  return Math.max(0, Math.round(nowMs - atMs));
+}
 
-/** Of several words the newest is kept; about a node that is dead to us, only the node itself can tell. */
+/** Keeps the newest of several reports. If a node is considered dead here, only the node itself can change that. */
 export function hearSighting(draft: Edit, { id, ageMs, report, roundtrip }: Sighting): void {
   const { env, state } = draft;
   const peer = state.peers.get(id);

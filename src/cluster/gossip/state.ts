@@ -1,34 +1,36 @@
-import type { Env } from '../env.ts';
-import { uniform } from '../env.ts';
+import type { Env } from '../../base/env.ts';
+import { uniform } from '../../base/env.ts';
 import type { NodeRecord } from '../member.ts';
 import type { GossipConfig } from './config.ts';
 import type { Report } from './message.ts';
 import type { Suspicion } from './suspicion.ts';
 
-/** What we know of another node. Times are on the monotonic clock of Env. */
+/** The known data of another node. Times are on the monotonic clock of Env. */
 export interface Peer {
   readonly record: NodeRecord;
-  /** Where its last direct packet came from; until there is one, where it is said to be. Packets to it go there. */
+  /**
+   * The address to which packets are sent: where its last direct packet came from, or before that the reported address.
+   */
   readonly addr: string;
-  /** Where a friend last saw its packets come from, if that is none of the addresses that it tells. */
+  /** The address from which another node received its packets, if the node does not report that address. */
   readonly seenAt: string | null;
   readonly knownSinceMs: number;
-  /** Last packet from itself; null: never. */
+  /** Time of its last direct packet; null: never. */
   readonly lastReportDirectMs: number | null;
-  /** Last sign of life, its own or told by others: ages from here until it is forgotten. */
+  /** Last time at which the node was known to be alive, directly or through others. Silence is measured from here. */
   readonly lastSignMs: number;
   readonly lastProbe: { readonly atMs: number; readonly addr: string } | null;
   readonly probesSent: number;
   readonly pingsReceived: number;
   readonly pongsReceived: number;
   readonly roundtrip: { readonly atMs: number; readonly addr: string; readonly tookMs: number } | null;
-  /** Somebody else's round trip to it, the newest that we were told. */
+  /** The newest round-trip time to it that another node reported. */
   readonly hearsayRoundtrip: { readonly atMs: number; readonly tookMs: number } | null;
-  /** Its own figures, by itself or by others: the newest. */
+  /** Its newest measurements, received directly or through others. */
   readonly report: (Report & { readonly atMs: number }) | null;
-  /** Its clock minus ours, measured at the last ack. */
+  /** Its clock minus ours at the last ack. */
   readonly skewMs: number | null;
-  /** Only while suspect. */
+  /** Set only while it is suspected. */
   readonly suspicion: Suspicion | null;
 }
 
@@ -37,26 +39,26 @@ export interface Probe {
   readonly sentMs: number;
   readonly addr: string;
   readonly phase: 'direct' | 'indirect';
-  /** When the phase ends: then relays are asked, or the target is suspected. */
+  /** End of the phase: then relays are asked, or the target is suspected. */
   readonly deadlineMs: number;
   readonly failMs: number;
   readonly nacksExpected: number;
   readonly nacks: number;
 }
 
-/** A ping that we sent on behalf of another. */
+/** A ping on behalf of another node. */
 export interface Relay {
   readonly askerAddr: string;
   readonly askerSeq: number;
-  /** Null: already said. */
+  /** Null: the nack was already sent. */
   readonly nackMs: number | null;
   readonly endMs: number;
 }
 
-/** An address without a known node behind it. */
+/** An address at which no known node has been found yet. */
 export interface Join {
   readonly addr: string;
-  /** From the configuration: never given up. */
+  /** From the configuration; retried for ever. */
   readonly seed: boolean;
   readonly attempts: number;
   readonly delayMs: number;
@@ -66,34 +68,36 @@ export interface Join {
 export interface GossipState {
   readonly config: GossipConfig;
   readonly self: NodeRecord;
-  /** Of the newest scan; null: none yet. */
+  /** Duration of the newest scan; null: none yet. */
   readonly scanMs: number | null;
   readonly peers: ReadonlyMap<string, Peer>;
-  /** Ids of all peers, sorted: what chance and digests pick from. */
+  /** Ids of removed nodes. They are never peers, whatever they or others say. */
+  readonly forgotten: ReadonlySet<string>;
+  /** Sorted ids of all peers, for random choices and digests. */
   readonly roster: readonly string[];
-  /** How many of the peers are not dead. */
+  /** Number of peers that are not dead. */
   readonly live: number;
-  /** Ids of suspects, and when each is buried unless somebody speaks for it. */
+  /** Ids of suspects, and when each is declared dead unless it is refuted. */
   readonly suspects: ReadonlyMap<string, number>;
-  /** Lifeguard's local health, 0 = well. */
+  /** Local health of Lifeguard; 0 is healthy. */
   readonly health: number;
   readonly seq: number;
   readonly probes: ReadonlyMap<number, Probe>;
   readonly relays: ReadonlyMap<number, Relay>;
-  /** Shuffled ids to probe in this turn, and how many of them had theirs. */
+  /** Ids to probe in this turn, in random order, and how many of them were probed. */
   readonly turn: readonly string[];
   readonly turnDone: number;
-  /** Ids with news about them, and how often each was sent. */
+  /** Ids with news, and how often each was sent. */
   readonly rumours: ReadonlyMap<string, number>;
   readonly joins: ReadonlyMap<string, Join>;
-  /** Whom to compare views with next, because we have just met. */
+  /** The node to compare views with next, because we have just met. */
   readonly syncWith: string | null;
   readonly nextRoundMs: number;
   readonly nextSpreadMs: number;
   readonly nextSyncMs: number;
   readonly nextDeadProbeMs: number;
   readonly nextCollectMs: number;
-  /** When the next step is due if nothing arrives before. */
+  /** When the next step is due if no event arrives before. */
   readonly wakeMs: number;
 }
 
@@ -109,6 +113,7 @@ export function startGossip(config: GossipConfig, self: NodeRecord, seeds: reado
     self,
     scanMs: null,
     peers: new Map(),
+    forgotten: new Set(),
     roster: [],
     live: 0,
     suspects: new Map(),
@@ -121,7 +126,7 @@ export function startGossip(config: GossipConfig, self: NodeRecord, seeds: reado
     rumours: new Map(),
     joins,
     syncWith: null,
-    // Spread over the interval: nodes started together must not probe together.
+    // Random within the interval, so that nodes started together do not probe together.
     nextRoundMs: env.nowMs + uniform(env, 0, config.probeIntervalMs),
     nextSpreadMs: env.nowMs,
     nextSyncMs: env.nowMs + uniform(env, 0.5, 1.5) * config.syncIntervalMs,

@@ -1,4 +1,5 @@
-import type { Env } from '../env.ts';
+import type { Env } from '../../base/env.ts';
+import type { Forgotten } from '../forgotten.ts';
 import { type ScheduleStamp, sameAddrs, sameStamp } from '../member.ts';
 import { type Edit, edit, type GossipEffect, isLive, put, remove, send } from './edit.ts';
 import { addHost, joinTimers, settle } from './join.ts';
@@ -13,9 +14,12 @@ import { answerDigest, answerWant, compareViews } from './sync.ts';
 
 export type GossipEvent =
   | { readonly kind: 'tick' }
-  /** `addr`: where it came from. */
+  /** `addr`: the address from which the packet came. */
   | { readonly kind: 'packet'; readonly addr: string; readonly packet: GossipPacket }
-  /** An authentic packet of a known node that is not gossip: a sign of life, and its newest stamp if it told one. */
+  /**
+   * An authentic packet of a known node that is not gossip. It shows that the node is alive, and may contain its newest
+   * stamp.
+   */
   | {
       readonly kind: 'heard';
       readonly id: string;
@@ -24,11 +28,13 @@ export type GossipEvent =
     }
   | { readonly kind: 'announce'; readonly schedule: ScheduleStamp | null; readonly errors: number }
   | { readonly kind: 'add-host'; readonly addr: string }
-  /** This node's own addresses are others than before. */
+  /** This node's own addresses have changed. */
   | { readonly kind: 'addresses'; readonly addr: string; readonly otherAddrs: readonly string[] }
-  /** A scan was made and took so long. */
+  /** A scan has finished and took `tookMs`. */
   | { readonly kind: 'scanned'; readonly tookMs: number }
-  | { readonly kind: 'remote'; readonly on: boolean };
+  | { readonly kind: 'remote'; readonly on: boolean }
+  /** Nodes were removed from the cluster, or taken back. */
+  | { readonly kind: 'forgotten'; readonly forgotten: Forgotten };
 
 export interface GossipStep {
   readonly state: GossipState;
@@ -58,6 +64,9 @@ export function stepGossip(state: GossipState, event: GossipEvent, env: Env): Go
       break;
     case 'addresses':
       move(draft, event.addr, event.otherAddrs);
+      break;
+    case 'forgotten':
+      forget(draft, event.forgotten);
       break;
     case 'scanned':
       draft.state.scanMs = event.tookMs;
@@ -96,7 +105,7 @@ function tellSome(draft: Edit): void {
 function collect(draft: Edit): void {
   const { state, env } = draft;
   state.nextCollectMs = env.nowMs + state.config.collectIntervalMs;
-  // Alone, their addresses are all that is left to go back by.
+  // Without living peers, their addresses are the only way back into the cluster.
   if (state.live === 0) return;
   for (const peer of [...state.peers.values()]) {
     if (isLive(peer) || env.nowMs - peer.lastSignMs < state.config.forgetMs) continue;
@@ -105,17 +114,28 @@ function collect(draft: Edit): void {
   }
 }
 
+function forget(draft: Edit, { ids }: Forgotten): void {
+  const { state } = draft;
+  state.forgotten = ids;
+  for (const id of ids) {
+    const peer = state.peers.get(id);
+    if (peer === undefined) continue;
+    remove(draft, peer);
+    draft.changed = true;
+  }
+}
+
 function receive(draft: Edit, addr: string, packet: GossipPacket): void {
   const { state, env } = draft;
   const { me, message } = packet;
-  if (me.id === state.self.id) return;
+  if (me.id === state.self.id || state.forgotten.has(me.id)) return;
   const correction = meet(draft, packet, addr);
   settle(draft, addr);
   const tell = correction === null ? [] : [correction];
   switch (message.kind) {
     case 'ping': {
       for (const rumour of message.news) hear(draft, rumour);
-      // Meant for a node that had our address before us.
+      // The ping is for a node that had our address before.
       if (message.target !== null && message.target !== state.self.id) break;
       const news = takeNews(draft, tell);
       const seen = news.length === 0 ? sightings(draft, me.id) : [];
@@ -146,7 +166,7 @@ function receive(draft: Edit, addr: string, packet: GossipPacket): void {
     default:
       message satisfies never;
   }
-  // Only to what a timer sent: two nodes that correct each other's answers would never end.
+  // Corrects only packets that a timer sent. Otherwise two nodes would correct each other's answers for ever.
   const answer = message.kind === 'ack' || message.kind === 'nack' || message.kind === 'news';
   if (tell.length > 0 && !answer) send(draft, addr, { kind: 'news', news: tell });
 }

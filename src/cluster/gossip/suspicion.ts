@@ -1,22 +1,22 @@
 import type { GossipConfig } from './config.ts';
 
 /**
- * A suspicion's timer (Lifeguard, section IV-B): long while we alone suspect, shorter with each independent accuser,
- * down to the least when enough agree.
+ * The timeout of a suspicion (Lifeguard, section IV-B). It is long while only one node suspects, and becomes shorter
+ * with each independent accuser, down to a minimum.
  */
 export interface Suspicion {
   readonly startedMs: number;
   readonly leastMs: number;
   readonly mostMs: number;
-  /** Independent accusers beside the first that bring it down to the least. */
+  /** Number of further independent accusers that reduce the timeout to the minimum. */
   readonly needed: number;
-  /** The first is who told us. */
+  /** The first entry is the node that reported the suspicion. */
   readonly accusers: readonly string[];
 }
 
 export function suspect(config: GossipConfig, nowMs: number, accuser: string, clusterSize: number): Suspicion {
   const leastMs = config.suspicionMult * Math.max(1, Math.log10(clusterSize)) * config.probeIntervalMs;
-  // Two of the cluster cannot accuse: the suspect and the first accuser.
+  // Two nodes of the cluster cannot be further accusers: the suspect and the first accuser.
   const wanted = config.suspicionMult - 2;
   const needed = clusterSize - 2 < wanted ? 0 : wanted;
   return {
@@ -28,7 +28,7 @@ export function suspect(config: GossipConfig, nowMs: number, accuser: string, cl
   };
 }
 
-/** Null: this accuser says nothing new. */
+/** Returns null if this accuser was counted already or is not needed. */
 export function confirm(suspicion: Suspicion, accuser: string): Suspicion | null {
   if (suspicion.accusers.length > suspicion.needed || suspicion.accusers.includes(accuser)) return null;
   return { ...suspicion, accusers: [...suspicion.accusers, accuser] };

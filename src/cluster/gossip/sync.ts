@@ -1,21 +1,22 @@
-import { uniform } from '../env.ts';
+import { uniform } from '../../base/env.ts';
 import type { Rumour } from '../member.ts';
 import { type Edit, isLive, send } from './edit.ts';
 import { worse } from './membership.ts';
 import type { DigestEntry } from './message.ts';
-import { draw, place } from './roster.ts';
+import { draw } from './roster.ts';
 import { inFrames, rumourAbout, toldAbout } from './rumours.ts';
+import { place } from './sorted.ts';
 
 /**
- * Anti-entropy: one digest to one peer, for as many ids as fit. The receiver pushes what it knows better and asks for
- * what it does not know; so a join, a healed partition and a lost rumour are all repaired by the same means.
+ * Anti-entropy: sends one peer a digest of as many ids as fit. The receiver sends newer records and asks for missing
+ * ones. This handles joins, healed partitions and lost news in the same way.
  */
 export function compareViews(draft: Edit): void {
   const { state, env } = draft;
   const wanted = state.syncWith === null ? undefined : state.peers.get(state.syncWith);
   const peer = wanted !== undefined && isLive(wanted) ? wanted : draw(draft, 1, isLive)[0];
   state.syncWith = null;
-  // More nodes, more digests in the air for each node's news: keep the total per node constant instead.
+  // The interval does not depend on the number of nodes, so that the traffic per node stays constant.
   state.nextSyncMs = env.nowMs + uniform(env, 0.5, 1.5) * state.config.syncIntervalMs;
   if (peer === undefined) return;
   const ids = knownIds(draft);
@@ -28,7 +29,7 @@ export function compareViews(draft: Edit): void {
   send(draft, peer.addr, { kind: 'digest', from, to, entries });
 }
 
-/** Sorted, our own among them. */
+/** Sorted, including this node. */
 function knownIds(draft: Edit): string[] {
   const { roster, self } = draft.state;
   const at = place(roster, self.id);
@@ -57,6 +58,7 @@ export function answerDigest(
     if (theirs === undefined || worse(held, theirs)) better.push(id);
   }
   const want = entries.flatMap((entry) => {
+    if (draft.state.forgotten.has(entry.id)) return [];
     const held = toldAbout(draft, entry.id);
     const old = held === null ? !draft.state.peers.has(entry.id) : worse(entry, held);
     return old ? [entry.id] : [];
@@ -76,7 +78,8 @@ export function answerWant(draft: Edit, addr: string, ids: readonly string[]): v
 function push(draft: Edit, addr: string, all: readonly Rumour[]): void {
   const frames = inFrames(draft, all);
   const most = draft.state.config.mostPushPackets;
-  // Too much for one burst: from a random place, so that several peers together give all of it.
+  // If there are too many packets for one burst, starts at a random one, so that several peers together send all of
+  // them.
   const first = frames.length <= most ? 0 : Math.floor(draft.env.random() * frames.length);
   const chosen = [...frames.slice(first), ...frames.slice(0, first)].slice(0, most);
   for (const news of chosen) send(draft, addr, { kind: 'news', news });

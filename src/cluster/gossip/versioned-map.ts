@@ -1,22 +1,22 @@
 /**
- * A map of which each step has a version of its own without copying it. The newest version owns the table; a version
- * that was forked keeps what to undo to be read again, and makes itself a table only when somebody does (after Baker,
- * "Shallow binding makes functional arrays fast", 1991). A thousand nodes hold a thousand peers each, and every packet
- * touches one of them.
+ * A map that gives each step its own version without copying. The newest version owns the table. Older versions store
+ * how to undo later changes, and build their own table only when they are read (Baker, "Shallow binding makes
+ * functional arrays fast", 1991). This matters because a thousand simulated nodes hold a thousand peers each, and every
+ * packet changes one of them.
  */
 export class VersionedMap<K, V> implements ReadonlyMap<K, V> {
-  /** Null: a later version has it. */
+  /** Null: a later version owns the table. */
   #table: Map<K, V> | null;
-  /** How to get from this version back to the one that it was forked from, the last change last. */
+  /** The changes from this version back to its predecessor, last change last. */
   #undo: Undo<K, V>[] | null = null;
-  /** The version that has the table, or knows who has. */
+  /** The version that owns the table, or the next one on the way to it. */
   #later: VersionedMap<K, V> | null = null;
 
   private constructor(table: Map<K, V>) {
     this.#table = table;
   }
 
-  /** The next version, to be changed by whoever forked it and by nobody afterwards. `map` stays as it is. */
+  /** Creates the next version, which only the caller may change. `map` does not change. */
   static fork<K, V>(map: ReadonlyMap<K, V>): VersionedMap<K, V> {
     if (!(map instanceof VersionedMap)) return new VersionedMap(new Map(map));
     const version = new VersionedMap<K, V>(map.#own());
@@ -42,7 +42,7 @@ export class VersionedMap<K, V> implements ReadonlyMap<K, V> {
     return table.delete(key);
   }
 
-  /** Keys that may differ in `map`, which came of this version; null where that cannot be told. */
+  /** Keys that may differ in `map`, a later version of this one; null if they are not known. */
   touchedUntil(map: ReadonlyMap<K, V>): ReadonlySet<K> | null {
     const keys = new Set<K>();
     for (let version: VersionedMap<K, V> = this; version !== map; ) {

@@ -1,31 +1,31 @@
-import { splitAddr } from '../addr.ts';
+import { splitAddr } from '../../base/address.ts';
 
 /**
- * One Ethernet frame (1500) less IPv6 and UDP headers (48), with room for a tunnel: no datagram of ours is ever cut
- * into fragments, of which one lost loses all.
+ * An Ethernet frame (1500) without the IPv6 and UDP headers (48), with room for a tunnel. So datagrams are never
+ * fragmented, and a lost fragment cannot lose a whole datagram.
  */
 export const mostDatagramBytes = 1_400;
 
-/** In bytes of UTF-8. A record of the longest texts, twice in a packet (sender and news), still fits one datagram. */
+/** In bytes of UTF-8. A record with the longest texts fits into a datagram twice, as sender and as news. */
 export const mostTextBytes = {
   // "[", 45 of an IPv6 address with an IPv4 tail, "]:65535".
   addr: 53,
   // HOST_NAME_MAX of Linux.
   hostname: 64,
-  // RFC 1035 allows 253 in a fully qualified domain name; that twice would be the last straw.
+  // A fully qualified domain name may have 253 characters (RFC 1035), but two of them would not fit.
   name: 200,
   version: 32,
   // SHA-256 in hex.
   hash: 64,
 } as const;
 
-/** A node's addresses beside the first, with which it has eight: more are containers' bridges. */
+/** Seven addresses in addition to the first. Further ones usually belong to bridges of containers. */
 export const mostOtherAddrs = 7;
 const addrBytes = 16;
-/** The two vectors of a record's other addresses, with their places and padding. */
+/** The size of the two vectors with a record's other addresses, including offsets and padding. */
 const addrVectorBytes = 36;
 
-/** How many other addresses still fit into a record with these names; all, where the names are no longer than usual. */
+/** How many other addresses fit into a record with these names. Names of usual length leave room for all of them. */
 export function roomForAddrs(hostname: string, name: string): number {
   const names = Buffer.byteLength(hostname) + Buffer.byteLength(name);
   const left = mostTextBytes.hostname + mostTextBytes.name - names - addrVectorBytes;
@@ -34,7 +34,7 @@ export function roomForAddrs(hostname: string, name: string): number {
 
 export type Text = keyof typeof mostTextBytes;
 
-/** What is wrong with a text of this kind; null: nothing. */
+/** Returns what is wrong with a text of this kind, or null. */
 export function textProblem(kind: Text, text: string): string | null {
   const bytes = Buffer.byteLength(text);
   if (bytes > mostTextBytes[kind]) return `${bytes} bytes, at most ${mostTextBytes[kind]}`;
@@ -43,4 +43,6 @@ export function textProblem(kind: Text, text: string): string | null {
   return /\p{Cc}/u.test(text) ? 'a control character' : null;
 }
 
-export const isNodeId = (text: string): boolean => /^[0-9a-f]{32}$/.test(text);
+export function isNodeId(text: string): boolean {
+  return /^[0-9a-f]{32}$/.test(text);
+}

@@ -1,9 +1,9 @@
-import { joinAddr, splitAddr } from '../addr.ts';
+import { joinAddr, splitAddr } from '../../base/address.ts';
+import { BoundedBuffer, DamagedBuffer } from '../../base/bounded-buffer.ts';
 import type { ElectionMessage } from '../election/message.ts';
 import type { GossipMessage, Report, Sighting } from '../gossip/message.ts';
 import type { Liveness, NodeRecord, Rumour, ScheduleStamp } from '../member.ts';
 import type { Packet } from '../packet.ts';
-import { BoundedBuffer, DamagedBuffer } from './bounded-buffer.ts';
 import { roomForAddrs, type Text, textProblem } from './bounds.ts';
 import type { Envelope } from './envelope.ts';
 import { ElectionAsk } from './generated/election-ask.ts';
@@ -35,8 +35,8 @@ export type Decoded =
   | { readonly kind: 'refused'; readonly field: string; readonly reason: string };
 
 /**
- * Reads the body of a datagram. Never throws, whatever the bytes: a key holder may run another version, or a broken
- * one. No list is longer than what the packet could hold.
+ * Decodes the body of a datagram. Never throws, whatever the bytes are, because the sender may run another or a faulty
+ * version. Lists are limited by the size of the packet.
  */
 export function decode(body: Uint8Array): Decoded {
   const reader: Reader = { path: [], body };
@@ -44,14 +44,14 @@ export function decode(body: Uint8Array): Decoded {
     return { kind: 'envelope', envelope: readEnvelope(reader) };
   } catch (error) {
     const known = error instanceof Refusal || error instanceof DamagedBuffer;
-    // Anything else would be a mistake of ours; the packet is refused all the same, and says what happened.
+    // Any other error is a mistake in this code. The packet is refused in this case too, with the error's message.
     const reason = known ? error.message : `cannot be read: ${error instanceof Error ? error.message : String(error)}`;
     return { kind: 'refused', field: reader.path.join('.') || 'envelope', reason };
   }
 }
 
 interface Reader {
-  /** Where we are, for the message. */
+  /** The path of the current field, for error messages. */
   readonly path: string[];
   readonly body: Uint8Array;
 }
@@ -62,7 +62,7 @@ function refuse(reason: string): never {
   throw new Refusal(reason);
 }
 
-/** Reads one field. The path stays where it failed. */
+/** Reads one field. After an error, the path still names the field. */
 function field<T>(reader: Reader, name: string, read: () => T): T {
   reader.path.push(name);
   const value = read();
@@ -191,16 +191,24 @@ function readElection(reader: Reader, wire: WireEnvelope, type: Message): Electi
         target: needId(reader, 'target', () => vote.target()),
         life: count(reader, 'life', () => vote.life()),
         schedule: readStamp(reader, () => vote.schedule()),
+        ...readForgotten(reader, () => vote.forgotten()),
       };
     }
-    case Message.ElectionAsk:
-    case Message.ElectionGrant: {
-      const asking = type === Message.ElectionAsk;
-      const message = open(wire, asking ? new ElectionAsk() : new ElectionGrant());
+    case Message.ElectionAsk: {
+      const ask = open(wire, new ElectionAsk());
       return {
-        kind: asking ? 'ask' : 'grant',
-        epoch: count(reader, 'epoch', () => message.epoch()),
-        life: count(reader, 'life', () => message.life()),
+        kind: 'ask',
+        epoch: count(reader, 'epoch', () => ask.epoch()),
+        life: count(reader, 'life', () => ask.life()),
+        ...readForgotten(reader, () => ask.forgotten()),
+      };
+    }
+    case Message.ElectionGrant: {
+      const grant = open(wire, new ElectionGrant());
+      return {
+        kind: 'grant',
+        epoch: count(reader, 'epoch', () => grant.epoch()),
+        life: count(reader, 'life', () => grant.life()),
       };
     }
     case Message.ElectionCurrent: {
@@ -216,17 +224,23 @@ function readElection(reader: Reader, wire: WireEnvelope, type: Message): Electi
   }
 }
 
+/** Nodes before 0.2.0 do not send it. */
+function readForgotten(reader: Reader, get: () => bigint): { forgotten?: number } {
+  const forgotten = count(reader, 'forgotten', get);
+  return forgotten === 0 ? {} : { forgotten };
+}
+
 type Table = Parameters<WireEnvelope['message']>[0];
 
 function open<T extends Table>(wire: WireEnvelope, table: T): T {
   return (wire.message(table) as T | null) ?? refuse('missing');
 }
 
-// Bytes that one item takes at least: a list that says it holds more than fit is refused before it is read.
+// The smallest size of an item. A list that claims more items than can fit is refused before it is read.
 const idBytes = 16;
 const entryBytes = 32;
 const sightingBytes = 40;
-/** Its place in the vector, its table, and its shortest texts. */
+/** The item's offset in the vector, its table, and its shortest texts. */
 const recordBytes = 64;
 
 function list<T>(
@@ -286,7 +300,7 @@ function plainRecord(rumour: Rumour): NodeRecord {
   return record;
 }
 
-/** With the port of the first. */
+/** The other addresses have the same port as the first one. */
 function readOtherAddrs(reader: Reader, wire: WireRecord, addr: string, most: number): string[] {
   const port = splitAddr(addr)?.port ?? 0;
   const ip4 = list(reader, 'other_ip4', wire.otherIp4Length.bind(wire), 4, (index) =>
@@ -301,9 +315,13 @@ function readOtherAddrs(reader: Reader, wire: WireRecord, addr: string, most: nu
 }
 
 const none = 0xffff_ffff;
-const milliseconds = (us: number): number | null => (us === none ? null : us / 1_000);
+function milliseconds(us: number): number | null {
+  return us === none ? null : us / 1_000;
+}
 
-const readReport = (wire: WireReport): Report => ({ peers: wire.peers(), scanMs: milliseconds(wire.scanUs()) });
+function readReport(wire: WireReport): Report {
+  return { peers: wire.peers(), scanMs: milliseconds(wire.scanUs()) };
+}
 
 function readSighting(reader: Reader, wire: WireSighting): Sighting {
   const tookMs = milliseconds(wire.roundtripUs());
@@ -343,8 +361,12 @@ function liveness(reader: Reader, read: () => WireLiveness): Liveness {
   });
 }
 
-const half = (value: bigint): string => value.toString(16).padStart(16, '0');
-const readId = (wire: Id): string => half(wire.high()) + half(wire.low());
+function half(value: bigint): string {
+  return value.toString(16).padStart(16, '0');
+}
+function readId(wire: Id): string {
+  return half(wire.high()) + half(wire.low());
+}
 
 function maybeId(reader: Reader, name: string, read: () => Id | null): string | null {
   return field(reader, name, () => {
@@ -365,7 +387,7 @@ function text(reader: Reader, name: string, kind: Text, read: () => string | nul
   });
 }
 
-/** JavaScript counts exactly up to 2^53; nothing here ever comes near it. */
+/** JavaScript numbers are exact up to 2^53, which no count here reaches. */
 function count(reader: Reader, name: string, read: () => bigint): number {
   return field(reader, name, () => {
     const value = Number(read());

@@ -1,5 +1,5 @@
 import { Builder, type Offset } from 'flatbuffers';
-import { splitAddr } from '../addr.ts';
+import { splitAddr } from '../../base/address.ts';
 import type { ElectionMessage } from '../election/message.ts';
 import type { GossipMessage, Report, Sighting } from '../gossip/message.ts';
 import type { Liveness, NodeRecord, Rumour, ScheduleStamp } from '../member.ts';
@@ -32,12 +32,12 @@ import { packIps } from './ips.ts';
 
 export type Encoded =
   | { readonly kind: 'body'; readonly body: Uint8Array }
-  /** To be split: src/cluster/wire/split.ts. */
+  /** The packet must be split: src/cluster/wire/split.ts. */
   | { readonly kind: 'too-long'; readonly bytes: number };
 
 /**
- * The body of a datagram. Throws RangeError where a value is none that the machines make and nothing from outside can
- * bring them to send: see bounds.ts.
+ * Encodes the body of a datagram. Throws a RangeError if a value is out of range (bounds.ts). The state machines never
+ * create such values, and no input from outside can cause them.
  */
 export function encode({ sender, life, counter, packet }: Envelope): Encoded {
   const builder = new Builder(1_024);
@@ -141,10 +141,15 @@ function election(builder: Builder, message: ElectionMessage): [Message, Offset]
       ElectionVote.addTarget(builder, id(builder, message.target));
       ElectionVote.addLife(builder, whole(message.life));
       ElectionVote.addSchedule(builder, schedule);
+      if (message.forgotten !== undefined) ElectionVote.addForgotten(builder, whole(message.forgotten));
       return [Message.ElectionVote, ElectionVote.endElectionVote(builder)];
     }
     case 'ask':
-      return [Message.ElectionAsk, ElectionAsk.createElectionAsk(builder, whole(message.epoch), whole(message.life))];
+      ElectionAsk.startElectionAsk(builder);
+      ElectionAsk.addEpoch(builder, whole(message.epoch));
+      ElectionAsk.addLife(builder, whole(message.life));
+      if (message.forgotten !== undefined) ElectionAsk.addForgotten(builder, whole(message.forgotten));
+      return [Message.ElectionAsk, ElectionAsk.endElectionAsk(builder)];
     case 'grant':
       return [
         Message.ElectionGrant,
@@ -229,7 +234,9 @@ function sightings(builder: Builder, all: readonly Sighting[]): Offset {
 }
 
 const none = 0xffff_ffff;
-const capped = (ms: number): number => Math.min(none, Math.max(0, Math.round(ms)));
+function capped(ms: number): number {
+  return Math.min(none, Math.max(0, Math.round(ms)));
+}
 
 function microseconds(ms: number | null): number {
   return ms === null ? none : Math.min(none - 1, capped(ms * 1_000));

@@ -1,12 +1,12 @@
 import type { Packet } from '../packet.ts';
 
-/** A packet and what protects it from being told twice. */
+/** A packet with the data that protects it from being replayed. */
 export interface Envelope {
-  /** Node id of who sends it. */
+  /** Node id of the sender. */
   readonly sender: string;
-  /** The sender's start: higher at each. */
+  /** Number of the sender's start; increases with each start. */
   readonly life: number;
-  /** Higher in each datagram of one life. */
+  /** Increases with each datagram of one life. */
   readonly counter: number;
   readonly packet: Packet;
 }

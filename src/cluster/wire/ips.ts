@@ -1,13 +1,13 @@
 import { isIP } from 'node:net';
-import { addressText } from '../../http/address.ts';
+import { addressText } from '../../base/address.ts';
 
-/** IP addresses as packets carry them: IPv4 as one number, IPv6 as its two halves, each in network order. */
+/** IP addresses in packets: IPv4 as one number, IPv6 as two halves, each in network byte order. */
 export interface Ips {
   readonly ip4: readonly number[];
   readonly ip6: readonly (readonly [high: bigint, low: bigint])[];
 }
 
-/** Throws RangeError where one is none. */
+/** Throws a RangeError if an entry is not an IP address. */
 export function packIps(hosts: readonly string[]): Ips {
   const ip4: number[] = [];
   const ip6: [bigint, bigint][] = [];
@@ -19,7 +19,9 @@ export function packIps(hosts: readonly string[]): Ips {
   return { ip4, ip6 };
 }
 
-export const ip4Text = (ip: number): string => addressText(Uint8Array.of(ip >>> 24, ip >>> 16, ip >>> 8, ip));
+export function ip4Text(ip: number): string {
+  return addressText(Uint8Array.of(ip >>> 24, ip >>> 16, ip >>> 8, ip));
+}
 
 export function ip6Text(high: bigint, low: bigint): string {
   const bytes = new DataView(new ArrayBuffer(16));
@@ -28,14 +30,14 @@ export function ip6Text(high: bigint, low: bigint): string {
   return addressText(new Uint8Array(bytes.buffer));
 }
 
-/** The one spelling that packets bring back: RFC 5952, and IPv4 mapped into IPv6 as the IPv4 that it is. */
+/** The canonical form, which decoding gives too: RFC 5952, with IPv4-mapped IPv6 addresses as IPv4. */
 export function plainIp(host: string): string {
   if (isIP(host) !== 6) return host;
   return ip6Text(...halvesOf(host));
 }
 
 function halvesOf(host: string): [bigint, bigint] {
-  // The URL parser takes every spelling, and writes none with an IPv4 tail.
+  // The URL parser accepts every notation, and never writes an IPv4 tail.
   const [left = '', right] = new URL(`http://[${host}]/`).hostname.slice(1, -1).split('::');
   const groups = (text: string): string[] => (text === '' ? [] : text.split(':'));
   const [before, after] = [groups(left), groups(right ?? '')];

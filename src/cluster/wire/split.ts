@@ -1,8 +1,9 @@
 import type { Packet } from '../packet.ts';
 
 /**
- * A packet too long for one datagram as two that say the same together; null where it cannot be divided, which the
- * bounds of its parts rule out (bounds.ts). News goes first: who is accused in it hears so before it answers the ping.
+ * Splits a packet that is too long for one datagram into two with the same content. Returns null if it cannot be
+ * divided, which the limits in bounds.ts prevent. The news comes first, so that an accused node learns of the
+ * accusation before it answers the ping.
  */
 export function split(packet: Packet): readonly [Packet, Packet] | null {
   if (packet.channel === 'election') return null;

@@ -1,21 +1,24 @@
 import type { Route } from '../route.ts';
 
 export interface ExplorerOptions {
-  /** Of the page; its script and style are below it. */
+  /** Path of the page. Its script and style are below it. */
   readonly path: string;
-  /** Where GraphQL is answered. */
+  /** Path of the GraphQL endpoint. */
   readonly endpoint: string;
-  /** What stands there at first. */
+  /** The initial query. */
   readonly query: string;
 }
 
 /**
- * A page to try queries on: a text, a button, the answer, and what the schema has. The original brought GraphiQL, which
- * is some megabytes of scripts; any GraphQL client with an explorer can be pointed at the endpoint as well.
+ * A page to try queries: a text field, a button, the answer, and the schema. The original used GraphiQL, which needs
+ * several megabytes of scripts. Any GraphQL client with an explorer can use the endpoint as well.
  */
 export function explorerRoutes({ path, endpoint, query }: ExplorerOptions): readonly Route[] {
   const file = (own: string, contentType: string, text: string, summary: string): Route => ({
-    ...{ method: 'GET', path: own, access: 'read', summary },
+    method: 'GET',
+    path: own,
+    access: 'read',
+    summary,
     handle: () => ({ status: 200, text, contentType, page: true }),
   });
   const page = pageText.replaceAll('{path}', path).replace('{query}', () => escaped(query));
@@ -31,7 +34,9 @@ export function explorerRoutes({ path, endpoint, query }: ExplorerOptions): read
   ];
 }
 
-const escaped = (text: string): string => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
+function escaped(text: string): string {
+  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
+}
 
 const pageText = `<!doctype html>
 <html lang="en">

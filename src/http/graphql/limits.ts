@@ -6,17 +6,20 @@ import {
   type SelectionSetNode,
 } from 'graphql';
 
-/** A page asks some hundred; the introspection of an explorer about 700. */
+/** A page uses some hundred tokens; the introspection query of an explorer about 700. */
 export const mostTokens = 4_000;
-/** The introspection of an explorer goes 13 deep. */
+/** The introspection query of an explorer has 13 levels. */
 const deepest = 20;
-/** Fields, those below a list ten times: two lists of all cgroups with all their processes are possible. */
+/**
+ * The number of fields, where those below a list count ten times. It allows two lists of all cgroups with all their
+ * processes.
+ */
 const mostCost = 10_000;
 const listWeight = 10;
-/** Each of these reads more than memory at hand. */
+/** The cost of a field that reads more than data in memory. */
 const queryWeight = 500;
 
-/** Names of fields that cost more than one. */
+/** Costs of fields that are more expensive than one. */
 export interface Weights {
   readonly lists: ReadonlySet<string>;
   readonly queries: ReadonlySet<string>;
@@ -32,8 +35,8 @@ interface Size {
 }
 
 /**
- * How much an operation asks for. A fragment is measured once, however often it is spread: measuring takes no longer than
- * the document is, even where executing it would take for ever. The document need not be valid.
+ * Computes the cost of an operation. Each fragment is measured once, however often it is used. So measuring takes time
+ * proportional to the document, even if executing it would never end. The document may be invalid.
  */
 export function measure(document: DocumentNode, operation: OperationDefinitionNode, weights: Weights): Measured {
   const { lists, queries } = weights;
@@ -45,7 +48,7 @@ export function measure(document: DocumentNode, operation: OperationDefinitionNo
   const roots = new Set<string>();
 
   const sizeOf = ({ selections }: SelectionSetNode, level: number): Size => {
-    // Deeper than any answer: not worth going on, and the stack has an end.
+    // Deeper than allowed. Stopping here also protects the stack.
     if (level > deepest) return { cost: 0, depth: deepest + 1 };
     let cost = 0;
     let depth = 0;
@@ -73,7 +76,7 @@ export function measure(document: DocumentNode, operation: OperationDefinitionNo
     const fragment = fragments.get(name);
     const size = known.get(name);
     if (size !== undefined || fragment === undefined) return size ?? { cost: 0, depth: 0 };
-    // A fragment within itself has no end: it counts as nothing here, and the validation refuses it.
+    // A recursive fragment counts as nothing here, because validation refuses it.
     known.set(name, { cost: 0, depth: 0 });
     const measured = sizeOf(fragment.selectionSet, level);
     known.set(name, measured);

@@ -13,7 +13,7 @@ import {
 import { measure, mostTokens } from './limits.ts';
 import type { GraphqlService } from './service.ts';
 
-/** {query, operationName?, variables?} as it comes from outside. */
+/** {query, operationName?, variables?} as received. */
 export interface Asked {
   readonly query: string;
   readonly operationName: string | null;
@@ -24,17 +24,17 @@ export type Prepared =
   | {
       readonly kind: 'operation';
       readonly type: OperationTypeNode;
-      /** Names of the fields at the top. */
+      /** Names of the top-level fields. */
       readonly roots: ReadonlySet<string>;
       run(context: object): Promise<ExecutionResult>;
     }
   | { readonly kind: 'bad'; readonly errors: readonly GraphQLError[] };
 
-/** A client may watch several things by one subscription, as it could with the original. */
+/** A subscription may have several top-level fields, as in the original. */
 const rules = specifiedRules.filter((rule) => rule !== SingleFieldSubscriptionsRule);
 const mostErrors = 20;
 
-/** The parts of a request; the reason where they are none. */
+/** The parts of a request, or the reason why it is invalid. */
 export function askedOf(body: unknown): Asked | string {
   if (typeof body !== 'object' || body === null || Array.isArray(body)) return shape;
   const { query, operationName = null, variables = null } = body as Readonly<Record<string, unknown>>;
@@ -46,20 +46,20 @@ export function askedOf(body: unknown): Asked | string {
 
 const shape = 'the body is {"query": TEXT, "operationName"?: NAME, "variables"?: {NAME: value}}';
 
-/** Parses and checks; the result can be run again and again. */
+/** Parses and validates a request. The result can be executed repeatedly. */
 export function prepare(service: GraphqlService, { query, operationName, variables }: Asked): Prepared {
   let document: DocumentNode;
   try {
     document = parse(query, { maxTokens: mostTokens });
   } catch (error) {
-    // The parser goes down with each level: thousands of them are more than the stack has.
+    // The parser is recursive, so thousands of levels overflow the stack.
     return bad(error instanceof GraphQLError ? error : new GraphQLError('the query is nested too deep'));
   }
-  // Before the validation, whose own cost grows with the square of the fields.
+  // Must come before validation, whose own cost grows with the square of the number of fields.
   const operation = getOperationAST(document, operationName);
   if (operation === null || operation === undefined) {
     const what =
-      operationName === null ? 'say by operationName which of the operations' : `no operation ${operationName}`;
+      operationName === null ? 'choose one of the operations with operationName' : `no operation ${operationName}`;
     return bad(new GraphQLError(document.definitions.length === 0 ? 'the query is empty' : what));
   }
   const measured = measure(document, operation, service.weights);
@@ -73,8 +73,12 @@ export function prepare(service: GraphqlService, { query, operationName, variabl
     roots: measured.roots,
     async run(contextValue) {
       const result = await execute({
-        ...{ schema: service.schema, document, rootValue: service.root, contextValue },
-        ...{ operationName: operationName ?? undefined, variableValues: variables },
+        schema: service.schema,
+        document,
+        rootValue: service.root,
+        contextValue,
+        operationName: operationName ?? undefined,
+        variableValues: variables,
       });
       return result.errors === undefined
         ? result
@@ -83,9 +87,11 @@ export function prepare(service: GraphqlService, { query, operationName, variabl
   };
 }
 
-const bad = (error: GraphQLError): Prepared => ({ kind: 'bad', errors: [error] });
+function bad(error: GraphQLError): Prepared {
+  return { kind: 'bad', errors: [error] };
+}
 
-/** What was thrown by mistake is for the log, not for the client. */
+/** Unexpected errors are logged and not shown to the client. */
 function masked(service: GraphqlService, error: GraphQLError): GraphQLError {
   const { originalError } = error;
   if (originalError === undefined || originalError === null || originalError instanceof GraphQLError) return error;

@@ -1,11 +1,12 @@
 import type { ExecutionResult, GraphQLError } from 'graphql';
+import { parseShallowJson } from '../../base/shallow-json.ts';
 import { type Asked, askedOf } from './operation.ts';
 
-/** What a client says, in either of the protocols. */
+/** A message of a client, independent of the protocol. */
 export type Said =
   | { readonly kind: 'init' }
   | { readonly kind: 'start'; readonly id: string; readonly asked: Asked }
-  /** An operation that cannot be read: its id is known. */
+  /** The operation is invalid, but its id is known. */
   | { readonly kind: 'unreadable'; readonly id: string; readonly reason: string }
   | { readonly kind: 'stop'; readonly id: string }
   | { readonly kind: 'ping'; readonly payload: unknown }
@@ -13,26 +14,28 @@ export type Said =
   | { readonly kind: 'terminate' }
   | { readonly kind: 'bad'; readonly reason: string };
 
-/** What is said to it. */
+/** The messages of a protocol. */
 export interface Words {
-  /** Whether an operation may come before `init`. */
+  /** Whether a client must send `init` before an operation. */
   readonly greetingNeeded: boolean;
-  /** Before each operation's own errors: `error` ends it. */
+  /** Sent in reply to `init`. */
   ack(): readonly string[];
   data(id: string, result: ExecutionResult): string;
   /** The operation could not be started. */
   failed(id: string, errors: readonly GraphQLError[]): string;
   complete(id: string): string;
-  /** Null: the protocol has none. */
+  /** Null: the protocol has no such message. */
   keepAlive(): string | null;
   pong(payload: unknown): string;
-  /** What is no message of the protocol: a word back, or the code to close with. */
+  /** How to react to an invalid message: with a text, or by closing with a code. */
   misunderstood(reason: string): { readonly text: string } | { readonly code: number };
 }
 
-const said = (message: Readonly<Record<string, unknown>>): string => JSON.stringify(message);
+function said(message: Readonly<Record<string, unknown>>): string {
+  return JSON.stringify(message);
+}
 
-/** Of subscriptions-transport-ws, its PROTOCOL.md; called `graphql-ws` on the wire. */
+/** The protocol of subscriptions-transport-ws (PROTOCOL.md), whose name in the handshake is `graphql-ws`. */
 export const olderWords: Words = {
   greetingNeeded: false,
   ack: () => [said({ type: 'connection_ack' }), said({ type: 'ka' })],
@@ -44,7 +47,7 @@ export const olderWords: Words = {
   misunderstood: (reason) => ({ text: said({ type: 'connection_error', payload: { message: reason } }) }),
 };
 
-/** Of graphql-ws, its PROTOCOL.md; called `graphql-transport-ws` on the wire. */
+/** The protocol of graphql-ws (PROTOCOL.md), whose name in the handshake is `graphql-transport-ws`. */
 export const modernWords: Words = {
   greetingNeeded: true,
   ack: () => [said({ type: 'connection_ack' })],
@@ -56,11 +59,11 @@ export const modernWords: Words = {
   misunderstood: () => ({ code: 4400 }),
 };
 
-/** Any text becomes something that was said. */
+/** Parses any text. */
 export function hear(text: string, words: Words): Said {
   let message: unknown;
   try {
-    message = JSON.parse(text);
+    message = parseShallowJson(text);
   } catch (error) {
     return { kind: 'bad', reason: `not JSON: ${(error as Error).message}` };
   }
@@ -89,7 +92,7 @@ export function hear(text: string, words: Words): Said {
   }
 }
 
-/** The older names of the same things. */
+/** The older names of the same messages. */
 const olderNames: ReadonlyMap<unknown, string> = new Map([
   ['connection_init', 'connection_init'],
   ['start', 'subscribe'],

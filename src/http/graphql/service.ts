@@ -2,20 +2,23 @@ import type { GraphQLSchema } from 'graphql';
 import type { HttpReply } from '../route.ts';
 import type { Weights } from './limits.ts';
 
-/** What can be asked by GraphQL at one path. */
+/** The GraphQL schema and data behind one path. */
 export interface GraphqlService {
   readonly schema: GraphQLSchema;
-  /** The fields of all root types: what is a function is called with its arguments when it is asked for. */
+  /** The fields of all root types. Functions are called with the field's arguments on request. */
   readonly root: object;
   readonly weights: Weights;
-  /** Before a client's operation runs: what the fields get as context and whom to tell of the end, or how long to wait. */
+  /**
+   * Called before an operation runs. Returns the context for the fields and a function to call at the end, or how long
+   * the client must wait.
+   */
   begin(remoteAddress: string): Turn | { readonly waitSeconds: number; readonly reply: HttpReply };
   /**
-   * Tells what happened by a function that knows whether an operation with these fields at its top is about it. Returns the
-   * way to unsubscribe.
+   * Reports events. The listener gets a function that returns whether an operation with these top-level fields is
+   * affected. Returns a function that unsubscribes.
    */
   onEvent(happened: (touches: (roots: ReadonlySet<string>) => boolean) => void): () => void;
-  /** Told of bugs. */
+  /** Reports unexpected errors. */
   report(what: string, error: unknown): void;
 }
 

@@ -6,7 +6,7 @@ import type { GraphqlService } from './service.ts';
 
 export interface Timers {
   nowMs(): number;
-  /** Returns the way to call it off. */
+  /** Returns a function that cancels it. */
   after(ms: number, act: () => void): () => void;
 }
 
@@ -18,15 +18,15 @@ export const realTimers: Timers = {
   },
 };
 
-/** Spec cantal 7.3: what happens so soon after the first event is part of the same push. */
+/** Events within this time after the first one are sent in the same message. */
 export const mergeMs = 10;
-/** Spec cantal 7.3. */
+/** The shortest time between two messages of a subscription. */
 export const pauseMs = 110;
-/** Half of what proxies commonly bear (60 s), with room. */
+/** Well below the usual idle timeout of proxies (60 s). */
 const keepAliveMs = 20_000;
-/** graphql-ws, PROTOCOL.md: 4408. */
+/** Time for the client's `init` message. graphql-ws closes with code 4408 after it (PROTOCOL.md). */
 const greetingMs = 10_000;
-/** A page has one. */
+/** A page uses one. */
 const mostOperations = 32;
 
 type Operation = Extract<Prepared, { readonly kind: 'operation' }>;
@@ -34,13 +34,16 @@ type Operation = Extract<Prepared, { readonly kind: 'operation' }>;
 interface Subscription {
   readonly operation: Operation;
   state: 'idle' | 'waiting' | 'running';
-  /** Something happened that has not been told. */
+  /** An event has occurred that the client does not know of yet. */
   stale: boolean;
   lastPushMs: number;
   callOff: () => void;
 }
 
-/** One client. What it does not take in time is not kept: once it reads again it gets the newest. */
+/**
+ * The session of one client. If it reads slowly, older results are dropped, and it gets the newest one when it reads
+ * again.
+ */
 export function session(service: GraphqlService, words: Words, socket: StreamSocket, timers: Timers): StreamClient {
   const subscriptions = new Map<string, Subscription>();
   let greeted = false;
@@ -59,11 +62,11 @@ export function session(service: GraphqlService, words: Words, socket: StreamSoc
     });
   };
 
-  /** Runs it if its client may ask for more. */
+  /** Runs the operation if the client has not reached its limits. */
   const run = async (operation: Operation): Promise<ExecutionResult> => {
     const turn = service.begin(socket.remoteAddress);
     if ('reply' in turn) {
-      const error = new GraphQLError(`you have asked for too much: try again in ${turn.waitSeconds} s`);
+      const error = new GraphQLError(`too much data requested: try again in ${turn.waitSeconds} s`);
       return { data: null, errors: [error] };
     }
     try {
@@ -78,7 +81,7 @@ export function session(service: GraphqlService, words: Words, socket: StreamSoc
 
   const push = async (id: string, subscription: Subscription): Promise<void> => {
     if (socket.backlog() > 0) {
-      // drained() comes back to it.
+      // drained() will send the result.
       subscription.state = 'idle';
       return;
     }
@@ -119,10 +122,13 @@ export function session(service: GraphqlService, words: Words, socket: StreamSoc
     const prepared = prepare(service, asked);
     if (prepared.kind === 'bad') return socket.post(words.failed(id, prepared.errors));
     const subscription: Subscription = {
-      ...{ operation: prepared, state: 'idle', stale: false },
-      ...{ lastPushMs: Number.NEGATIVE_INFINITY, callOff: () => {} },
+      operation: prepared,
+      state: 'idle',
+      stale: false,
+      lastPushMs: Number.NEGATIVE_INFINITY,
+      callOff: () => {},
     };
-    // A query is here too while it runs, so that it can be stopped and counts.
+    // Queries are listed too while they run, so that they can be stopped and count towards the limit.
     subscriptions.set(id, subscription);
     if (prepared.type === 'subscription') return push(id, subscription).then(() => waitIfSlow(id, subscription));
     subscription.state = 'running';
@@ -133,7 +139,7 @@ export function session(service: GraphqlService, words: Words, socket: StreamSoc
     socket.post(words.complete(id));
   };
 
-  /** A first answer that the client could not take yet is owed to it. */
+  /** The first answer must still be sent, even if the client could not accept it yet. */
   const waitIfSlow = (id: string, subscription: Subscription): void => {
     if (subscriptions.get(id) === subscription && subscription.lastPushMs < 0) soon(id, subscription);
   };
@@ -158,7 +164,7 @@ export function session(service: GraphqlService, words: Words, socket: StreamSoc
       case 'unreadable':
         return socket.post(words.failed(said.id, [new GraphQLError(said.reason)]));
       case 'stop':
-        // The older protocol says that it has heard; in the newer one both sides may end, and the client just did.
+        // Only the older protocol confirms that an operation was stopped.
         if (end(said.id) && !words.greetingNeeded) socket.post(words.complete(said.id));
         return;
       case 'ping':

@@ -1,15 +1,15 @@
 import type { Stream, StreamClient, StreamSocket } from '../route.ts';
 import type { GraphqlService } from './service.ts';
 
-/** Over WebSocket: what answers a client. */
+/** Creates the handler of a WebSocket client. */
 type Open = (socket: StreamSocket) => StreamClient;
 
-/** Of a client that speaks while the library is loaded. A page says two or three things. */
+/** Limit of messages that a client may send while the library is loaded. A page sends two or three. */
 const mostWaiting = 100;
 
 /**
- * GraphQL over WebSocket. The library is half a megabyte of code that most agents never need: the first
- * client loads it.
+ * GraphQL over WebSocket. The library is loaded for the first client, because it is half a megabyte of code that most
+ * agents never need.
  */
 export function graphqlStream(path: string, service: () => Promise<GraphqlService>): Stream {
   let open: Open | null = null;
@@ -38,7 +38,7 @@ async function load(loadService: () => Promise<GraphqlService>): Promise<Open> {
     session(service, socket.subprotocol === 'graphql-transport-ws' ? modernWords : olderWords, socket, realTimers);
 }
 
-/** What the client says before is kept for it, in order. */
+/** Keeps the client's messages in order until the library is loaded. */
 function onceLoaded(loaded: Promise<Open>, socket: StreamSocket): StreamClient {
   const said: string[] = [];
   let client: StreamClient | null = null;

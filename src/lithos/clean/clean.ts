@@ -20,13 +20,17 @@ export interface CleanOptions extends HistoryRule {
   readonly verbose: boolean;
 }
 
-/** lithos 3, lithos_clean: it is not known what is used. */
+/** Exit code if it cannot be determined which images are in use. */
 const usedFailure = 1;
-/** lithos 3, lithos_clean: an image-dir cannot be read, or an image cannot be deleted. */
+/** Exit code if an image-dir cannot be read or an image cannot be deleted. */
 const unusedFailure = 2;
 
-const say = (text: string): true => process.stderr.write(`lithos clean: ${text}\n`) || true;
-const print = (path: string): true => process.stdout.write(`${path}\n`) || true;
+function say(text: string): true {
+  return process.stderr.write(`lithos clean: ${text}\n`) || true;
+}
+function print(path: string): true {
+  return process.stdout.write(`${path}\n`) || true;
+}
 
 /**
  * Prints paths of images, one per line: used ones, unused ones, or those that it has deleted. Exit code 0; 1 where of

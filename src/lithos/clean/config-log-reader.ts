@@ -1,5 +1,6 @@
 import { closeSync, constants, fstatSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseShallowJson } from '../../base/shallow-json.ts';
 import { namePattern } from '../config/common.ts';
 import { imageNameProblem } from '../config/process.ts';
 
@@ -27,7 +28,7 @@ export type HistoryReading =
   | { readonly kind: 'none'; readonly problem: string }
   | { readonly kind: 'broken'; readonly problem: string };
 
-/** Which versions of each process count as used (lithos 3, lithos_clean). */
+/** Which earlier versions of each process count as used. */
 export interface HistoryRule {
   /** Null: however long ago. */
   readonly historyDays: number | null;
@@ -47,7 +48,7 @@ export const msPerDay = 86_400_000;
 const rfc3339 = /^\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(?:\.\d+)?(?:[Zz]|[+-]\d\d:\d\d)$/;
 const rolledName = /^(?<sandbox>[\w-]+)\.log\.(?<time>.+)$/;
 
-/** A line is `TIME JSON` (lithos 4.1.7): an RFC 3339 time, a blank, the processes by their names. */
+/** A line is `TIME JSON`: an RFC 3339 time, a blank, and the processes by name. */
 export function parseConfigLogLine(line: string): ConfigLogEntry | { readonly problem: string } {
   const blank = line.indexOf(' ');
   const time = blank < 0 ? line : line.slice(0, blank);
@@ -55,7 +56,7 @@ export function parseConfigLogLine(line: string): ConfigLogEntry | { readonly pr
   if (timeMs === null) return { problem: 'expected an RFC 3339 time, a blank and JSON' };
   let value: unknown;
   try {
-    value = JSON.parse(line.slice(time.length));
+    value = parseShallowJson(line.slice(time.length));
   } catch {
     return { problem: 'what follows the time is not whole JSON' };
   }

@@ -55,7 +55,7 @@ export function currentUse(master: MasterConfig): CurrentUse {
     }
     const processes = loadProcesses(file);
     const use =
-      processes.kind === 'refused'
+      processes.kind === 'refused' || processes.refused.length > 0
         ? { images: new Map<string, string>(), problems: texts(processes) }
         : imagesOfProcesses(processes, sandbox.imageDirLevels);
     sandboxes.push({ sandbox, ...use });
@@ -63,7 +63,9 @@ export function currentUse(master: MasterConfig): CurrentUse {
   return { sandboxes, running, others, problems };
 }
 
-const texts = ({ problems }: RefusedConfig): readonly string[] => problems.map(formatProblem);
+function texts({ problems }: Pick<RefusedConfig, 'problems'>): readonly string[] {
+  return problems.map(formatProblem);
+}
 
 function cleanSandbox(master: MasterConfig, name: string, value: SandboxConfig): CleanSandbox {
   const { imageDir, imageDirLevels, usedImagesList, autoClean } = value;

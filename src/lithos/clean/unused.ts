@@ -1,15 +1,6 @@
-import {
-  closeSync,
-  type Dirent,
-  fsyncSync,
-  lstatSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  rmdirSync,
-  unlinkSync,
-} from 'node:fs';
+import { type Dirent, lstatSync, readdirSync, renameSync, rmdirSync, unlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { syncFolder } from '../../base/replace-file.ts';
 import { isBelow } from '../../config/paths.ts';
 
 export interface FoundImage {
@@ -97,13 +88,7 @@ export function deleteImage(path: string): string | null {
   const doomed = join(dirname(path), `${deletingPrefix}${basename(path)}`);
   try {
     renameSync(path, doomed);
-    const parent = openSync(dirname(path), 'r');
-    try {
-      // Also after a power cut.
-      fsyncSync(parent);
-    } finally {
-      closeSync(parent);
-    }
+    syncFolder(dirname(path));
   } catch (error) {
     return `${path}: cannot be renamed to ${doomed} (${(error as NodeJS.ErrnoException).code})`;
   }

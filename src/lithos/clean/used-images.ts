@@ -1,5 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseShallowJson } from '../../base/shallow-json.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { imageNameProblem, type ProcessConfig } from '../config/process.ts';
@@ -75,7 +76,7 @@ export function parseUsedImages(text: string, levels: number, file: string): Use
   return { images, problems };
 }
 
-/** The list where there is one, otherwise the config log (lithos 3, lithos_clean). */
+/** Reads the list of used images if there is one, otherwise the config log. */
 export function pastImages(
   sandbox: CleanSandbox,
   configLogDir: string | null,
@@ -157,7 +158,7 @@ function runningImage(stateDir: string, sandbox: string, leaf: string): RunningI
 export function parseInstanceImage(text: string): string | { readonly problem: string } {
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseShallowJson(text);
   } catch {
     return { problem: 'not JSON' };
   }

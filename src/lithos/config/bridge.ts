@@ -14,7 +14,7 @@ export function addressProblem({ network }: Bridged, address: string): string | 
   return list.check(address, family) ? null : `${address} is not in ${network.address}/${network.prefix}`;
 }
 
-/** lithos 5.3; `address` null (commands may have none): only `lo`. */
+/** `address` null, which is possible for commands: the container has only `lo`. */
 export function planNetwork(bridged: Bridged, address: string | null): NetworkPlan {
   const afterSetup = bridged.afterSetupCommand.map((word) => replaceAddress(word, address));
   if (address === null) return { bridge: null, afterSetup };
@@ -32,8 +32,9 @@ export function planNetwork(bridged: Bridged, address: string | null): NetworkPl
   };
 }
 
-const replaceAddress = (word: string, address: string | null): string =>
-  word.replace(/@\{\s*([^}]*?)\s*\}/g, (_, name: string) => (name === 'container_ip' ? (address ?? '') : ''));
+function replaceAddress(word: string, address: string | null): string {
+  return word.replace(/@\{\s*([^}]*?)\s*\}/g, (_, name: string) => (name === 'container_ip' ? (address ?? '') : ''));
+}
 
 const hashBytes = 3;
 

@@ -4,7 +4,15 @@ import { type ConfigProblem, sortProblems } from '../../config/problem.ts';
 import { makeProblem } from '../../config/yaml-source.ts';
 import { addressOf } from '../listeners.ts';
 import { readContainer } from './container.ts';
-import { type LoadedSandbox, type LoadOptions, loadOneSandbox, sandboxNames, withoutRepeats } from './load-desired.ts';
+import { folderProblems } from './host-folders.ts';
+import {
+  type LoadedSandbox,
+  type LoadOptions,
+  loadOneSandbox,
+  sandboxNames,
+  treeStarter,
+  withoutRepeats,
+} from './load-desired.ts';
 import { loadMaster } from './master.ts';
 import type { MasterConfig } from './master-config.ts';
 
@@ -27,7 +35,7 @@ export function checkAll(masterPath: string, options: LoadOptions = {}): CheckRe
   const found = sandboxNames(master.sandboxesDir);
   if ('unreadable' in found) {
     const problem = makeProblem(master.sandboxesDir, null, '', found.unreadable);
-    return { problems: [problem], warnings: [], summary: nothing };
+    return { problems: [...folderProblems(master), problem], warnings: [], summary: nothing };
   }
   const { alternate } = options;
   if (alternate !== undefined && !found.names.includes(alternate.sandbox)) {
@@ -35,16 +43,22 @@ export function checkAll(masterPath: string, options: LoadOptions = {}): CheckRe
     const problem = makeProblem(master.sandboxesDir, null, '', `no sandbox ${alternate.sandbox}; ${known}`);
     return { problems: [problem], warnings: [], summary: nothing };
   }
-  const sandboxes = found.names.map((name) => loadOneSandbox(master, name, options));
+  const sandboxes = found.names.map((name) =>
+    loadOneSandbox(master, name, { starter: treeStarter(master), ...options }),
+  );
   const instances = sandboxes.reduce((sum, each) => sum + each.instances.length, 0);
   return {
-    problems: sortProblems([...found.problems, ...withoutRepeats(sandboxes.flatMap(({ problems }) => problems))]),
+    problems: sortProblems([
+      ...folderProblems(master),
+      ...found.problems,
+      ...withoutRepeats(sandboxes.flatMap(({ problems }) => problems)),
+    ]),
     warnings: sortProblems([...sandboxes.flatMap(({ warnings }) => warnings), ...sharedAddresses(master, sandboxes)]),
     summary: `${sandboxes.length} sandbox(es), ${instances} instance(s)`,
   };
 }
 
-/** A socket that two sandboxes ask for is one socket: one tenant may get the other's connections (lithos 4.7). */
+/** If two sandboxes use the same socket, one tenant could get the other's connections. */
 function sharedAddresses(master: MasterConfig, sandboxes: readonly LoadedSandbox[]): readonly ConfigProblem[] {
   const owners = new Map<string, string>();
   const warnings = new Map<string, ConfigProblem>();
@@ -68,7 +82,7 @@ export function checkContainer(file: string): CheckResult {
     return { problems: [makeProblem(file, null, '', bytes)], warnings: [], summary: nothing };
   }
   const loaded = readContainer(file, bytes);
-  return loaded.kind === 'refused'
+  return loaded.kind === 'refused' || loaded.problems.length > 0
     ? { problems: loaded.problems, warnings: [], summary: nothing }
     : { problems: [], warnings: [], summary: `${loaded.value.kind} ${loaded.value.executable}` };
 }

@@ -9,8 +9,9 @@ export const configName = matching(namePattern, 'a name of letters, digits, _ an
 
 export const portRanges = list(rangeOf('a port', 1, 65_535));
 
-export const inRanges = (ranges: readonly NumberRange[], number: number): boolean =>
-  ranges.some(({ first, last }) => number >= first && number <= last);
+export function inRanges(ranges: readonly NumberRange[], number: number): boolean {
+  return ranges.some(({ first, last }) => number >= first && number <= last);
+}
 
 const mapRow = checked(
   record('an id map row', {
@@ -26,7 +27,9 @@ const mapRow = checked(
 
 export type IdMapRow = ValueOf<typeof mapRow>;
 
-const overlaps = (a: number, b: number, countA: number, countB: number): boolean => a < b + countB && b < a + countA;
+function overlaps(a: number, b: number, countA: number, countB: number): boolean {
+  return a < b + countB && b < a + countA;
+}
 
 /** Rows of uid_map and gid_map (user_namespaces(7)); at most 340 fit, and none may overlap another. */
 export const idMap = checked(list(mapRow), (rows) => {

@@ -2,7 +2,8 @@ import { isSeq } from 'yaml';
 import { idNumber } from '../../config/ids.ts';
 import { type LoadedConfig, type RefusedConfig, readConfig } from '../../config/load.ts';
 import { parseInteger } from '../../config/number-text.ts';
-import { plainAbsolutePath } from '../../config/paths.ts';
+import { normalPath, plainAbsolutePath } from '../../config/paths.ts';
+import type { ConfigProblem } from '../../config/problem.ts';
 import { list, mapping, optional, record, required } from '../../config/record.ts';
 import {
   anything,
@@ -90,7 +91,7 @@ const persistent: Schema<Persistent> = shorthand(
   persistentFields,
 );
 
-/** Tags and defaults: lithos 2.4. */
+/** The kinds of volumes with their defaults. */
 export const volumeSchema = tagged({
   Readonly: plainAbsolutePath,
   Persistent: persistent,
@@ -103,7 +104,7 @@ export const volumeSchema = tagged({
 
 export type Volume = ValueOf<typeof volumeSchema>;
 
-/** Tags: lithos 2.5. */
+/** The types of variables. */
 export const variableSchema = tagged({
   TcpPort: record('a TCP port variable', { activation: optional(nullable(oneOf(['systemd'])), null) }),
   Choice: checked(list(text), (choices) =>
@@ -116,16 +117,20 @@ export const variableSchema = tagged({
 export type VariableType = ValueOf<typeof variableSchema>;
 
 const variableName = matching(/^[\w.-]+$/, 'a variable name of letters, digits, _, . and -');
+/** Absolute, or below workdir. */
+const program = checked(path, (value) =>
+  value.split('/').includes('..') ? { problem: `${value}: .. is refused` } : { value },
+);
 const environmentName = matching(/^[^=\0]+$/, 'the name of an environment variable');
 
 const oneFile = { mount: optional(nullable(boolean), null), 'copy-from-host': optional(boolean, true) } as const;
 
-/** Keys and defaults: lithos 2.4. */
+/** The keys of a container config with their defaults. */
 export const containerSchema = record('container config', {
   kind: optional(oneOf(['Daemon', 'Command', 'CommandOrDaemon']), 'Daemon'),
   variables: optional(mapping(variableName, variableSchema), new Map<string, VariableType>()),
   metadata: optional(anything, null),
-  executable: required(plainAbsolutePath),
+  executable: required(program),
   arguments: optional(list(text), []),
   environ: optional(mapping(environmentName, text), new Map<string, string>()),
   'secret-environ': optional(secretsSchema, new Map<string, readonly string[]>()),
@@ -136,7 +141,7 @@ export const containerSchema = record('container config', {
   'uid-map': optional(idMap, []),
   'gid-map': optional(idMap, []),
   'memory-limit': optional(memoryLimit, null),
-  // Ours, like the other limits that lithos 2.4 has not.
+  // This and some of the following limits are not in the original lithos.
   'memory-high': optional(memoryLimit, null),
   'cpu-limit': optional(nullable(decimal({ min: 0.01, max: 4096 }, 'cores')), null),
   'pids-limit': optional(nullable(integer({ min: 1, max: 4_194_304 }, 'processes')), null),
@@ -166,14 +171,19 @@ export const containerSchema = record('container config', {
 });
 
 export type ContainerConfig = ValueOf<typeof containerSchema>;
-export type LoadedContainer = LoadedConfig<ContainerConfig>;
+
+/** A container config of which every key is readable. */
+export interface LoadedContainer extends LoadedConfig<ContainerConfig> {
+  /** Of keys that do not go together. */
+  readonly problems: readonly ConfigProblem[];
+}
 
 /** Reads the text of a container config; `file` is only its name in messages. */
 export function readContainer(file: string, bytes: Uint8Array): LoadedContainer | RefusedConfig {
   const loaded = readConfig(file, bytes, containerSchema);
   if (loaded.kind === 'refused') return loaded;
   const { value, problemAt } = loaded;
-  const problems = [];
+  const problems: ConfigProblem[] = [];
   if ((value.uidMap.length === 0) !== (value.gidMap.length === 0)) {
     problems.push(
       problemAt(value.uidMap.length === 0 ? 'gid-map' : 'uid-map', 'uid-map and gid-map: expected both or neither'),
@@ -192,5 +202,7 @@ export function readContainer(file: string, bytes: Uint8Array): LoadedContainer 
   if (value.restartTimeoutMax !== null && value.restartTimeoutMax < value.restartTimeout) {
     problems.push(problemAt('restart-timeout-max', 'less than restart-timeout'));
   }
-  return problems.length === 0 ? loaded : { kind: 'refused', file, unreadable: false, problems };
+  const { executable, workdir } = value;
+  const absolute = normalPath(executable.startsWith('/') ? executable : `${workdir}/${executable}`);
+  return { ...loaded, problems, value: { ...value, executable: absolute } };
 }

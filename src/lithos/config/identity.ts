@@ -27,20 +27,19 @@ interface Side {
 }
 
 /**
- * The rules of lithos 2.6. `host` is who starts containers: an ordinary user can only be itself outside, or what
- * /etc/subuid grants.
+ * Decides the ids of a container. `host` starts it: an ordinary user can only be itself outside, or what
+ * /etc/subuid grants. An identity with problems only serves to look for further problems.
  */
 export function decideIdentity(
   sandbox: LoadedConfig<SandboxConfig>,
   container: LoadedConfig<ContainerConfig>,
   host: HostIds,
-): Identity | { readonly problems: readonly ConfigProblem[] } {
+): { readonly identity: Identity; readonly problems: readonly ConfigProblem[] } {
   const problems: ConfigProblem[] = [];
   const [box, own] = [sandbox.value, container.value];
-  if (box.uidMap.length > 0 && own.uidMap.length > 0) {
-    return {
-      problems: [container.problemAt('uid-map', `${sandbox.file} has an uid-map too; only one of both may map`)],
-    };
+  const isMappedTwice = box.uidMap.length > 0 && own.uidMap.length > 0;
+  if (isMappedTwice) {
+    problems.push(container.problemAt('uid-map', `${sandbox.file} has an uid-map too; only one of both may map`));
   }
   const sides: readonly [Side, Side] = [
     {
@@ -64,14 +63,14 @@ export function decideIdentity(
       hostId: host.gid,
     },
   ];
-  const [user, group] = sides.map((side) => {
+  const decide = (side: Side): { readonly id: number; readonly map: readonly IdMapRow[] } => {
     const key = side.who === 'User' ? 'user-id' : 'group-id';
     const id = side.asked ?? side.fallback;
     if (id === null) {
       problems.push(container.problemAt(key, `No ${side.who.toLowerCase()} id specified and no default is found`));
-      return { id: 0, map: [] };
+      return { id: 0, map: side.ownMap.length > 0 ? side.ownMap : side.sandboxMap };
     }
-    const told = sideProblem(side, id);
+    const told = isMappedTwice ? null : sideProblem(side, id);
     if (told !== null) problems.push(container.problemAt(told.inMap ? `${side.short}-map` : key, told.message));
     const map = side.ownMap.length > 0 ? side.ownMap : side.sandboxMap;
     if (map.length > 0 || host.uid === 0) return { id, map };
@@ -81,9 +80,9 @@ export function decideIdentity(
       problems.push(container.problemAt(key, message));
     }
     return { id, map: [{ inside: id, outside: side.hostId, count: 1 }] };
-  });
-  if (problems.length > 0 || user === undefined || group === undefined) return { problems };
-  return { uid: user.id, gid: group.id, uidMap: user.map, gidMap: group.map };
+  };
+  const [user, group] = [decide(sides[0]), decide(sides[1])];
+  return { identity: { uid: user.id, gid: group.id, uidMap: user.map, gidMap: group.map }, problems };
 }
 
 function sideProblem(side: Side, id: number): { readonly message: string; readonly inMap: boolean } | null {
@@ -105,8 +104,9 @@ function sideProblem(side: Side, id: number): { readonly message: string; readon
 }
 
 /** An id inside as the host sees it; null where the namespace has no such id. */
-export const outside = (map: readonly IdMapRow[], inside: number): number | null =>
-  map.length === 0 ? inside : mapId(map, inside);
+export function outside(map: readonly IdMapRow[], inside: number): number | null {
+  return map.length === 0 ? inside : mapId(map, inside);
+}
 
 /** Who, seen from the host, does the mounting and who is the program: both have to find their way through the image. */
 export function hostIdsOf(identity: Identity): readonly HostIds[] {

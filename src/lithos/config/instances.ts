@@ -9,7 +9,7 @@ import { type LoadedContainer, readContainer } from './container.ts';
 import { decideIdentity, hostIdsOf, type Identity } from './identity.ts';
 import { findImage, readInImage } from './image.ts';
 import type { MasterConfig } from './master-config.ts';
-import { planMounts } from './mounts.ts';
+import { type MountPlan, planMounts } from './mounts.ts';
 import { planNetworkFiles } from './network-files.ts';
 import { planPorts } from './ports.ts';
 import { imageNameProblem, instanceJson, type ProcessConfig } from './process.ts';
@@ -74,7 +74,7 @@ export function planProcess(context: ProcessContext): Outcome {
   const container = readContainer(found.file, found.bytes);
   if (container.kind === 'refused') return container;
 
-  const problems: ConfigProblem[] = [];
+  const problems: ConfigProblem[] = [...container.problems];
   const { kind } = container.value;
   if (kind !== 'CommandOrDaemon' && kind !== process.kind) {
     problems.push(
@@ -88,8 +88,8 @@ export function planProcess(context: ProcessContext): Outcome {
   problems.push(...addressProblems(context));
   const secrets = planSecrets({ container, sandbox: sandbox.value, process, imageRoot: image.root });
   if ('problems' in secrets) problems.push(...secrets.problems);
-  const identity = decideIdentity(sandbox, container, context.starter);
-  if ('problems' in identity) return { problems: [...problems, ...identity.problems] };
+  const { identity, problems: identityProblems } = decideIdentity(sandbox, container, context.starter);
+  problems.push(...identityProblems);
 
   const instances: DesiredInstance[] = [];
   // The files are looked at once, for instance 0: the others differ only in their names.
@@ -107,7 +107,7 @@ export function planProcess(context: ProcessContext): Outcome {
   return { instances };
 }
 
-/** With fewer addresses than instances only the surplus ones are refused (lithos 7, row 39). */
+/** If there are fewer addresses than instances, only the surplus instances are refused. */
 function countOf({ sandbox, process }: ProcessContext): number {
   if (sandbox.value.bridgedNetwork === null) return process.instances;
   return Math.min(process.instances, process.ipAddresses.length);
@@ -215,14 +215,17 @@ function planInstance(
     hostUid: starter.uid,
     devfsDir: master.devfsDir,
   });
-  if ('problems' in mounts) return mounts;
-  const files = planNetworkFiles(sandbox.value, container, mounts.view, stateDir);
+  const bridged = sandbox.value.bridgedNetwork;
+  const address = bridged === null ? null : (process.ipAddresses[index] ?? '127.0.1.1');
+  const hostname = hostnameOf(sandboxName, processName, command?.pid ?? number);
+  const files = planNetworkFiles(sandbox.value, container, mounts.view, stateDir, { name: hostname, address });
   const values = valuesOf(context, container, name);
   const ports = planPorts(container, sandbox.value, values, programPid);
   const problems = [
+    ...mounts.problems,
     ...files.problems,
     ...ports.problems,
-    ...viewProblems(container, mounts.view, identity, value.volumes.keys()),
+    ...viewProblems(container, mounts, identity, value.volumes.keys()),
     ...pidProblems(container),
   ];
   if (problems.length > 0) return { problems };
@@ -234,11 +237,10 @@ function planInstance(
   for (const variable of ['LITHOS_NAME', 'LITHOS_CONFIG']) env.delete(variable);
   env.set('LITHOS_NAME', name).set('LITHOS_CONFIG', process.config);
 
-  const bridged = sandbox.value.bridgedNetwork;
   const planWords = encodePlan({
     name,
     killTimeoutMs: value.killTimeout,
-    // A Daemon that ends has failed, whatever it says; a Command that returns 0 has not (lithos 4.6).
+    // A Daemon must not end, so every end is a failure. A Command that returns 0 has succeeded.
     normalExitCodes: command !== null && value.normalExitCodes.length === 0 ? [0] : value.normalExitCodes,
     logFile: logFileOf(master, sandboxName, sandbox.value),
     logLevel: sandbox.value.logLevel ?? master.logLevel,
@@ -252,7 +254,7 @@ function planInstance(
     restartInPlaceMs: command === null && value.restartProcessOnly ? value.restartTimeout : null,
     root: imageRoot,
     idMappedRoot: sandbox.value.idmappedImage,
-    hostname: hostnameOf(sandboxName, processName, command?.pid ?? number),
+    hostname,
     cwd: value.workdir,
     ...identity,
     network: bridged === null ? null : planNetwork(bridged, process.ipAddresses[index] ?? null),
@@ -302,10 +304,11 @@ function planInstance(
 }
 
 /** The sandbox's log, where its knots tell what they do. */
-export const logFileOf = (master: MasterConfig, name: string, { logFile }: SandboxConfig): string =>
-  resolve(master.logDir, logFile ?? `${name}.log`);
+export function logFileOf(master: MasterConfig, name: string, { logFile }: SandboxConfig): string {
+  return resolve(master.logDir, logFile ?? `${name}.log`);
+}
 
-/** A network of its own is nobody else's: low ports in it are the container's (lithos 5, step 13). */
+/** In a network of its own, a container may also use ports below 1024. */
 function capabilitiesOf({ capabilities, bridgedNetwork }: SandboxConfig): readonly string[] {
   const names = capabilities.map((name) => name.toUpperCase().replace(/^CAP_/, ''));
   return [...new Set(bridgedNetwork === null ? names : [...names, 'NET_BIND_SERVICE'])];
@@ -331,7 +334,7 @@ export function hostnameOf(sandbox: string, process: string, index: number): str
 /** What would fail only at the start: a program that is not there, may not be executed, or cannot be reached. */
 function viewProblems(
   container: LoadedContainer,
-  view: View,
+  { view, unknown }: Pick<MountPlan, 'view' | 'unknown'>,
   identity: Identity,
   mountPoints: Iterable<string>,
 ): readonly ConfigProblem[] {
@@ -340,9 +343,10 @@ function viewProblems(
   const program = resolveInView(view, executable);
   if (program.kind === 'refused') problems.push(container.problemAt('executable', program.reason));
   else if (program.kind === 'made') {
-    problems.push(
-      container.problemAt('executable', `${executable} lies in ${program.mount}, which is made at the start`),
-    );
+    if (!unknown.has(program.mount))
+      problems.push(
+        container.problemAt('executable', `${executable} lies in ${program.mount}, which is made at the start`),
+      );
   } else if (!program.stats.isFile() || (program.stats.mode & 0o111) === 0) {
     problems.push(container.problemAt('executable', `${program.path} is no file that may be executed`));
   } else if (program.mount !== null && !isExecutable(view, program.mount)) {

@@ -1,7 +1,14 @@
 export const logLevels = ['error', 'warn', 'info', 'debug', 'trace'] as const;
 export type LogLevel = (typeof logLevels)[number];
 
-/** master.yaml (lithos 2.1) with its defaults filled in; every path is absolute. */
+export interface LogLimit {
+  /** A log of this size is replaced by a new one; null: never. */
+  readonly bytes: number | null;
+  /** Old ones that are kept. */
+  readonly files: number;
+}
+
+/** The content of master.yaml with all defaults; every path is absolute. */
 export interface MasterConfig {
   /** The file that was read. */
   readonly path: string;
@@ -19,9 +26,13 @@ export interface MasterConfig {
   /** History of process configs; null: none is kept. */
   readonly configLogDir: string | null;
   readonly limitsRequired: boolean;
-  /** A file there is rotated at this size; null: never. */
+  /** As configured, for the plans of containers: what they say must not change. Null: nothing is configured. */
   readonly stdioLogBytes: number | null;
   readonly stdioLogFiles: number;
+  /** What holds for each log that others may read and replace too. */
+  readonly logLimit: LogLimit;
+  /** What holds for the logs of instances, which are a second copy and always have a limit. */
+  readonly instanceLogLimit: LogLimit;
   /** Folder whose devices are `/dev` of every container; null: each gets a private one. */
   readonly devfsDir: string | null;
   /** Messages go to syslog(3) instead of files; null: to files. */

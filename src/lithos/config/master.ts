@@ -1,5 +1,5 @@
 import { dirname, join, resolve } from 'node:path';
-import { idNumber } from '../../config/ids.ts';
+import { uidOf, userId } from '../../config/ids.ts';
 import { loadConfig } from '../../config/load.ts';
 import { type ConfigProblem, formatProblem } from '../../config/problem.ts';
 import { list, optional, record } from '../../config/record.ts';
@@ -8,14 +8,18 @@ import { logLevels, type MasterConfig } from './master-config.ts';
 
 export type { MasterConfig } from './master-config.ts';
 
+/** Of stellwerk-agent.service. It may write process configs, and so stop and start containers anyway. */
+const agentUser = 'stellwerk';
 const defaultLogDir = '/var/log/lithos';
+/** Of a log, if the config says nothing. */
+const usualLogBytes = 10 * 1024 * 1024;
 const appName = matching(/^[\w.-]{1,48}$/, 'a name of letters, digits, _, . and -');
 
 const cgroupName = checked(matching(/^[\w.@:-]+$/, 'a folder name'), (name) =>
   name === '.' || name === '..' ? { problem: `${name} is no folder of its own` } : { value: name },
 );
 
-/** Keys and defaults: lithos 2.1. */
+/** The keys of master.yaml with their defaults. */
 export const masterSchema = record('master config', {
   'sandboxes-dir': optional(path, './sandboxes'),
   'processes-dir': optional(path, './processes'),
@@ -36,11 +40,11 @@ export const masterSchema = record('master config', {
   'syslog-name': optional(nullable(appName), null),
   // Ours: a container whose limits cannot be set is not started. Default: for root, whom nothing should hinder.
   'limits-required': optional(nullable(boolean), null),
-  // Ours: the files of stdio-log-dir are rotated at this size, and so many old ones are kept.
-  'stdio-log-size': optional(nullable(integer({ min: 4096, max: Number.MAX_SAFE_INTEGER }, 'bytes')), null),
+  // Ours: a log is replaced by a new one at this size, and so many old ones are kept.
+  'stdio-log-size': optional(nullable(integer({ min: 4096, max: Number.MAX_SAFE_INTEGER }, 'bytes')), undefined),
   'stdio-log-files': optional(integer({ min: 0, max: 1000 }, 'a count of files'), 5),
-  // Ours: who besides root and the tree's own user may use tree.sock.
-  'control-users': optional(list(idNumber), []),
+  // Ours: who besides root and the tree's own user may use tree.sock. Default: the packaged agent, where there is one.
+  'control-users': optional(nullable(list(userId)), null),
 });
 
 export type LoadedMaster =
@@ -66,18 +70,20 @@ export function loadMaster(file: string, warn: (text: string) => void = () => {}
   const loaded = loadConfig(file, masterSchema);
   if (loaded.kind === 'refused') return loaded;
   const { value } = loaded;
+  const problems: ConfigProblem[] = [];
   const socketBytes = Buffer.byteLength(join(value.runtimeDir, 'tree.sock'));
   if (socketBytes > longestSocketBytes) {
     const message = `tree.sock in it has a path of ${socketBytes} bytes; a unix socket has room for ${longestSocketBytes}`;
-    return { kind: 'refused', problems: [loaded.problemAt('runtime-dir', message)] };
+    problems.push(loaded.problemAt('runtime-dir', message));
   }
   if (value.syslogAppName !== null && value.syslogName !== null) {
     const message = 'syslog-app-name is there too, and means the same';
-    return { kind: 'refused', problems: [loaded.problemAt('syslog-name', message)] };
+    problems.push(loaded.problemAt('syslog-name', message));
   }
+  if (problems.length > 0) return { kind: 'refused', problems };
   const facility = value.syslogFacility === null ? null : facilityOf(value.syslogFacility);
   if (value.syslogFacility !== null && facility === null) {
-    // lithos 2.1: told, and the files stand in.
+    // An unknown facility is only a warning, and the messages go to files instead.
     warn(formatProblem(loaded.problemAt('syslog-facility', `no facility of syslog(3): ${value.syslogFacility}`)));
   }
   const own = dirname(resolve(file));
@@ -97,12 +103,17 @@ export function loadMaster(file: string, warn: (text: string) => void = () => {}
       logLevel: value.logLevel,
       configLogDir: value.configLogDir === null ? null : resolve(own, value.configLogDir),
       stdioLogDir: resolve(own, value.stdioLogDir),
-      stdioLogBytes: value.stdioLogSize,
+      stdioLogBytes: value.stdioLogSize ?? null,
       stdioLogFiles: value.stdioLogFiles,
+      logLimit: {
+        bytes: value.stdioLogSize === undefined ? usualLogBytes : value.stdioLogSize,
+        files: value.stdioLogFiles,
+      },
+      instanceLogLimit: { bytes: value.stdioLogSize ?? usualLogBytes, files: value.stdioLogFiles },
       devfsDir: value.devfsDir,
       limitsRequired: value.limitsRequired ?? process.geteuid?.() === 0,
       syslog: facility === null ? null : { facility, name: value.syslogAppName ?? value.syslogName ?? 'lithos' },
-      controlUsers: value.controlUsers,
+      controlUsers: value.controlUsers ?? [uidOf(agentUser)].filter((uid) => uid !== null),
     },
   };
 }

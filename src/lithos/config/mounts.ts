@@ -15,9 +15,12 @@ export interface MountPlan {
   readonly mounts: readonly Mount[];
   readonly preparations: readonly Preparation[];
   readonly view: View;
+  readonly problems: readonly ConfigProblem[];
+  /** Mount points of volumes that cannot be mounted: what lies in them is not known. */
+  readonly unknown: ReadonlySet<string>;
 }
 
-/** Folders that every container gets, and so must have in its image (lithos 5, step 7). */
+/** Folders that are mounted in every container and must therefore exist in its image. */
 const special = ['dev', 'sys', 'proc'] as const;
 /** A tmpfs of the private /dev: the one mount point below what is made at the start. */
 const sharedMemory = '/dev/shm';
@@ -43,12 +46,13 @@ interface Source {
 }
 
 /** What is mounted where, or why it cannot be. Nothing on the host is changed. */
-export function planMounts(context: MountContext): MountPlan | { readonly problems: readonly ConfigProblem[] } {
+export function planMounts(context: MountContext): MountPlan {
   const { container, imageRoot } = context;
   const problems: ConfigProblem[] = [];
   const mounts: Mount[] = [];
   const preparations: Preparation[] = [];
   const mounted = new Map<string, Mounted>();
+  const unknown = new Set<string>();
   const view: View = { root: imageRoot, mounts: mounted };
   for (const kind of special) {
     const target = `/${kind}`;
@@ -59,18 +63,22 @@ export function planMounts(context: MountContext): MountPlan | { readonly proble
     } else mounts.push({ kind, target });
     mounted.set(target, { kind: 'made' });
   }
-  const volumes = [...container.value.volumes].sort(([a], [b]) => a.length - b.length);
+  const volumes = [...container.value.volumes]
+    .filter(([target]) => target !== '/')
+    .sort(([a], [b]) => a.length - b.length);
   for (const [target, volume] of volumes) {
     const key = `volumes.${target}`;
     const source = sourceOf(context, volume);
-    if ('problem' in source) {
-      problems.push(container.problemAt(key, source.problem));
-      continue;
-    }
     const place = resolveInView(view, target);
-    const reason = placeProblem(place, target, source);
-    if (reason !== null || place.kind === 'refused') {
+    if (place.kind === 'made' && unknown.has(place.mount)) continue;
+    const isSound = !('problem' in source);
+    const reason = isSound ? placeProblem(place, target, source) : source.problem;
+    if (!isSound || reason !== null || place.kind === 'refused') {
       problems.push(container.problemAt(key, reason ?? ''));
+      const path = place.kind === 'refused' ? target : place.path;
+      if (mounted.has(path)) continue;
+      mounted.set(path, { kind: 'made' });
+      unknown.add(path);
       continue;
     }
     mounts.push({ ...source.mount, target });
@@ -79,7 +87,7 @@ export function planMounts(context: MountContext): MountPlan | { readonly proble
   }
   // Outer folders before inner ones: emptying one afterwards would take the other along.
   preparations.sort((a, b) => a.path.length - b.path.length);
-  return problems.length > 0 ? { problems } : { mounts, preparations, view };
+  return { mounts, preparations, view, problems, unknown };
 }
 
 /** Why nothing can be mounted on a folder there; null where it can. */
@@ -213,19 +221,25 @@ function longestPrefix(
 }
 
 /** The operator's own /dev, as `lithos mkdev` makes it; terminals are the container's own all the same. */
-const devices = (source: string): Mount => ({
-  kind: 'bind',
-  source,
-  target: '/dev',
-  readonly: true,
-  exec: false,
-  devices: true,
-});
+function devices(source: string): Mount {
+  return {
+    kind: 'bind',
+    source,
+    target: '/dev',
+    readonly: true,
+    exec: false,
+    devices: true,
+  };
+}
 
-const isIdMapped = ({ idmappedPaths }: SandboxConfig, source: string): boolean => isBelowAny(source, idmappedPaths);
+function isIdMapped({ idmappedPaths }: SandboxConfig, source: string): boolean {
+  return isBelowAny(source, idmappedPaths);
+}
 
 /** Whether the operator lets programs of this host folder be executed; links in the operator's own paths are his. */
-const mayExecute = ({ executablePaths }: SandboxConfig, source: string): boolean => isBelowAny(source, executablePaths);
+function mayExecute({ executablePaths }: SandboxConfig, source: string): boolean {
+  return isBelowAny(source, executablePaths);
+}
 
 function isBelowAny(source: string, paths: readonly string[]): boolean {
   return paths.some((path) => {

@@ -1,3 +1,4 @@
+import { accessSync, constants, lstatSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import type { LoadedConfig } from '../../config/load.ts';
@@ -16,12 +17,22 @@ interface NetworkFiles {
   readonly problems: readonly ConfigProblem[];
 }
 
-/** /etc/hosts and /etc/resolv.conf (lithos 5.4): copies below the state dir, bound over the image's own files. */
+/** Host name of a container, and its address in a network of its own; null: it has the host's. */
+export interface OwnName {
+  readonly name: string;
+  readonly address: string | null;
+}
+
+/**
+ * /etc/hosts and /etc/resolv.conf: copies in the state dir, mounted over the files of the image. An image without them
+ * gets empty files to mount them on; images made by debootstrap or from scratch have none.
+ */
 export function planNetworkFiles(
   sandbox: SandboxConfig,
   container: LoadedConfig<ContainerConfig>,
   view: View,
   stateDir: string,
+  own: OwnName,
 ): NetworkFiles {
   const mounts: Mount[] = [];
   const preparations: Preparation[] = [];
@@ -32,7 +43,9 @@ export function planNetworkFiles(
     if (mount === false) return;
     const place = resolveInView(view, target);
     // A path that resolves to itself has no symbolic link in it.
-    if (place.kind !== 'found' || place.path !== target || !place.stats.isFile()) {
+    const missing = place.kind === 'refused' ? missingFile(view, name) : null;
+    if (missing !== null) preparations.push({ kind: 'mount-point', path: missing });
+    else if (place.kind !== 'found' || place.path !== target || !place.stats.isFile()) {
       if (mount === true) problems.push(container.problemAt(`${key}.mount`, `${target} is not a valid mount point`));
       return;
     }
@@ -41,7 +54,7 @@ export function planNetworkFiles(
     mounts.push({ kind: 'bind', source, target, readonly: true, exec: false });
   };
   const hostsCopy = hostsFile.copyFromHost ? sandbox.hostsFile : null;
-  add('hosts', 'hosts-file', hostsFile.mount, hostsCopy, hostsLines(sandbox, hostsFile));
+  add('hosts', 'hosts-file', hostsFile.mount, hostsCopy, hostsLines(sandbox, hostsFile, own));
   if (resolvConf.mount === true || resolvConf.copyFromHost) {
     const copy = resolvConf.copyFromHost ? sandbox.resolvConf : null;
     add('resolv.conf', 'resolv-conf', resolvConf.mount, copy, '');
@@ -49,10 +62,31 @@ export function planNetworkFiles(
   return { mounts, preparations, problems };
 }
 
-function hostsLines(sandbox: SandboxConfig, { copyFromHost, localhost, publicHostname }: ContainerConfig['hostsFile']) {
+/** Where on the host a file of the image's /etc can be made; null where something is there, or the image is read-only. */
+function missingFile(view: View, name: string): string | null {
+  const etc = resolveInView(view, '/etc');
+  if (etc.kind === 'made' || (etc.kind === 'found' && (etc.path !== '/etc' || etc.mount !== null))) return null;
+  const folder = join(view.root, 'etc');
+  const file = join(folder, name);
+  if (lstatSync(etc.kind === 'found' ? file : folder, { throwIfNoEntry: false }) !== undefined) return null;
+  try {
+    accessSync(etc.kind === 'found' ? folder : view.root, constants.W_OK);
+    return file;
+  } catch {
+    return null;
+  }
+}
+
+function hostsLines(
+  sandbox: SandboxConfig,
+  { copyFromHost, localhost, publicHostname }: ContainerConfig['hostsFile'],
+  own: OwnName,
+): string {
   const lines: string[] = [];
   if (localhost ?? !copyFromHost) lines.push('127.0.0.1 localhost.localdomain localhost');
   if (publicHostname ?? !copyFromHost) lines.push(`${ownAddress()} ${hostname()}`);
+  // Programs look up their own name, and many refuse to start without an answer.
+  if (publicHostname !== false) lines.push(`${own.address ?? ownAddress()} ${own.name}`);
   for (const [name, ip] of sandbox.additionalHosts) lines.push(`${ip} ${name}`);
   return lines.map((line) => `${line}\n`).join('');
 }

@@ -29,7 +29,7 @@ interface Wish {
   readonly how: TcpPort;
 }
 
-/** lithos 2.4 tcp-ports, 2.5 activation, 4.7. `programPid` is the program's pid as it sees it itself. */
+/** Plans the TCP ports that the tree opens for a container. `programPid`: the program's pid in its own namespace. */
 export function planPorts(
   container: LoadedContainer,
   sandbox: SandboxConfig,
@@ -104,8 +104,10 @@ export function planPorts(
   return { treeSockets: sockets.tree, ownSockets: sockets.own, env, problems };
 }
 
-const activationOf = (names: readonly string[], programPid: string): PortPlan['env'] => [
-  ['LISTEN_FDS', `${names.length}`],
-  ['LISTEN_FDNAMES', names.join(':')],
-  ['LISTEN_PID', programPid],
-];
+function activationOf(names: readonly string[], programPid: string): PortPlan['env'] {
+  return [
+    ['LISTEN_FDS', `${names.length}`],
+    ['LISTEN_FDNAMES', names.join(':')],
+    ['LISTEN_PID', programPid],
+  ];
+}

@@ -1,15 +1,26 @@
-import { type LoadedConfig, loadConfig, type RefusedConfig } from '../../config/load.ts';
+import { type LoadedConfig, type RefusedConfig, readRegularFile, readSource } from '../../config/load.ts';
 import { plainAbsolutePath } from '../../config/paths.ts';
+import type { ConfigProblem, Position } from '../../config/problem.ts';
 import { list, mapping, optional, record, required } from '../../config/record.ts';
-import { integer, matching, oneOf, text, type ValueOf } from '../../config/schema.ts';
-import { configName, ipAddress } from './common.ts';
+import {
+  integer,
+  invalid,
+  matching,
+  oneOf,
+  type Schema,
+  startReading,
+  text,
+  type ValueOf,
+} from '../../config/schema.ts';
+import { makeProblem, parseYaml, type YamlSource } from '../../config/yaml-source.ts';
+import { configName, ipAddress, namePattern } from './common.ts';
 
 const secretsNamespace = matching(/^[a-zA-Z0-9_.-]*$/, 'a name of letters, digits, _, . and -');
 
 /** A slip of the pen must not start a million containers. */
 export const mostInstances = 10_000;
 
-/** Keys and defaults: lithos 2.3. */
+/** The keys of a process config with their defaults. */
 export const processSchema = record('process config', {
   kind: optional(oneOf(['Daemon', 'Command']), 'Daemon'),
   image: required(text),
@@ -24,9 +35,67 @@ export type ProcessConfig = ValueOf<typeof processSchema>;
 
 export const processesSchema = mapping(configName, processSchema);
 
-/** Reads processes/NAME.yaml: what runs in one sandbox. An empty file is an empty mapping. */
-export function loadProcesses(file: string): LoadedConfig<ReadonlyMap<string, ProcessConfig>> | RefusedConfig {
-  return loadConfig(file, processesSchema);
+/** A process config of which single entries may be refused. */
+export interface LoadedProcesses extends LoadedConfig<ReadonlyMap<string, ProcessConfig>> {
+  /** Names of entries that are not in `value`, because something in them is wrong. */
+  readonly refused: readonly string[];
+  /** What is wrong in them. */
+  readonly problems: readonly ConfigProblem[];
+}
+
+/**
+ * Reads processes/NAME.yaml: what runs in one sandbox. An empty file is an empty mapping. A mistake in one entry refuses
+ * that entry only; the whole file is refused where its entries cannot be told apart.
+ */
+export function loadProcesses(file: string): LoadedProcesses | RefusedConfig {
+  const bytes = readRegularFile(file);
+  if (typeof bytes === 'string') {
+    return { kind: 'refused', file, unreadable: true, problems: [makeProblem(file, null, '', bytes)] };
+  }
+  const source = parseYaml(file, bytes);
+  const whole = readSource(source, processesSchema);
+  if (whole.kind === 'loaded') return { ...whole, refused: [], problems: [] };
+  const refused = source.damaged ? null : refusedEntries(source);
+  if (refused === null) return whole;
+  const sound = skipping(refused);
+  const rest = readSource({ ...source, problems: [] }, mapping(text, sound));
+  if (rest.kind === 'refused') return whole;
+  const value = new Map([...rest.value].flatMap(([name, entry]) => (entry === null ? [] : [[name, entry]])));
+  return { ...rest, value, refused: [...refused], problems: whole.problems };
+}
+
+/** An entry, or null where it is one of those that are refused. */
+function skipping(refused: ReadonlySet<string>): Schema<ProcessConfig | null> {
+  return {
+    ...processSchema,
+    read: (reading, node, key) => (refused.has(key) ? null : processSchema.read(reading, node, key)),
+  };
+}
+
+/** Names of the entries that have a mistake in them; null where a mistake lies outside of all entries. */
+function refusedEntries(source: YamlSource): ReadonlySet<string> | null {
+  const reading = startReading(source);
+  const refused = new Set<string>();
+  const tolerant: Schema<null> = {
+    ...processSchema,
+    read(_, node, name) {
+      if (!namePattern.test(name) || processSchema.read(reading, node, name) === invalid) refused.add(name);
+      return null;
+    },
+  };
+  const read = mapping(text, tolerant).read(reading, source.root, '');
+  if (read === invalid) return null;
+  const names = [...read.keys()];
+  for (const { line, column } of source.problems) {
+    const owner = names.findLast((name) => isBefore(reading.places.get(name), { line, column }));
+    if (owner === undefined) return null;
+    refused.add(owner);
+  }
+  return refused;
+}
+
+function isBefore(place: Position | undefined, { line, column }: Position): boolean {
+  return place !== undefined && (place.line < line || (place.line === line && place.column <= column));
 }
 
 /** Why an image name is no folder exactly `levels` below image-dir; null where it is one. */
@@ -39,7 +108,7 @@ export function imageNameProblem(image: string, levels: number): string | null {
   return `${JSON.stringify(image)} has ${parts.length} component(s); the sandbox's image-dir-levels is ${levels}`;
 }
 
-/** The identity of a run (lithos 2.3): keys in this order, variables sorted by UTF-16 units, no blanks. */
+/** Identifies a run, so its text must be stable: fixed order of keys, variables sorted by UTF-16 units, no blanks. */
 export function instanceJson(config: ProcessConfig, index: number): string {
   const address = config.ipAddresses[index];
   const namespaces = config.extraSecretsNamespaces;

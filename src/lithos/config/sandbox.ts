@@ -58,7 +58,7 @@ const deviceLimits = mapping(
   }),
 );
 
-/** Keys and defaults: lithos 2.2. */
+/** The keys of a sandbox config with their defaults. */
 export const sandboxFields = record('sandbox config', {
   'config-file': optional(nullable(path), null),
   'image-dir': optional(plainAbsolutePath, '/var/lib/lithos/containers'),
@@ -93,6 +93,8 @@ export const sandboxFields = record('sandbox config', {
   'idmapped-image': optional(boolean, false),
   'idmapped-paths': optional(list(plainAbsolutePath), []),
   'io-max': optional(deviceLimits, new Map()),
+  // Whether agents may run further programs in running containers. It concerns the tree only and is in no plan.
+  'allow-exec': optional(boolean, false),
 });
 
 export const sandboxSchema = checked(sandboxFields, (sandbox) => {
@@ -104,10 +106,16 @@ export const sandboxSchema = checked(sandboxFields, (sandbox) => {
 
 export type SandboxConfig = ValueOf<typeof sandboxSchema>;
 
-/** Reads sandboxes/NAME.yaml, with the rules of lithos 2.2 and 2.6 that need no other file. */
-export function loadSandbox(file: string): LoadedConfig<SandboxConfig> | RefusedConfig {
+/** A refused sandbox config. */
+export interface RefusedSandbox extends RefusedConfig {
+  /** The config if only the combination of values is wrong. It serves to look for further mistakes. */
+  readonly read: LoadedConfig<SandboxConfig> | null;
+}
+
+/** Reads sandboxes/NAME.yaml, and applies the rules that need no other file. */
+export function loadSandbox(file: string): LoadedConfig<SandboxConfig> | RefusedSandbox {
   const loaded = loadConfig(file, sandboxSchema);
-  if (loaded.kind === 'refused') return loaded;
+  if (loaded.kind === 'refused') return { ...loaded, read: null };
   const { value, problemAt } = loaded;
   const problems = [];
   for (const [who, key, id, ranges, map] of [
@@ -124,5 +132,5 @@ export function loadSandbox(file: string): LoadedConfig<SandboxConfig> | Refused
     const key = value.idmappedImage ? 'idmapped-image' : 'idmapped-paths';
     problems.push(problemAt(key, 'needs uid-map and gid-map of the sandbox'));
   }
-  return problems.length === 0 ? loaded : { kind: 'refused', file, unreadable: false, problems };
+  return problems.length === 0 ? loaded : { kind: 'refused', file, unreadable: false, problems, read: loaded };
 }

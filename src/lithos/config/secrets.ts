@@ -16,7 +16,7 @@ interface SecretContext {
   readonly imageRoot: string;
 }
 
-/** The sealed environment of a container (lithos 2.8), once it was seen to open; null where it has none. */
+/** The encrypted environment of a container, after a check that it can be decrypted; null if there is none. */
 export function planSecrets(
   context: SecretContext,
 ): { readonly secrets: SecretEnvironment | null } | { readonly problems: readonly ConfigProblem[] } {

@@ -7,7 +7,7 @@ export type Variables = ReadonlyMap<string, string>;
 
 const dottedPart = /^(?!-)[0-9a-zA-Z_-]+(?<!-)$/;
 
-/** Why a value is none of its type (lithos 2.5); null where it is one. `ports` null: any port, of a network of its own. */
+/** Why a value does not fit its type; null if it does. `ports` null: any port, with a network of its own. */
 export function variableProblem(
   type: VariableType,
   value: string,

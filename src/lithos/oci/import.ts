@@ -30,9 +30,11 @@ export interface Imported {
 }
 
 const staging = '.importing.';
-/** What every container needs to have in its image (lithos 5, step 7). */
+/** Folders and files that every container needs in its image. */
 const mountPoints = ['dev', 'proc', 'sys', 'tmp'] as const;
-const none = (): Losses => ({ owners: 0, devices: 0, attributes: 0 });
+function none(): Losses {
+  return { owners: 0, devices: 0, attributes: 0 };
+}
 
 /**
  * Unpacks an image. It is made under another name and renamed when it is whole: a process that dies at any moment leaves
@@ -92,7 +94,9 @@ function place(root: string, target: string): boolean {
   }
 }
 
-const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(1);
+function megabytes(bytes: number): string {
+  return (bytes / 1e6).toFixed(1);
+}
 
 /** Of imports whose process is gone. */
 function removeAbandoned(imageDir: string): void {

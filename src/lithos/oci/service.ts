@@ -1,8 +1,10 @@
 import { lstatSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { stringify } from 'yaml';
+import { normalPath } from '../../config/paths.ts';
 import { resolveInView } from '../../config/view.ts';
 import type { ImageConfig } from '../../oci/layout.ts';
 import { placeIn } from '../../oci/place.ts';
+import { Refusal } from '../../oci/refusal.ts';
 
 /** Where lithos finds how to run an image that does not say it itself. */
 export const servicePath = '/config/image.yaml';
@@ -10,8 +12,8 @@ export const servicePath = '/config/image.yaml';
 const usualPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /**
- * Writes a container config (lithos 2.4) made from what the image says of itself, unless one is there. A text says why
- * there is none.
+ * Writes a container config based on the image's own configuration, unless there is one. A text says why there is none.
+ * Throws a Refusal if the image names a user that it does not have, because no other user may take its place.
  */
 export function writeService(root: string, config: ImageConfig): string | null {
   const view = { root, mounts: new Map() };
@@ -21,7 +23,7 @@ export function writeService(root: string, config: ImageConfig): string | null {
   const env = new Map(
     (config.Env ?? []).map((each) => [each.split('=', 1)[0] ?? '', each.slice(each.indexOf('=') + 1)]),
   );
-  const executable = findProgram(view, program, env.get('PATH') ?? usualPath);
+  const executable = findProgram(view, program, env.get('PATH') ?? usualPath, config.WorkingDir || '/');
   if (executable === null) return `its program ${program} is not in it`;
   const ids = idsOf(view, config.User ?? '');
   const text = stringify({
@@ -46,11 +48,13 @@ export function writeService(root: string, config: ImageConfig): string | null {
 
 type View = Parameters<typeof resolveInView>[0];
 
-function findProgram(view: View, program: string, path: string): string | null {
-  const candidates = program.includes('/') ? [program] : path.split(':').map((folder) => `${folder}/${program}`);
+/** As execvp(3) looks for it from the working directory. */
+function findProgram(view: View, program: string, path: string, workdir: string): string | null {
+  const names = program.includes('/') ? [program] : path.split(':').map((folder) => `${folder || '.'}/${program}`);
+  const candidates = names.map((name) => normalPath(name.startsWith('/') ? name : `${workdir}/${name}`));
   for (const candidate of candidates) {
-    const found = candidate.startsWith('/') ? resolveInView(view, candidate) : null;
-    if (found?.kind === 'found' && found.stats.isFile() && (found.stats.mode & 0o111) !== 0) return candidate;
+    const found = resolveInView(view, candidate);
+    if (found.kind === 'found' && found.stats.isFile() && (found.stats.mode & 0o111) !== 0) return candidate;
   }
   return null;
 }
@@ -61,9 +65,11 @@ function idsOf(view: View, user: string): Readonly<Record<string, number>> {
   if (name === '') return {};
   const row = rowOf(view, '/etc/passwd', name);
   const uid = /^\d+$/.test(name) ? name : row?.[2];
+  if (uid === undefined) throw new Refusal(`its user ${name} is not in its /etc/passwd`);
   const gid = group === undefined ? row?.[3] : /^\d+$/.test(group) ? group : rowOf(view, '/etc/group', group)?.[2];
+  if (group !== undefined && gid === undefined) throw new Refusal(`its group ${group} is not in its /etc/group`);
   return {
-    ...(uid === undefined ? {} : { 'user-id': Number(uid) }),
+    'user-id': Number(uid),
     ...(gid === undefined ? {} : { 'group-id': Number(gid) }),
   };
 }

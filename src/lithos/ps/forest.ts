@@ -63,13 +63,19 @@ export function findForest(rows: readonly ProcessRow[]): Forest {
 /** An init keeps the command line of its knot and takes this name (native/container/init.cc). */
 const initName = 'init';
 
-const byName = (a: KnotProcess, b: KnotProcess): number =>
-  compare(a.sandbox, b.sandbox) || compare(a.process, b.process) || a.instance - b.instance || a.row.pid - b.row.pid;
+function byName(a: KnotProcess, b: KnotProcess): number {
+  return (
+    compare(a.sandbox, b.sandbox) || compare(a.process, b.process) || a.instance - b.instance || a.row.pid - b.row.pid
+  );
+}
 
-const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+function compare(a: string, b: string): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
 
-const sameWords = (a: readonly string[], b: readonly string[]): boolean =>
-  a.length === b.length && a.every((word, index) => word === b[index]);
+function sameWords(a: readonly string[], b: readonly string[]): boolean {
+  return a.length === b.length && a.every((word, index) => word === b[index]);
+}
 
 type Children = ReadonlyMap<number, readonly ProcessRow[]>;
 

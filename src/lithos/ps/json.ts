@@ -1,7 +1,7 @@
 import type { Survey, SurveyedProgram } from './survey.ts';
 
 /**
- * The document of `lithos ps --json` (lithos 3), with a line end. Memory is bytes, `start_time` milliseconds since 1970,
+ * The document of `lithos ps --json`, with a line end. Memory is bytes, `start_time` milliseconds since 1970,
  * the other times milliseconds. `pid` of a tree is null where its containers run without it, `config` where no file is
  * known that belongs to them. `ok`: exactly one program runs in the container.
  */
@@ -21,19 +21,22 @@ export function surveyJson({ trees }: Survey): string {
   return `${asciiControls(JSON.stringify(document, null, 2))}\n`;
 }
 
-const programJson = (program: SurveyedProgram) => ({
-  pid: program.pid,
-  processes: program.processes,
-  threads: program.threads,
-  mem_rss: program.rssBytes,
-  mem_swap: program.swapBytes,
-  start_time: program.startedAtMs,
-  user_time: program.userMs,
-  system_time: program.systemMs,
-  child_user_time: program.childUserMs,
-  child_system_time: program.childSystemMs,
-});
+function programJson(program: SurveyedProgram) {
+  return {
+    pid: program.pid,
+    processes: program.processes,
+    threads: program.threads,
+    mem_rss: program.rssBytes,
+    mem_swap: program.swapBytes,
+    start_time: program.startedAtMs,
+    user_time: program.userMs,
+    system_time: program.systemMs,
+    child_user_time: program.childUserMs,
+    child_system_time: program.childSystemMs,
+  };
+}
 
 /** JSON leaves these as they are, and a terminal can take them for commands. Command lines are anybody's. */
-const asciiControls = (json: string): string =>
-  json.replace(/[\u007f-\u009f]/g, (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`);
+function asciiControls(json: string): string {
+  return json.replace(/[\u007f-\u009f]/g, (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}

@@ -1,7 +1,7 @@
 import type { Readable, Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { formatBytes } from '../../base/quantities.ts';
 import type { Paint } from './paint.ts';
-import { formatBytes } from './quantities.ts';
 import type { Survey, SurveyedContainer, SurveyedTree } from './survey.ts';
 
 /** One look, and when it was; milliseconds of any clock that does not jump. */
@@ -27,8 +27,9 @@ export function monitorLines({ survey, atMs }: Look, before: Look | null, paint:
   ]);
 }
 
-const titleOf = ({ pid, config, stateDir }: SurveyedTree): string =>
-  `${pid === null ? 'no tree runs' : `tree ${pid}`}  ${config ?? stateDir ?? ''}`;
+function titleOf({ pid, config, stateDir }: SurveyedTree): string {
+  return `${pid === null ? 'no tree runs' : `tree ${pid}`}  ${config ?? stateDir ?? ''}`;
+}
 
 /** pid and start time: what makes a program the same one. */
 function cpuEntry({ programs: [program] }: SurveyedContainer): readonly (readonly [string, number])[] {

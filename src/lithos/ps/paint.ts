@@ -22,7 +22,9 @@ export function painter(coloured: boolean): Paint {
 }
 
 /** Names come from command lines and sockets of anybody: nothing of them may steer the terminal of who looks. */
-export const printable = (text: string): string => text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, '\ufffd');
+export function printable(text: string): string {
+  return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, '\ufffd');
+}
 
 export type ColorOption = 'auto' | 'never' | 'always';
 

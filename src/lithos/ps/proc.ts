@@ -44,7 +44,9 @@ export interface Proc {
 
 /** USER_HZ of Linux on x64 and arm64, sysconf(_SC_CLK_TCK). */
 const ticksPerSecond = 100;
-export const msOfTicks = (ticks: number): number => (ticks * 1000) / ticksPerSecond;
+export function msOfTicks(ticks: number): number {
+  return (ticks * 1000) / ticksPerSecond;
+}
 
 /** `root`: `/proc`, or a folder that looks like it. */
 export function openProc(root: string): Proc {

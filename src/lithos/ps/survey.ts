@@ -164,7 +164,9 @@ function realPath(path: string): string {
 }
 
 /** The clock of the rows is read before them: a process can be younger. */
-const upMs = ({ startTicks }: ProcessRow, { uptimeMs }: Boot): number => Math.max(0, uptimeMs - msOfTicks(startTicks));
+function upMs({ startTicks }: ProcessRow, { uptimeMs }: Boot): number {
+  return Math.max(0, uptimeMs - msOfTicks(startTicks));
+}
 
 function containerOf(knot: KnotProcess, proc: Proc, boot: Boot): SurveyedContainer {
   const { name, sandbox, process, instance, row, heads } = knot;

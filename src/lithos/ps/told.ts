@@ -17,6 +17,9 @@ export interface ToldContainer {
   readonly image: string;
   readonly restarts: number;
   readonly adopted: boolean;
+  readonly oomKills: number;
+  /** It runs by its last valid definition. */
+  readonly configRefused: boolean;
   readonly nextStartAtMs: number | null;
   /** How the last run ended; null: it is the first. */
   readonly lastEnd: string | null;
@@ -24,10 +27,15 @@ export interface ToldContainer {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const isFields = (value: unknown): value is Fields => typeof value === 'object' && value !== null;
-const textOf = (value: unknown): string => (typeof value === 'string' ? value : '');
-const numberOf = (value: unknown): number | null =>
-  typeof value === 'number' && Number.isFinite(value) ? value : null;
+function isFields(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null;
+}
+function textOf(value: unknown): string {
+  return typeof value === 'string' ? value : '';
+}
+function numberOf(value: unknown): number | null {
+  return typeof value === 'number' && Number.isFinite(value) ? value : null;
+}
 
 /**
  * The answer to GET /v1/status. It may come from a tree of another version, or of a user who has put something else
@@ -63,6 +71,8 @@ function containerOf(fields: Fields): ToldContainer | null {
     image: textOf(fields.image),
     restarts: numberOf(fields.restarts) ?? 0,
     adopted: fields.adopted === true,
+    oomKills: numberOf(fields.oomKills) ?? 0,
+    configRefused: fields.configRefused === true,
     nextStartAtMs: numberOf(fields.nextStartAtMs),
     lastEnd: isFields(fields.lastEnd) ? describeEnd(fields.lastEnd) : null,
   };

@@ -1,6 +1,6 @@
+import { formatBytes, formatDuration } from '../../base/quantities.ts';
 import { formatProblem } from '../../config/problem.ts';
 import type { Paint } from './paint.ts';
-import { formatBytes, formatDuration } from './quantities.ts';
 import type { SurveyedContainer, SurveyedProgram, SurveyedTree } from './survey.ts';
 import type { Told, ToldContainer } from './told.ts';
 
@@ -75,13 +75,17 @@ function rowsOf(seen: readonly SurveyedContainer[], told: readonly ToldContainer
   );
 }
 
-const placeOf = ({ sandbox, process, instance }: Pick<Row, 'sandbox' | 'process' | 'instance'>) => ({
-  sandbox,
-  process,
-  instance,
-});
+function placeOf({ sandbox, process, instance }: Pick<Row, 'sandbox' | 'process' | 'instance'>) {
+  return {
+    sandbox,
+    process,
+    instance,
+  };
+}
 
-const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+function compare(a: string, b: string): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
 
 function rowText({ instance, seen, told }: Row, nowMs: number, paint: Paint): string {
   const [program] = seen?.programs ?? [];
@@ -95,6 +99,8 @@ function rowText({ instance, seen, told }: Row, nowMs: number, paint: Paint): st
   } else if (told.phase !== 'running' || seen === null) parts.push(paint('warning', told.phase));
   if (told.restarts > 0) parts.push(`${told.restarts} restart${told.restarts === 1 ? '' : 's'}`);
   if (told.adopted) parts.push('adopted');
+  if (told.oomKills > 0) parts.push(paint('bad', `${told.oomKills} killed: out of memory`));
+  if (told.configRefused) parts.push(paint('warning', 'config refused, last valid one used'));
   if (told.lastEnd !== null) parts.push(paint('plain', `last: ${told.lastEnd}`));
   return parts.join('  ');
 }

@@ -13,7 +13,7 @@ const keyBytes = 32;
 const magic = 'openssh-key-v1\0';
 const begin = '-----BEGIN OPENSSH PRIVATE KEY-----';
 const end = '-----END OPENSSH PRIVATE KEY-----';
-/** Keys of others are none of ours: bits that must not be set (lithos 2.2). */
+/** Mode bits that must not be set, because other users could read the key. */
 const othersBits = 0o7177;
 const mostFileBytes = 1_048_576;
 
@@ -129,4 +129,6 @@ export function parsePublicKey(line: string): { readonly publicKey: Uint8Array }
   return { publicKey: new Uint8Array(key) };
 }
 
-const printable = (bytes: Buffer): string => JSON.stringify(bytes.toString('latin1').slice(0, 32));
+function printable(bytes: Buffer): string {
+  return JSON.stringify(bytes.toString('latin1').slice(0, 32));
+}

@@ -40,10 +40,10 @@ function boxOf(secretKey: Uint8Array, publicKey: Uint8Array, nonce: Uint8Array) 
   return xsalsa20poly1305(hsalsa20(x25519.getSharedSecret(secretKey, publicKey)), nonce);
 }
 
-const words = (bytes: Uint8Array): Uint32Array => {
+function words(bytes: Uint8Array): Uint32Array {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   return Uint32Array.from({ length: bytes.length / 4 }, (_, index) => view.getUint32(4 * index, true));
-};
+}
 
 function hsalsa20(key: Uint8Array): Uint8Array {
   const out = new Uint32Array(8);

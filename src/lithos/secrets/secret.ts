@@ -2,7 +2,7 @@ import { blake2b } from '@noble/hashes/blake2.js';
 import { type PrivateKey, parsePublicKey } from './openssh-key.ts';
 import { open, seal } from './sealed-box.ts';
 
-/** `v2:KEYHASH:NSHASH:SECRETHASH:CIPHER` (lithos 2.8); the hashes say what is inside to those who may not look. */
+/** `v2:KEYHASH:NSHASH:SECRETHASH:CIPHER`. The hashes identify key, namespace and secret without decryption. */
 export interface Wire {
   readonly keyHash: string;
   readonly namespaceHash: string;
@@ -13,9 +13,15 @@ export interface Wire {
 const hashBytes = 6;
 const namespacePattern = /^[a-zA-Z0-9_.-]*$/;
 
-const hashOf = (bytes: Uint8Array): string => Buffer.from(blake2b(bytes, { dkLen: hashBytes })).toString('base64');
-const textHash = (text: string): string => hashOf(new TextEncoder().encode(text));
-export const keyHashOf = (publicKey: Uint8Array): string => hashOf(publicKey);
+function hashOf(bytes: Uint8Array): string {
+  return Buffer.from(blake2b(bytes, { dkLen: hashBytes })).toString('base64');
+}
+function textHash(text: string): string {
+  return hashOf(new TextEncoder().encode(text));
+}
+export function keyHashOf(publicKey: Uint8Array): string {
+  return hashOf(publicKey);
+}
 
 export function parseWire(text: string): Wire | { readonly problem: string } {
   const [version = '', keyHash = '', namespaceHash = '', secretHash = '', cipher = '', ...more] = text

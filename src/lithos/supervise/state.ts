@@ -1,6 +1,7 @@
 import type { DesiredInstance, DesiredState } from '../desired.ts';
 import type { KnotStatus } from '../knot-status.ts';
 import type { ContainerEnd, ContainerPhase } from '../status.ts';
+import type { Failing } from './failing.ts';
 
 /** A knot that lives, as far as the tree knows. */
 export interface LiveKnot {
@@ -17,7 +18,7 @@ export interface Instance {
   readonly sandbox: string;
   readonly process: string;
   readonly instance: number;
-  /** Null: it is to end and be forgotten, or runs on while its sandbox's config cannot be read. */
+  /** Null: it is to end and be forgotten, or runs on while its config is refused and no valid definition is known. */
   readonly desired: DesiredInstance | null;
   readonly phase: ContainerPhase;
   readonly knot: LiveKnot | null;
@@ -35,6 +36,10 @@ export interface Instance {
   readonly gapMs: number | null;
   readonly nextStartAtMs: number | null;
   readonly lastEnd: ContainerEnd | null;
+  /** Null: its last run did not fail. */
+  readonly failing: Failing | null;
+  /** Kills for want of memory that were told while this knot's container ran. */
+  readonly oomKills: number;
 }
 
 export interface Counts {
@@ -52,6 +57,7 @@ export interface Remembered {
   readonly lastStartMs: number | null;
   readonly gapMs: number | null;
   readonly lastEnd: ContainerEnd | null;
+  readonly failing: Failing | null;
 }
 
 export interface State {
@@ -81,33 +87,37 @@ export interface FoundKnot {
 }
 
 export type Event =
-  | { readonly type: 'found'; readonly knots: readonly FoundKnot[]; readonly nowMs: number }
-  | { readonly type: 'configured'; readonly desired: DesiredState; readonly nowMs: number }
+  | { readonly kind: 'found'; readonly knots: readonly FoundKnot[]; readonly nowMs: number }
+  | { readonly kind: 'configured'; readonly desired: DesiredState; readonly nowMs: number }
   /** The knot was spawned. */
-  | { readonly type: 'spawned'; readonly name: string; readonly knot: LiveKnot; readonly nowMs: number }
+  | { readonly kind: 'spawned'; readonly name: string; readonly knot: LiveKnot; readonly nowMs: number }
   /** It could not be: no state dir, no memory, no program. */
-  | { readonly type: 'not-spawned'; readonly name: string; readonly end: ContainerEnd; readonly nowMs: number }
+  | { readonly kind: 'not-spawned'; readonly name: string; readonly end: ContainerEnd; readonly nowMs: number }
   /** Its status file says that the program runs, perhaps another one than before. */
-  | { readonly type: 'running'; readonly name: string; readonly status: KnotStatus }
+  | { readonly kind: 'running'; readonly name: string; readonly status: KnotStatus }
   | {
-      readonly type: 'ended';
+      readonly kind: 'ended';
       readonly name: string;
       /** Its last words; null where it was killed before it could write any. */
       readonly status: KnotStatus | null;
       readonly nowMs: number;
     }
-  | { readonly type: 'tick'; readonly nowMs: number }
-  | { readonly type: 'shutdown'; readonly nowMs: number };
+  /** The kernel has killed some of its processes for want of memory, and it runs on; `kills` since the last word. */
+  | { readonly kind: 'out-of-memory'; readonly name: string; readonly kills: number }
+  /** Somebody asks for a new start of what runs, or for the next start without further delay. */
+  | { readonly kind: 'restart'; readonly name: string; readonly nowMs: number }
+  | { readonly kind: 'tick'; readonly nowMs: number }
+  | { readonly kind: 'shutdown'; readonly nowMs: number };
 
 export type Effect =
-  | { readonly type: 'start'; readonly instance: DesiredInstance }
+  | { readonly kind: 'start'; readonly instance: DesiredInstance }
   /** SIGTERM: the knot stops its container. */
-  | { readonly type: 'stop'; readonly name: string }
+  | { readonly kind: 'stop'; readonly name: string }
   /** SIGKILL: the knot does not answer, and its container dies with it. */
-  | { readonly type: 'kill'; readonly name: string }
+  | { readonly kind: 'kill'; readonly name: string }
   /** It will not run again: its state dir and cgroup go. */
-  | { readonly type: 'forget'; readonly name: string }
-  | { readonly type: 'say'; readonly level: 'info' | 'warn' | 'error'; readonly text: string };
+  | { readonly kind: 'forget'; readonly name: string }
+  | { readonly kind: 'say'; readonly level: 'info' | 'warn' | 'error'; readonly text: string };
 
 export interface Step {
   readonly state: State;

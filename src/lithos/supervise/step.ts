@@ -1,6 +1,8 @@
-import type { DesiredInstance } from '../desired.ts';
+import type { DesiredInstance, DesiredState } from '../desired.ts';
 import type { KnotStatus } from '../knot-status.ts';
 import type { ContainerEnd } from '../status.ts';
+import { failedAgain } from './failing.ts';
+import { isRefused } from './keep.ts';
 import {
   type Counts,
   type Effect,
@@ -15,7 +17,7 @@ import {
 } from './state.ts';
 
 /** A knot kills its container at the kill-timeout; one that is still there so much later hangs itself. */
-const knotGraceMs = 5_000;
+export const knotGraceMs = 5_000;
 const sigterm = 15;
 
 /**
@@ -23,11 +25,11 @@ const sigterm = 15;
  * starts of a name are at least its restart-timeout apart; a knot that runs what is wanted gets no signal.
  */
 export function step(state: State, event: Event): Step {
-  switch (event.type) {
+  switch (event.kind) {
     case 'found':
       return found(state, event.knots, event.nowMs);
     case 'configured':
-      return then(configured(state, event.desired.instances, event.desired.brokenSandboxes, event.nowMs), event.nowMs);
+      return then(configured(state, event.desired, event.nowMs), event.nowMs);
     case 'spawned':
       return spawned(state, event.name, event.knot, event.nowMs);
     case 'not-spawned':
@@ -36,6 +38,10 @@ export function step(state: State, event: Event): Step {
       return running(state, event.name, event.status);
     case 'ended':
       return then(ended(state, event.name, event.status, event.nowMs), event.nowMs);
+    case 'out-of-memory':
+      return outOfMemory(state, event.name, event.kills);
+    case 'restart':
+      return then(restart(state, event.name, event.nowMs), event.nowMs);
     case 'tick':
       return due(state, event.nowMs);
     case 'shutdown':
@@ -57,7 +63,9 @@ export function nextDeadlineMs(state: State): number | null {
   return deadlines.length === 0 ? null : Math.min(...deadlines);
 }
 
-const done = (state: State): Step => ({ state, effects: [] });
+function done(state: State): Step {
+  return { state, effects: [] };
+}
 
 function then({ state, effects }: Step, nowMs: number): Step {
   const more = due(state, nowMs);
@@ -80,6 +88,8 @@ function running(state: State, name: string, status: KnotStatus): Step {
   if (instance === undefined) return done(state);
   // What a knot starts again in the same container is an end and a start like any other.
   const again = Math.max(0, status.restarts - instance.inPlace);
+  const { startedAtMs } = status;
+  const ranMs = runMs(instance, startedAtMs);
   const counted = again === 0 ? state : count(state, instance, { started: again, deaths: again, failures: again });
   const next: Instance = {
     ...instance,
@@ -87,22 +97,26 @@ function running(state: State, name: string, status: KnotStatus): Step {
     program: programOf(status),
     restarts: instance.restarts + again,
     inPlace: status.restarts,
-    lastEnd: again === 0 ? instance.lastEnd : endOf(status, status.startedAtMs),
+    lastEnd: again === 0 ? instance.lastEnd : endOf(status, startedAtMs),
+    failing: again === 0 ? instance.failing : failedAgain(instance.failing, startedAtMs, ranMs, again),
   };
   return done(put(counted, next));
 }
 
-const endOf = (status: KnotStatus | null, atMs: number): ContainerEnd => ({
-  atMs,
-  exitCode: status?.exitCode ?? null,
-  signal: status?.signal ?? null,
-  failure: status?.failure ?? null,
-  oomKilled: (status?.oomKills ?? 0) > 0,
-  memoryPressure: status?.memoryPressure ?? null,
-});
+function endOf(status: KnotStatus | null, atMs: number): ContainerEnd {
+  return {
+    atMs,
+    exitCode: status?.exitCode ?? null,
+    signal: status?.signal ?? null,
+    failure: status?.failure ?? null,
+    oomKilled: (status?.oomKills ?? 0) > 0,
+    memoryPressure: status?.memoryPressure ?? null,
+  };
+}
 
-const programOf = (status: KnotStatus): Instance['program'] =>
-  status.pid > 0 ? { pid: status.pid, startTime: status.startTime, startedAtMs: status.startedAtMs } : null;
+function programOf(status: KnotStatus): Instance['program'] {
+  return status.pid > 0 ? { pid: status.pid, startTime: status.startTime, startedAtMs: status.startedAtMs } : null;
+}
 
 function found(state: State, knots: readonly FoundKnot[], nowMs: number): Step {
   let next = state;
@@ -129,6 +143,8 @@ function found(state: State, knots: readonly FoundKnot[], nowMs: number): Step {
       lastStartMs: status.startedAtMs,
       nextStartAtMs: null,
       lastEnd: before?.lastEnd ?? null,
+      failing: before?.failing ?? null,
+      oomKills: 0,
     };
     // Met where it was not expected, when its place was to be taken.
     const unwanted = known !== undefined && (state.stopping || known.desired?.instanceJson !== knot.instanceJson);
@@ -137,11 +153,11 @@ function found(state: State, knots: readonly FoundKnot[], nowMs: number): Step {
     effects.push(...settled.effects);
   }
   const text = `adopted ${knots.length} running container${knots.length === 1 ? '' : 's'}`;
-  if (knots.length > 0) effects.push({ type: 'say', level: 'info', text });
+  if (knots.length > 0) effects.push({ kind: 'say', level: 'info', text });
   return { state: next, effects };
 }
 
-function configured(state: State, desired: readonly DesiredInstance[], broken: readonly string[], nowMs: number): Step {
+function configured(state: State, { instances: desired, refusals }: DesiredState, nowMs: number): Step {
   if (state.stopping) return done(state);
   let next = state;
   const effects: Effect[] = [];
@@ -152,7 +168,7 @@ function configured(state: State, desired: readonly DesiredInstance[], broken: r
     } else if (instance.knot === null || instance.knot.instanceJson === wanted.instanceJson) {
       next = put(next, { ...instance, desired: wanted });
     } else {
-      effects.push({ type: 'say', level: 'info', text: `${wanted.name}: its definition has changed` });
+      effects.push({ kind: 'say', level: 'info', text: `${wanted.name}: its definition has changed` });
       const stopped = stop({ ...instance, desired: wanted }, nowMs);
       next = put(next, stopped.instance);
       effects.push(...stopped.effects);
@@ -160,7 +176,7 @@ function configured(state: State, desired: readonly DesiredInstance[], broken: r
   }
   const names = new Set(desired.map(({ name }) => name));
   for (const instance of state.instances.values()) {
-    if (names.has(instance.name) || broken.includes(instance.sandbox)) continue;
+    if (names.has(instance.name) || isRefused(refusals, instance)) continue;
     const retired = retire(next, { ...instance, desired: null }, nowMs);
     next = retired.state;
     effects.push(...retired.effects);
@@ -168,26 +184,30 @@ function configured(state: State, desired: readonly DesiredInstance[], broken: r
   return { state: { ...next, remembered: new Map() }, effects };
 }
 
-const newInstance = (wanted: DesiredInstance, before: Remembered | undefined, nowMs: number): Instance => ({
-  name: wanted.name,
-  sandbox: wanted.sandbox,
-  process: wanted.process,
-  instance: wanted.instance,
-  desired: wanted,
-  phase: 'waiting',
-  knot: null,
-  program: null,
-  stopSentAtMs: null,
-  killSent: false,
-  adopted: false,
-  restarts: before?.restarts ?? 0,
-  inPlace: 0,
-  lastStartMs: before?.lastStartMs ?? null,
-  gapMs: before?.gapMs ?? null,
-  // It has ended while no tree ran: its gap holds all the same.
-  nextStartAtMs: earliestStart(wanted, before?.lastStartMs ?? null, before?.gapMs ?? null, nowMs),
-  lastEnd: before?.lastEnd ?? null,
-});
+function newInstance(wanted: DesiredInstance, before: Remembered | undefined, nowMs: number): Instance {
+  return {
+    name: wanted.name,
+    sandbox: wanted.sandbox,
+    process: wanted.process,
+    instance: wanted.instance,
+    desired: wanted,
+    phase: 'waiting',
+    knot: null,
+    program: null,
+    stopSentAtMs: null,
+    killSent: false,
+    adopted: false,
+    restarts: before?.restarts ?? 0,
+    inPlace: 0,
+    lastStartMs: before?.lastStartMs ?? null,
+    gapMs: before?.gapMs ?? null,
+    // It has ended while no tree ran: its gap holds all the same.
+    nextStartAtMs: earliestStart(wanted, before?.lastStartMs ?? null, before?.gapMs ?? null, nowMs),
+    lastEnd: before?.lastEnd ?? null,
+    failing: before?.failing ?? null,
+    oomKills: 0,
+  };
+}
 
 /** A clock that was set back must not keep it down for longer than the gap. */
 function earliestStart(
@@ -203,7 +223,7 @@ function earliestStart(
 
 /**
  * From start to start. It doubles from restart-timeout to restart-timeout-max while a program lives for less than the
- * latter, and begins anew once it has lived longer. The two are equal unless somebody wants it otherwise (lithos 4.3).
+ * latter, and begins anew once it has lived longer. By default the two are equal.
  */
 function nextGapMs({ gapMs, lastStartMs }: Instance, wanted: DesiredInstance, nowMs: number): number {
   const { restartTimeoutMs, restartTimeoutMaxMs } = wanted;
@@ -211,11 +231,25 @@ function nextGapMs({ gapMs, lastStartMs }: Instance, wanted: DesiredInstance, no
   return Math.min(Math.max(gapMs * 2, restartTimeoutMs), restartTimeoutMaxMs);
 }
 
+/** A program that a person restarts has not failed: its next start is not delayed further. */
+function restart(state: State, name: string, nowMs: number): Step {
+  const instance = state.instances.get(name);
+  // Without a definition it could not be started again.
+  if (instance === undefined || instance.desired === null || state.stopping) return done(state);
+  const fresh: Instance = { ...instance, gapMs: null };
+  if (instance.phase === 'waiting') {
+    const nextStartAtMs = earliestStart(instance.desired, instance.lastStartMs, null, nowMs);
+    return done(put(state, { ...fresh, nextStartAtMs }));
+  }
+  const stopped = stop(fresh, nowMs);
+  return { state: put(state, stopped.instance), effects: stopped.effects };
+}
+
 function stop(instance: Instance, nowMs: number): { readonly instance: Instance; readonly effects: readonly Effect[] } {
   if (instance.knot === null || instance.stopSentAtMs !== null) return { instance, effects: [] };
   return {
     instance: { ...instance, phase: 'stopping', stopSentAtMs: nowMs },
-    effects: [{ type: 'stop', name: instance.name }],
+    effects: [{ kind: 'stop', name: instance.name }],
   };
 }
 
@@ -226,7 +260,7 @@ function retire(state: State, instance: Instance, nowMs: number): Step {
     return { state: put(state, stopped.instance), effects: stopped.effects };
   }
   if (instance.phase === 'starting') return done(put(state, instance));
-  return { state: drop(state, instance.name), effects: [{ type: 'forget', name: instance.name }] };
+  return { state: drop(state, instance.name), effects: [{ kind: 'forget', name: instance.name }] };
 }
 
 /** What is wanted may have changed since the start was asked for. */
@@ -243,8 +277,18 @@ function notSpawned(state: State, name: string, end: ContainerEnd, nowMs: number
   const instance = state.instances.get(name);
   if (instance === undefined) return done(state);
   const text = `${name}: cannot be started: ${end.failure?.message ?? 'unknown reason'}`;
-  const after = afterEnd(count(state, instance, { deaths: 1, failures: 1 }), { ...instance, lastEnd: end }, nowMs);
-  return { ...after, effects: [{ type: 'say', level: 'error', text }, ...after.effects] };
+  const failing = failedAgain(instance.failing, end.atMs, 0);
+  const counted = count(state, instance, { deaths: 1, failures: 1 });
+  const after = afterEnd(counted, { ...instance, lastEnd: end, failing }, nowMs);
+  return { ...after, effects: [{ kind: 'say', level: 'error', text }, ...after.effects] };
+}
+
+function outOfMemory(state: State, name: string, kills: number): Step {
+  const instance = state.instances.get(name);
+  if (instance === undefined || instance.knot === null || kills <= 0) return done(state);
+  const text = `${name}: out of memory: the kernel has killed ${kills} of its processes; the container runs on`;
+  const next = put(count(state, instance, { oomKills: 1 }), { ...instance, oomKills: instance.oomKills + kills });
+  return { state: next, effects: [{ kind: 'say', level: 'error', text }] };
 }
 
 function ended(state: State, name: string, status: KnotStatus | null, nowMs: number): Step {
@@ -255,14 +299,20 @@ function ended(state: State, name: string, status: KnotStatus | null, nowMs: num
   const counted = count(state, instance, {
     deaths: 1,
     failures: failed ? 1 : 0,
-    oomKills: (status?.oomKills ?? 0) > 0 ? 1 : 0,
+    // Kills that were told while it ran are counted already.
+    oomKills: (status?.oomKills ?? 0) > instance.oomKills ? 1 : 0,
   });
-  const after = afterEnd(counted, { ...instance, lastEnd: end }, nowMs);
+  const failing = failed ? failedAgain(instance.failing, end.atMs, runMs(instance, end.atMs)) : null;
+  const after = afterEnd(counted, { ...instance, lastEnd: end, failing }, nowMs);
   const text = `${name}: ${describeEnd(end, status)}`;
-  return { ...after, effects: [{ type: 'say', level: failed ? 'error' : 'info', text }, ...after.effects] };
+  return { ...after, effects: [{ kind: 'say', level: failed ? 'error' : 'info', text }, ...after.effects] };
 }
 
-/** Not a failure (lithos 6): ended because we asked, died of SIGTERM, or ended with one of its normal exit codes. */
+function runMs({ program, lastStartMs }: Instance, endMs: number): number {
+  return Math.max(0, endMs - (program?.startedAtMs ?? lastStartMs ?? endMs));
+}
+
+/** Not a failure: ended because we asked, by SIGTERM, or with one of its normal exit codes. */
 function isFailure(instance: Instance, status: KnotStatus | null): boolean {
   if (instance.stopSentAtMs !== null) return false;
   if (status === null || status.failure !== null) return true;
@@ -282,7 +332,7 @@ function describeEnd(end: ContainerEnd, status: KnotStatus | null): string {
 function afterEnd(state: State, instance: Instance, nowMs: number): Step {
   const { desired } = instance;
   if (desired === null || state.stopping) {
-    return { state: drop(state, instance.name), effects: [{ type: 'forget', name: instance.name }] };
+    return { state: drop(state, instance.name), effects: [{ kind: 'forget', name: instance.name }] };
   }
   const gapMs = nextGapMs(instance, desired, nowMs);
   return done(
@@ -295,6 +345,7 @@ function afterEnd(state: State, instance: Instance, nowMs: number): Step {
       killSent: false,
       adopted: false,
       inPlace: 0,
+      oomKills: 0,
       gapMs,
       nextStartAtMs: earliestStart(desired, instance.lastStartMs ?? 0, gapMs, nowMs),
     }),
@@ -325,8 +376,8 @@ function due(state: State, nowMs: number): Step {
     if (kill !== null && kill <= nowMs) {
       next = put(next, { ...instance, killSent: true });
       effects.push(
-        { type: 'say', level: 'warn', text: `${instance.name}: its knot does not stop, killed` },
-        { type: 'kill', name: instance.name },
+        { kind: 'say', level: 'warn', text: `${instance.name}: its knot does not stop, killed` },
+        { kind: 'kill', name: instance.name },
       );
     }
     const { desired, nextStartAtMs } = instance;
@@ -340,7 +391,7 @@ function due(state: State, nowMs: number): Step {
       nextStartAtMs: null,
       restarts: instance.lastStartMs === null ? 0 : instance.restarts + 1,
     });
-    effects.push({ type: 'start', instance: desired });
+    effects.push({ kind: 'start', instance: desired });
   }
   return { state: next, effects };
 }

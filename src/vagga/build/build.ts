@@ -10,62 +10,24 @@
  * that the steps of this one name (!Container, !Build). An outcome `failed` is exit code 121; its message was not told yet,
  * what the steps wrote is on stderr. The unfinished folder is left for a look and is wiped by the next attempt.
  */
+
 import { closeSync, existsSync, mkdirSync, openSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { serialize } from 'node:v8';
 import { packageRoot } from '../../native/load.ts';
-import type { Container } from '../config/container.ts';
-import { takeImage } from '../image/take.ts';
-import { collectUnused, type LayerRequest, layerPlan } from '../layers/request.ts';
-import type { Lock } from '../lock/lock-file.ts';
 import { proxyVariables } from '../run/environment.ts';
 import { removeAsNamespaceRoot } from '../run/namespace-root.ts';
-import type { IdMaps } from '../run/own-id-maps.ts';
 import { plainSpec, runQuietly } from '../run/process.ts';
 import { commitBuild, describeBuild, keptBuild, linkBuild, newestBuild, useBuild } from '../store/commit.ts';
-import { type Indexing, indexAndLink } from '../store/indexing.ts';
-import { buildLock, rootsFolder, type Store, shortHash, unfinishedFolder } from '../store/layout.ts';
+import { indexAndLink } from '../store/indexing.ts';
+import { buildLock, rootsFolder, shortHash, unfinishedFolder } from '../store/layout.ts';
 import { lockFile } from '../store/lock.ts';
-import type { BuildJob, Mirrors } from './job.ts';
+import { takeImage } from './image/take.ts';
+import type { BuildJob } from './job.ts';
+import { collectUnused, layerPlan } from './layers/request.ts';
 import { eventsFd } from './progress.ts';
-import type { BuildScreen } from './screen.ts';
+import type { BuildRequest } from './request.ts';
 import { watched } from './watched.ts';
-
-export interface BuildRequest {
-  readonly project: string;
-  readonly store: Store;
-  readonly name: string;
-  readonly container: Container;
-  /** All of the project. */
-  readonly containers: ReadonlyMap<string, Container>;
-  /** Its version; null: it is known once it is built, and `versionAfter` then tells it. */
-  readonly hash: string | null;
-  readonly versionAfter: () => Promise<string>;
-  readonly maps: IdMaps;
-  readonly built: ReadonlyMap<string, string>;
-  /** Setting `external-volumes`. */
-  readonly externalVolumes: ReadonlyMap<string, string>;
-  /** Builds although there is one. */
-  readonly force: boolean;
-  /** Setting `build-lock-wait`. */
-  readonly waitForLock: boolean;
-  /** Setting `proxy-env-vars`. */
-  readonly proxies: boolean;
-  readonly mirrors: Mirrors;
-  /** Setting `ca-certificates`. */
-  readonly caCertificates: string | null;
-  /** Whether `image-cache-url` is asked first; default: no. */
-  readonly imageDownload?: boolean;
-  /** Whether the build that was the newest so far is removed once this one is there; default: no. */
-  readonly autoClean?: boolean;
-  /** What each step makes is kept; null: it is not. */
-  readonly layers: LayerRequest | null;
-  readonly indexing: Indexing;
-  readonly lock: Lock;
-  /** A line for stderr. */
-  readonly tell: (message: string) => void;
-  readonly screen: BuildScreen;
-}
 
 export type BuildOutcome =
   /** `replaced`: there was a build of the same version. */
@@ -87,6 +49,7 @@ export async function buildContainer(request: BuildRequest): Promise<BuildOutcom
     }
     if (kept?.kind === 'other-ids')
       tell(`WARNING: the id maps of ${name} have changed since it was built; building it anew`);
+    if (kept?.kind === 'damaged') tell(`WARNING: ${kept.file} is damaged; building ${name} anew`);
     return await buildLocked(request);
   } finally {
     lock.release();
@@ -184,4 +147,6 @@ function asStdin(folder: string, bytes: Uint8Array): number {
   return fd;
 }
 
-const failed = (problem: string): BuildOutcome => ({ kind: 'failed', problem });
+function failed(problem: string): BuildOutcome {
+  return { kind: 'failed', problem };
+}

@@ -5,13 +5,13 @@
  */
 import { readFileSync } from 'node:fs';
 import { deserialize } from 'node:v8';
-import { layeredStage } from '../layers/stage.ts';
 import { finishDistribution } from './distro/packages.ts';
 import { executeStep } from './execute.ts';
 import { finishRoot } from './finish.ts';
 import type { BuildJob } from './job.ts';
 import { writeLanguageLists } from './languages/lists.ts';
 import { checkLanguageSteps } from './languages/steps.ts';
+import { layeredStage } from './layers/stage.ts';
 import { eventsFd } from './progress.ts';
 import { report, reportTo } from './report.ts';
 import { plainStage, type Stage } from './stage.ts';

@@ -10,7 +10,7 @@ import { cacheFolder } from '../store/cache-folder.ts';
 import { lockFile } from '../store/lock.ts';
 import { proxyAgent, reasonOf } from './fetch.ts';
 import type { BuildJob } from './job.ts';
-import { readingAhead } from './read-ahead.ts';
+import { asStored, readingAhead, storedHeaders } from './read-ahead.ts';
 import { report } from './report.ts';
 
 /** What of a job leads to files. */
@@ -40,11 +40,14 @@ export async function contentOf(job: SourcePlaces, url: string, sha256: string |
   return existsSync(file) ? sumOf(file) : null;
 }
 
-const isFetched = (url: string): boolean => /^https?:\/\//.test(url);
+function isFetched(url: string): boolean {
+  return /^https?:\/\//.test(url);
+}
 
 /** Of a `url` that nothing has to be fetched for. */
-const hereFile = (job: SourcePlaces, url: string): string =>
-  url.startsWith('file://') ? decodeURIComponent(new URL(url).pathname) : localFile(job, url);
+function hereFile(job: SourcePlaces, url: string): string {
+  return url.startsWith('file://') ? decodeURIComponent(new URL(url).pathname) : localFile(job, url);
+}
 
 /** Where a download is kept. */
 export function cachedFile(cache: string, url: string, sha256: string | null): string {
@@ -88,7 +91,7 @@ async function download(job: SourcePlaces, url: string, sha256: string | null, r
 export async function fetchTo(url: string, file: string, environment: ReadonlyMap<string, string>): Promise<void> {
   // What a killed vagga has left may be somebody else's.
   rmSync(file, { force: true });
-  await readUrl(url, environment, (body) => pipeline(body, createWriteStream(file, { mode: 0o644 })));
+  await readUrl(url, environment, (body) => pipeline(body, createWriteStream(file, { mode: 0o644, flush: true })));
 }
 
 /** Fetches, through the proxies that the environment names; throws with the address and what went wrong. */
@@ -100,7 +103,7 @@ export async function readUrl(
   const dispatcher = proxyAgent(environment);
   try {
     tell(`Downloading ${url}`);
-    const answer = await fetch(url, { dispatcher: readingAhead(dispatcher) });
+    const answer = await fetch(url, { dispatcher: asStored(readingAhead(dispatcher)), headers: storedHeaders });
     if (!answer.ok || answer.body === null) throw new Error(`${url}: status ${answer.status} ${answer.statusText}`);
     const total = Number(answer.headers.get('content-length') ?? 0) || null;
     const counter = counted(url, total);

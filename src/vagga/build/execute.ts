@@ -1,9 +1,9 @@
 import { chmodSync, copyFileSync, lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { projectPath } from '../config/project-file.ts';
 import type { Step, StepOf } from '../config/steps.ts';
 import { pinnedStep } from '../lock/pinned.ts';
 import { gitDescribe } from '../version/git-describe.ts';
-import { projectPath } from '../version/project-file.ts';
 import { compileRules } from '../version/rules.ts';
 import { cacheDirs } from './cache-dirs.ts';
 import { executeDistributionStep, isDistributionStep } from './distro/steps.ts';
@@ -54,7 +54,11 @@ export async function executeStep(job: BuildJob, state: BuildState, given: Step)
       const file = await sourceFile(job, url, sha256);
       ensureFolder(root, path);
       await (step.tag === 'Tar' ? unpackTar : unpackZip)(file, { root, path, subdir });
-      if (path === '/') hostFiles(root, job.container);
+      if (path === '/') {
+        hostFiles(root, job.container);
+        // Every user of the container writes there, whatever mode the archive gives it.
+        chmodSync(ensureFolder(root, '/tmp'), 0o1777);
+      }
       return state;
     }
     case 'TarInstall':
@@ -136,7 +140,9 @@ async function describe(job: BuildJob, { repo, outputFile, pattern }: StepOf<'Gi
   writeTexts(job.root, new Map([[outputFile, `${described.text}\n`]]));
 }
 
-const withEnd = (state: BuildState, end: AtEnd): BuildState => ({ ...state, atEnd: [...state.atEnd, end] });
+function withEnd(state: BuildState, end: AtEnd): BuildState {
+  return { ...state, atEnd: [...state.atEnd, end] };
+}
 
 function warn(message: string): void {
   process.stderr.write(`WARNING: ${message}\n`);

@@ -142,8 +142,9 @@ function own(path: string, stat: Stats, { ownerUid, ownerGid }: CopyAttributes, 
   }
 }
 
-const isIdProblem = (error: unknown): boolean =>
-  ['EINVAL', 'EPERM', 'EOVERFLOW'].includes((error as NodeJS.ErrnoException).code ?? '');
+function isIdProblem(error: unknown): boolean {
+  return ['EINVAL', 'EPERM', 'EOVERFLOW'].includes((error as NodeJS.ErrnoException).code ?? '');
+}
 
 function setTimes(path: string, stat: Stats, attributes: CopyAttributes): void {
   const { atime, mtime } = timesOf(stat, attributes);

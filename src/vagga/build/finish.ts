@@ -29,7 +29,7 @@ export function systemFoldersOf(root: string): void {
   }
 }
 
-/** The last of a build: vagga 4, "Finish". */
+/** Finishes a build: empties temporary files and folders, and applies the actions that steps left for the end. */
 export function finishRoot(job: BuildJob, state: BuildState): void {
   const { root, container } = job;
   for (const path of [container.resolvConfPath, container.hostsFilePath]) {

@@ -61,6 +61,7 @@ async function withClone(
         'origin',
         '+refs/heads/*:refs/heads/*',
       ]);
+      if (source.revision === null && source.branch === null) await followDefaultBranch(job, clone);
     } else {
       rmSync(`${clone}.part`, { recursive: true, force: true });
       await git(job, ['clone', '--bare', '--', url, `${clone}.part`]);
@@ -77,9 +78,17 @@ async function withClone(
   }
 }
 
+/** A clone keeps the default branch that it began with, which may have another name by now. */
+async function followDefaultBranch(job: BuildJob, clone: string): Promise<void> {
+  const answer = await gitOutput(job, ['--git-dir', clone, 'ls-remote', '--symref', 'origin', 'HEAD']);
+  const branch = /^ref: (refs\/heads\/\S+)\tHEAD$/m.exec(answer)?.[1];
+  if (branch !== undefined) await git(job, ['--git-dir', clone, 'symbolic-ref', 'HEAD', branch]);
+}
+
 /** Whether the revision is what the lock says. */
-const isLocked = ({ lock }: BuildJob, { url, revision }: GitSource): boolean =>
-  [...lock.git].some(([key, { commit }]) => commit === revision && key.startsWith(`${url} `));
+function isLocked({ lock }: BuildJob, { url, revision }: GitSource): boolean {
+  return [...lock.git].some(([key, { commit }]) => commit === revision && key.startsWith(`${url} `));
+}
 
 async function hasCommit(job: BuildJob, clone: string, commit: string): Promise<boolean> {
   try {

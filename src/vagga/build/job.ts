@@ -1,9 +1,9 @@
 import type { Container } from '../config/container.ts';
 import type { StepOf } from '../config/steps.ts';
-import type { LayerPlan } from '../layers/plan.ts';
 import type { Lock } from '../lock/lock-file.ts';
 import type { Distribution } from './distro/distribution.ts';
 import { initialLanguages, type LanguageState } from './languages/settings.ts';
+import type { LayerPlan } from './layers/plan.ts';
 
 /** All that the builder is told: plain data, it crosses a process border. Paths are the host's. */
 export interface BuildJob {

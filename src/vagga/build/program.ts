@@ -6,11 +6,11 @@ import { defaultPath } from '../run/environment.ts';
 import { identityMap } from '../run/id-map.ts';
 import { baseMounts } from '../run/mounts.ts';
 import { plainSpec, runQuietly } from '../run/process.ts';
-import { programCandidates } from '../run/words.ts';
+import { programCandidates, workFolder } from '../run/words.ts';
 import { certificatesOf } from './certificates.ts';
 import type { BuildJob, BuildState } from './job.ts';
 
-/** Environment of the steps: vagga 3. */
+/** The environment of build steps. */
 export function buildEnvironment(job: BuildJob, state: BuildState): Readonly<Record<string, string>> {
   return Object.fromEntries([
     ['TERM', 'dumb'],
@@ -65,13 +65,30 @@ export async function captureInRoot(job: BuildJob, state: BuildState, words: rea
   return output;
 }
 
-/** A talkative program inside: what it says comes to stderr only where it fails. */
-export async function runSilently(job: BuildJob, state: BuildState, words: readonly string[]): Promise<void> {
-  const { output, problem } = await withOutput(job, (fd) => runInRoot(job, state, words, { stdio: [-1, fd, fd] }));
+/**
+ * A talkative program inside: what it says comes to stderr only where it fails. `watch` gets all that it has said so far,
+ * every second.
+ */
+export async function runSilently(
+  job: BuildJob,
+  state: BuildState,
+  words: readonly string[],
+  watch: (output: string) => void = () => {},
+): Promise<void> {
+  const { output, problem } = await withOutput(job, async (fd) => {
+    const clock = setInterval(() => watch(readFileSync(`/proc/self/fd/${fd}`, 'utf8')), watchEveryMs);
+    try {
+      await runInRoot(job, state, words, { stdio: [-1, fd, fd] });
+    } finally {
+      clearInterval(clock);
+    }
+  });
   if (problem === null) return;
   process.stderr.write(output);
   throw problem;
 }
+
+const watchEveryMs = 1000;
 
 async function withOutput(
   job: BuildJob,
@@ -91,7 +108,9 @@ async function withOutput(
   }
 }
 
-export const shellWords = (script: string): readonly string[] => ['/bin/sh', '-exc', script];
+export function shellWords(script: string): readonly string[] {
+  return ['/bin/sh', '-exc', script];
+}
 
 export async function runAs(job: BuildJob, state: BuildState, step: StepOf<'RunAs'>): Promise<void> {
   const groups = step.supplementaryGids.map((text) => {
@@ -101,7 +120,7 @@ export async function runAs(job: BuildJob, state: BuildState, step: StepOf<'RunA
   const net = step.isolateNetwork;
   const namespaces = { user: false, mount: true, pid: true, ipc: true, uts: false, cgroup: false, net };
   await runInRoot(job, state, shellWords(step.script), {
-    cwd: step.workDir,
+    cwd: workFolder(step.workDir, job.project, job.project),
     namespaces,
     uid: step.userId,
     gid: step.groupId,

@@ -5,28 +5,35 @@ export const eventsFd = 3;
 export type BuildEvent =
   | { readonly kind: 'step'; readonly number: number; readonly of: number; readonly title: string }
   /** `total`: null where the server does not say. */
-  | { readonly kind: 'download'; readonly url: string; readonly bytes: number; readonly total: number | null };
+  | { readonly kind: 'download'; readonly url: string; readonly bytes: number; readonly total: number | null }
+  /** Of a distribution: `done` are installed. */
+  | { readonly kind: 'packages'; readonly done: number; readonly total: number };
+
+type Amount = Extract<BuildEvent, { kind: 'download' | 'packages' }>;
 
 /** A build that is going on, as it is shown. Times are milliseconds of any one clock. */
 export interface RunningBuild {
   readonly name: string;
   readonly step: Extract<BuildEvent, { kind: 'step' }> | null;
-  readonly download: Extract<BuildEvent, { kind: 'download' }> | null;
+  /** How far the step is, where it tells. */
+  readonly amount: Amount | null;
   readonly sinceMs: number;
-  /** When the download was last told of where there is no terminal. */
+  /** When that was last told of where there is no terminal. */
   readonly toldMs: number;
 }
 
-/** Between two lines about one download: a log is read later, by somebody who wants to see that it moved. */
+/** Between two lines about one step: a log is read later, by somebody who wants to see that it moved. */
 const tellEveryMs = 5_000;
 
-export const begun = (name: string, nowMs: number): RunningBuild => ({
-  name,
-  step: null,
-  download: null,
-  sinceMs: nowMs,
-  toldMs: nowMs,
-});
+export function begun(name: string, nowMs: number): RunningBuild {
+  return {
+    name,
+    step: null,
+    amount: null,
+    sinceMs: nowMs,
+    toldMs: nowMs,
+  };
+}
 
 /** The build after the event, and the line of it for what is no terminal; null: none is due. */
 export function afterEvent(
@@ -37,14 +44,15 @@ export function afterEvent(
   switch (event.kind) {
     case 'step':
       return {
-        build: { ...build, step: event, download: null, sinceMs: nowMs, toldMs: nowMs },
+        build: { ...build, step: event, amount: null, sinceMs: nowMs, toldMs: nowMs },
         line: `[${build.name} ${event.number}/${event.of}] ${event.title}`,
       };
-    case 'download': {
+    case 'download':
+    case 'packages': {
       const due = nowMs - build.toldMs >= tellEveryMs;
       return {
-        build: { ...build, download: event, toldMs: due ? nowMs : build.toldMs },
-        line: due ? `[${build.name}] ${event.url}: ${amount(event)}` : null,
+        build: { ...build, amount: event, toldMs: due ? nowMs : build.toldMs },
+        line: due ? `[${build.name}] ${event.kind === 'download' ? `${event.url}: ` : ''}${textOf(event)}` : null,
       };
     }
     default:
@@ -53,18 +61,22 @@ export function afterEvent(
 }
 
 /** The one line of a terminal that is always there while it runs. */
-export function statusLine({ name, step, download, sinceMs }: RunningBuild, nowMs: number, columns: number): string {
+export function statusLine({ name, step, amount, sinceMs }: RunningBuild, nowMs: number, columns: number): string {
   const place = step === null ? 'begins' : `${step.number}/${step.of} ${step.title}`;
   const seconds = `${Math.round((nowMs - sinceMs) / 1000)} s`;
-  const end = download === null ? seconds : `${amount(download)}, ${seconds}`;
+  const end = amount === null ? seconds : `${textOf(amount)}, ${seconds}`;
   const room = Math.max(columns - end.length - 2, 10);
   const start = `${name} ${place}`;
   return `${start.length > room ? `${start.slice(0, room - 1)}…` : start}  ${end}`;
 }
 
-function amount({ bytes, total }: Extract<BuildEvent, { kind: 'download' }>): string {
+function textOf(amount: Amount): string {
+  if (amount.kind === 'packages') return `${amount.done} of ${amount.total} packages installed`;
+  const { bytes, total } = amount;
   if (total === null || total === 0) return megabytes(bytes);
   return `${Math.floor((100 * bytes) / total)} % of ${megabytes(total)}`;
 }
 
-const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`;
+function megabytes(bytes: number): string {
+  return `${(bytes / 1e6).toFixed(1)} MB`;
+}

@@ -46,3 +46,27 @@ export function readingAhead(dispatcher: Dispatcher): Dispatcher {
     });
   });
 }
+
+/**
+ * A dispatcher for files, whose bytes come as they are stored. Servers call an archive `Content-Encoding: x-gzip` by its
+ * name; fetch would unpack it, and its sum would be another.
+ */
+export function asStored(dispatcher: Dispatcher): Dispatcher {
+  return dispatcher.compose(
+    (dispatch) => (options, handler) =>
+      dispatch(options, {
+        onRequestStart: (controller, context) => handler.onRequestStart?.(controller, context),
+        onRequestUpgrade: (controller, ...rest) => handler.onRequestUpgrade?.(controller, ...rest),
+        onResponseStart(controller, status, headers, message) {
+          const { 'content-encoding': _, ...others } = headers;
+          handler.onResponseStart?.(controller, status, others, message);
+        },
+        onResponseData: (controller, chunk) => handler.onResponseData?.(controller, chunk),
+        onResponseEnd: (controller, trailers) => handler.onResponseEnd?.(controller, trailers),
+        onResponseError: (controller, error) => handler.onResponseError?.(controller, error),
+      }),
+  );
+}
+
+/** What a request for a file says, so that no server packs it on the way. */
+export const storedHeaders = { 'accept-encoding': 'identity' } as const;

@@ -13,6 +13,8 @@ export function subConfig(job: BuildJob, step: StepOf<'SubConfig'>): { job: Buil
   if (loaded === null) throw new Error(`${path} does not exist`);
   if (loaded.kind === 'refused') throw new Error(loaded.reason);
   const found = loaded.containers.get(container);
-  if (found === undefined) throw new Error(`${path} has no container ${JSON.stringify(container)}`);
+  if (found === undefined) {
+    throw new Error(loaded.mistakes?.get(container) ?? `${path} has no container ${JSON.stringify(container)}`);
+  }
   return { job: { ...job, containers: new Map([...loaded.containers, ...job.containers]) }, setup: found.setup };
 }

@@ -1,9 +1,11 @@
 import { spawn } from 'node:child_process';
 import { createReadStream } from 'node:fs';
 import { open } from 'node:fs/promises';
-import type { Readable } from 'node:stream';
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
+import { wholeTar } from '../../oci/whole-tar.ts';
 import { entryPath, putFile, putFolder, putHardLink, putLink, type Target } from './archive-entry.ts';
 
 export type Compression = 'none' | 'gzip' | 'xz' | 'bzip2' | 'zstd';
@@ -26,8 +28,8 @@ export async function unpackTar(file: string, target: Target): Promise<void> {
   const links: { readonly path: string; readonly to: string }[] = [];
   let entries = 0;
   const archive = extract();
-  stream.on('error', (error) => archive.destroy(error));
-  stream.pipe(archive);
+  const feeding = pipeline(Readable.from(wholeTar(stream, true), { objectMode: false }), archive);
+  feeding.catch(() => {}); // told below, where the reading ends
   try {
     for await (const entry of archive) {
       const { name, type, mode = 0o644, mtime, linkname } = entry.header;
@@ -42,13 +44,20 @@ export async function unpackTar(file: string, target: Target): Promise<void> {
             throw new Error(`"${name}" is a hard link to ${linkname}, which is outside ${target.subdir}`);
           links.push({ path, to });
         } else if (type === 'file' || type === 'contiguous-file') {
-          await putFile(target, path, mode, mtime ?? null, entry as unknown as AsyncIterable<Uint8Array>);
+          await putFile(
+            target,
+            path,
+            mode,
+            Number.isNaN(mtime?.getTime()) ? null : (mtime ?? null),
+            entry as unknown as AsyncIterable<Uint8Array>,
+          );
           continue;
         }
         // Devices and pipes cannot be made without real root, and /dev is the host's anyway.
       }
       entry.resume();
     }
+    await feeding;
     await ended;
   } catch (error) {
     throw new Error(`${file}: ${(error as Error).message}`);

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import type { Readable } from 'node:stream';
 import { type Entry, open, type ZipFile } from 'yauzl';
 import { entryPath, putFile, putFolder, putLink, type Target } from './archive-entry.ts';
@@ -39,11 +40,10 @@ function opened(file: string): Promise<ZipFile> {
 
 async function* all(zip: ZipFile): AsyncGenerator<Entry> {
   for (let left = zip.entryCount; left > 0; left -= 1) {
-    yield await new Promise<Entry>((resolve, reject) => {
-      zip.once('entry', resolve);
-      zip.once('error', reject);
-      zip.readEntry();
-    });
+    const next = once(zip, 'entry') as Promise<[Entry]>;
+    zip.readEntry();
+    const [entry] = await next;
+    yield entry;
   }
 }
 

@@ -43,7 +43,11 @@ export interface CapsulePlan {
 
 export function planCapsule(places: CapsulePlaces, host: CapsuleHost): CapsulePlan {
   const bind = (source: string, target: string, readonly: boolean): Mount => ({
-    ...{ kind: 'bind', source, target, readonly, exec: true },
+    kind: 'bind',
+    source,
+    target,
+    readonly,
+    exec: true,
   });
   const programs = hostFolders.filter((name) => host.exists(`/${name}`));
   const hidden = hiddenFiles.filter((file) => host.exists(file));

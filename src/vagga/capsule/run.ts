@@ -9,40 +9,36 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { NumberRange } from '../../config/ids.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import { packageRoot } from '../../native/load.ts';
+import { exitCodes } from '../base/exit-codes.ts';
+import { Refusal } from '../base/refusal.ts';
+import type { Workplace } from '../build/workplace.ts';
 import type { GlobalOptions } from '../command-line/global-options.ts';
-import type { SocketAddress } from '../config/command.ts';
-import { exitCodes } from '../exit-codes.ts';
-import type { Workplace } from '../ready.ts';
-import { Refusal } from '../refusal.ts';
+import type { Command } from '../config/command.ts';
 import { listen, socketFd } from '../run/command.ts';
 import { commandEnvironment } from '../run/environment.ts';
+import { capsuleText, capsuleVariable } from '../run/own-capsule.ts';
 import { containerIdMaps } from '../run/own-id-maps.ts';
 import { plainSpec, runAtTerminal } from '../run/process.ts';
 import { programCandidates, workFolder } from '../run/words.ts';
 import { type CapsulePlan, capsulePath, planCapsule } from './mounts.ts';
-import { capsuleText, capsuleVariable } from './own-capsule.ts';
 import { settingsText } from './settings-text.ts';
 
-export interface CapsuleRun {
+type CapsuleCommand = Extract<Command, { tag: 'CapsuleCommand' }>['value'];
+
+export interface CapsuleRun
+  extends Pick<CapsuleCommand, 'workDir' | 'environ' | 'uids' | 'gids' | 'isolateNetwork' | 'passTcpSocket'> {
   readonly words: readonly string[];
-  readonly workDir: string | null;
   /** The caller's folder. */
   readonly cwd: string;
-  readonly environ: ReadonlyMap<string, string>;
-  readonly uids: readonly NumberRange[];
-  readonly gids: readonly NumberRange[];
-  readonly isolateNetwork: boolean;
-  readonly tcpSocket: SocketAddress | null;
 }
 
-/** Runs words in a capsule (vagga 1, 2.7) to their end; the exit code. Throws a Refusal. */
+/** Runs a command in a capsule and returns its exit code. Throws a Refusal. */
 export async function runInCapsule(
   { project, settings, store, tell }: Workplace,
   options: GlobalOptions,
-  { words, workDir, cwd, environ, uids, gids, isolateNetwork, tcpSocket }: CapsuleRun,
+  { words, workDir, cwd, environ, uids, gids, isolateNetwork, passTcpSocket }: CapsuleRun,
 ): Promise<number> {
   const maps = containerIdMaps(uids, gids);
   if ('problem' in maps) throw new Refusal('launcher', maps.problem);
@@ -73,7 +69,7 @@ export async function runInCapsule(
     use: options.useEnv,
     set: options.environ,
   });
-  const socket = tcpSocket === null ? null : listen(tcpSocket);
+  const socket = passTcpSocket === null ? null : listen(passTcpSocket);
   if (isFailure(socket)) throw new Refusal('launcher', socket.message);
   const [program = ''] = words;
   try {
@@ -89,7 +85,12 @@ export async function runInCapsule(
         cwd: workFolder(workDir, project.root, cwd),
         root: skeleton,
         namespaces: {
-          ...{ user: true, mount: true, pid: true, ipc: true, uts: false, cgroup: false },
+          user: true,
+          mount: true,
+          pid: true,
+          ipc: true,
+          uts: false,
+          cgroup: false,
           net: isolateNetwork || options.isolateNetwork,
         },
         ...maps.value,

@@ -1,4 +1,4 @@
-import type { Settings } from '../settings.ts';
+import type { Settings } from '../config/settings.ts';
 
 /**
  * Settings for a vagga inside, as a text of VAGGA_SETTINGS: the home folder with its files is not there. External volumes

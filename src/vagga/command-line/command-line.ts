@@ -1,5 +1,5 @@
-import { exitCodes } from '../exit-codes.ts';
-import { Refusal } from '../refusal.ts';
+import { exitCodes } from '../base/exit-codes.ts';
+import { Refusal } from '../base/refusal.ts';
 import { optionsText, parseOptions } from './command-options.ts';
 
 /** What a command line says to a command. */

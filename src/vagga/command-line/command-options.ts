@@ -1,6 +1,6 @@
 import { docopt } from 'docopt';
 
-/** What a command line says to a command that describes its options (vagga 2.8). */
+/** The parsed command line of a command that describes its options. */
 export type ParsedOptions =
   | { readonly kind: 'options'; readonly environ: ReadonlyMap<string, string> }
   | { readonly kind: 'help'; readonly text: string }
@@ -28,17 +28,45 @@ export function optionsText(
   return `${head}\n\n${command.options.trimEnd()}\n\n${builtIn.join('\n')}\n`;
 }
 
+const optionsWord = '[options]';
+
+/**
+ * `-v, --verbose ...` in a description says that the option may be repeated. The library learns that from a usage only:
+ * there it stands beside `[options]`, and `added` is what was put.
+ */
+function withRepeated(doc: string): { readonly doc: string; readonly added: string } {
+  const [usage = ''] = /^usage:.*(?:\n(?!\s*\n).*)*/im.exec(doc) ?? [];
+  const repeated: string[] = [];
+  const described = doc.replace(
+    /^([ \t]*)(-[^\n]*?)[ \t]+\.\.\.(?=[ \t]{2}|[ \t]*$)/gm,
+    (_, indent: string, option: string) => {
+      const name = /--[\w-]+/.exec(option)?.[0] ?? option.slice(0, 2);
+      const value = /[ =](<[^>]+>|[A-Z][A-Z\d_-]*)(?=$|[ ,])/.exec(option)?.[1];
+      if (!usage.includes(name)) repeated.push(`[${name}${value === undefined ? '' : `=${value}`}]...`);
+      return indent + option;
+    },
+  );
+  const added = repeated.map((each) => ` ${each}`).join('');
+  return { doc: described.replace(usage, () => usage.replaceAll(optionsWord, optionsWord + added)), added };
+}
+
 /** Reads `args` by the docopt text of a command called `name`. */
 export function parseOptions(name: string, doc: string, args: readonly string[]): ParsedOptions {
   const end = args.indexOf('--');
   const before = end === -1 ? args : args.slice(0, end);
   if (before.some((arg) => arg === '--help' || arg === '-h')) return { kind: 'help', text: doc };
   let values: Readonly<Record<string, Value>>;
+  const repeatable = withRepeated(doc);
   try {
     // The usage says `vagga NAME`: of docopt's words, `vagga` is the program and NAME a command of it.
-    values = docopt(doc, { argv: [name, ...args], help: false, exit: false }) as Readonly<Record<string, Value>>;
+    values = docopt(repeatable.doc, { argv: [name, ...args], help: false, exit: false }) as Readonly<
+      Record<string, Value>
+    >;
   } catch (error) {
-    const usage = error instanceof Error ? error.message : String(error);
+    const usage = (error instanceof Error ? error.message : String(error)).replaceAll(
+      optionsWord + repeatable.added,
+      optionsWord,
+    );
     const unknown = before.find((arg) => /^--?[A-Za-z]/.test(arg) && !doc.includes(arg.split('=', 1)[0] ?? arg));
     return { kind: 'refused', message: unknown === undefined ? usage : `Unknown flag: '${unknown}'\n\n${usage}` };
   }

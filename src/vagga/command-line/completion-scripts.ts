@@ -1,12 +1,16 @@
-// What a shell sources (vagga 5.2, Completion). The candidates are all of `vagga _compgen`; file names where it has none.
+// What a shell sources. All candidates come from `PROGRAM _compgen`; where it has none, the shell offers file names.
 
 export const completingShells = ['bash', 'zsh', 'fish'] as const;
 export type CompletingShell = (typeof completingShells)[number];
 
-/** bash takes `=` and `:` for words of their own (COMP_WORDBREAKS): what touches in the line is put together again. */
-const bash = `# vagga: completion for bash.  source <(vagga _completion bash)
-_vagga() {
-    local word tail=$COMP_LINE current='' before=() touches=''
+/**
+ * bash splits words at `=` and `:` (COMP_WORDBREAKS). The loop joins again what touches in the line, and the last lines
+ * cut from each candidate what bash leaves in the line.
+ */
+function bash(id: string, programs: string, source: string): string {
+  return `# Completion for bash.  source <(${source} bash)
+_${id}() {
+    local word tail=$COMP_LINE current='' before=() touches='' kept
     local -i index
     for (( index = 0; index <= COMP_CWORD; index++ )); do
         word=\${COMP_WORDS[index]}
@@ -23,13 +27,18 @@ _vagga() {
     done
     local IFS=$'\\n'
     COMPREPLY=($("\${COMP_WORDS[0]}" _compgen "\${before[@]}" -- "$current" 2>/dev/null))
+    [[ $word == [=:] ]] && word=''
+    kept=\${current%"$word"}
+    COMPREPLY=("\${COMPREPLY[@]#"$kept"}")
 }
-complete -o default -F _vagga vagga
+complete -o default -F _${id} ${programs}
 `;
+}
 
-const zsh = `#compdef vagga
-# vagga: completion for zsh.  source <(vagga _completion zsh), after compinit; or as a file _vagga in $fpath
-_vagga() {
+function zsh(id: string, programs: string, source: string): string {
+  return `#compdef ${programs}
+# Completion for zsh.  source <(${source} zsh), after compinit; or as a file _${id} in $fpath
+_${id}() {
     local line
     local -a words_found shown
     for line in "\${(@f)$("\${words[1]}" _compgen --describe "\${(@)words[2,CURRENT-1]}" -- "\${words[CURRENT]}" 2>/dev/null)}"; do
@@ -44,30 +53,48 @@ _vagga() {
     if (( $#words_found )); then
         compadd -l -d shown -- "\${words_found[@]}"
     else
+        [[ $PREFIX == --*=* ]] && compset -P '*='
         _files
     fi
 }
-if [[ $funcstack[1] == _vagga ]]; then
-    _vagga "$@"
+if [[ $funcstack[1] == _${id} ]]; then
+    _${id} "$@"
 else
-    compdef _vagga vagga
+    compdef _${id} ${programs}
 fi
 `;
+}
 
-const fish = `# vagga: completion for fish.  vagga _completion fish | source; or as ~/.config/fish/completions/vagga.fish
-function __vagga_complete
+function fish(id: string, programs: string, source: string): string {
+  return `# Completion for fish.  ${source} fish | source
+function __${id}_complete
     set -l words (commandline -opc)
     set -l current (commandline -ct)
     set -l found (command $words[1] _compgen --describe $words[2..-1] -- "$current" 2>/dev/null)
     if test (count $found) -gt 0
         printf '%s\\n' $found
     else
-        __fish_complete_path "$current"
+        set -l option (string match -r -- '^--[^=]+=' "$current")
+        for path in (__fish_complete_path (string replace -r -- '^--[^=]+=' '' "$current"))
+            printf '%s\\n' "$option$path"
+        end
     end
 end
-complete -c vagga -f -a '(__vagga_complete)'
+for program in ${programs}
+    complete -c $program -f -a '(__${id}_complete)'
+end
 `;
+}
 
-const scripts: Readonly<Record<CompletingShell, string>> = { bash, zsh, fish };
+const scripts = { bash, zsh, fish } as const;
 
-export const completionScript = (shell: CompletingShell): string => scripts[shell];
+/** Completes all `programs`; `source` is the command that prints the script, up to the name of the shell. */
+export function completionScript(
+  shell: CompletingShell,
+  programs: readonly [string, ...string[]] = ['vagga'],
+  source = 'vagga _completion',
+): string {
+  // zsh loads the function from a file of its name; functions of bash and fish have names without a dash everywhere.
+  const id = shell === 'zsh' ? programs[0] : programs[0].replaceAll('-', '_');
+  return scripts[shell](id, programs.join(' '), source);
+}

@@ -1,6 +1,6 @@
 import { Command, type CommanderError, Option } from 'commander';
 
-/** Options before the command: vagga 5.1. */
+/** Options that come before the command. */
 export interface GlobalOptions {
   /** -E: a value, or null to unset. */
   readonly environ: ReadonlyMap<string, string | null>;

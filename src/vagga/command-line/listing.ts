@@ -13,7 +13,9 @@ export interface ListingOptions {
 /** Names are padded to this column. */
 const nameColumn = 20;
 
-export const isHidden = (name: string): boolean => name.startsWith('_');
+export function isHidden(name: string): boolean {
+  return name.startsWith('_');
+}
 
 /** `name    description`, further lines of a description below the first. */
 function entry(name: string, { value }: Command, withAliases: boolean): readonly string[] {
@@ -24,28 +26,44 @@ function entry(name: string, { value }: Command, withAliases: boolean): readonly
   return lines.map((line) => line.trimEnd());
 }
 
-const indented = (line: string): string => ' '.repeat(nameColumn) + line;
+function indented(line: string): string {
+  return ' '.repeat(nameColumn) + line;
+}
 
 /** What `vagga` alone prints: commands under the headings of their groups, in the order of the file. */
-export function overview({ commands }: Project): string {
+export function overview({ commands, mistakes }: Project): string {
   const groups = new Map<string | null, string[]>();
   for (const [name, command] of commands) {
     if (isHidden(name)) continue;
     const { group } = command.value;
     groups.set(group, [...(groups.get(group) ?? []), ...entry(name, command, true).map((line) => `    ${line}`)]);
   }
+  const broken = [...mistakes.keys()]
+    .filter((entry) => entry.startsWith('commands.'))
+    .map((entry) => entry.slice('commands.'.length))
+    .filter((name) => !commands.has(name));
+  // They would seem to be gone.
+  if (broken.length > 0)
+    groups.set(
+      'With mistakes (run one to see them)',
+      broken.map((name) => `    ${name}`),
+    );
   const sections = [...groups].map(([group, lines]) => `${group ?? 'Available commands'}:\n${lines.join('\n')}\n`);
   return sections.length === 0 ? 'There is no command in vagga.yaml.\n' : sections.join('\n');
 }
 
-/** What `vagga _list` prints. */
+function sorted<T>(entries: ReadonlyMap<string, T>): readonly (readonly [string, T])[] {
+  return [...entries].sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
+}
+
+/** What `vagga _list` prints, sorted by name. */
 export function list(project: Project, options: ListingOptions): string {
   const lines: string[] = [];
   if (options.containers) {
-    for (const name of project.containers.keys()) if (options.hidden || !isHidden(name)) lines.push(name);
+    for (const [name] of sorted(project.containers)) if (options.hidden || !isHidden(name)) lines.push(name);
     return text(lines);
   }
-  for (const [name, command] of project.commands) {
+  for (const [name, command] of sorted(project.commands)) {
     if (!options.hidden && isHidden(name)) continue;
     lines.push(...entry(name, command, options.aliases));
     if (options.verbose) lines.push(indented(`(from ${project.commandFiles.get(name) ?? project.file})`));
@@ -55,8 +73,10 @@ export function list(project: Project, options: ListingOptions): string {
 
 /** `name:first line` of all that is not hidden, for zsh's _describe. */
 export function listForZsh({ commands }: Project): string {
-  const shown = [...commands].filter(([name]) => !isHidden(name));
+  const shown = sorted(commands).filter(([name]) => !isHidden(name));
   return text(shown.map(([name, { value }]) => `${name}:${(value.description ?? '').split('\n', 1)[0] ?? ''}`));
 }
 
-const text = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join('');
+function text(lines: readonly string[]): string {
+  return lines.map((line) => `${line}\n`).join('');
+}

@@ -1,6 +1,6 @@
 import { Command, type CommanderError } from 'commander';
-import { exitCodes } from '../exit-codes.ts';
-import { Refusal } from '../refusal.ts';
+import { exitCodes } from '../base/exit-codes.ts';
+import { Refusal } from '../base/refusal.ts';
 import { optionVariables } from './command-line.ts';
 import { optionsText } from './command-options.ts';
 
@@ -10,7 +10,7 @@ export interface Selection {
   readonly exclude: readonly string[];
 }
 
-/** What a command line says to a !Supervise (vagga 2.8, 5.1). */
+/** The parsed command line of a !Supervise command. */
 export interface SuperviseLine {
   readonly variables: ReadonlyMap<string, string>;
   readonly selection: Selection;

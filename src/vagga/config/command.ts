@@ -29,7 +29,7 @@ export interface SocketAddress {
   readonly port: number;
 }
 
-/** `8080` is of loopback, `*:8080` of all addresses, `HOST:8080`, `[::1]:8080` (vagga 2.5). */
+/** `8080` means the port on loopback, `*:8080` on all addresses; also `HOST:8080` and `[::1]:8080`. */
 const socketAddress = scalar<SocketAddress>('PORT, *:PORT, HOST:PORT or [IPv6]:PORT', (value) => {
   const [, v6, host, digits] = /^(?:\[([^\]]+)\]:|([^:[\]]+):)?(\d{1,5})$/.exec(value) ?? [];
   const number = Number(digits);
@@ -38,7 +38,7 @@ const socketAddress = scalar<SocketAddress>('PORT, *:PORT, HOST:PORT or [IPv6]:P
   return { host: host === undefined ? '127.0.0.1' : host === '*' ? '0.0.0.0' : host, port: number };
 });
 
-/** Of every command (vagga 2.5). */
+/** Keys of all commands. */
 const common = {
   description: optional(nullable(text), null),
   banner: optional(nullable(text), null),
@@ -55,7 +55,7 @@ const common = {
   'pass-tcp-socket': optional(nullable(socketAddress), null),
 } as const;
 
-/** Of what runs in a container (vagga 2.6). */
+/** Keys of commands that run in a container. */
 const inContainer = {
   container: required(name),
   run: required(run),
@@ -71,7 +71,7 @@ const inContainer = {
   pid1mode: optional(oneOf(['wait', 'wait-all-children', 'exec']), 'wait'),
 } as const;
 
-/** An address of the network in which tests partition their processes (vagga 6). */
+/** An address in a test network, in which tests can separate processes. */
 const guestAddress = scalar('an address from 172.23.0.1 to 172.23.0.253', (value) => {
   const last = Number(/^172\.23\.0\.(\d{1,3})$/.exec(value)?.[1] ?? 0);
   return last >= 1 && last <= 253 ? value : null;

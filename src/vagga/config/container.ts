@@ -9,11 +9,11 @@ import { noVolumes, volumes } from './volumes.ts';
 const noSteps: readonly Step[] = [];
 const noPaths: readonly string[] = [];
 
-/** Keys and defaults: vagga 2.3. */
+/** The keys of a container with their defaults. */
 export const containerSchema = record('a container', {
   setup: optional(list(stepSchema), noSteps),
   environ: optional(environment, noEnvironment),
-  'environ-file': optional(nullable(plainAbsolutePath), null),
+  'environ-file': optional(nullable(path), null),
   uids: optional(idRanges, allIds),
   gids: optional(idRanges, allIds),
   volumes: optional(volumes, noVolumes),

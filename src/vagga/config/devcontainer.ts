@@ -2,9 +2,9 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import stripJsonComments from 'strip-json-comments';
 import { parseReference } from '../../oci/reference.ts';
-import { projectPath } from '../version/project-file.ts';
+import { projectPath } from './project-file.ts';
 
-/** What a container takes of a devcontainer.json (containers.dev, "Development Container Specification"). */
+/** The keys of a devcontainer.json (containers.dev) that a container uses. */
 export type Devcontainer =
   | {
       readonly kind: 'read';
@@ -81,5 +81,6 @@ function placeIn(text: string, message: string): string {
   return `${before.length}:${(before.at(-1) ?? '').length + 1}: ${what}`;
 }
 
-const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
+function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

@@ -1,4 +1,6 @@
 import { isMap, isScalar, type Pair } from 'yaml';
+import { type Entry, entry } from '../../config/entry.ts';
+import { expandYaml, type ReadFile } from '../../config/expand.ts';
 import { type LoadedConfig, type RefusedConfig, readSource } from '../../config/load.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import { list, mapping, optional, record } from '../../config/record.ts';
@@ -7,18 +9,17 @@ import { makeProblem, parseYaml } from '../../config/yaml-source.ts';
 import { type Command, commandSchema } from './command.ts';
 import { name, pathBelow } from './common.ts';
 import { type Container, containerSchema } from './container.ts';
-import { expandIncludes, type ReadFile } from './include.ts';
 
-const noContainers: ReadonlyMap<string, Container> = new Map();
-const noCommands: ReadonlyMap<string, Command> = new Map();
+const noContainers: ReadonlyMap<string, Entry<Container>> = new Map();
+const noCommands: ReadonlyMap<string, Entry<Command>> = new Map();
 const noMixins: readonly string[] = [];
 
-/** Keys of a vagga.yaml and of a mixin: vagga 2.2. */
+/** The keys of a vagga.yaml and of a mixin. */
 export const fileSchema = record('vagga.yaml', {
   'minimum-vagga': optional(nullable(text), null),
   mixins: optional(list(pathBelow), noMixins),
-  containers: optional(mapping(name, containerSchema), noContainers),
-  commands: optional(mapping(name, commandSchema), noCommands),
+  containers: optional(mapping(name, entry(containerSchema)), noContainers),
+  commands: optional(mapping(name, entry(commandSchema)), noCommands),
 });
 
 export type VaggaFile = ValueOf<typeof fileSchema>;
@@ -39,7 +40,7 @@ export function readVaggaFile(file: string, read: ReadFile, isEnough: (version: 
   const source = parseYaml(file, bytes);
   const needs = minimumOf(source.root);
   if (needs !== null && !isEnough(needs)) return { kind: 'too-old', file, needs };
-  const expanded = expandIncludes(source, read);
+  const expanded = expandYaml(source, read);
   const loaded = readSource(expanded, fileSchema);
   return loaded.kind === 'refused' ? loaded : { ...loaded, files: expanded.files };
 }

@@ -3,11 +3,15 @@ import { optional, record } from '../../config/record.ts';
 import { boolean, nullable, path, type Schema, text } from '../../config/schema.ts';
 import { texts } from './common.ts';
 
-// Steps for package managers of languages: vagga 3, the last table.
+// Build steps for package managers of programming languages.
 
 const noTexts: readonly string[] = [];
-const maybe = <T>(schema: Schema<T>) => optional(nullable(schema), null);
-const flag = (fallback: boolean) => optional(boolean, fallback);
+function maybe<T>(schema: Schema<T>) {
+  return optional(nullable(schema), null);
+}
+function flag(fallback: boolean) {
+  return optional(boolean, fallback);
+}
 
 export const languageSteps = {
   PipConfig: record('!PipConfig', {
@@ -48,7 +52,7 @@ export const languageSteps = {
   }),
   GemConfig: record('!GemConfig', {
     'install-ruby': flag(true),
-    'gem-exe': optional(text, '/usr/bin/gem'),
+    'gem-exe': maybe(text),
     'update-gem': flag(true),
   }),
   GemInstall: texts,

@@ -1,12 +1,13 @@
+import type { Entry } from '../../config/entry.ts';
+import type { ReadFile } from '../../config/expand.ts';
 import { type ConfigProblem, formatProblem, sortProblems } from '../../config/problem.ts';
 import type { Command } from './command.ts';
 import type { Container } from './container.ts';
 import { type ReadVaggaFile, readVaggaFile } from './file.ts';
-import type { ReadFile } from './include.ts';
 import { referenceProblems } from './references.ts';
 import { compatibleVersion, isAtLeast } from './vagga-version.ts';
 
-/** All containers and commands of a project, mixins included (vagga 2.2). */
+/** All containers and commands of a project, including those of mixins. */
 export interface Project {
   /** Absolute folder. */
   readonly root: string;
@@ -16,6 +17,11 @@ export interface Project {
   readonly commands: ReadonlyMap<string, Command>;
   /** Which file, relative to `root`, each command comes from. */
   readonly commandFiles: ReadonlyMap<string, string>;
+  /**
+   * What is wrong with a container (`containers.NAME`) or a command (`commands.NAME`). It is told when one of them is used:
+   * the others do their work.
+   */
+  readonly mistakes: ReadonlyMap<string, readonly string[]>;
   /** Mixins that were left out, and why. */
   readonly warnings: readonly string[];
 }
@@ -33,6 +39,7 @@ export const localFiles = ['vagga.local.yaml', '.vagga.local.yaml', '.vagga/loca
 const deepestMixin = 16;
 
 interface Collected {
+  readonly mistakes: Map<string, readonly ConfigProblem[]>;
   readonly containers: Map<string, { readonly value: Container; readonly from: ReadVaggaFile }>;
   readonly commands: Map<string, { readonly value: Command; readonly from: ReadVaggaFile }>;
   readonly warnings: string[];
@@ -44,7 +51,7 @@ interface Collected {
  */
 export function loadProject(root: string, files: readonly string[], read: ReadFile): LoadedProject {
   const isEnough = (needs: string): boolean => isAtLeast(compatibleVersion, needs);
-  const collected: Collected = { containers: new Map(), commands: new Map(), warnings: [] };
+  const collected: Collected = { containers: new Map(), commands: new Map(), mistakes: new Map(), warnings: [] };
   const mainFile = mainFiles.find((file) => files.includes(file));
   const main = mainFile === undefined ? null : readVaggaFile(mainFile, read, isEnough);
   if (main?.kind === 'too-old') return { kind: 'too-old', needs: main.needs };
@@ -56,9 +63,12 @@ export function loadProject(root: string, files: readonly string[], read: ReadFi
   for (const file of locals) addMixin(collected, file, read, isEnough, []);
   if (main !== null) add(collected, main);
 
-  const problems = referenceProblems(collected.containers, collected.commands);
+  for (const { entry, isCircle, problem } of referenceProblems(collected)) {
+    collected.mistakes.set(entry, [...(collected.mistakes.get(entry) ?? []), problem]);
+    // Who follows containers to their bases must come to an end.
+    if (isCircle) collected.containers.delete(entry.slice('containers.'.length));
+  }
   const { warnings } = collected;
-  if (problems.length > 0) return { kind: 'refused', problems: sortProblems(problems), warnings };
   const values = <T>(found: ReadonlyMap<string, { readonly value: T }>): ReadonlyMap<string, T> =>
     new Map([...found].map(([name, { value }]) => [name, value]));
   return {
@@ -69,6 +79,9 @@ export function loadProject(root: string, files: readonly string[], read: ReadFi
       containers: values(collected.containers),
       commands: values(collected.commands),
       commandFiles: new Map([...collected.commands].map(([name, { from }]) => [name, from.file])),
+      mistakes: new Map(
+        [...collected.mistakes].map(([entry, problems]) => [entry, sortProblems(problems).map(formatProblem)]),
+      ),
       warnings,
     },
   };
@@ -113,13 +126,22 @@ function tryMixin(
 }
 
 function add(to: Collected, from: Loaded): void {
-  // Deleted first, so that what the main file says comes in the main file's order.
-  for (const [name, value] of from.value.containers) {
-    to.containers.delete(name);
-    to.containers.set(name, { value, from });
-  }
-  for (const [name, value] of from.value.commands) {
-    to.commands.delete(name);
-    to.commands.set(name, { value, from });
+  addEntries(to.containers, to.mistakes, 'containers', from.value.containers, from);
+  addEntries(to.commands, to.mistakes, 'commands', from.value.commands, from);
+}
+
+function addEntries<T>(
+  to: Map<string, { readonly value: T; readonly from: ReadVaggaFile }>,
+  mistakes: Map<string, readonly ConfigProblem[]>,
+  kind: 'containers' | 'commands',
+  entries: ReadonlyMap<string, Entry<T>>,
+  from: Loaded,
+): void {
+  for (const [name, entry] of entries) {
+    // Deleted first, so that what the main file says comes in the main file's order.
+    to.delete(name);
+    mistakes.delete(`${kind}.${name}`);
+    if (entry.kind === 'sound') to.set(name, { value: entry.value, from });
+    else mistakes.set(`${kind}.${name}`, entry.problems);
   }
 }

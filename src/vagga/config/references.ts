@@ -24,41 +24,53 @@ export function containerOfStep(step: Step): string | null {
   }
 }
 
-/** Containers that are named and not there, and circles of them (vagga 2.2). */
-export function referenceProblems(
-  containers: ReadonlyMap<string, Placed<Container>>,
-  commands: ReadonlyMap<string, Placed<Command>>,
-): readonly ConfigProblem[] {
+interface Entries {
+  readonly containers: ReadonlyMap<string, Placed<Container>>;
+  readonly commands: ReadonlyMap<string, Placed<Command>>;
+  readonly mistakes: ReadonlyMap<string, unknown>;
+}
+
+export interface ReferenceProblem {
+  /** `containers.NAME` or `commands.NAME`: what cannot be used. */
+  readonly entry: string;
+  readonly isCircle: boolean;
+  readonly problem: ConfigProblem;
+}
+
+/** Finds references to missing containers, and circular references. */
+export function referenceProblems({ containers, commands, mistakes }: Entries): readonly ReferenceProblem[] {
   const known = [...containers.keys()];
-  const problems: ConfigProblem[] = [];
-  const check = (from: ReadVaggaFile, key: string, name: string): void => {
-    if (containers.has(name)) return;
-    problems.push(problemIn(from, key, `there is no container ${JSON.stringify(name)}${suggestion(name, known)}`));
+  const problems: ReferenceProblem[] = [];
+  const check = (entry: string, from: ReadVaggaFile, key: string, name: string): void => {
+    // What is wrong with one that is there is told when it is used.
+    if (containers.has(name) || mistakes.has(`containers.${name}`)) return;
+    const message = `there is no container ${JSON.stringify(name)}${suggestion(name, known)}`;
+    problems.push({ entry, isCircle: false, problem: problemIn(from, key, message) });
   };
   for (const [name, { value, from }] of containers) {
+    const entry = `containers.${name}`;
     for (const [index, step] of value.setup.entries()) {
       const wanted = containerOfStep(step);
-      if (wanted !== null) check(from, `containers.${name}.setup[${index}]`, wanted);
+      if (wanted !== null) check(entry, from, `${entry}.setup[${index}]`, wanted);
     }
     for (const [target, volume] of value.volumes) {
       const wanted = containerOfVolume(volume);
-      if (wanted !== null) check(from, `containers.${name}.volumes.${target}`, wanted);
+      if (wanted !== null) check(entry, from, `${entry}.volumes.${target}`, wanted);
     }
   }
   for (const [name, { value, from }] of commands) {
+    const entry = `commands.${name}`;
     const runs: readonly (readonly [string, Runs])[] =
       value.tag === 'Supervise'
-        ? [...value.value.children].map(
-            ([child, { value: run }]) => [`commands.${name}.children.${child}`, run] as const,
-          )
+        ? [...value.value.children].map(([child, { value: run }]) => [`${entry}.children.${child}`, run] as const)
         : value.tag === 'Command'
-          ? [[`commands.${name}`, value.value]]
+          ? [[entry, value.value]]
           : [];
     for (const [key, run] of runs) {
-      check(from, `${key}.container`, run.container);
+      check(entry, from, `${key}.container`, run.container);
       for (const [target, volume] of run.volumes) {
         const wanted = containerOfVolume(volume);
-        if (wanted !== null) check(from, `${key}.volumes.${target}`, wanted);
+        if (wanted !== null) check(entry, from, `${key}.volumes.${target}`, wanted);
       }
     }
   }
@@ -95,25 +107,21 @@ export function containersOfVolumes(volumes: Iterable<Parameters<typeof containe
   return [...volumes].flatMap((volume) => containerOfVolume(volume) ?? []);
 }
 
-function circles(containers: ReadonlyMap<string, Placed<Container>>): readonly ConfigProblem[] {
-  const problems: ConfigProblem[] = [];
-  const state = new Map<string, 'open' | 'done'>();
-  const visit = (name: string): void => {
-    const found = containers.get(name);
-    if (found === undefined || state.get(name) === 'done') return;
-    if (state.get(name) === 'open') {
-      problems.push(
-        problemIn(found.from, `containers.${name}`, `Container ${JSON.stringify(name)} has cyclic dependency`),
-      );
-      return;
+/** Every container that stands on itself, directly or by others. */
+function circles(containers: ReadonlyMap<string, Placed<Container>>): readonly ReferenceProblem[] {
+  const basesOf = (name: string): readonly string[] =>
+    containers.get(name)?.value.setup.flatMap((step) => containerOfStep(step) ?? []) ?? [];
+  return [...containers].flatMap(([name, { from }]) => {
+    const seen = new Set<string>();
+    const todo = [...basesOf(name)];
+    for (let base = todo.pop(); base !== undefined; base = todo.pop()) {
+      if (seen.has(base)) continue;
+      seen.add(base);
+      todo.push(...basesOf(base));
     }
-    state.set(name, 'open');
-    for (const step of found.value.setup) {
-      const next = containerOfStep(step);
-      if (next !== null) visit(next);
-    }
-    state.set(name, 'done');
-  };
-  for (const name of containers.keys()) visit(name);
-  return problems;
+    if (!seen.has(name)) return [];
+    const entry = `containers.${name}`;
+    const message = `Container ${JSON.stringify(name)} has cyclic dependency`;
+    return [{ entry, isCircle: true, problem: problemIn(from, entry, message) }];
+  });
 }

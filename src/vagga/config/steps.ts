@@ -18,11 +18,15 @@ import { parseReference } from '../../oci/reference.ts';
 import { environment, name, texts } from './common.ts';
 import { languageSteps } from './language-steps.ts';
 
-// Every build step with its keys and defaults: vagga 3.
+// The keys of all build steps with their defaults.
 
 const noTexts: readonly string[] = [];
-const maybe = <T>(schema: Schema<T>) => optional(nullable(schema), null);
-const flag = (fallback: boolean) => optional(boolean, fallback);
+function maybe<T>(schema: Schema<T>) {
+  return optional(nullable(schema), null);
+}
+function flag(fallback: boolean) {
+  return optional(boolean, fallback);
+}
 
 const fileMode = integer({ min: 0, max: 0o7777 }, 'a mode as 0o644,');
 const sha256 = checked(text, (value) =>
@@ -30,16 +34,17 @@ const sha256 = checked(text, (value) =>
 );
 
 /** One scalar stands for a record whose other keys have their defaults. */
-const oneKey = <T extends object, K extends keyof T & string>(
+function oneKey<T extends object, K extends keyof T & string>(
   full: Schema<T>,
   key: K,
   short: Schema<T[K]>,
   rest: Omit<T, K>,
-): Schema<T> =>
-  shorthand(
+): Schema<T> {
+  return shorthand(
     checked(short, (value) => ({ value: { ...rest, [key]: value } as unknown as T })),
     full,
   );
+}
 
 const install = '!Install of packages';
 const archive = {
@@ -57,15 +62,16 @@ const selection = {
   'no-default-rules': flag(false),
 } as const;
 
-/** The two ways to choose files are not mixed (vagga 3, Files). */
-const oneSelection = <T extends { ignoreRegex: string | null; includeRegex: string | null; rules: readonly string[] }>(
+/** The two ways to select files cannot be combined. */
+function oneSelection<T extends { ignoreRegex: string | null; includeRegex: string | null; rules: readonly string[] }>(
   schema: Schema<T>,
-) =>
-  checked(schema, (value) =>
+) {
+  return checked(schema, (value) =>
     value.rules.length > 0 && (value.ignoreRegex !== null || value.includeRegex !== null)
       ? { problem: 'rules and a regex; expected one of the two ways to choose files' }
       : { value },
   );
+}
 
 const depends = oneSelection(record('!Depends', { path: required(path), ...selection }));
 
@@ -178,7 +184,8 @@ const genericSteps = {
     'group-id': optional(idNumber, 0),
     'external-user-id': maybe(idNumber),
     'supplementary-gids': optional({ ...texts, expected: 'a list of ids' } as Schema<readonly string[]>, noTexts),
-    'work-dir': optional(plainAbsolutePath, '/work'),
+    // Relative to /work; the version has it as it is written.
+    'work-dir': optional(path, '/work'),
     'isolate-network': flag(false),
   }),
   Env: environment,

@@ -1,7 +1,7 @@
 /** The original's version whose vagga.yaml and command line this one takes. */
 export const compatibleVersion = '0.8.2';
 
-/** Whether `have` is `wanted` or later: numbers by value, words by letters, a leading `v` is ignored (vagga 2.2). */
+/** Whether `have` is `wanted` or later: numbers by value, words by letters, a leading `v` is ignored. */
 export function isAtLeast(have: string, wanted: string): boolean {
   const [a, b] = [parts(have), parts(wanted)];
   for (let index = 0; index < b.length; index++) {

@@ -41,14 +41,14 @@ const persistent: Schema<Persistent> = shorthand(
   persistentInFull,
 );
 
-/** What can be a source of a bind mount: the project, or a folder that settings name (vagga 2.4). */
+/** Valid sources of a bind mount: the project, a folder that the settings name, the container's root, the cache. */
 const bindSource = checked(plainAbsolutePath, (value) =>
-  /^\/(?:work|volumes\/[^/]+)(?:\/|$)/.test(value)
+  /^\/(?:work|volumes\/[^/]+|vagga\/(?:root|cache))(?:\/|$)/.test(value)
     ? { value }
-    : { problem: `${value}: expected a path below /work or /volumes/NAME` },
+    : { problem: `${value}: expected a path below /work, /volumes/NAME, /vagga/root or /vagga/cache` },
 );
 
-/** Tags and defaults: vagga 2.4. */
+/** The kinds of volumes with their defaults. */
 export const volumeSchema = tagged({
   Tmpfs: tmpfs,
   BindRW: bindSource,

@@ -84,7 +84,9 @@ export function indexJson(before: unknown, manifest: Descriptor, architecture: s
     (each) => (each.annotations as Readonly<Record<string, unknown>> | undefined)?.[tagAnnotation] !== tag,
   );
   const own = {
-    ...{ mediaType: manifest.mediaType, digest: manifest.digest, size: manifest.size },
+    mediaType: manifest.mediaType,
+    digest: manifest.digest,
+    size: manifest.size,
     platform: { architecture, os: 'linux' },
     annotations: { [tagAnnotation]: tag },
   };

@@ -4,9 +4,9 @@ import { loadConfig, readConfig } from '../../config/load.ts';
 import { type ConfigProblem, formatProblem } from '../../config/problem.ts';
 import { list, optional, record, required } from '../../config/record.ts';
 import { integer, matching, type Schema, text } from '../../config/schema.ts';
-import { noteInput } from '../plan/inputs.ts';
-import { Refusal } from '../refusal.ts';
-import { byBytes } from '../version/project-file.ts';
+import { noteInput } from '../base/noted-inputs.ts';
+import { Refusal } from '../base/refusal.ts';
+import { byBytes } from '../config/project-file.ts';
 
 /** Beside vagga.yaml. */
 export const lockName = 'vagga.lock';
@@ -24,13 +24,17 @@ export interface Lock {
 export const noLock: Lock = { downloads: new Map(), git: new Map(), images: new Map() };
 
 /** `reference`: `HEAD`, `refs/heads/BRANCH`, or a revision as it is written. */
-export const gitKey = (url: string, reference: string): string => `${url} ${reference}`;
+export function gitKey(url: string, reference: string): string {
+  return `${url} ${reference}`;
+}
 /** Of an image whose platform is named in vagga.yaml there is one entry for each. */
-export const imageKey = (image: string, platform: string | null): string =>
-  platform === null ? image : `${image} ${platform}`;
+export function imageKey(image: string, platform: string | null): string {
+  return platform === null ? image : `${image} ${platform}`;
+}
 
-const hex = (digits: number): Schema<string> =>
-  matching(new RegExp(`^[0-9a-f]{${digits}}$`), `${digits} hex digits in lower case`);
+function hex(digits: number): Schema<string> {
+  return matching(new RegExp(`^[0-9a-f]{${digits}}$`), `${digits} hex digits in lower case`);
+}
 const format = 1;
 const none: readonly never[] = [];
 

@@ -51,7 +51,9 @@ export function lockableOf(step: Step, imageOf: (path: string | null) => string 
   }
 }
 
-const isCommit = (revision: string): boolean => /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/.test(revision);
+function isCommit(revision: string): boolean {
+  return /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/.test(revision);
+}
 
 function imageLockable(image: string, platform: string | null): Lockable | null {
   const reference = parseReference(image);
@@ -98,7 +100,9 @@ export function pinnedImage(lock: Lock, image: string, platform: string | null):
 }
 
 /** Where a value of a version comes from. */
-export const lockSource = (by: Lockable): string => `${lockName}, ${lockableName(by)}`;
+export function lockSource(by: Lockable): string {
+  return `${lockName}, ${lockableName(by)}`;
+}
 
 /** Behind an error about something that did not fit. */
 export const updateHint = `; ${lockName} pins it: "vagga _lock --update" takes what is there now`;

@@ -1,19 +1,12 @@
 /**
- * Running a command in a container that is built.
- *
- * The command line does, for `vagga NAME ARGS`:
- *
- *     const words = commandWords({ run, acceptsArguments, defaultShell }, args);          // problem: exit 122
- *     const env = commandEnvironment({ caller: process.env, … });                          // all layers of vagga 5.4
- *     const exitCode = await runCommand({ words, env, cwd: workFolder(…), maps, … });      // all else
- *
- * and `_run` the same with words of its own, `path: defaultPath` and `writeMode: 'transient-hard-link-copy'` for -W.
+ * Running a command in a container that is built. perform/start.ts makes what its start needs.
  *
  * Exit codes: the command's own, 128 + signal; 124 where the container cannot be set up or has no such program (a
  * message is told); 121 where an id is not mapped. Signals and job control are those of a shell's own child.
  */
-import { existsSync, lstatSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { readTextFile } from '../../base/text-file.ts';
 import {
   type ContainerSpec,
   containerAddon,
@@ -21,9 +14,10 @@ import {
   isFailure,
   type NativeFailure,
 } from '../../native/container.ts';
-import type { SocketAddress } from '../config/command.ts';
-import type { Volume } from '../config/volumes.ts';
-import { noteInput } from '../plan/inputs.ts';
+import { noteInput } from '../base/noted-inputs.ts';
+import type { ContainerCommand, SocketAddress } from '../config/command.ts';
+import type { Container } from '../config/container.ts';
+import { projectPath } from '../config/project-file.ts';
 import { type EnvironmentLayers, parseEnvironFile } from './environment.ts';
 import { outsideId } from './id-map.ts';
 import { planMounts, type VolumePlaces } from './mounts.ts';
@@ -34,41 +28,44 @@ import { inNetwork, type SharedNetwork } from './shared-network.ts';
 import { programCandidates } from './words.ts';
 import { writableRoot } from './writable.ts';
 
-export interface RunRequest {
+/** Keys of a command that its start depends on. */
+export type CommandKeys = Pick<
+  ContainerCommand,
+  | ('workDir' | 'environ' | 'volumes' | 'userId' | 'groupId' | 'supplementaryGids' | 'externalUserId')
+  | ('isolateNetwork' | 'writeMode' | 'passTcpSocket')
+>;
+
+/** All that the start of a command in a container needs. */
+export interface Start {
   /** Folder of the build, `.roots/NAME.HASH8`: it has `root/`. */
   readonly built: string;
+  readonly container: Container;
+  /** `volumes` has those of the container too. */
+  readonly command: CommandKeys;
   readonly words: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   /** What `env` was made of. */
-  readonly environment?: EnvironmentLayers;
+  readonly environment: EnvironmentLayers;
   /** Folders in which the first word is looked for, as PATH; default: PATH of `env`. */
   readonly path?: string;
   /** Absolute, inside. */
   readonly cwd: string;
   /** The maps that the container was built with. */
   readonly maps: IdMaps;
-  /** Those of the container, overridden by those of the command. */
-  readonly volumes: ReadonlyMap<string, Volume>;
   readonly places: VolumePlaces;
-  readonly resolvConf: string | null;
-  readonly hostsFile: string | null;
-  /** What is mounted there; default: the host's files in /etc. */
+  /** What is mounted for name resolution; default: the host's files in /etc. */
   readonly resolverSource?: string;
   readonly hostsSource?: string;
-  readonly userId: number;
-  readonly groupId: number;
-  readonly supplementaryGids: readonly number[];
-  /** The id of the container behind `userId`. */
-  readonly externalUserId: number | null;
-  readonly isolateNetwork: boolean;
-  readonly writeMode: 'read-only' | 'transient-hard-link-copy';
   /** Where `.transient` is: the storage folder. */
   readonly storage: string;
-  /** Listens before the command starts, which gets the socket as its descriptor 3. */
-  readonly tcpSocket: SocketAddress | null;
   readonly tell: (message: string) => void;
+}
+
+export interface RunOptions {
+  /** The command runs there instead of in the host's. */
+  readonly network?: SharedNetwork | null;
   /** Told of the program's start. */
-  readonly onStart?: (spec: ContainerSpec) => void;
+  readonly onStart?: ((spec: ContainerSpec) => void) | null;
 }
 
 const setUpFailed = 124;
@@ -86,15 +83,14 @@ export interface PreparedCommand {
   readonly release: () => Promise<void>;
 }
 
-/** `network`: it runs there instead of in the host's. */
-export async function runCommand(request: RunRequest, network: SharedNetwork | null = null): Promise<number> {
-  const { tell } = request;
-  const prepared = await prepareCommand(request);
+export async function runCommand(start: Start, { network = null, onStart }: RunOptions = {}): Promise<number> {
+  const { tell } = start;
+  const prepared = await prepareCommand(start);
   if ('exitCode' in prepared) return told(tell, prepared.problem, prepared.exitCode);
   try {
     const spec = network === null ? prepared.spec : inNetwork(prepared.spec, network);
     if ('problem' in spec) return told(tell, spec.problem, setUpFailed);
-    const end = await runAtTerminal(spec, () => request.onStart?.(spec));
+    const end = await runAtTerminal(spec, () => onStart?.(spec));
     return 'kind' in end ? end.exitCode : told(tell, prepared.problem(end), setUpFailed);
   } finally {
     await prepared.release();
@@ -102,21 +98,21 @@ export async function runCommand(request: RunRequest, network: SharedNetwork | n
 }
 
 export async function prepareCommand(
-  request: RunRequest,
+  start: Start,
 ): Promise<PreparedCommand | { readonly problem: string; readonly exitCode: number }> {
-  const { tell, maps } = request;
-  const image = join(request.built, 'root');
-  const ids = commandMaps(request);
+  const { built, container, command, maps, places, resolverSource, hostsSource, tell } = start;
+  const image = join(built, 'root');
+  const ids = commandMaps(maps, command);
   if ('problem' in ids) return { problem: ids.problem, exitCode: idsFailed };
   const plan = planMounts({
     root: image,
-    volumes: request.volumes,
-    resolvConf: request.resolvConf,
-    hostsFile: request.hostsFile,
-    ...(request.resolverSource === undefined ? {} : { resolverSource: request.resolverSource }),
-    ...(request.hostsSource === undefined ? {} : { hostsSource: request.hostsSource }),
+    volumes: command.volumes,
+    resolvConf: container.resolvConfPath,
+    hostsFile: container.hostsFilePath,
+    ...(resolverSource === undefined ? {} : { resolverSource }),
+    ...(hostsSource === undefined ? {} : { hostsSource }),
     unmaskedProc: process.geteuid?.() !== 0,
-    places: request.places,
+    places,
     exists: (path) => {
       noteInput(path.startsWith(image) ? 'entry' : 'exists', path);
       return existsSync(path) && (!path.startsWith(image) || !lstatSync(path).isSymbolicLink());
@@ -125,9 +121,9 @@ export async function prepareCommand(
   if (plan.kind === 'problem') return { problem: plan.problem, exitCode: setUpFailed };
   for (const { path } of plan.folders) mkdirSync(path, { recursive: true });
 
-  const socket = request.tcpSocket === null ? null : listen(request.tcpSocket);
+  const socket = command.passTcpSocket === null ? null : listen(command.passTcpSocket);
   if (socket !== null && isFailure(socket)) return { problem: socket.message, exitCode: idsFailed };
-  const transient = request.writeMode === 'read-only' ? null : transientName(request);
+  const transient = command.writeMode === 'read-only' ? null : transientName(start);
   const release = async (): Promise<void> => {
     if (socket !== null) containerAddon().closeFd(socket);
     if (transient !== null) {
@@ -140,13 +136,13 @@ export async function prepareCommand(
     await release();
     return { problem: root.problem, exitCode: setUpFailed };
   }
-  const [program = ''] = request.words;
+  const [program = ''] = start.words;
   return {
     spec: plainSpec({
-      argv: request.words,
-      programs: programCandidates(program, request.path ?? request.env.PATH),
-      env: request.env,
-      cwd: request.cwd,
+      argv: start.words,
+      programs: programCandidates(program, start.path ?? start.env.PATH),
+      env: start.env,
+      cwd: start.cwd,
       ...root,
       namespaces: {
         user: true,
@@ -155,12 +151,12 @@ export async function prepareCommand(
         ipc: true,
         uts: false,
         cgroup: false,
-        net: request.isolateNetwork,
+        net: command.isolateNetwork,
       },
       ...ids,
-      uid: request.userId,
-      gid: request.groupId,
-      supplementaryGroups: request.supplementaryGids,
+      uid: command.userId,
+      gid: command.groupId,
+      supplementaryGroups: command.supplementaryGids,
       umask: process.umask(),
       mounts: plan.mounts,
       ...(socket === null ? {} : { passedFds: [{ from: socket, to: socketFd }] }),
@@ -170,15 +166,16 @@ export async function prepareCommand(
   };
 }
 
-/** The container's `environ-file`; absent file or bad line is a problem: exit 126. */
-export function readEnvironFile(built: string, path: string): ReturnType<typeof parseEnvironFile> {
-  noteInput('file', join(built, 'root', path));
+/** The container's `environ-file`, in its image or below /work; absent file or bad line is a problem: exit 126. */
+export function readEnvironFile(built: string, project: string, path: string): ReturnType<typeof parseEnvironFile> {
+  const ofProject = projectPath(path);
+  const file = ofProject === null ? join(built, 'root', path) : join(project, ofProject);
+  noteInput('file', file);
   try {
-    return parseEnvironFile(readFileSync(join(built, 'root', path), 'utf8'), path);
+    return parseEnvironFile(readTextFile(file), path);
   } catch (error) {
-    return {
-      problem: `${path}: ${(error as NodeJS.ErrnoException).code === 'ENOENT' ? 'not in the container' : error}`,
-    };
+    const where = ofProject === null ? 'not in the container' : `there is no ${file}`;
+    return { problem: `${path}: ${(error as NodeJS.ErrnoException).code === 'ENOENT' ? where : error}` };
   }
 }
 
@@ -186,15 +183,15 @@ export function readEnvironFile(built: string, path: string): ReturnType<typeof 
  * With an external user id the command's one id is that id of the container: what a nested user namespace would do, the
  * map of a single one does.
  */
-export function commandMaps({
-  maps,
-  userId,
-  groupId,
-  supplementaryGids,
-  externalUserId,
-}: Pick<RunRequest, 'maps' | 'userId' | 'groupId' | 'supplementaryGids' | 'externalUserId'>):
-  | IdMaps
-  | { readonly problem: string } {
+export function commandMaps(
+  maps: IdMaps,
+  {
+    userId,
+    groupId,
+    supplementaryGids,
+    externalUserId,
+  }: Pick<CommandKeys, 'userId' | 'groupId' | 'supplementaryGids' | 'externalUserId'>,
+): IdMaps | { readonly problem: string } {
   const missing = [groupId, ...supplementaryGids].find((gid) => outsideId(maps.gidMap, gid) === undefined);
   if (missing !== undefined) return { problem: `group id ${missing} is not mapped in the container` };
   const inside = externalUserId ?? userId;
@@ -211,7 +208,7 @@ export function listen({ host, port }: SocketAddress): number | NativeFailure {
 }
 
 /** Several children of one !Supervise may have copies of one container at a time. */
-function transientName({ storage, built }: RunRequest): string {
+function transientName({ storage, built }: Start): string {
   const name = (count: number): string =>
     join(
       storage,
@@ -228,7 +225,7 @@ function wordFailure(failure: NativeFailure, program: string): string {
   return failure.message;
 }
 
-function told(tell: RunRequest['tell'], message: string, exitCode: number): number {
+function told(tell: Start['tell'], message: string, exitCode: number): number {
   tell(message);
   return exitCode;
 }

@@ -1,9 +1,9 @@
-/** Of every process in a container and of every build step (vagga 3). */
+/** The default PATH of processes in containers and of build steps. */
 export const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 const proxyNames = ['http_proxy', 'https_proxy', 'ftp_proxy', 'all_proxy', 'no_proxy'];
 
-/** Where a variable of a command may come from (vagga 5.4). */
+/** The sources of a command's variables. */
 export interface EnvironmentLayers {
   /** The environment of the caller's shell. */
   readonly caller: Readonly<Record<string, string | undefined>>;
@@ -61,7 +61,7 @@ export function parseEnvironFile(
   path: string,
 ): { readonly value: ReadonlyMap<string, string> } | { readonly problem: string } {
   const value = new Map<string, string>();
-  for (const [index, line] of text.split('\n').entries()) {
+  for (const [index, line] of text.split(/\r?\n/).entries()) {
     if (line.trim() === '') continue;
     const at = line.indexOf('=');
     if (at < 1) return { problem: `${path}:${index + 1}: expected KEY=value, found "${line}"` };

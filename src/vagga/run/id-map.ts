@@ -1,7 +1,7 @@
 import type { NumberRange } from '../../config/ids.ts';
 import type { IdMapping } from '../../native/container.ts';
 
-// Which ids of the host stand behind those of a container: user_namespaces(7), subuid(5), newuidmap(1); vagga 6.
+// Maps ids of a container to ids of the host: user_namespaces(7), subuid(5), newuidmap(1).
 
 export type IdKind = 'uid' | 'gid';
 
@@ -109,6 +109,29 @@ export function identityMap(text: string): readonly IdMapping[] {
     .map(([inside = 0, , count = 0]) => ({ inside, outside: inside, count }));
 }
 
+/** What mapText has written; null: it is damaged. */
+export function mapOfText(text: string): readonly IdMapping[] | null {
+  const rows = text.split('\n').slice(0, -1);
+  if (rows.length === 0 || !rows.every((row) => /^\d{1,10} \d{1,10} \d{1,10}$/.test(row))) return null;
+  return rows.map((row) => {
+    const [inside = 0, outside = 0, count = 0] = row.split(' ').map(Number);
+    return { inside, outside, count };
+  });
+}
+
+/** Whether every id of the first map means the same id of the host in the second, which may have more. */
+export function isPartOf(map: readonly IdMapping[], other: readonly IdMapping[]): boolean {
+  return map.every(({ inside, outside, count }) => {
+    for (let done = 0; done < count; ) {
+      const id = inside + done;
+      const row = other.find((each) => id >= each.inside && id < each.inside + each.count);
+      if (row === undefined || row.outside + id - row.inside !== outside + done) return false;
+      done += row.inside + row.count - id;
+    }
+    return true;
+  });
+}
+
 /** As in /proc/PID/uid_map: `INSIDE OUTSIDE COUNT` a line. */
 export function mapText(map: readonly IdMapping[]): string {
   return map.map(({ inside, outside, count }) => `${inside} ${outside} ${count}\n`).join('');
@@ -147,7 +170,9 @@ export function mapThrough(outer: readonly IdMapping[], map: readonly IdMapping[
   );
 }
 
-const total = (spans: readonly IdSpan[]): number => spans.reduce((sum, { count }) => sum + count, 0);
+function total(spans: readonly IdSpan[]): number {
+  return spans.reduce((sum, { count }) => sum + count, 0);
+}
 
 /** Without id 0 and without what an earlier span has: the kernel refuses maps that overlap. */
 function distinct(spans: readonly IdSpan[]): readonly IdSpan[] {

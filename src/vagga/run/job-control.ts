@@ -1,4 +1,4 @@
-// Which signal goes where while a command runs in a process group of its own: vagga 6, "Signals and tty".
+// Decides which process gets a signal while a command runs in a process group of its own.
 
 export type JobSignal = 'SIGINT' | 'SIGQUIT' | 'SIGTERM' | 'SIGHUP' | 'SIGCONT' | 'SIGTSTP' | 'SIGTTIN' | 'SIGTTOU';
 
@@ -51,4 +51,6 @@ export function jobStep(event: JobEvent, foreground: boolean): readonly JobEffec
   }
 }
 
-const toGroup = (signal: JobSignal): JobEffect => ({ kind: 'signal-group', signal });
+function toGroup(signal: JobSignal): JobEffect {
+  return { kind: 'signal-group', signal };
+}

@@ -3,7 +3,7 @@ import type { Volume } from '../config/volumes.ts';
 
 type Mount = NativeMount | Filling;
 
-// What a container sees where: vagga 2.4 and "Container set-up" in 6.
+// The mounts of a container.
 
 /** Folders of the host that volumes lead to. */
 export interface VolumePlaces {
@@ -106,7 +106,8 @@ type Planned =
   | { readonly mounts: readonly Mount[]; readonly folders: readonly NeededFolder[] }
   | { readonly problem: string };
 
-function planVolume(target: string, volume: Volume, { root, places }: MountRequest): Planned {
+function planVolume(target: string, volume: Volume, request: MountRequest): Planned {
+  const { root, places } = request;
   const only = (...mounts: readonly Mount[]): Planned => ({ mounts, folders: [] });
   const bind = (source: string, readonly: boolean): Mount => ({ kind: 'bind', source, target, readonly, exec: true });
   const otherRoot = (name: string): string | { readonly problem: string } =>
@@ -126,6 +127,11 @@ function planVolume(target: string, volume: Volume, { root, places }: MountReque
     }
     case 'BindRW':
     case 'BindRO': {
+      if (isBelow(`${volume.value}/`, ownRoot)) return bindOwn(target, volume, request);
+      if (volume.value.startsWith(`${cacheFolder}/`)) {
+        const path = join(places.cache, volume.value.slice(cacheFolder.length));
+        return { mounts: [bind(path, volume.tag === 'BindRO')], folders: [{ path }] };
+      }
       const source = hostPath(volume.value, places);
       if (source === null) {
         return { problem: `mount !${volume.tag} ${target}: ${volume.value}: settings name no such external volume` };
@@ -177,6 +183,34 @@ function planVolume(target: string, volume: Volume, { root, places }: MountReque
   }
 }
 
+/** Where the original has the container's root and the cache while it mounts. */
+const ownRoot = '/vagga/root';
+const cacheFolder = '/vagga/cache';
+
+/** A folder of the container itself at a second place: of its image, which stays as it was built, or of another volume. */
+function bindOwn(target: string, { tag, value }: Extract<Volume, { value: string }>, request: MountRequest): Planned {
+  const path = value.slice(ownRoot.length) || '/';
+  const volumes = new Map([...defaultVolumes, ...request.volumes]);
+  const at = [...volumes.keys()]
+    .filter((each) => path === each || isBelow(path, each))
+    .sort()
+    .at(-1);
+  const volume = at === undefined ? undefined : volumes.get(at);
+  if (at === undefined || volume === undefined) {
+    return {
+      mounts: [{ kind: 'bind', source: join(request.root, path), target, readonly: true, exec: true }],
+      folders: [],
+    };
+  }
+  const source = volume.tag === 'BindRW' || volume.tag === 'BindRO' ? hostPath(volume.value, request.places) : null;
+  if (source === null) return { problem: `mount !${tag} ${target}: ${value} lies in the !${volume.tag} at ${at}` };
+  const readonly = tag === 'BindRO' || volume.tag === 'BindRO';
+  return {
+    mounts: [{ kind: 'bind', source: join(source, path.slice(at.length)), target, readonly, exec: true }],
+    folders: [],
+  };
+}
+
 /** The host's path behind /work/… or /volumes/NAME/…; null where there is no such volume. */
 export function hostPath(path: string, places: Pick<VolumePlaces, 'project' | 'externalVolumes'>): string | null {
   const [, first = '', ...rest] = path.split('/');
@@ -185,12 +219,18 @@ export function hostPath(path: string, places: Pick<VolumePlaces, 'project' | 'e
   return external === undefined ? null : join(external, rest.slice(1).join('/'));
 }
 
-const isWritable = (volume: Volume): boolean => !['BindRO', 'Empty', 'VaggaBin', 'Container'].includes(volume.tag);
+function isWritable(volume: Volume): boolean {
+  return !['BindRO', 'Empty', 'VaggaBin', 'Container'].includes(volume.tag);
+}
 
-const isBelow = (path: string, folder: string): boolean => folder === '/' || path.startsWith(`${folder}/`);
+function isBelow(path: string, folder: string): boolean {
+  return folder === '/' || path.startsWith(`${folder}/`);
+}
 
-const join = (folder: string, path: string): string =>
-  `${folder.replace(/\/+$/, '')}/${path.replace(/^\/+/, '')}`.replace(/(.)\/$/, '$1');
+function join(folder: string, path: string): string {
+  return `${folder.replace(/\/+$/, '')}/${path.replace(/^\/+/, '')}`.replace(/(.)\/$/, '$1');
+}
 
-const byName = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number =>
-  a < b ? -1 : a > b ? 1 : 0;
+function byName([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}

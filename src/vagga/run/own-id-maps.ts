@@ -3,8 +3,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { NumberRange } from '../../config/ids.ts';
 import type { IdMapping } from '../../native/container.ts';
-import { otherIds } from '../capsule/own-capsule.ts';
-import { noteInput } from '../plan/inputs.ts';
+import { noteInput } from '../base/noted-inputs.ts';
 import {
   type IdKind,
   type IdSpan,
@@ -16,6 +15,7 @@ import {
   subordinateIds,
   type User,
 } from './id-map.ts';
+import { otherIds } from './own-capsule.ts';
 
 export interface IdMaps {
   readonly uidMap: readonly IdMapping[];

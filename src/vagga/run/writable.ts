@@ -8,7 +8,7 @@ import { plainSpec } from './process.ts';
 /**
  * How a root can be written to; what is written goes to the folder `transient`, which is the caller's to remove. By an
  * overlay, over which the image cannot be changed. Where the kernel makes none, by a copy of hard links: new files and
- * removals are the copy's own, what is written into a file that is there changes the image (vagga 2.6).
+ * removals are the copy's own, what is written into a file that is there changes the image.
  * `ids`: those that the command runs with.
  */
 export async function writableRoot(

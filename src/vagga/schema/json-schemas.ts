@@ -1,6 +1,6 @@
 import { type JsonSchema, jsonSchemaOf, tagsOf } from '../../config/json-schema.ts';
 import { fileSchema } from '../config/file.ts';
-import { userSettingsSchema } from '../settings.ts';
+import { userSettingsSchema } from '../config/settings.ts';
 import { keyDescriptions, tagDescriptions } from './descriptions.ts';
 
 const descriptions = {

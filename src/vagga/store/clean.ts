@@ -3,7 +3,7 @@ import { basename, join, resolve } from 'node:path';
 import { rootsFolder, type Store } from './layout.ts';
 import { lnk } from './place.ts';
 
-// What `_clean` removes: vagga 4, the last table.
+// Decides what `_clean` removes.
 
 /** What the storage folder holds. Paths are absolute. */
 export interface Holdings {
@@ -94,9 +94,15 @@ export function toRemove(holdings: Holdings, wanted: Wanted, now: Circumstances)
   ];
 }
 
-const statOf = (path: string): Stats | undefined => lstatSync(path, { throwIfNoEntry: false });
-const isFolder = (path: string): boolean => statOf(path)?.isDirectory() ?? false;
-const entries = (folder: string): readonly string[] => (existsSync(folder) ? readdirSync(folder).sort() : []);
+function statOf(path: string): Stats | undefined {
+  return lstatSync(path, { throwIfNoEntry: false });
+}
+function isFolder(path: string): boolean {
+  return statOf(path)?.isDirectory() ?? false;
+}
+function entries(folder: string): readonly string[] {
+  return existsSync(folder) ? readdirSync(folder).sort() : [];
+}
 
 function linkOf(path: string): string | null {
   return statOf(path)?.isSymbolicLink() === true ? readlinkSync(path) : null;

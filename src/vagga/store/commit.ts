@@ -10,10 +10,11 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { hostMaps } from '../capsule/own-capsule.ts';
-import { mapText } from '../run/id-map.ts';
+import { dirname, join, resolve } from 'node:path';
+import { isPartOf, mapOfText, mapText } from '../run/id-map.ts';
+import { hostMaps } from '../run/own-capsule.ts';
 import type { IdMaps } from '../run/own-id-maps.ts';
+import { damagedBuildFile, writeBuildFile } from './build-file.ts';
 import { buildName, builtFolder, rootsFolder, type Store } from './layout.ts';
 
 // A build is there once its folder has its final name; before, nothing takes it for one, whenever the process is killed.
@@ -23,14 +24,20 @@ export type Kept =
   | { readonly kind: 'current'; readonly folder: string }
   /** Its files belong to other ids than those of today. */
   | { readonly kind: 'other-ids'; readonly folder: string }
+  /** A file beside its root cannot be read. */
+  | { readonly kind: 'damaged'; readonly file: string }
   | { readonly kind: 'absent' };
 
 export function keptBuild(store: Store, name: string, hash: string, maps: IdMaps): Kept {
   const folder = builtFolder(store, name, hash);
   if (!existsSync(join(folder, 'root'))) return { kind: 'absent' };
+  const file = damagedBuildFile(folder);
+  if (file !== null) return { kind: 'damaged', file };
+  // Fewer ids than it was built with are enough to run it: newuidmap may be missing today.
   const same = (file: string, map: IdMaps['uidMap']): boolean => {
     try {
-      return readFileSync(join(folder, file), 'utf8') === mapText(map);
+      const built = mapOfText(readFileSync(join(folder, file), 'utf8'));
+      return built !== null && isPartOf(map, built);
     } catch {
       return false;
     }
@@ -43,8 +50,8 @@ export function keptBuild(store: Store, name: string, hash: string, maps: IdMaps
 /** What the folder of a build says beside its root; to be written before it is committed. */
 export function describeBuild(folder: string, maps: IdMaps): void {
   const { uidMap, gidMap } = hostMaps(maps);
-  writeFileSync(join(folder, 'uid_map'), mapText(uidMap));
-  writeFileSync(join(folder, 'gid_map'), mapText(gidMap));
+  writeBuildFile(join(folder, 'uid_map'), mapText(uidMap));
+  writeBuildFile(join(folder, 'gid_map'), mapText(gidMap));
   touchLastUse(folder);
 }
 
@@ -106,5 +113,15 @@ function leadsTo(link: string, target: string): boolean {
     return readlinkSync(link) === target;
   } catch {
     return false;
+  }
+}
+
+/** The folder that `.vagga/NAME` leads to; null: it was never built, or is gone. */
+export function lastBuild({ links }: Store, name: string): string | null {
+  try {
+    const folder = resolve(links, readlinkSync(join(links, name)), '..');
+    return existsSync(join(folder, 'root')) ? folder : null;
+  } catch {
+    return null;
   }
 }

@@ -53,7 +53,9 @@ export type IndexEntry =
       readonly gid: number;
     };
 
-const octal = (mode: number): string => `0${mode.toString(8)}`;
+function octal(mode: number): string {
+  return `0${mode.toString(8)}`;
+}
 
 function formatEntry(entry: IndexEntry): string {
   const { path, uid, gid } = entry;
@@ -71,7 +73,9 @@ function formatEntry(entry: IndexEntry): string {
   }
 }
 
-const sumOf = (body: string): string => createHash('sha256').update(body).digest('hex');
+function sumOf(body: string): string {
+  return createHash('sha256').update(body).digest('hex');
+}
 
 export function formatIndex(entries: readonly IndexEntry[]): string {
   const body = `${[head, ...entries.map(formatEntry)].join('\n')}\n`;
@@ -120,7 +124,9 @@ function parseEntry(line: string): IndexEntry | null {
   }
 }
 
-const text = (json: string): string => JSON.parse(json) as string;
+function text(json: string): string {
+  return JSON.parse(json) as string;
+}
 
 export interface IndexDifference {
   readonly missing: readonly string[];
@@ -139,8 +145,9 @@ export function compareIndexes(expected: readonly IndexEntry[], found: readonly 
 }
 
 /** A path of the index on the host: its letters are bytes. */
-export const pathOfIndex = (root: string, path: string): Buffer =>
-  Buffer.concat([Buffer.from(root), Buffer.from(path, 'latin1')]);
+export function pathOfIndex(root: string, path: string): Buffer {
+  return Buffer.concat([Buffer.from(root), Buffer.from(path, 'latin1')]);
+}
 
 /** Looks at all that a root holds; files are read by so many threads. As root of the namespace that its ids are of. */
 export async function indexOf(root: string, threads: number): Promise<readonly IndexEntry[] | NativeFailure> {
@@ -155,7 +162,12 @@ export async function indexOf(root: string, threads: number): Promise<readonly I
       entries: Buffer.from(plainOnes.map(({ path }) => `${path}\0`).join(''), 'latin1'),
       prefix: '',
       form: 'content',
-      ...{ preserveModes: true, umask: 0, ownerUid: -1, ownerGid: -1, uidMap: [], gidMap: [] },
+      preserveModes: true,
+      umask: 0,
+      ownerUid: -1,
+      ownerGid: -1,
+      uidMap: [],
+      gidMap: [],
     },
     threads,
   );

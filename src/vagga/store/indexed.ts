@@ -48,7 +48,9 @@ export async function linkBuilds(maps: IdMaps, folders: readonly string[]): Prom
   return result.kind === 'linked' ? { value: result.linked } : problemOf(result);
 }
 
-export const hasIndex = (folder: string): boolean => existsSync(join(folder, indexFile));
+export function hasIndex(folder: string): boolean {
+  return existsSync(join(folder, indexFile));
+}
 
 /**
  * Builds in these `.roots` folders whose files have the ids of these maps: the last versions of each container, the one
@@ -86,9 +88,11 @@ function sameIds(folder: string, maps: IdMaps): boolean {
   }
 }
 
-const problemOf = (result: WorkerResult): { readonly problem: string } => ({
-  problem: result.kind === 'failed' ? result.problem : `the worker answered with ${result.kind}`,
-});
+function problemOf(result: WorkerResult): { readonly problem: string } {
+  return {
+    problem: result.kind === 'failed' ? result.problem : `the worker answered with ${result.kind}`,
+  };
+}
 
 async function runWorker(maps: IdMaps, job: WorkerJob): Promise<WorkerResult> {
   const folder = mkdtempSync(join(tmpdir(), 'vagga-worker-'));

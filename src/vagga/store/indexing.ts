@@ -1,8 +1,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { sizeText } from '../base/size-text.ts';
+import type { Settings } from '../config/settings.ts';
 import type { IdMaps } from '../run/own-id-maps.ts';
-import type { Settings } from '../settings.ts';
-import { sizeText } from '../size-text.ts';
 import { buildsToLink, indexBuilds, linkBuilds } from './indexed.ts';
 import { rootsFolder, type Store } from './layout.ts';
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-// Where builds are kept (vagga 1, "Layout").
+// The folders in which builds are stored.
 
 export interface Store {
   /** Folder that holds `.roots`, `.volumes`, `.transient`: `.vagga` of the project, or its part of `storage-dir`. */
@@ -21,14 +21,23 @@ export function projectStore(project: string): Store {
   return { storage, links: storage, linkPrefix: '', cache: join(storage, '.cache'), versionedBuildDir: false };
 }
 
-export const shortHash = (hash: string): string => hash.slice(0, 8);
-export const buildName = (name: string, hash: string): string => `${name}.${shortHash(hash)}`;
+export function shortHash(hash: string): string {
+  return hash.slice(0, 8);
+}
+export function buildName(name: string, hash: string): string {
+  return `${name}.${shortHash(hash)}`;
+}
 
-export const rootsFolder = (store: Store): string => join(store.storage, '.roots');
-export const builtFolder = (store: Store, name: string, hash: string): string =>
-  join(rootsFolder(store), buildName(name, hash));
+export function rootsFolder(store: Store): string {
+  return join(store.storage, '.roots');
+}
+export function builtFolder(store: Store, name: string, hash: string): string {
+  return join(rootsFolder(store), buildName(name, hash));
+}
 /** A hash of null: the version is known once it is built. */
-export const unfinishedFolder = (store: Store, name: string, hash: string | null): string =>
-  join(rootsFolder(store), `.tmp.${hash === null || !store.versionedBuildDir ? name : buildName(name, hash)}`);
-export const buildLock = (store: Store, name: string, hash: string | null): string =>
-  `${unfinishedFolder(store, name, hash)}.lock`;
+export function unfinishedFolder(store: Store, name: string, hash: string | null): string {
+  return join(rootsFolder(store), `.tmp.${hash === null || !store.versionedBuildDir ? name : buildName(name, hash)}`);
+}
+export function buildLock(store: Store, name: string, hash: string | null): string {
+  return `${unfinishedFolder(store, name, hash)}.lock`;
+}

@@ -77,10 +77,10 @@ function linkOne(from: string, folder: string, path: string, times: Map<string, 
   return true;
 }
 
-const statOf = (path: Buffer): Stats | undefined => {
+function statOf(path: Buffer): Stats | undefined {
   const stat = lstatSync(path, { throwIfNoEntry: false });
   return stat?.isFile() === true ? stat : undefined;
-};
+}
 
 const blockBytes = 1 << 20;
 

@@ -11,11 +11,11 @@ import {
   symlinkSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { Refusal } from '../refusal.ts';
-import type { Settings } from '../settings.ts';
+import { Refusal } from '../base/refusal.ts';
+import type { Settings } from '../config/settings.ts';
 import { projectStore, type Store } from './layout.ts';
 
-// Where a project keeps its builds: vagga 1, storage-dir and cache-dir.
+// Where a project stores its builds, with the settings storage-dir and cache-dir.
 
 /** In `.vagga` it leads to the project's part of storage-dir, and there back to the project. */
 export const lnk = '.lnk';

@@ -1,7 +1,7 @@
 import { createServer, type Socket } from 'node:net';
 import type { PacketFilter } from '../../native/container.ts';
 import { isFailure, type NativeFailure } from '../../native/container.ts';
-import { exitCodes } from '../exit-codes.ts';
+import { exitCodes } from '../base/exit-codes.ts';
 import { bridgeFilter, decide, filterOf, initialState, type NetworkState, type Node } from './partition.ts';
 
 const sunPathBytes = 108; // unix(7)
@@ -42,7 +42,9 @@ export function networkControl(nodes: readonly Node[], apply: Apply): (words: re
   };
 }
 
-const answer = (code: number, text: string): string => `exit ${code}\n${text}`;
+function answer(code: number, text: string): string {
+  return `exit ${code}\n${text}`;
+}
 
 /** All networks or, as far as the kernel lets it, none. */
 function change(nodes: readonly Node[], before: NetworkState, after: NetworkState, apply: Apply): string | null {

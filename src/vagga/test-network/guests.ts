@@ -1,6 +1,6 @@
 import type { Child } from '../config/command.ts';
 
-// Who is where in a test network: vagga 6, "Test networks".
+// The nodes of a test network and their addresses.
 
 export const bridgeName = 'children';
 export const bridgeAddress = '172.23.0.254';
@@ -41,7 +41,9 @@ export function planGuests(
       };
     }
     const guest: Guest = {
-      ...{ name, hostname, ip: network.ip },
+      name,
+      hostname,
+      ip: network.ip,
       ports: new Map([...network.ports].map(([external, internal]) => [Number(external), internal])),
     };
     const other = ips.get(guest.ip);

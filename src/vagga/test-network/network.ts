@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { serialize } from 'node:v8';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import { packageRoot } from '../../native/load.ts';
-import { Refusal } from '../refusal.ts';
+import { Refusal } from '../base/refusal.ts';
 import { maximumIdMaps } from '../run/own-id-maps.ts';
 import { plainSpec } from '../run/process.ts';
 import { type Guest, hostsText } from './guests.ts';
@@ -89,7 +89,9 @@ export async function openTestNetwork({ storage, guests, tell }: TestNetworkPlac
   }
 }
 
-const runFolders = (storage: string): string => join(storage, '.test-networks');
+function runFolders(storage: string): string {
+  return join(storage, '.test-networks');
+}
 
 /** Of this process; those of processes that are gone without removing theirs go with it. */
 function runFolder(storage: string): string {

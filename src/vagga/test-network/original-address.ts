@@ -12,13 +12,15 @@ export function hasOriginalAddress(): boolean {
 
 export type Words = readonly [string, ...string[]];
 
-const asRoot = (isRoot: boolean, words: Words): Words => (isRoot ? words : ['sudo', ...words]);
+function asRoot(isRoot: boolean, words: Words): Words {
+  return isRoot ? words : ['sudo', ...words];
+}
 const onInterface = [`${originalAddress}/32`, 'dev', interfaceName] as const;
 
-export const createCommands = (isRoot: boolean): readonly Words[] => [
-  asRoot(isRoot, ['ip', 'address', 'add', ...onInterface]),
-];
+export function createCommands(isRoot: boolean): readonly Words[] {
+  return [asRoot(isRoot, ['ip', 'address', 'add', ...onInterface])];
+}
 
-export const destroyCommands = (isRoot: boolean): readonly Words[] => [
-  asRoot(isRoot, ['ip', 'address', 'del', ...onInterface]),
-];
+export function destroyCommands(isRoot: boolean): readonly Words[] {
+  return [asRoot(isRoot, ['ip', 'address', 'del', ...onInterface])];
+}

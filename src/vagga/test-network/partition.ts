@@ -2,7 +2,7 @@ import { suggestion } from '../../config/suggest.ts';
 import type { PacketChain, PacketFilter } from '../../native/container.ts';
 import { bridgeAddress } from './guests.ts';
 
-// What `vagga _network` means, from its words to the filter of every node: vagga 5.2 and 6.
+// Translates the arguments of `vagga _network` to the packet filter of each node.
 
 export interface Node {
   readonly name: string;
@@ -133,7 +133,9 @@ function run(nodes: readonly Node[], [name, program]: readonly string[]): Decisi
   return { kind: 'run', node, skip: 3 };
 }
 
-const refused = (problem: string): Extract<Decision, { kind: 'refused' }> => ({ kind: 'refused', problem });
+function refused(problem: string): Extract<Decision, { kind: 'refused' }> {
+  return { kind: 'refused', problem };
+}
 
 function unknown(nodes: readonly Node[], names: readonly string[]): Extract<Decision, { kind: 'refused' }> | null {
   const known = nodes.map(({ name }) => name);
@@ -162,8 +164,9 @@ function areConnected({ links }: NetworkState, one: string, other: string): bool
 const open: PacketChain = { accept: [], drop: [], lossPercent: 0, pass: true };
 const closed: PacketChain = { ...open, pass: false };
 
-const addressesOf = (nodes: readonly Node[], wanted: (node: Node) => boolean): readonly string[] =>
-  nodes.filter(wanted).map(({ ip }) => ip);
+function addressesOf(nodes: readonly Node[], wanted: (node: Node) => boolean): readonly string[] {
+  return nodes.filter(wanted).map(({ ip }) => ip);
+}
 
 /** What is written into the network of one node. The bridge reaches every node at all times: ports and tests go through it. */
 export function filterOf(nodes: readonly Node[], { links, loss }: NetworkState, name: string): PacketFilter {

@@ -1,6 +1,5 @@
-import { join } from 'node:path';
 import type { ContainerSpec, Filling, JoinedNamespaces, Mount } from '../../native/container.ts';
-import { packageRoot } from '../../native/load.ts';
+import { nativeFile } from '../../native/load.ts';
 import { mapWithin } from '../run/id-map.ts';
 import type { IdMaps } from '../run/own-id-maps.ts';
 import type { Guest } from './guests.ts';
@@ -17,7 +16,9 @@ export interface TestSpaces {
 const folder = '/tmp/vagga';
 /** Where a !BridgeCommand finds `vagga`. */
 export const programFolder = `${folder}/bin`;
-const program = (): string => join(packageRoot(), 'build', 'knot', 'network', 'vagga');
+function program(): string {
+  return nativeFile('vagga-network');
+}
 
 /** A child that is a node, or (without being one) is in the network of the bridge, in a user namespace of its own. */
 export function placeChild(

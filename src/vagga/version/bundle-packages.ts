@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
+import { readProjectFile } from '../config/project-file.ts';
 import type { StepOf } from '../config/steps.ts';
 import { type JsonObject, jsonFile, sortedJson } from './json-file.ts';
 import { failed, type Stop } from './outcome.ts';
-import { readProjectFile } from './project-file.ts';
 import type { VersionStream } from './stream.ts';
 
 export function gemBundle(stream: VersionStream, root: string, step: StepOf<'GemBundle'>): Stop | null {
@@ -10,11 +10,11 @@ export function gemBundle(stream: VersionStream, root: string, step: StepOf<'Gem
   if (gemfile.kind === 'absent') return failed(`${step.gemfile} does not exist`);
   if (gemfile.kind === 'unreadable') return failed(gemfile.message);
   stream.value('gemfile', step.gemfile);
-  // The lock itself: the original hashed the Gemfile once more, and so missed every update of the lock.
+  // Where there is a lock the original hashes the Gemfile once more, and not the lock: its versions are to stay the same.
   const lockName = posix.join(posix.dirname(step.gemfile), 'Gemfile.lock');
   const lock = readProjectFile(root, lockName);
   if (lock.kind === 'unreadable') return failed(lock.message);
-  if (lock.kind === 'read') stream.content(lockName, lock.bytes);
+  if (lock.kind === 'read') stream.content(step.gemfile, gemfile.bytes);
   for (const line of gemfile.bytes
     .toString('utf8')
     .split('\n')
@@ -27,7 +27,7 @@ export function gemBundle(stream: VersionStream, root: string, step: StepOf<'Gem
 }
 
 /** Of each package in a composer.lock. */
-const lockedKeys = ['name', 'version', 'type', 'require', 'require-dev'] as const;
+const lockedKeys = ['name', 'version', 'source', 'dist', 'extra', 'autoload', 'require', 'require-dev'] as const;
 const composerKeys = [
   'require',
   'conflict',
@@ -49,25 +49,17 @@ export function composerDependencies(
   if (readProjectFile(root, lockName).kind !== 'absent') {
     const lock = jsonFile(root, lockName);
     if ('kind' in lock) return lock;
-    for (const section of ['packages', ...(step.dev ? ['packages-dev'] : [])]) {
-      const packages = lock.value[section];
-      if (!Array.isArray(packages)) continue;
-      for (const each of packages as readonly JsonObject[]) keys(stream, each, lockedKeys, lockName);
+    const { packages } = lock.value;
+    if (!Array.isArray(packages)) return failed(`${lockName} has no list of packages`);
+    for (const each of packages as readonly (JsonObject | null)[]) {
+      for (const key of lockedKeys) stream.value(key, sortedJson(each?.[key] ?? null), lockName);
     }
   }
   const fileName = posix.join(folder, 'composer.json');
   const file = jsonFile(root, fileName);
   if ('kind' in file) return file;
-  keys(stream, file.value, composerKeys, fileName);
-  // Its own value: the original hashed that of autoload-dev under this name.
-  if (step.dev) keys(stream, file.value, ['require-dev'], fileName);
+  for (const key of composerKeys) stream.value(key, sortedJson(file.value[key] ?? null), fileName);
+  // The original hashes this one by the name of another.
+  stream.value('require-dev', sortedJson(file.value['autoload-dev'] ?? null), fileName);
   return null;
-}
-
-/** Texts as they are, all else as JSON; keys that are not there are left out. */
-function keys(stream: VersionStream, object: JsonObject | null, names: readonly string[], file: string): void {
-  for (const name of names) {
-    const value = object?.[name];
-    if (value !== undefined) stream.value(name, typeof value === 'string' ? value : sortedJson(value), file);
-  }
 }

@@ -96,9 +96,12 @@ function withinStep(before: Step, after: Step): readonly string[] {
 type FileField = Extract<Field, { kind: 'file' | 'content' | 'files' }>;
 type ValueField = Extract<Field, { kind: 'value' | 'list' }>;
 
-const isFile = (field: Field): field is FileField =>
-  field.kind === 'file' || field.kind === 'content' || field.kind === 'files';
-const isValue = (field: Field): field is ValueField => field.kind === 'value' || field.kind === 'list';
+function isFile(field: Field): field is FileField {
+  return field.kind === 'file' || field.kind === 'content' || field.kind === 'files';
+}
+function isValue(field: Field): field is ValueField {
+  return field.kind === 'value' || field.kind === 'list';
+}
 
 function filesOf(before: readonly Field[], after: readonly Field[]): readonly string[] {
   const old = new Map(before.filter(isFile).map((file) => [file.name, file]));
@@ -134,8 +137,9 @@ function totals(before: FileField, after: FileField): readonly string[] {
   return entries === '' && bytes === '' ? [] : [`files of ${after.name} changed${entries}${bytes}`];
 }
 
-const sizes = (before: number, after: number): string =>
-  before === after ? `still ${after} bytes` : `${before} bytes before, ${after} now`;
+function sizes(before: number, after: number): string {
+  return before === after ? `still ${after} bytes` : `${before} bytes before, ${after} now`;
+}
 
 function attribute(key: string, before: string | undefined, after: string | undefined): string {
   if (key === 'is_executable') return after === 'true' ? ' is now executable' : ' is no longer executable';
@@ -182,7 +186,9 @@ function partnerOf(removed: ValueField, fresh: readonly ValueField[]): number {
   return fresh.findIndex((field) => field.kind === 'value' && field.key === 'line' && packageOf(field.value) === name);
 }
 
-const packageOf = (line: string): string => (/^[\w.[\]-]+/.exec(line)?.[0] ?? line).toLowerCase();
+function packageOf(line: string): string {
+  return (/^[\w.[\]-]+/.exec(line)?.[0] ?? line).toLowerCase();
+}
 
 function changed(before: ValueField, after: ValueField): readonly string[] {
   if (before.kind === 'list' && after.kind === 'list') {
@@ -208,8 +214,9 @@ function changedLines(key: string, before: string, after: string): readonly stri
   return lines;
 }
 
-const missing = (from: readonly string[], inside: readonly string[]): readonly string[] =>
-  from.filter((value) => !inside.includes(value));
+function missing(from: readonly string[], inside: readonly string[]): readonly string[] {
+  return from.filter((value) => !inside.includes(value));
+}
 
 function valueText(field: ValueField): string {
   const text = field.kind === 'list' ? field.values.join(' ') : field.value;

@@ -1,4 +1,4 @@
-/** What went into a version, in the order in which it was hashed (vagga 4, Digest). */
+/** A field that is hashed into a version. The order of the fields matters. */
 export type Field =
   | { readonly kind: 'command'; readonly at: Place }
   | {

@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import { join, posix } from 'node:path';
 import { isFailure, type NativeFailure } from '../../native/container.ts';
 import { type FileRequest, hashAddon } from '../../native/hash.ts';
-import { noteInput, noteObstacle } from '../plan/inputs.ts';
+import { noteInput, noteObstacle } from '../base/noted-inputs.ts';
 import { failed, notReady, type Stop } from './outcome.ts';
 import type { Judge } from './rules.ts';
 import type { VersionStream } from './stream.ts';

@@ -1,11 +1,11 @@
-// Rules of !Copy, !Depends and !Build: as in a .gitignore, with the sense inverted (vagga 3, Files). A rule without `!`
+// Rules of !Copy, !Depends and !Build: as in a .gitignore, with the sense inverted. A rule without `!`
 // takes and starts with `/`; `!` leaves out, from any folder on where it does not start with `/`. With `/` at its end a
 // rule is of folders, and of everything in them. Later rules win.
 
 export interface Rule {
   readonly text: string;
   readonly takes: boolean;
-  /** Sources of regexes over paths such as `a/b`: which files and which folders the rule is about. */
+  /** Sources of regexes (rust-regex.ts, flag s) over paths such as `a/b`: which files and folders the rule is about. */
   readonly file: string;
   /** null: no folder. One that was merely named brings nothing; what is in it brings it along. */
   readonly folder: string | null;
@@ -136,10 +136,16 @@ function characterSet(
       index += 2;
     }
   }
-  if (ranges === '') return { source: negated ? '[^/]' : '(?!)', end: at };
-  return { source: `(?!/)[${negated ? '^' : ''}${ranges}]`, end: at };
+  if (ranges === '') return { source: negated ? '[^/]' : '[a&&b]', end: at };
+  return { source: negated ? `[^/${ranges}]` : `[[${ranges}]&&[^/]]`, end: at };
 }
 
-const codeOf = (char: string): number => char.codePointAt(0) ?? 0;
-const code = (char: string): string => `\\u{${codeOf(char).toString(16)}}`;
-const literal = (char: string): string => (/^\w$/.test(char) ? char : code(char));
+function codeOf(char: string): number {
+  return char.codePointAt(0) ?? 0;
+}
+function code(char: string): string {
+  return `\\u{${codeOf(char).toString(16)}}`;
+}
+function literal(char: string): string {
+  return /^\w$/.test(char) ? char : code(char);
+}

@@ -5,11 +5,11 @@ import { machinePlatform, parsePlatform } from '../../oci/platform.ts';
 import { parseReference } from '../../oci/reference.ts';
 import { openSource } from '../../oci/source.ts';
 import { readDevcontainer } from '../config/devcontainer.ts';
+import { byBytes } from '../config/project-file.ts';
 import type { StepOf } from '../config/steps.ts';
 import { type Lock, lockName } from '../lock/lock-file.ts';
 import { pinnedImage } from '../lock/pinned.ts';
 import { failed, notReady, type Stop } from './outcome.ts';
-import { byBytes } from './project-file.ts';
 import type { VersionStream } from './stream.ts';
 
 interface ImageContext {

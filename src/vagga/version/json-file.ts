@@ -1,5 +1,5 @@
+import { byBytes, readProjectFile } from '../config/project-file.ts';
 import { failed, type Stop } from './outcome.ts';
-import { byBytes, readProjectFile } from './project-file.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 

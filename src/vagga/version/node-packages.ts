@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
+import { byBytes, readProjectFile } from '../config/project-file.ts';
 import type { StepOf } from '../config/steps.ts';
 import { jsonFile } from './json-file.ts';
 import { failed, notReady, type Stop } from './outcome.ts';
-import { byBytes, readProjectFile } from './project-file.ts';
 import type { VersionStream } from './stream.ts';
 
 /** One of a section of package.json. */

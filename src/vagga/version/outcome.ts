@@ -5,5 +5,9 @@ export type Stop =
   /** It never comes out as things stand. */
   | { readonly kind: 'failed'; readonly reason: string };
 
-export const notReady = (reason: string): Stop => ({ kind: 'not-ready', reason });
-export const failed = (reason: string): Stop => ({ kind: 'failed', reason });
+export function notReady(reason: string): Stop {
+  return { kind: 'not-ready', reason };
+}
+export function failed(reason: string): Stop {
+  return { kind: 'failed', reason };
+}

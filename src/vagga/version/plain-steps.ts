@@ -1,7 +1,7 @@
+import { byBytes, byParts } from '../config/project-file.ts';
 import type { Step } from '../config/steps.ts';
-import { byBytes, byParts } from './project-file.ts';
 
-// Steps whose fields are what stands in vagga.yaml, and nothing else: vagga 3, the H columns.
+// Steps of which only the values in vagga.yaml are hashed.
 
 export type PlainField =
   | { readonly key: string; readonly value: string }
@@ -26,16 +26,23 @@ export type LookingTag =
 
 export type PlainStep = Exclude<Step, { readonly tag: LookingTag }>;
 
-const one = (key: string, value: string | number | boolean): PlainField => ({ key, value: String(value) });
-const opt = (key: string, value: string | number | null): readonly PlainField[] =>
-  value === null ? [] : [one(key, value)];
-const many = (key: string, values: readonly string[]): PlainField => ({ key, values });
+function one(key: string, value: string | number | boolean): PlainField {
+  return { key, value: String(value) };
+}
+function opt(key: string, value: string | number | null): readonly PlainField[] {
+  return value === null ? [] : [one(key, value)];
+}
+function many(key: string, values: readonly string[]): PlainField {
+  return { key, values };
+}
 /** A flag that is only there where it says this. */
-const onlyIf = (key: string, value: boolean, when: boolean): readonly PlainField[] =>
-  value === when ? [one(key, value)] : [];
+function onlyIf(key: string, value: boolean, when: boolean): readonly PlainField[] {
+  return value === when ? [one(key, value)] : [];
+}
 /** What is fetched is known by its sum, where there is one. */
-const fetched = ({ url, sha256 }: { readonly url: string; readonly sha256: string | null }): PlainField =>
-  sha256 === null ? one('url', url) : one('hash', sha256);
+function fetched({ url, sha256 }: { readonly url: string; readonly sha256: string | null }): PlainField {
+  return sha256 === null ? one('url', url) : one('hash', sha256);
+}
 
 export function plainFields(step: PlainStep): readonly PlainField[] {
   switch (step.tag) {
@@ -132,7 +139,7 @@ export function plainFields(step: PlainStep): readonly PlainField[] {
     }
     case 'GemConfig': {
       const { installRuby, gemExe, updateGem } = step.value;
-      return [one('install_ruby', installRuby), one('gem_exe', gemExe), one('update_gem', updateGem)];
+      return [one('install_ruby', installRuby), ...opt('gem_exe', gemExe), one('update_gem', updateGem)];
     }
     case 'ComposerConfig': {
       const { runtimeExe, includePath, installRuntime, installDev, keepComposer, vendorDir } = step.value;

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
+import { readProjectFile } from '../config/project-file.ts';
 import { failed, type Stop } from './outcome.ts';
-import { readProjectFile } from './project-file.ts';
 
 export interface RequirementLine {
   readonly line: string;

@@ -1,7 +1,7 @@
 import { defaultRules, parseRule, type Rule } from './glob-rules.ts';
 import { compileRustRegex, type RustRegex } from './rust-regex.ts';
 
-/** How !Copy, !Depends and !Build say which files they take (vagga 3, Files). */
+/** The ways in which !Copy, !Depends and !Build select files. */
 export interface Selection {
   readonly ignoreRegex: string | null;
   readonly includeRegex: string | null;
@@ -44,7 +44,13 @@ export function compileRules(texts: readonly string[], withDefaults: boolean): C
     if (parsed.kind === 'invalid') return parsed;
     all.push(parsed.rule);
   }
-  const runs = sameSense(all);
+  let runs: readonly Run[];
+  try {
+    runs = sameSense(all);
+  } catch (error) {
+    if (!(error instanceof TooLarge)) throw error;
+    return { kind: 'invalid', message: error.message };
+  }
   const warnings = all.some(({ takes }) => takes)
     ? []
     : ["You didn't add any include rules: nothing is taken; add one that starts with /, as /src/"];
@@ -52,11 +58,11 @@ export function compileRules(texts: readonly string[], withDefaults: boolean): C
     kind: 'judge',
     judge: {
       takes: (path, isFolder) =>
-        runs.find((run) => (isFolder ? run.folder : run.file)?.test(path) === true)?.takes === true,
+        runs.find((run) => (isFolder ? run.folder : run.file)?.matches(path) === true)?.takes === true,
       prunes(folder) {
         for (const { takes, folder: regex, mayBegin } of runs) {
-          if (takes && mayBegin.test(folder)) return false;
-          if (!takes && regex?.test(folder) === true) return true;
+          if (takes && mayBegin.matches(folder)) return false;
+          if (!takes && regex?.matches(folder) === true) return true;
         }
         return true;
       },
@@ -65,11 +71,19 @@ export function compileRules(texts: readonly string[], withDefaults: boolean): C
   };
 }
 
+class TooLarge extends Error {}
+
+function either(sources: readonly string[]): RustRegex {
+  const compiled = compileRustRegex(`(?s)${sources.map((each) => `(?:${each})`).join('|')}`);
+  if (compiled.kind === 'invalid') throw new TooLarge('rules: too many or too long');
+  return compiled.regex;
+}
+
 interface Run {
   readonly takes: boolean;
-  readonly file: RegExp;
-  readonly folder: RegExp | null;
-  readonly mayBegin: RegExp;
+  readonly file: RustRegex;
+  readonly folder: RustRegex | null;
+  readonly mayBegin: RustRegex;
 }
 
 /** Neighbours of one sense as one regex, the last first: which of them wins does not matter. */
@@ -80,8 +94,6 @@ function sameSense(rules: readonly Rule[]): readonly Run[] {
     if (last?.[0]?.takes === rule.takes) last.push(rule);
     else groups.push([rule]);
   }
-  const either = (sources: readonly string[]): RegExp =>
-    new RegExp(sources.map((each) => `(?:${each})`).join('|'), 'su');
   return groups.map((group) => {
     const folders = group.flatMap(({ folder }) => folder ?? []);
     return {

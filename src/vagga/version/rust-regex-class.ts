@@ -43,8 +43,9 @@ const asciiClasses: Readonly<Record<string, string>> = {
   xdigit: '0-9A-Fa-f',
 };
 
-export const escapeLiteral = (char: string): string =>
-  /^[A-Za-z0-9_]$/.test(char) ? char : `\\u{${(char.codePointAt(0) ?? 0).toString(16)}}`;
+export function escapeLiteral(char: string): string {
+  return /^[A-Za-z0-9_]$/.test(char) ? char : `\\u{${(char.codePointAt(0) ?? 0).toString(16)}}`;
+}
 
 /** At a backslash. */
 export function escapeOf(place: Place, refuse: Refuse): Escape {
@@ -99,7 +100,9 @@ function propertyOf(name: string, negated: boolean, refuse: Refuse): string {
   return refuse(`the property ${JSON.stringify(name)}`);
 }
 
-const capital = (name: string): string => name.slice(0, 1).toUpperCase() + name.slice(1).toLowerCase();
+function capital(name: string): string {
+  return name.slice(0, 1).toUpperCase() + name.slice(1).toLowerCase();
+}
 
 /** At a `[`: up to and with its `]`. */
 export function classOf(place: Place, extended: boolean, refuse: Refuse, depth = 0): string {

@@ -1,14 +1,10 @@
-import { classOf, type Escape, escapeLiteral, escapeOf, wordClass } from './rust-regex-class.ts';
+import { type Assertion, type RegexNode, type RegexProgram, regexProgram } from './regex-program.ts';
+import { classOf, type Escape, escapeLiteral, escapeOf } from './rust-regex-class.ts';
 
-// Regexes of vagga.yaml are written in the syntax of Rust's regex crate. Here they become JavaScript's, which backtracks:
-// a pattern such as `(a|a)*$` can take long, as the project's own file could in other ways too. Only whether something
-// matches is asked, never where: greediness and capture groups do not matter.
+// Regexes of vagga.yaml are written in the syntax of Rust's regex crate. Only whether something matches is asked, never
+// where: greediness and capture groups do not matter.
 
-export interface RustRegex {
-  matches(text: string): boolean;
-  /** True only where every text that begins with this one matches, whatever follows. */
-  matchesWhateverFollows(text: string): boolean;
-}
+export type RustRegex = RegexProgram;
 
 export type Compiled =
   | { readonly kind: 'regex'; readonly regex: RustRegex }
@@ -21,12 +17,6 @@ interface Flags {
   readonly ignoreCase: boolean;
 }
 
-/** The two programs that are made of one pattern: the second takes no part that looks at what follows. */
-interface Emitted {
-  readonly full: string;
-  readonly prefix: string;
-}
-
 class Refused extends Error {}
 
 interface Parser {
@@ -36,32 +26,25 @@ interface Parser {
 }
 
 const deepest = 200;
-const never = '(?!)';
-const same = (text: string): Emitted => ({ full: text, prefix: text });
-const join = (parts: readonly Emitted[], by = ''): Emitted => ({
-  full: parts.map(({ full }) => full).join(by),
-  prefix: parts.map(({ prefix }) => prefix).join(by),
-});
-const wrap = (open: string, inner: Emitted, close: string): Emitted => ({
-  full: open + inner.full + close,
-  prefix: open + inner.prefix + close,
-});
+
+function sequence(parts: readonly RegexNode[]): RegexNode {
+  return { kind: 'sequence', parts };
+}
+function assertion(which: Assertion): RegexNode {
+  return { kind: 'assertion', which };
+}
+function letter(source: string, { ignoreCase }: Flags): RegexNode {
+  return { kind: 'letter', source, ignoreCase };
+}
 
 export function compileRustRegex(pattern: string): Compiled {
   const parser: Parser = { pattern, at: 0, depth: 0 };
   try {
-    const flags = { multiLine: false, dotAll: false, extended: false, ignoreCase: false };
-    const [start, ignoreCase] = leadingIgnoreCase(pattern);
-    parser.at = start;
-    const emitted = alternation(parser, { ...flags, ignoreCase });
+    const node = alternation(parser, { multiLine: false, dotAll: false, extended: false, ignoreCase: false });
     if (parser.at < pattern.length) throw new Refused('a ) too many');
-    const options = ignoreCase ? 'vi' : 'v';
-    const full = new RegExp(emitted.full, options);
-    const prefix = new RegExp(emitted.prefix, options);
-    return {
-      kind: 'regex',
-      regex: { matches: (text) => full.test(text), matchesWhateverFollows: (text) => prefix.test(text) },
-    };
+    const regex = regexProgram(node);
+    if (regex === null) throw new Refused('repetitions that make it too large');
+    return { kind: 'regex', regex };
   } catch (error) {
     // SyntaxError: what our own reading let through and JavaScript refuses, such as an unknown \p{…}.
     if (!(error instanceof Refused || error instanceof SyntaxError)) throw error;
@@ -70,23 +53,18 @@ export function compileRustRegex(pattern: string): Compiled {
   }
 }
 
-/** `(?i)` is taken at the very start only: Node.js 20 cannot turn it on within a pattern. */
-function leadingIgnoreCase(pattern: string): readonly [number, boolean] {
-  return pattern.startsWith('(?i)') ? [4, true] : [0, false];
-}
-
-function alternation(parser: Parser, given: Flags): Emitted {
+function alternation(parser: Parser, given: Flags): RegexNode {
   if (++parser.depth > deepest) throw new Refused('nested too deep');
-  const branches: Emitted[] = [];
+  const branches: RegexNode[] = [];
   let flags = given;
-  let parts: Emitted[] = [];
+  let parts: RegexNode[] = [];
   for (;;) {
     skipComments(parser, flags);
     const char = peek(parser);
     if (char === undefined || char === ')') break;
     if (char === '|') {
       parser.at++;
-      branches.push(join(parts));
+      branches.push(sequence(parts));
       parts = [];
       continue;
     }
@@ -97,12 +75,12 @@ function alternation(parser: Parser, given: Flags): Emitted {
     }
     parts.push(repeated(parser, flags));
   }
-  branches.push(join(parts));
+  branches.push(sequence(parts));
   parser.depth--;
-  return join(branches, '|');
+  return { kind: 'either', branches };
 }
 
-function repeated(parser: Parser, flags: Flags): Emitted {
+function repeated(parser: Parser, flags: Flags): RegexNode {
   let atom = oneAtom(parser, flags);
   for (;;) {
     skipComments(parser, flags);
@@ -110,66 +88,68 @@ function repeated(parser: Parser, flags: Flags): Emitted {
     if (quantifier === undefined) break;
     parser.at += quantifier.length;
     if (peek(parser) === '?') parser.at++; // lazy
-    const [least, most] = quantifier.match(/\d+/g)?.map(Number) ?? [];
-    if ((least ?? 0) > 1000 || (most ?? 0) > 1000) throw new Refused('a repetition of more than 1000');
-    if (least !== undefined && most !== undefined && most < least) throw new Refused('a repetition from more to less');
-    atom = wrap('(?:', atom, `)${quantifier.replaceAll(/\s/g, '')}`);
+    const { least, most } = bounds(quantifier);
+    if (least > 1000 || (most ?? 0) > 1000) throw new Refused('a repetition of more than 1000');
+    if (most !== null && most < least) throw new Refused('a repetition from more to less');
+    atom = { kind: 'repeat', item: atom, least, most };
   }
   if (peek(parser) === '{') throw new Refused('a { that repeats nothing; write \\{');
   return atom;
 }
 
-function oneAtom(parser: Parser, flags: Flags): Emitted {
+function bounds(quantifier: string): { readonly least: number; readonly most: number | null } {
+  if (quantifier === '*') return { least: 0, most: null };
+  if (quantifier === '+') return { least: 1, most: null };
+  if (quantifier === '?') return { least: 0, most: 1 };
+  const [least = 0, most = quantifier.includes(',') ? null : least] = quantifier.match(/\d+/g)?.map(Number) ?? [];
+  return { least, most };
+}
+
+function oneAtom(parser: Parser, flags: Flags): RegexNode {
   const char = peek(parser) ?? '';
   switch (char) {
     case '(':
       return group(parser, flags);
     case '[':
-      return same(classOf(parser, flags.extended, refuse));
+      return letter(classOf(parser, flags.extended, refuse), flags);
     case '*':
     case '+':
     case '?':
       throw new Refused(`a ${char} that repeats nothing`);
     case '.':
       parser.at++;
-      return same(flags.dotAll ? '[^]' : '[^\\n]');
+      return letter(flags.dotAll ? '[^]' : '[^\\n]', flags);
     case '^':
       parser.at++;
-      return same(flags.multiLine ? '(?:^|(?<=\\n))' : '^');
+      return assertion(flags.multiLine ? 'line-start' : 'start');
     case '$':
       parser.at++;
-      return { full: flags.multiLine ? '(?:$|(?=\\n))' : '$', prefix: never };
+      return assertion(flags.multiLine ? 'line-end' : 'end');
     case '\\':
-      return emitEscape(escapeOf(parser, refuse));
+      return nodeOfEscape(escapeOf(parser, refuse), flags);
     default:
       parser.at += char.length;
-      return same(escapeLiteral(char));
+      return letter(escapeLiteral(char), flags);
   }
 }
 
-function emitEscape(found: Escape): Emitted {
+function nodeOfEscape(found: Escape, flags: Flags): RegexNode {
   switch (found.kind) {
     case 'literal':
-      return same(escapeLiteral(found.char));
+      return letter(escapeLiteral(found.char), flags);
     case 'class':
-      return same(found.source);
+      return letter(found.source, flags);
     case 'start':
-      return same('^');
     case 'end':
-      return { full: '$', prefix: never };
-    case 'boundary': {
-      const [word, other] = [`(?<=${wordClass})(?!${wordClass})`, `(?<!${wordClass})(?=${wordClass})`];
-      const none = `(?:(?<=${wordClass})(?=${wordClass})|(?<!${wordClass})(?!${wordClass}))`;
-      return { full: found.negated ? none : `(?:${word}|${other})`, prefix: never };
-    }
-    default: {
-      const unknown: never = found;
-      return unknown;
-    }
+      return assertion(found.kind);
+    case 'boundary':
+      return assertion(found.negated ? 'no-boundary' : 'boundary');
+    default:
+      return found satisfies never;
   }
 }
 
-function group(parser: Parser, flags: Flags): Emitted {
+function group(parser: Parser, flags: Flags): RegexNode {
   const rest = parser.pattern.slice(parser.at);
   if (/^\(\?<?[=!]/.test(rest)) throw new Refused('look-around, which these regexes do not have');
   let inner = flags;
@@ -184,7 +164,7 @@ function group(parser: Parser, flags: Flags): Emitted {
   const content = alternation(parser, inner);
   if (peek(parser) !== ')') throw new Refused('a ( without its )');
   parser.at++;
-  return wrap('(?:', content, ')');
+  return content;
 }
 
 /** `(?s)` and the like: for the rest of the group. */
@@ -206,9 +186,8 @@ function changed(flags: Flags, letters: string): Flags {
     else if (letter === 'x') result.extended = on;
     else if (letter === 'U' || (letter === 'u' && on))
       continue; // greediness does not matter; Unicode is on anyway
-    else if (letter === 'i' && on !== flags.ignoreCase) {
-      throw new Refused('the flag i within a pattern; write (?i) at its start');
-    } else if (letter !== 'i') throw new Refused(`the flag ${letter}`);
+    else if (letter === 'i') result.ignoreCase = on;
+    else throw new Refused(`the flag ${letter}`);
   }
   return result;
 }

@@ -1,4 +1,5 @@
 import type { IdSpan } from '../../native/hash.ts';
+import { projectPath, workFolder } from '../config/project-file.ts';
 import type { Step, StepOf } from '../config/steps.ts';
 import type { Lock } from '../lock/lock-file.ts';
 import { lockSource, pinnedStep } from '../lock/pinned.ts';
@@ -7,13 +8,12 @@ import { hashTree, type TreeRequest } from './files.ts';
 import { gitDescribe } from './git-describe.ts';
 import { devcontainer, ociImage } from './image.ts';
 import { npmDependencies, yarnDependencies } from './node-packages.ts';
+import type { VersionedProject, VersionOptions } from './options.ts';
 import { failed, notReady, type Stop } from './outcome.ts';
 import { plainFields } from './plain-steps.ts';
-import { projectPath, workFolder } from './project-file.ts';
 import { requirementLines } from './requirements.ts';
 import { type CompiledSelection, compileRules, compileSelection } from './rules.ts';
 import type { VersionStream } from './stream.ts';
-import type { VersionedProject, VersionOptions } from './version.ts';
 
 export interface StepContext extends Pick<VersionOptions, 'threads' | 'builtRoot' | 'subConfig'> {
   readonly project: VersionedProject;
@@ -90,7 +90,9 @@ async function hashStep(context: StepContext, step: Step, nesting: Nesting): Pro
 }
 
 /** Keys that a lock's entry is hashed by. */
-const isPinned = (key: string): boolean => key === 'hash' || key === 'revision';
+function isPinned(key: string): boolean {
+  return key === 'hash' || key === 'revision';
+}
 
 type TreeOptions = Omit<TreeRequest, 'judge' | 'uidMap' | 'gidMap'>;
 
@@ -120,9 +122,14 @@ async function copy(context: StepContext, step: StepOf<'Copy'>): Promise<Stop | 
     const stop = await tree(
       context,
       {
-        ...{ root: project.root, rootName: workFolder, source, form: 'copy' },
-        ...{ preserveModes: step.preservePermissions, umask: step.umask },
-        ...{ ownerUid: step.ownerUid ?? -1, ownerGid: step.ownerGid ?? -1 },
+        root: project.root,
+        rootName: workFolder,
+        source,
+        form: 'copy',
+        preserveModes: step.preservePermissions,
+        umask: step.umask,
+        ownerUid: step.ownerUid ?? -1,
+        ownerGid: step.ownerGid ?? -1,
       },
       compileSelection(step),
     );
@@ -182,7 +189,10 @@ async function subConfig(context: StepContext, step: StepOf<'SubConfig'>, nestin
   if (loaded === null) return notReady(`${step.path} does not exist`);
   if (loaded.kind === 'refused') return failed(loaded.reason);
   const container = loaded.containers.get(step.container);
-  if (container === undefined) return failed(`${step.path} has no container ${JSON.stringify(step.container)}`);
+  if (container === undefined) {
+    const mistake = loaded.mistakes?.get(step.container);
+    return failed(mistake ?? `${step.path} has no container ${JSON.stringify(step.container)}`);
+  }
   const name = `${folder}/${step.path}:${step.container}`;
   if (nesting.within.includes(name)) return failed(`Container ${JSON.stringify(step.container)} has cyclic dependency`);
   // Its steps stand here: a !Container among them is one of this project, or else of that file.

@@ -3,7 +3,7 @@ import { type HashedFile, hashAddon, type LookedAt } from '../../native/hash.ts'
 import { type HashCache, noCache } from './cache.ts';
 import type { Field, Place } from './field.ts';
 
-// The byte stream of a version: vagga 4, Digest.
+// The bytes from which the version of a container is computed.
 
 export interface VersionStream {
   /** A step begins; what follows belongs to it. */

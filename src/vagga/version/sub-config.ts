@@ -1,29 +1,31 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { loadConfig } from '../../config/load.ts';
+import { readRegularFile } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
-import { mapping, optional, record } from '../../config/record.ts';
-import { anything } from '../../config/schema.ts';
-import { name } from '../config/common.ts';
-import { type Container, containerSchema } from '../config/container.ts';
-import { noteInput } from '../plan/inputs.ts';
-import type { SubConfig } from './version.ts';
+import { noteInput } from '../base/noted-inputs.ts';
+import type { Container } from '../config/container.ts';
+import { readVaggaFile } from '../config/file.ts';
+import type { SubConfig } from './options.ts';
 
-const none: ReadonlyMap<string, Container> = new Map();
-const schema = record('a vagga.yaml', {
-  'minimum-vagga': optional(anything, null),
-  mixins: optional(anything, null),
-  commands: optional(anything, null),
-  containers: optional(mapping(name, containerSchema), none),
-});
-
-/** The containers of a file by itself, without mixins; null where there is no such file. */
+/** The containers of a file with what it includes, without mixins; null where there is no such file. */
 export function loadSubConfig(folder: string, path: string): SubConfig | null {
-  const file = join(folder, path);
-  noteInput('file', file);
-  if (!existsSync(file)) return null;
-  const loaded = loadConfig(file, schema);
-  return loaded.kind === 'loaded'
-    ? { kind: 'containers', containers: loaded.value.containers }
-    : { kind: 'refused', reason: loaded.problems.map(formatProblem).join('\n') };
+  const read = (file: string): Uint8Array | string => {
+    noteInput('file', join(folder, file));
+    return readRegularFile(join(folder, file));
+  };
+  if (!existsSync(join(folder, path))) {
+    noteInput('file', join(folder, path));
+    return null;
+  }
+  // Whether this program is new enough for that file shows in the steps of the one container.
+  const loaded = readVaggaFile(path, read, () => true);
+  if (loaded.kind === 'too-old') return null;
+  if (loaded.kind === 'refused') return { kind: 'refused', reason: loaded.problems.map(formatProblem).join('\n') };
+  const containers = new Map<string, Container>();
+  const mistakes = new Map<string, string>();
+  for (const [name, entry] of loaded.value.containers) {
+    if (entry.kind === 'sound') containers.set(name, entry.value);
+    else mistakes.set(name, entry.problems.map(formatProblem).join('\n'));
+  }
+  return { kind: 'containers', containers, mistakes };
 }

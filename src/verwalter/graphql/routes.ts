@@ -16,8 +16,8 @@ const example = `subscription {
   }
 }`;
 
-/** Spec verwalter 6.3: the same path for requests and, with subscriptions, for WebSockets. */
-export const graphqlOf = (world: GraphqlWorld): { readonly routes: readonly Route[]; readonly stream: Stream } => {
+/** Requests and WebSockets with subscriptions use the same path. */
+export function graphqlOf(world: GraphqlWorld): { readonly routes: readonly Route[]; readonly stream: Stream } {
   const load = async (): Promise<GraphqlService> => (await import('./service.ts')).serviceOf(world);
   return {
     routes: [
@@ -26,4 +26,4 @@ export const graphqlOf = (world: GraphqlWorld): { readonly routes: readonly Rout
     ],
     stream: graphqlStream(path, load),
   };
-};
+}

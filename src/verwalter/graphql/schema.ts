@@ -1,6 +1,6 @@
 import { buildSchema, type GraphQLSchema } from 'graphql';
 
-/** Spec verwalter 6.3, names spelled as there. Texts in quotes are what a client's explorer shows. */
+/** The schema, with the names of the original. GraphQL explorers show the texts in quotes. */
 const definition = `
 "Milliseconds since 1970."
 scalar Timestamp
@@ -39,7 +39,8 @@ type Status {
 }
 type Roles {
   number: Int!
-  failed: Int!
+  "Their names, in order."
+  failed: [String!]!
 }
 type Peers {
   number: Int!

@@ -1,5 +1,5 @@
 import type { GraphqlService } from '../../http/graphql/service.ts';
-import type { StatusContext, StatusViewer } from '../status-view.ts';
+import type { StatusContext, StatusViewer } from '../api/status-view.ts';
 import type { Verwalter } from '../verwalter.ts';
 import { schema } from './schema.ts';
 
@@ -13,21 +13,26 @@ export interface GraphqlWorld {
 /** Everything is at hand: an operation is bounded by its size alone. */
 const weights = { lists: new Set(['errorneous']), queries: new Set<string>() };
 
-export const serviceOf = (world: GraphqlWorld): GraphqlService => ({
-  schema,
-  root: { status: () => statusOf(world), noop: () => ({ ok: true }) },
-  weights,
-  begin: () => ({ context: {}, end: () => {} }),
-  onEvent: (happened) => world.verwalter.onChange(() => happened((roots) => roots.has('status'))),
-  report: world.report,
-});
+export function serviceOf(world: GraphqlWorld): GraphqlService {
+  return {
+    schema,
+    root: { status: () => statusOf(world), noop: () => ({ ok: true }) },
+    weights,
+    begin: () => ({ context: {}, end: () => {} }),
+    onEvent: (happened) => world.verwalter.onChange(() => happened((roots) => roots.has('status'))),
+    report: world.report,
+  };
+}
 
-const statusOf = ({ verwalter, viewer, election }: GraphqlWorld) => {
+function statusOf({ verwalter, viewer, election }: GraphqlWorld) {
   const view = viewer.view();
   const { state, votedFor, votes, needed, epoch, endsInMs } = election();
   const leads = view.leadership.role === 'leader';
   return {
-    ...{ version: view.version, id: view.id, name: view.name, hostname: view.hostname },
+    version: view.version,
+    id: view.id,
+    name: view.name,
+    hostname: view.hostname,
     defaultFrontend: view.default_frontend,
     numErrors: view.num_errors,
     scheduleStatus: view.schedule_status,
@@ -36,7 +41,7 @@ const statusOf = ({ verwalter, viewer, election }: GraphqlWorld) => {
       return { pid: process.pid, rss: process.memoryUsage.rss(), user_time: user / 1e6, system_time: system / 1e6 };
     },
     threadsReport: null,
-    roles: { number: view.roles.length, failed: view.failed_roles.length },
+    roles: { number: view.roles.length, failed: [...view.failed_roles].sort() },
     peers: { number: view.peers, timestamp: view.peers_timestamp, errorneous: view.erroneous_peers },
     election: {
       isLeader: leads,
@@ -52,9 +57,9 @@ const statusOf = ({ verwalter, viewer, election }: GraphqlWorld) => {
     fetch: { state: fetchStates[view.fetch_state] },
     leader: view.leader === null ? null : { ...view.leader, debugForced: leads && view.debug_force_leader },
   };
-};
+}
 
-/** In the words of the original (spec verwalter 4.6). */
+/** In the words of the original. */
 const fetchStates = {
   unstable: 'UNSTABLE',
   gathering: 'PREFETCHING',

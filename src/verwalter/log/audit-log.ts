@@ -46,7 +46,7 @@ const mostText = 500;
 const readBytes = 4 * 1024 * 1024;
 const filePattern = /^audit\.\d{8}\.json$/;
 
-export const openAuditLog = ({ dir, keep, nowMs }: AuditLogOptions): AuditLog => {
+export function openAuditLog({ dir, keep, nowMs }: AuditLogOptions): AuditLog {
   const folder = join(dir, '.audit');
   let problem: string | null = null;
   let day = '';
@@ -87,6 +87,7 @@ export const openAuditLog = ({ dir, keep, nowMs }: AuditLogOptions): AuditLog =>
         ...entry,
         path: entry.path.slice(0, mostText),
         error: entry.error?.slice(0, mostText) ?? null,
+        ...(entry.command === undefined ? {} : { command: entry.command.slice(0, mostText) }),
         ...(leftOut === 0 ? {} : { left_out: leftOut }),
       };
       try {
@@ -116,12 +117,14 @@ export const openAuditLog = ({ dir, keep, nowMs }: AuditLogOptions): AuditLog =>
       return found.reverse();
     },
   };
-};
+}
 
-const fileOf = (day: string): string => `audit.${day}.json`;
+function fileOf(day: string): string {
+  return `audit.${day}.json`;
+}
 
 /** Oldest first. */
-const filesOf = (folder: string): string[] => {
+function filesOf(folder: string): string[] {
   try {
     return readdirSync(folder)
       .filter((name) => filePattern.test(name))
@@ -129,9 +132,9 @@ const filesOf = (folder: string): string[] => {
   } catch {
     return [];
   }
-};
+}
 
-const endOf = (file: string): string => {
+function endOf(file: string): string {
   try {
     const fd = openSync(file, 'r');
     try {
@@ -144,14 +147,14 @@ const endOf = (file: string): string => {
   } catch {
     return '';
   }
-};
+}
 
 /** A line that was cut, at the beginning of what was read or by a full disk, is none. */
-const recordOf = (line: string): readonly AuditRecord[] => {
+function recordOf(line: string): readonly AuditRecord[] {
   try {
     const record = JSON.parse(line) as AuditRecord;
     return typeof record?.time === 'string' ? [record] : [];
   } catch {
     return [];
   }
-};
+}

@@ -14,7 +14,7 @@ import { type Marker, markerText, type Pointer } from './pointer.ts';
 import { type LogKeep, outdatedSegments } from './retention.ts';
 
 /**
- * The logs of deployments on this node (spec/verwalter.md 6.1): texts in `.global`, `.changes` and a folder for each
+ * The logs of deployments on this node: texts in `.global`, `.changes` and a folder for each
  * role, and an index of JSON lines that says at which byte of which file something begins. Each append is one write(2)
  * with O_APPEND. A log that cannot be written stops nothing; `problem()` tells of it.
  */
@@ -54,7 +54,7 @@ const rollBytes = 10 * 2 ** 20;
 const cleanEveryMs = 3_600_000;
 const fileMode = 0o640;
 
-export const openIndexedLog = ({ dir, keep, nowMs }: IndexedLogOptions): IndexedLog => {
+export function openIndexedLog({ dir, keep, nowMs }: IndexedLogOptions): IndexedLog {
   let problem: string | null = null;
   let cleanedAtMs = Number.NEGATIVE_INFINITY;
   const attempt = <T>(otherwise: T, what: () => T): T => {
@@ -76,7 +76,7 @@ export const openIndexedLog = ({ dir, keep, nowMs }: IndexedLogOptions): Indexed
     });
 
   const clean = (): void => {
-    if (nowMs() - cleanedAtMs < cleanEveryMs) return;
+    if (Math.abs(nowMs() - cleanedAtMs) < cleanEveryMs) return;
     cleanedAtMs = nowMs();
     attempt(undefined, () => {
       for (const path of outdatedSegments(segmentsOf(dir), keep, nowMs())) rmSync(path, { force: true });
@@ -155,25 +155,33 @@ export const openIndexedLog = ({ dir, keep, nowMs }: IndexedLogOptions): Indexed
       };
     },
   };
-};
+}
 
-const withNewline = (text: string): string => (text === '' || text.endsWith('\n') ? text : `${text}\n`);
-const oneLine = (text: string): string => text.replaceAll(/\s*\n\s*/g, ' ');
+function withNewline(text: string): string {
+  return text === '' || text.endsWith('\n') ? text : `${text}\n`;
+}
+function oneLine(text: string): string {
+  return text.replaceAll(/\s*\n\s*/g, ' ');
+}
 
 /** "20260102030405", UTC. */
-const digits = (ms: number): string => new Date(ms).toISOString().replaceAll(/\D/g, '').slice(0, 14);
-const segmentName = (file: string): string => file.replaceAll(/\D/g, '');
+function digits(ms: number): string {
+  return new Date(ms).toISOString().replaceAll(/\D/g, '').slice(0, 14);
+}
+function segmentName(file: string): string {
+  return file.replaceAll(/\D/g, '');
+}
 
-const latestOf = (folder: string): string | null => {
+function latestOf(folder: string): string | null {
   try {
     return readlinkSync(join(folder, 'latest'));
   } catch {
     return null;
   }
-};
+}
 
 /** Makes a file the one that `latest` points at. */
-const openSegment = (folder: string, name: string): string => {
+function openSegment(folder: string, name: string): string {
   const file = join(folder, name);
   if (latestOf(folder) === name) return file;
   mkdirSync(folder, { recursive: true, mode: 0o750 });
@@ -182,12 +190,12 @@ const openSegment = (folder: string, name: string): string => {
   symlinkSync(name, link);
   renameSync(link, join(folder, 'latest'));
   return file;
-};
+}
 
 /** Names of files of these logs. */
 export const segmentPattern = /^(?:log\.\d{14}\.txt|index\.\d{8}\.json)$/;
 
-const segmentsOf = (dir: string) => {
+function segmentsOf(dir: string) {
   const folders: Dirent[] = readdirSync(dir, { withFileTypes: true }).filter((entry) => entry.isDirectory());
   return folders.flatMap(({ name: folder }) =>
     readdirSync(join(dir, folder))
@@ -199,4 +207,4 @@ const segmentsOf = (dir: string) => {
         return stat === undefined ? [] : [{ path, bytes: stat.size, modifiedMs: stat.mtimeMs, current }];
       }),
   );
-};
+}

@@ -64,9 +64,13 @@ export async function foldersIn(folder: string): Promise<readonly string[]> {
     .sort();
 }
 
-const namesIn = (folder: string): Promise<readonly string[] | null> => readdir(folder).catch(absentAs(null));
+function namesIn(folder: string): Promise<readonly string[] | null> {
+  return readdir(folder).catch(absentAs(null));
+}
 
-const present = (files: readonly (LogFile | null)[]): LogFile[] => files.filter((file) => file !== null);
+function present(files: readonly (LogFile | null)[]): LogFile[] {
+  return files.filter((file) => file !== null);
+}
 
 async function fileOf(folder: string, name: string, current: boolean): Promise<LogFile | null> {
   const found = await stat(join(folder, name)).catch(() => null);
@@ -74,9 +78,9 @@ async function fileOf(folder: string, name: string, current: boolean): Promise<L
   return { name, bytes: found.size, modifiedMs: Math.floor(found.mtimeMs), current };
 }
 
-const absentAs =
-  <T>(value: T) =>
-  (error: NodeJS.ErrnoException): T => {
+function absentAs<T>(value: T) {
+  return (error: NodeJS.ErrnoException): T => {
     if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return value;
     throw error;
   };
+}

@@ -12,10 +12,14 @@ export interface LogRoutesOptions {
   readonly logDirs: () => Readonly<Record<string, string>>;
 }
 
-/** Logs of this node, their files as they are (spec/verwalter.md 6.2). Whatever is in them, a browser shows text. */
-export const logRoutes = ({ logDir, logDirs }: LogRoutesOptions): Route[] => {
+/** Serves the log files of this node unchanged. They are always sent as plain text, because they may contain HTML. */
+export function logRoutes({ logDir, logDirs }: LogRoutesOptions): Route[] {
   const route = (path: string, summary: string, handle: (request: HttpRequest) => Promise<HttpReply>): Route => ({
-    ...{ method: 'GET', path, access: 'read', summary, handle },
+    method: 'GET',
+    path,
+    access: 'read',
+    summary,
+    handle,
   });
   const own = (which: 'index' | 'global' | 'changes', what: string): Route[] => {
     const folder = join(logDir, `.${which}`);
@@ -71,14 +75,15 @@ export const logRoutes = ({ logDir, logDirs }: LogRoutesOptions): Route[] => {
       return content(openBelow(folder, params.file ?? ''));
     }),
   ];
-};
+}
 
-const listing = (files: readonly LogFile[]): HttpReply =>
-  json({
+function listing(files: readonly LogFile[]): HttpReply {
+  return json({
     files: files.map(({ name, bytes, modifiedMs, current }) => ({ name, bytes, modified: modifiedMs, current })),
   });
+}
 
-const content = async (opening: Promise<OpenFile | null>): Promise<HttpReply> => {
+async function content(opening: Promise<OpenFile | null>): Promise<HttpReply> {
   try {
     const file = await opening;
     if (file === null) return problem(404, 'there is no such log file');
@@ -88,4 +93,4 @@ const content = async (opening: Promise<OpenFile | null>): Promise<HttpReply> =>
     if (code !== 'EACCES' && code !== 'EPERM') throw error;
     return problem(403, `the agent’s user may not read ${path ?? 'this file'}`);
   }
-};
+}

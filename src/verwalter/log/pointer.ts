@@ -1,4 +1,4 @@
-/** Where in which file something of a deployment stands (spec/verwalter.md 6.1). Offsets are bytes. */
+/** The position of a deployment's text: a file and offsets in bytes. */
 export type Pointer =
   | { readonly variant: 'Global' | 'Changes'; readonly fields: readonly [segment: string, offset: number] }
   | { readonly variant: 'Role'; readonly fields: readonly [role: string, segment: string, offset: number] }
@@ -14,5 +14,6 @@ export type Marker =
   | 'DeploymentError'
   | { readonly variant: 'ActionStart' | 'ActionFinish'; readonly fields: readonly [renderFile: string] };
 
-export const markerText = (marker: Marker): string =>
-  typeof marker === 'string' ? marker : `${marker.variant} ${marker.fields[0]}`;
+export function markerText(marker: Marker): string {
+  return typeof marker === 'string' ? marker : `${marker.variant} ${marker.fields[0]}`;
+}

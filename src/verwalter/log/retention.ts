@@ -15,7 +15,7 @@ export interface LogKeep {
 export const defaultLogKeep: LogKeep = { ms: 30 * 86_400_000, bytes: 2 ** 30 };
 
 /** Which files go: those that are too old, then the oldest until the rest is small enough. */
-export const outdatedSegments = (segments: readonly LogSegment[], keep: LogKeep, nowMs: number): readonly string[] => {
+export function outdatedSegments(segments: readonly LogSegment[], keep: LogKeep, nowMs: number): readonly string[] {
   const newestFirst = segments.toSorted((a, b) => b.modifiedMs - a.modifiedMs || (a.path < b.path ? 1 : -1));
   let held = segments.reduce((sum, { current, bytes }) => sum + (current ? bytes : 0), 0);
   const gone: string[] = [];
@@ -25,4 +25,4 @@ export const outdatedSegments = (segments: readonly LogSegment[], keep: LogKeep,
     else held += bytes;
   }
   return gone;
-};
+}

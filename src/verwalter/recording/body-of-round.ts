@@ -16,13 +16,15 @@ export interface BlobTable {
   count: number;
 }
 
-export const emptyBlobTable = (): BlobTable => ({ numbers: new Map(), count: 0 });
+export function emptyBlobTable(): BlobTable {
+  return { numbers: new Map(), count: 0 };
+}
 
 /** A number and a comma are no blob's worth. */
 const inlineLength = 256;
 
 /** Takes a round apart; the table knows its blobs afterwards. */
-export const bodyOfRound = (round: RoundToRecord, table: BlobTable): Body => {
+export function bodyOfRound(round: RoundToRecord, table: BlobTable): Body {
   const blobs: Uint8Array[] = [];
   const numberOf = (key: string | object, text: () => string): number => {
     const known = table.numbers.get(key);
@@ -64,4 +66,4 @@ export const bodyOfRound = (round: RoundToRecord, table: BlobTable): Body => {
         : numberOf(`scheduler ${round.schedulerHash}`, () => JSON.stringify(round.scheduler)),
     blobs,
   };
-};
+}

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { Builder } from 'flatbuffers';
-import { BoundedBuffer } from '../../cluster/wire/bounded-buffer.ts';
+import { BoundedBuffer } from '../../base/bounded-buffer.ts';
 import { Body as WireBody } from './generated/body.ts';
 import { Head as WireHead } from './generated/head.ts';
 import { Part as WirePart } from './generated/part.ts';
@@ -43,7 +43,7 @@ export interface Body {
   readonly blobs: readonly Uint8Array[];
 }
 
-export const encodeFrame = (head: RoundHead, rawBytes: number, body: Uint8Array): Buffer => {
+export function encodeFrame(head: RoundHead, rawBytes: number, body: Uint8Array): Buffer {
   const builder = new Builder(1024);
   const reason = builder.createString(head.reason);
   const hash = builder.createString(head.hash ?? '');
@@ -71,15 +71,13 @@ export const encodeFrame = (head: RoundHead, rawBytes: number, body: Uint8Array)
   header.writeUInt32LE(crc32(bytes, crc32(header.subarray(0, 8))), 8);
   header.writeUInt32LE(crc32(body), 12);
   return Buffer.concat([header, bytes, body]);
-};
+}
 
 /**
  * The frame that begins here. `short`: there are fewer bytes than it needs (of its head; the body may still be cut off).
  * Never throws, whatever the bytes.
  */
-export const decodeFrameHead = (
-  bytes: Uint8Array,
-): FrameHead | { readonly problem: string; readonly short: boolean } => {
+export function decodeFrameHead(bytes: Uint8Array): FrameHead | { readonly problem: string; readonly short: boolean } {
   const broken = (problem: string, short = false) => ({ problem, short });
   if (bytes.length < frameHeaderBytes) return broken('ends in the head of a round', true);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -119,15 +117,15 @@ export const decodeFrameHead = (
   } catch (error) {
     return broken(`the head of a round: ${(error as Error).message}`);
   }
-};
+}
 
-const finite = (value: number): number => {
+function finite(value: number): number {
   if (!Number.isFinite(value)) throw new Error('a number that is none');
   return value;
-};
+}
 
 /** The body before compression. */
-export const encodeBody = (body: Body): Buffer => {
+export function encodeBody(body: Body): Buffer {
   const builder = new Builder(1024 + body.log.length);
   const parts = body.input.map((part) => {
     const key = builder.createString(part.key);
@@ -169,10 +167,10 @@ export const encodeBody = (body: Body): Buffer => {
   const length = Buffer.alloc(4);
   length.writeUInt32LE(bytes.length);
   return Buffer.concat([length, bytes, ...body.blobs]);
-};
+}
 
 /** Never throws, whatever the bytes. Blobs are parts of `bytes`, not copies. */
-export const decodeBody = (bytes: Uint8Array): Body | { readonly problem: string } => {
+export function decodeBody(bytes: Uint8Array): Body | { readonly problem: string } {
   try {
     if (bytes.length < 4) throw new Error('too short');
     const length = new DataView(bytes.buffer, bytes.byteOffset, 4).getUint32(0, true);
@@ -198,9 +196,9 @@ export const decodeBody = (bytes: Uint8Array): Body | { readonly problem: string
   } catch (error) {
     return { problem: (error as Error).message };
   }
-};
+}
 
-const inputPart = (part: WirePart | null, most: number): InputPart => {
+function inputPart(part: WirePart | null, most: number): InputPart {
   const key = part?.key() ?? null;
   if (part === null || key === null) throw new Error('a part of the input without a key');
   const text = part.text();
@@ -210,10 +208,10 @@ const inputPart = (part: WirePart | null, most: number): InputPart => {
   const [blob] = blobs;
   if (blob === undefined) throw new Error(`${key}: no value`);
   return { key, blob };
-};
+}
 
 /** A list cannot have more items than its file has bytes. */
-const items = <T>(length: number, most: number, item: (index: number) => T): T[] => {
+function items<T>(length: number, most: number, item: (index: number) => T): T[] {
   if (length < 0 || length > most) throw new Error('a list of an impossible length');
   return Array.from({ length }, (_, index) => item(index));
-};
+}

@@ -15,7 +15,7 @@ const leastMs = 3_600_000;
 const leastChanges = 100;
 
 /** `24h,1GiB`: a duration, a size, or both. */
-export const parseRecordKeep = (text: string): RecordKeep | { readonly problem: string } => {
+export function parseRecordKeep(text: string): RecordKeep | { readonly problem: string } {
   let keep = defaultRecordKeep;
   for (const part of text.split(',')) {
     const duration = parseDuration(part.trim());
@@ -25,7 +25,7 @@ export const parseRecordKeep = (text: string): RecordKeep | { readonly problem: 
     else return { problem: `${JSON.stringify(part)}: expected a duration, a size or both, such as 24h,1GiB` };
   }
   return keep;
-};
+}
 
 export interface KeptSegment {
   readonly file: string;
@@ -37,11 +37,11 @@ export interface KeptSegment {
 }
 
 /** Which files go; `segments` from the oldest to the newest, the one being written last. */
-export const outdatedRecordings = (
+export function outdatedRecordings(
   segments: readonly KeptSegment[],
   keep: RecordKeep,
   nowMs: number,
-): readonly string[] => {
+): readonly string[] {
   const gone: string[] = [];
   let held = 0;
   let changes = 0;
@@ -52,4 +52,4 @@ export const outdatedRecordings = (
     changes += own;
   }
   return gone;
-};
+}

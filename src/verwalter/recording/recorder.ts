@@ -60,7 +60,7 @@ interface Writing {
 }
 
 /** Records rounds of this node into a folder that nobody else writes to. */
-export const openRecorder = ({ dir, keep, nowMs, setError, log }: RecorderOptions): Recorder => {
+export function openRecorder({ dir, keep, nowMs, setError, log }: RecorderOptions): Recorder {
   let segments: Segment[] = [];
   let writing: Writing | null = null;
   let waiting = 0;
@@ -214,12 +214,12 @@ export const openRecorder = ({ dir, keep, nowMs, setError, log }: RecorderOption
       await then(endSegment);
     },
   };
-};
+}
 
 const brokenSuffix = '.broken';
 
 /** A torn tail is cut off, a file that is no recording put aside; both are said. */
-const mended = (file: string, log: (line: string) => void): SegmentIndex | null => {
+function mended(file: string, log: (line: string) => void): SegmentIndex | null {
   const segment = scanSegment(file);
   if ('problem' in segment) {
     renameSync(file, `${file}${brokenSuffix}`);
@@ -234,4 +234,4 @@ const mended = (file: string, log: (line: string) => void): SegmentIndex | null 
   if (segment.frames.length > 0) return segment;
   rmSync(file, { force: true });
   return null;
-};
+}

@@ -1,6 +1,6 @@
 import { type HttpReply, json, problem, type Route } from '../../http/route.ts';
 import { emptyRecord, isObject, type Json, type JsonObject } from '../canonical.ts';
-import { diffSchedules } from '../diff.ts';
+import { diffSchedules } from '../schedule/diff.ts';
 import type { Verwalter } from '../verwalter.ts';
 import type { RecordedRound, RoundHead } from './recorded-round.ts';
 
@@ -9,8 +9,8 @@ const mostBodyBytes = 1024 * 1024;
 /** A page shows no more at once; with `from` and `to` all can be had. */
 const mostListed = 20_000;
 
-/** Recorded rounds over HTTP, and trials of a scheduler on them (spec/verwalter.md 6.2). */
-export const recordingRoutes = (verwalter: Pick<Verwalter, 'timeTravel' | 'scheduleByHash' | 'schedule'>): Route[] => {
+/** Routes for recorded rounds, and for trying a scheduler with them. */
+export function recordingRoutes(verwalter: Pick<Verwalter, 'timeTravel' | 'scheduleByHash' | 'schedule'>): Route[] {
   const { timeTravel } = verwalter;
   const { recorder } = timeTravel;
 
@@ -128,31 +128,32 @@ export const recordingRoutes = (verwalter: Pick<Verwalter, 'timeTravel' | 'sched
       duration_ms: durationMs,
     });
   }
-};
+}
 
 /** A file that a disk has changed is no bug of ours. */
-const readable = async (handle: () => Promise<HttpReply>): Promise<HttpReply> => {
+async function readable(handle: () => Promise<HttpReply>): Promise<HttpReply> {
   try {
     return await handle();
   } catch (error) {
     return problem(500, (error as Error).message);
   }
-};
+}
 
-const textOf = (value: Json | undefined): string | null =>
-  value === undefined || value === null ? null : String(value);
+function textOf(value: Json | undefined): string | null {
+  return value === undefined || value === null ? null : String(value);
+}
 
-const spanOf = (
+function spanOf(
   from: string | null,
   to: string | null,
-): { readonly fromMs: number; readonly toMs: number } | { readonly error: string } => {
+): { readonly fromMs: number; readonly toMs: number } | { readonly error: string } {
   const fromMs = from === null ? Number.NEGATIVE_INFINITY : Number(from);
   const toMs = to === null ? Number.POSITIVE_INFINITY : Number(to);
   if (Number.isNaN(fromMs) || Number.isNaN(toMs)) return { error: 'from and to are milliseconds since 1970' };
   return { fromMs, toMs };
-};
+}
 
-const filesOf = (value: Json): Record<string, string> | 'wrong' => {
+function filesOf(value: Json): Record<string, string> | 'wrong' {
   if (!isObject(value) || typeof value['main.lua'] !== 'string') return 'wrong';
   const files = emptyRecord<string>();
   for (const [path, text] of Object.entries(value)) {
@@ -160,10 +161,10 @@ const filesOf = (value: Json): Record<string, string> | 'wrong' => {
     files[path] = text;
   }
   return files;
-};
+}
 
 /** RFC 7396. */
-export const mergePatch = (target: Json | undefined, patch: Json): Json => {
+export function mergePatch(target: Json | undefined, patch: Json): Json {
   if (!isObject(patch)) return patch;
   const result = emptyRecord<Json>();
   if (isObject(target)) Object.assign(result, target);
@@ -172,26 +173,30 @@ export const mergePatch = (target: Json | undefined, patch: Json): Json => {
     else result[key] = mergePatch(result[key], value);
   }
   return result;
-};
+}
 
-const headJson = (head: RoundHead) => ({
-  id: head.id,
-  timestamp: head.timestamp,
-  epoch: head.epoch,
-  reason: head.reason,
-  ok: head.ok,
-  hash: head.hash,
-  changed: head.changed,
-  duration_ms: head.durationMs,
-  scheduler_hash: head.schedulerHash,
-  ...(head.error === null ? {} : { error: head.error }),
-});
+function headJson(head: RoundHead) {
+  return {
+    id: head.id,
+    timestamp: head.timestamp,
+    epoch: head.epoch,
+    reason: head.reason,
+    ok: head.ok,
+    hash: head.hash,
+    changed: head.changed,
+    duration_ms: head.durationMs,
+    scheduler_hash: head.schedulerHash,
+    ...(head.error === null ? {} : { error: head.error }),
+  };
+}
 
-const roundJson = (round: RecordedRound) => ({
-  ...headJson(round),
-  input: round.input,
-  output: round.output,
-  answers: round.answers,
-  warnings: round.warnings,
-  log: round.log,
-});
+function roundJson(round: RecordedRound) {
+  return {
+    ...headJson(round),
+    input: round.input,
+    output: round.output,
+    answers: round.answers,
+    warnings: round.warnings,
+    log: round.log,
+  };
+}

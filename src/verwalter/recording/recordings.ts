@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isObject, type Json } from '../canonical.ts';
+import { isObject, parseJson } from '../canonical.ts';
 import type { RecordedRound, RoundHead } from './recorded-round.ts';
 import { segmentSuffix } from './recorder.ts';
 import { readRounds, type SegmentIndex, scanSegment } from './segment-file.ts';
@@ -17,7 +17,7 @@ export interface Recordings {
 }
 
 /** `paths`: folders of recordings, single files of them, or JSON of one input. */
-export const openRecordings = (paths: readonly string[]): Recordings => {
+export function openRecordings(paths: readonly string[]): Recordings {
   const segments: SegmentIndex[] = [];
   const inputs: RecordedRound[] = [];
   const inputFiles: string[] = [];
@@ -49,11 +49,11 @@ export const openRecordings = (paths: readonly string[]): Recordings => {
     }
   }
   return { segments, inputs, inputFiles, problems };
-};
+}
 
 /** An input as /v1/scheduler_input shows it, or a round as /v1/recordings/ID does. */
-const inputOf = (file: string, leastId: number): RecordedRound => {
-  const value = JSON.parse(readFileSync(file, 'utf8')) as Json;
+function inputOf(file: string, leastId: number): RecordedRound {
+  const value = parseJson(readFileSync(file, 'utf8'));
   if (!isObject(value)) throw new Error('not an object');
   const input = isObject(value.input) ? value.input : value;
   if (typeof input.now !== 'number' || typeof input.current_host !== 'string')
@@ -79,7 +79,7 @@ const inputOf = (file: string, leastId: number): RecordedRound => {
     log: '',
     scheduler: null,
   };
-};
+}
 
 /** All of them, segment by segment. Throws DamagedRecording. */
 export async function* roundsOf(

@@ -25,7 +25,7 @@ const headPieceBytes = 2048;
 const longestHeadBytes = 65 * 1024;
 
 /** Reads the heads of a segment and checks its last body. A file that is no segment is a problem as a whole. */
-export const scanSegment = (file: string): SegmentIndex | { readonly problem: string } => {
+export function scanSegment(file: string): SegmentIndex | { readonly problem: string } {
   let fd: number;
   try {
     fd = openSync(file, 'r');
@@ -71,14 +71,14 @@ export const scanSegment = (file: string): SegmentIndex | { readonly problem: st
   } finally {
     closeSync(fd);
   }
-};
+}
 
-const bodyIsSound = (fd: number, frame: FrameAt): boolean => {
+function bodyIsSound(fd: number, frame: FrameAt): boolean {
   const body = Buffer.alloc(frame.bodyBytes);
   return (
     readSync(fd, body, 0, body.length, frame.offset + frame.bodyOffset) === body.length && crc32(body) === frame.bodyCrc
   );
-};
+}
 
 /** A round that cannot be read, and with it all after it in its segment. */
 export class DamagedRecording extends Error {
@@ -134,15 +134,15 @@ export async function* readRounds(
   }
 }
 
-const readBody = async (handle: FileHandle, frame: FrameAt): Promise<Buffer> => {
+async function readBody(handle: FileHandle, frame: FrameAt): Promise<Buffer> {
   const body = Buffer.alloc(frame.bodyBytes);
   const { bytesRead } = await handle.read(body, 0, body.length, frame.offset + frame.bodyOffset);
   if (bytesRead < body.length) throw new Error('the file is shorter than it was');
   if (crc32(body) !== frame.bodyCrc) throw new Error('its checksum is wrong');
   return body;
-};
+}
 
-const roundOf = (head: RoundHead, body: Body, blobValue: (blob: number) => Json): RecordedRound => {
+function roundOf(head: RoundHead, body: Body, blobValue: (blob: number) => Json): RecordedRound {
   const input = emptyRecord<Json>();
   for (const part of body.input) {
     if ('text' in part) input[part.key] = JSON.parse(part.text) as Json;
@@ -161,10 +161,10 @@ const roundOf = (head: RoundHead, body: Body, blobValue: (blob: number) => Json)
     log: body.log,
     scheduler: scheduler === null ? null : filesOf(scheduler),
   };
-};
+}
 
-const filesOf = (value: Json): Readonly<Record<string, string>> => {
+function filesOf(value: Json): Readonly<Record<string, string>> {
   if (!isObject(value) || Object.values(value).some((text) => typeof text !== 'string'))
     throw new Error('the scheduler is not a tree of texts');
   return value as Readonly<Record<string, string>>;
-};
+}

@@ -16,7 +16,7 @@ export interface SegmentCompressor {
   close(): void;
 }
 
-export const segmentCompressor = (): SegmentCompressor => {
+export function segmentCompressor(): SegmentCompressor {
   const stream = createBrotliCompress({
     params: { [constants.BROTLI_PARAM_QUALITY]: quality, [constants.BROTLI_PARAM_LGWIN]: windowBits },
   });
@@ -39,7 +39,7 @@ export const segmentCompressor = (): SegmentCompressor => {
       }),
     close: () => stream.destroy(),
   };
-};
+}
 
 export interface SegmentDecompressor {
   /** The `rawBytes` bytes that were added as this chunk; rejects where the chunk holds fewer or more. */
@@ -47,7 +47,7 @@ export interface SegmentDecompressor {
   close(): void;
 }
 
-export const segmentDecompressor = (): SegmentDecompressor => {
+export function segmentDecompressor(): SegmentDecompressor {
   const stream = createBrotliDecompress();
   let chunks: Buffer[] = [];
   let size = 0;
@@ -79,4 +79,4 @@ export const segmentDecompressor = (): SegmentDecompressor => {
       }),
     close: () => stream.destroy(),
   };
-};
+}

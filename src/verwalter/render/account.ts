@@ -6,7 +6,7 @@ export interface Account {
   readonly gid: number;
 }
 
-const number = (words: readonly string[]): number => {
+function number(words: readonly string[]): number {
   try {
     return Number(
       execFileSync(words[0] ?? '', words.slice(1), { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim(),
@@ -14,16 +14,18 @@ const number = (words: readonly string[]): number => {
   } catch {
     throw new Error(`${words.at(-1)}: there is no such user or group here`);
   }
-};
+}
 
 /** A user by name or number, through id(1), which asks whatever nsswitch.conf names. Throws where there is none. */
-export const accountOf = (user: string): Account => ({
-  uid: /^\d+$/.test(user) ? Number(user) : number(['id', '-u', '--', user]),
-  gid: number(['id', '-g', '--', user]),
-});
+export function accountOf(user: string): Account {
+  return {
+    uid: /^\d+$/.test(user) ? Number(user) : number(['id', '-u', '--', user]),
+    gid: number(['id', '-g', '--', user]),
+  };
+}
 
 /** A group by name or number, through getent(1). Throws where there is none. */
-export const groupOf = (group: string): number => {
+export function groupOf(group: string): number {
   if (/^\d+$/.test(group)) return Number(group);
   try {
     const line = execFileSync('getent', ['group', '--', group], {
@@ -34,4 +36,4 @@ export const groupOf = (group: string): number => {
   } catch {
     throw new Error(`${group}: there is no such group here`);
   }
-};
+}

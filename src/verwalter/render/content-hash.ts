@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Over names and contents of a file or a whole folder; what is not there has a hash too. Used by `!Condition`. */
-export const contentHash = (path: string): string => {
+export function contentHash(path: string): string {
   const hash = createHash('sha256');
   const add = (current: string): void => {
     try {
@@ -24,4 +24,4 @@ export const contentHash = (path: string): string => {
   };
   add(path);
   return hash.digest('hex');
-};
+}

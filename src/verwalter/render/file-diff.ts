@@ -8,7 +8,7 @@ const mostDiffBytes = 64 * 1024;
 const longestMs = 500;
 
 /** How a file changed, as diff -u says it; of what is no text, or too much of it, only the sizes. */
-export const fileDiff = (path: string, old: Buffer | null, bytes: Buffer): string => {
+export function fileDiff(path: string, old: Buffer | null, bytes: Buffer): string {
   const sizes = `${path}: ${old === null ? 'new' : `${old.length} bytes before`}, ${bytes.length} bytes now`;
   const before = old ?? Buffer.alloc(0);
   if (![before, bytes].every((text) => text.length <= mostTextBytes && isUtf8(text) && !text.includes(0))) return sizes;
@@ -16,4 +16,4 @@ export const fileDiff = (path: string, old: Buffer | null, bytes: Buffer): strin
   if (patch === undefined) return sizes;
   const body = patch.slice(patch.indexOf('\n--- ') + 1);
   return body.length <= mostDiffBytes ? body.trimEnd() : `${body.slice(0, mostDiffBytes)}\n… (${sizes})`;
-};
+}

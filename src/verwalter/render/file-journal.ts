@@ -1,10 +1,6 @@
 import {
   chownSync,
-  closeSync,
-  fchmodSync,
-  fsyncSync,
   lstatSync,
-  openSync,
   readFileSync,
   readlinkSync,
   renameSync,
@@ -12,9 +8,9 @@ import {
   type Stats,
   statSync,
   symlinkSync,
-  writeSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { replaceFile } from '../../base/replace-file.ts';
 
 /** What stood at a path before this role's first change of it. */
 type Before =
@@ -49,54 +45,36 @@ export interface FileJournal {
 
 const defaultMode = 0o644;
 
-/** Write, fsync, rename, fsync of the folder: after a power cut the old file is there or the new one. */
-export const replaceFile = (dest: string, bytes: Uint8Array, mode: number): void => {
-  const temporary = join(dirname(dest), `.tmp.${basename(dest)}`);
-  rmSync(temporary, { force: true });
-  const fd = openSync(temporary, 'wx', mode);
-  try {
-    let done = 0;
-    while (done < bytes.length) done += writeSync(fd, bytes, done);
-    fchmodSync(fd, mode);
-    fsyncSync(fd);
-  } catch (error) {
-    rmSync(temporary, { force: true });
-    throw error;
-  } finally {
-    closeSync(fd);
-  }
-  renameSync(temporary, dest);
-  const folder = openSync(dirname(dest), 'r');
-  try {
-    fsyncSync(folder);
-  } finally {
-    closeSync(folder);
-  }
-};
+/** After a power cut, too, the file is the old one or the new one. */
+export function replaceDurably(dest: string, bytes: Uint8Array, mode: number): void {
+  replaceFile(dest, bytes, { mode, temporary: join(dirname(dest), `.tmp.${basename(dest)}`), durable: true });
+}
 
-const lookAt = (path: string): Stats | undefined => lstatSync(path, { throwIfNoEntry: false });
+function lookAt(path: string): Stats | undefined {
+  return lstatSync(path, { throwIfNoEntry: false });
+}
 
-const before = (path: string): Before => {
+function before(path: string): Before {
   const stat = lookAt(path);
   if (stat === undefined) return { kind: 'nothing' };
   if (stat.isSymbolicLink()) return { kind: 'link', target: readlinkSync(path) };
   return { kind: 'file', bytes: readFileSync(path), mode: stat.mode & 0o7777, uid: stat.uid, gid: stat.gid };
-};
+}
 
-const replaceLink = (path: string, target: string): void => {
+function replaceLink(path: string, target: string): void {
   const temporary = join(dirname(path), `.tmp.${basename(path)}`);
   rmSync(temporary, { force: true });
   symlinkSync(target, temporary);
   renameSync(temporary, path);
-};
+}
 
-const chownIfOther = (path: string, uid: number | null, gid: number | null): void => {
+function chownIfOther(path: string, uid: number | null, gid: number | null): void {
   const stat = statSync(path);
   if ((uid ?? stat.uid) === stat.uid && (gid ?? stat.gid) === stat.gid) return;
   chownSync(path, uid ?? stat.uid, gid ?? stat.gid);
-};
+}
 
-export const startJournal = (): FileJournal => {
+export function startJournal(): FileJournal {
   const old = new Map<string, Before>();
   const remember = (path: string): Before => {
     const present = before(path);
@@ -112,7 +90,7 @@ export const startJournal = (): FileJournal => {
         replaceLink(path, was.target);
         return;
       case 'file':
-        replaceFile(path, was.bytes, was.mode);
+        replaceDurably(path, was.bytes, was.mode);
         chownIfOther(path, was.uid, was.gid);
         return;
       default:
@@ -129,7 +107,7 @@ export const startJournal = (): FileJournal => {
       const same = file?.bytes.equals(bytes) === true;
       if (same && file.mode === mode && uid === file.uid && gid === file.gid) return 'same';
       remember(dest);
-      replaceFile(dest, bytes, mode);
+      replaceDurably(dest, bytes, mode);
       chownIfOther(dest, uid, gid);
       return file?.bytes ?? null;
     },
@@ -159,4 +137,4 @@ export const startJournal = (): FileJournal => {
       return failed;
     },
   };
-};
+}

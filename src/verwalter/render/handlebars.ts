@@ -1,33 +1,59 @@
 import Handlebars from 'handlebars';
 import { stringify } from 'yaml';
 import { canonicalJson, isObject, type Json } from '../canonical.ts';
+import { blockPlace, type Place, rootPlace, upwards } from './template-paths.ts';
+import { inner, parseTemplate } from './template-source.ts';
 
 type Environment = ReturnType<typeof Handlebars.create>;
 
 /** A template that failed, with the line that Handlebars names. */
 export class TemplateError extends Error {}
 
-export interface TemplateSet {
-  /** Throws TemplateError. */
-  render(path: string, variables: unknown): string;
+export interface RenderStyle {
+  /** A variable that is not there is an error, not an empty text with a warning. */
+  readonly strict?: boolean;
+  /** What `{{x}}` makes of & < > ": references of HTML, or itself. Not said: itself, with a warning. */
+  readonly escape?: 'html' | 'none';
 }
 
-const text = (value: unknown): string => (value === null || value === undefined ? '' : String(value));
+export interface TemplateSet {
+  /** `note` gets what `{{log}}` says, and warnings, each once. Throws TemplateError. */
+  render(path: string, variables: unknown, style?: RenderStyle, note?: (text: string) => void): string;
+}
+
+function text(value: unknown): string {
+  return value === null || value === undefined ? '' : String(value);
+}
 
 /** Helpers get the options record of Handlebars as last argument. */
-const operands = (args: unknown[]): unknown[] => args.slice(0, -1);
+function operands(args: unknown[]): unknown[] {
+  return args.slice(0, -1);
+}
 
-const compare =
-  (name: string, test: (a: number | string, b: number | string) => boolean) => (a: unknown, b: unknown) => {
+function compare(name: string, test: (a: number | string, b: number | string) => boolean) {
+  return (a: unknown, b: unknown) => {
     if (typeof a === 'number' && typeof b === 'number') return test(a, b);
     if (typeof a === 'string' && typeof b === 'string') return test(a, b);
     throw new TemplateError(`${name}: ${typeof a} and ${typeof b} cannot be compared`);
   };
+}
 
-const number = (name: string, value: unknown): number => {
+function number(name: string, value: unknown): number {
   if (typeof value === 'number') return value;
   throw new TemplateError(`${name}: ${typeof value} is not a number`);
-};
+}
+
+/** As the original has it: nothing, 0, an empty text, an empty list and an empty map are false. */
+function isTrue(value: unknown): boolean {
+  if (Array.isArray(value)) return value.length > 0;
+  return isObject(value) ? Object.keys(value).length > 0 : Boolean(value);
+}
+
+/** What `{{x}}` writes; a list is one of YAML. */
+function shown(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map((item) => `${shown(item)}, `).join('')}]`;
+  return isObject(value) ? '[object]' : text(value);
+}
 
 /** Long enough for the instances of a node, short enough that a typing error does not fill the memory. */
 const maxRange = 100_000;
@@ -41,9 +67,9 @@ const helpers: Readonly<Record<string, (...args: never[]) => unknown>> = {
   ne: (a: unknown, b: unknown) => a !== b,
   lt: compare('lt', (a, b) => a < b),
   gt: compare('gt', (a, b) => a > b),
-  and: (...args: unknown[]) => operands(args).every((value) => !Handlebars.Utils.isEmpty(value)),
-  or: (...args: unknown[]) => operands(args).some((value) => !Handlebars.Utils.isEmpty(value)),
-  not: (value: unknown) => Handlebars.Utils.isEmpty(value),
+  and: (...args: unknown[]) => operands(args).every(isTrue),
+  or: (...args: unknown[]) => operands(args).some(isTrue),
+  not: (value: unknown) => !isTrue(value),
   default: (value: unknown, otherwise: unknown) => (value === undefined || value === null ? otherwise : value),
   join: (list: unknown, separator: unknown) => {
     if (!Array.isArray(list)) throw new TemplateError('join: not a list');
@@ -65,58 +91,147 @@ const helpers: Readonly<Record<string, (...args: never[]) => unknown>> = {
   add: (...args: unknown[]) => operands(args).reduce((sum: number, value) => sum + number('add', value), 0),
 };
 
-/** `#each` of Handlebars takes the keys of a map as they come; files must not depend on that. */
-const sortedEach = (environment: Environment): void => {
-  const original = environment.helpers.each;
-  if (original === undefined) return;
-  environment.registerHelper('each', function (this: unknown, context: unknown, options: unknown) {
-    const sorted = isObject(context)
-      ? Object.fromEntries(
-          Object.keys(context)
-            .sort()
-            .map((key) => [key, context[key]]),
-        )
-      : context;
-    return (original as (this: unknown, ...args: unknown[]) => unknown).call(this, sorted, options);
-  });
+/** Handlebars compares what blocks go into by `!=`, for which a record without a prototype needs a way to be a text. */
+const comparable: object = Object.create(null, { [Symbol.toPrimitive]: { value: () => '[object]' } });
+function context(value: unknown): unknown {
+  return isObject(value) && Object.getPrototypeOf(value) === null
+    ? Object.assign(Object.create(comparable), value)
+    : value;
+}
+
+type Options = Handlebars.HelperOptions & { readonly data: { at?: Place } };
+
+/** The rest of the arguments of a block helper, with the place of its content for paths that lead upwards. */
+function within(options: Options, key: string | null): { data: unknown; blockParams: unknown[] } {
+  const data = Handlebars.createFrame(options.data) as { at?: Place };
+  data.at = blockPlace(options.data.at ?? rootPlace, String(options.hash[' path'] ?? ''), key);
+  return { data, blockParams: [] };
+}
+
+const blocks: Readonly<Record<string, (this: unknown, value: unknown, options: Options) => string>> = {
+  if(value, options) {
+    const is = value === 0 && options.hash.includeZero === true ? true : isTrue(value);
+    return is ? options.fn(this) : options.inverse(this);
+  },
+  unless(value, options) {
+    const is = value === 0 && options.hash.includeZero === true ? true : isTrue(value);
+    return is ? options.inverse(this) : options.fn(this);
+  },
+  with(value, options) {
+    if (!isTrue(value)) return options.inverse(this);
+    return options.fn(context(value), { ...within(options, null), blockParams: [value] });
+  },
+  /** In the order of the keys: files must not depend on how a map came to be. */
+  each(value, options) {
+    if (!isTrue(value) || typeof value !== 'object') return options.inverse(this);
+    const isList = Array.isArray(value);
+    const keys = isList ? [...value.keys()] : Object.keys(value as object).sort();
+    return keys
+      .map((key, index) => {
+        const item = (value as Record<string | number, unknown>)[key];
+        const inside = within(options, String(key));
+        Object.assign(inside.data as object, { key, index, first: index === 0, last: index === keys.length - 1 });
+        // Of a map the original gives the key first.
+        const two = (options.fn as unknown as { blockParams?: number }).blockParams === 2;
+        return options.fn(context(item), { ...inside, blockParams: isList || !two ? [item, key] : [key, item] });
+      })
+      .join('');
+  },
 };
 
-/**
- * All templates of a role, by path within its folder; each is a partial by that path for the others. Strict: a
- * variable that is not there is an error, unless a helper or `#if` guards it. Nothing is escaped.
- */
-/** Handlebars tells in what a variable is missing, and ours have no prototype that would make a text of them. */
-const named = (variables: unknown): unknown =>
-  isObject(variables)
-    ? Object.defineProperty({ ...variables, __proto__: null }, Symbol.toPrimitive, { value: () => 'the variables' })
-    : variables;
+/** More than any tree of partials has; fewer than the stack has room for. */
+const mostPartials = 50;
+const htmlNames: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
 
-export const compileTemplates = (sources: Readonly<Record<string, string>>): TemplateSet => {
-  const environment = Handlebars.create();
-  for (const name of ['log', 'lookup']) environment.unregisterHelper(name);
-  for (const [name, helper] of Object.entries(helpers)) environment.registerHelper(name, helper as never);
-  environment.registerHelper('lookup', (object: unknown, key: unknown) => {
-    if (Array.isArray(object)) return object[Number(key)];
-    return isObject(object) && Object.hasOwn(object, text(key)) ? object[text(key)] : undefined;
-  });
-  sortedEach(environment);
+/** All templates of a role, by path within its folder; each is a partial by that path for the others. */
+export function compileTemplates(sources: Readonly<Record<string, string>>): TemplateSet {
+  const environment: Environment = Handlebars.create();
+  let style: RenderStyle = {};
+  let note: (text: string) => void = () => {};
+  let variables: unknown;
+  let open: string[] = [];
+  const missing = (where: string): void => {
+    const problem = `${where}: there is no such variable`;
+    if (style.strict === true) throw new TemplateError(problem);
+    note(`warning: ${problem}; nothing is written`);
+  };
+
+  const own: Readonly<Record<string, (...args: never[]) => unknown>> = {
+    ...helpers,
+    ...blocks,
+    raw: (options: Options) => options.fn(variables),
+    log: (...args: unknown[]) => void note(`log: ${operands(args).map(shown).join(' ')}`),
+    lookup: (object: unknown, key: unknown) => {
+      if (Array.isArray(object)) return object[Number(key)];
+      return isObject(object) && Object.hasOwn(object, text(key)) ? object[text(key)] : undefined;
+    },
+    [inner.print]: (value: unknown, where: string, escaped: boolean) => {
+      if (value === undefined) missing(where);
+      const written = shown(value);
+      if (!escaped || style.escape === 'none' || !/[&<>"]/.test(written)) return written;
+      if (style.escape === 'html') return written.replace(/[&<>"]/g, (letter) => htmlNames[letter] ?? letter);
+      note(`warning: ${where}: & < > " are written as they are; \`escape: html\` in the render file would escape them`);
+      return written;
+    },
+    [inner.parent]: (parent: unknown, value: unknown, where: string) => {
+      if (parent === undefined || parent === null) missing(where);
+      return value;
+    },
+    [inner.up]: (value: unknown, parts: string, depth: number, where: string, options: Options) => {
+      const names = JSON.parse(parts) as string[];
+      const original = upwards(variables, options.data.at ?? rootPlace, depth, names);
+      if (original === undefined || original === null || original === value) return value ?? original;
+      if (value !== undefined && value !== null) {
+        note(
+          `warning: ${where}: ${'../'.repeat(depth)}${names.join('.')} could mean two variables; the outer one is taken`,
+        );
+      }
+      return original;
+    },
+    [inner.say]: (what: string, isProblem: number) => {
+      if (isProblem === 1 && style.strict === true) throw new TemplateError(what);
+      note(`warning: ${what}`);
+    },
+    [inner.enter]: (path: string) => {
+      open.push(path);
+      if (open.length <= mostPartials) return;
+      const cycle = [...new Set(open.slice(-10))];
+      throw new TemplateError(`${path}: includes itself without end (${[...cycle, cycle[0]].join(' > ')})`);
+    },
+    [inner.leave]: () => void open.pop(),
+  };
+  for (const [name, helper] of Object.entries(own)) environment.registerHelper(name, helper as never);
+
+  const templates = new Map<string, Handlebars.TemplateDelegate>();
   for (const [path, source] of Object.entries(sources)) {
     try {
-      environment.parse(source);
+      const template = environment.compile(parseTemplate(path, source, sources), { noEscape: true });
+      templates.set(path, template);
+      environment.registerPartial(path, template);
     } catch (error) {
       throw new TemplateError(`${path}: ${(error as Error).message}`);
     }
-    environment.registerPartial(path, source);
   }
   return {
-    render(path, variables) {
-      const source = sources[path];
-      if (source === undefined) throw new TemplateError(`${path}: there is no such template`);
+    render(path, given, wanted = {}, tell = () => {}) {
+      const template = templates.get(path);
+      if (template === undefined) throw new TemplateError(`${path}: there is no such template`);
+      const told = new Set<string>();
+      style = wanted;
+      variables = context(given);
+      open = [];
+      note = (said) => {
+        if (!told.has(said)) tell(said);
+        told.add(said);
+      };
       try {
-        return environment.compile(source, { noEscape: true, strict: true })(named(variables));
+        return template(variables);
       } catch (error) {
-        throw new TemplateError(`${path}: ${(error as Error).message}`);
+        const { message } = error as Error;
+        throw new TemplateError(
+          error instanceof TemplateError && message.startsWith(`${path}:`) ? message : `${path}: ${message}`,
+        );
       }
     },
   };
-};
+}

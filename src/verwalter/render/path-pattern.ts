@@ -13,10 +13,10 @@ export interface PathPattern {
 const deepest = 32;
 
 /**
- * As in the original (spec/verwalter.md 5.3): `*` and `?` cross no `/` and match no leading dot; `**` crosses, but
+ * As in the original: `*` and `?` cross no `/` and match no leading dot; `**` crosses, but
  * enters no folder with a leading dot.
  */
-export const pathPattern = (pattern: string): PathPattern | { readonly problem: string } => {
+export function pathPattern(pattern: string): PathPattern | { readonly problem: string } {
   if (!pattern.startsWith('/') && !pattern.startsWith('{{')) return { problem: `${pattern}: not an absolute path` };
   if (pattern.split('(').length !== 2 || pattern.split(')').length !== 2 || pattern.indexOf('(') > pattern.indexOf(')'))
     return { problem: `${pattern}: has one part in parentheses ( ), which is compared` };
@@ -26,7 +26,7 @@ export const pathPattern = (pattern: string): PathPattern | { readonly problem: 
     base: literal.slice(0, Math.max(literal.lastIndexOf('/'), 1)),
     match: (path) => regex.exec(path)?.[1] ?? null,
   };
-};
+}
 
 function translated(pattern: string): string {
   let source = '';
@@ -49,7 +49,7 @@ function translated(pattern: string): string {
 }
 
 /** Regular files that match, by path, with what stands in the parentheses. Links are not followed. */
-export const matchingFiles = (pattern: PathPattern): ReadonlyMap<string, string> => {
+export function matchingFiles(pattern: PathPattern): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
   const walk = (folder: string, depth: number): void => {
     let entries: Dirent[];
@@ -69,4 +69,4 @@ export const matchingFiles = (pattern: PathPattern): ReadonlyMap<string, string>
   };
   walk(pattern.base, 0);
   return found;
-};
+}

@@ -1,5 +1,5 @@
 import { emptyRecord, hashJson, isObject, type Json, type JsonObject } from '../canonical.ts';
-import type { Schedule } from '../schedule.ts';
+import type { Schedule } from '../schedule/schedule.ts';
 import { isTemplatePath, roleNamePattern } from '../scheduler/output.ts';
 import { removedVariables, rolesOfNode } from './variables.ts';
 
@@ -40,8 +40,18 @@ export type RolePlan = PlannedRole | { readonly role: string; readonly error: st
 const retryFirstMs = 10_000;
 const retryMostMs = 300_000;
 
-export const retryDelayMs = (failures: number): number =>
-  Math.min(retryMostMs, retryFirstMs * 2 ** Math.max(0, failures - 1));
+/** By how much the clock may go back without having been set. */
+const slewedMs = 1000;
+
+/** How long until it is tried again. A wait that is longer than it ever was is of a clock that was set back: it is over. */
+export function retryInMs({ retryAtMs, count }: Pick<RoleFailure, 'retryAtMs' | 'count'>, nowMs: number): number {
+  const left = retryAtMs - nowMs;
+  return left > retryDelayMs(count) + slewedMs ? 0 : Math.max(0, left);
+}
+
+export function retryDelayMs(failures: number): number {
+  return Math.min(retryMostMs, retryFirstMs * 2 ** Math.max(0, failures - 1));
+}
 
 /** Roles of a node as query.lua tells them, in the place of what the schedule says. */
 export interface RolesData {
@@ -52,12 +62,12 @@ export interface RolesData {
 }
 
 /** What this node has to render for a schedule: its roles, and those it had and has no more. */
-export const planRoles = (
+export function planRoles(
   data: JsonObject,
   hostname: string,
   records: Iterable<RoleRecord>,
   told: RolesData | null = null,
-): readonly RolePlan[] => {
+): readonly RolePlan[] {
   const plans: RolePlan[] = [];
   const wanted = told?.toRender ?? rolesOfNode(data, hostname);
   const kept = new Set(told?.kept ?? []);
@@ -75,14 +85,15 @@ export const planRoles = (
     plans.push({ role, template, variables: removedVariables(record.variables), removed: true });
   }
   return plans;
-};
+}
 
 /** Everything that the rendered files depend on, but ids and the time. */
-export const fingerprintOf = (plan: PlannedRole, treeHash: string, machine: JsonObject): string =>
-  hashJson({ variables: plan.variables, removed: plan.removed, tree: treeHash, machine });
+export function fingerprintOf(plan: PlannedRole, treeHash: string, machine: JsonObject): string {
+  return hashJson({ variables: plan.variables, removed: plan.removed, tree: treeHash, machine });
+}
 
-/** The variables that a template sees (spec/verwalter.md 5.1). */
-export const templateVariables = (
+/** The variables that a template sees. */
+export function templateVariables(
   plan: PlannedRole,
   context: {
     readonly hostname: string;
@@ -92,7 +103,7 @@ export const templateVariables = (
     readonly machine: JsonObject;
     readonly previous: JsonObject | null;
   },
-): JsonObject => {
+): JsonObject {
   const variables = Object.assign(emptyRecord<Json>(), plan.variables);
   variables.role = plan.role;
   variables.node ??= context.hostname;
@@ -104,10 +115,10 @@ export const templateVariables = (
   variables.previous = context.previous;
   variables.removed = plan.removed;
   return variables;
-};
+}
 
 /** Reads stored records; anything else than our own form counts as nothing stored. */
-export const readRecords = (value: unknown): RoleRecord[] => {
+export function readRecords(value: unknown): RoleRecord[] {
   if (!Array.isArray(value)) return [];
   return value.flatMap((item: unknown) => {
     if (!isObject(item)) return [];
@@ -116,4 +127,4 @@ export const readRecords = (value: unknown): RoleRecord[] => {
     if (!roleNamePattern.test(role) || !isTemplatePath(template)) return [];
     return [{ role, template, variables, fingerprint: null, orphaned: false, touched: true, failure: null }];
   });
-};
+}

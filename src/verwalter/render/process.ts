@@ -30,8 +30,8 @@ export interface CommandOptions {
  * Runs one program without a shell: clean environment, stdin from /dev/null, a process group of its own that is killed
  * as a whole when time is up or `abort` says so.
  */
-export const runCommand = (argv: readonly [string, ...string[]], options: CommandOptions): Promise<CommandResult> =>
-  new Promise((resolve) => {
+export function runCommand(argv: readonly [string, ...string[]], options: CommandOptions): Promise<CommandResult> {
+  return new Promise((resolve) => {
     const [program, ...args] = argv;
     const chunks: Buffer[] = [];
     let size = 0;
@@ -86,3 +86,4 @@ export const runCommand = (argv: readonly [string, ...string[]], options: Comman
     });
     if (options.signal?.aborted === true) onAbort();
   });
+}

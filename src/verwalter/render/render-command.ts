@@ -6,7 +6,7 @@ export interface FileRights {
   readonly group: string | null;
 }
 
-/** A command with the line it stands on; texts are not yet expanded (spec/verwalter.md 5.3). */
+/** A command with its line number. Its texts are not expanded yet. */
 export type RenderCommand =
   /** No shell; the first word is not expanded. A failed Check puts back what the role wrote. */
   | {
@@ -62,7 +62,7 @@ export type RenderCommand =
     };
 
 /** Every text in which `{{ name }}` is expanded. */
-export const textsOf = (command: RenderCommand): readonly string[] => {
+export function textsOf(command: RenderCommand): readonly string[] {
   switch (command.kind) {
     case 'Cmd':
     case 'RootCommand':
@@ -88,10 +88,11 @@ export const textsOf = (command: RenderCommand): readonly string[] => {
     default:
       return command satisfies never;
   }
-};
+}
 
-export const innerCommands = (command: RenderCommand): readonly RenderCommand[] =>
-  command.kind === 'Condition' || command.kind === 'Atomic' ? command.commands : [];
+export function innerCommands(command: RenderCommand): readonly RenderCommand[] {
+  return command.kind === 'Condition' || command.kind === 'Atomic' ? command.commands : [];
+}
 
 /** Names that a command may use, beside `files.NAME`. None of them can be chosen by a schedule. */
 export const commandNames = ['role', 'node', 'config_dir'] as const;
@@ -100,11 +101,12 @@ export const stagingName = 'staging';
 const placeholder = /\{\{\s*([^{}]*?)\s*\}\}/g;
 
 /** The first name of a text that is not known; null where all are. */
-export const unknownName = (text: string, known: ReadonlySet<string>): string | null => {
+export function unknownName(text: string, known: ReadonlySet<string>): string | null {
   for (const [, name = ''] of text.matchAll(placeholder)) if (!known.has(name)) return name;
   return null;
-};
+}
 
 /** Plain text substitution; names were checked when the file was read. */
-export const expand = (text: string, names: Readonly<Record<string, string>>): string =>
-  text.replace(placeholder, (whole, name: string) => names[name] ?? whole);
+export function expand(text: string, names: Readonly<Record<string, string>>): string {
+  return text.replace(placeholder, (whole, name: string) => names[name] ?? whole);
+}

@@ -1,10 +1,10 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { isObject, type Json, type JsonObject } from '../canonical.ts';
+import { isObject, type Json, type JsonObject, parseJson } from '../canonical.ts';
 import { openIndexedLog, type RoleLog } from '../log/indexed-log.ts';
 import { defaultLogKeep } from '../log/retention.ts';
-import { readSchedule, type Schedule } from '../schedule.ts';
+import { readSchedule, type Schedule } from '../schedule/schedule.ts';
 import { isTemplatePath, roleNamePattern } from '../scheduler/output.ts';
 import { fileDiff } from './file-diff.ts';
 import { planRoles, templateVariables } from './plan.ts';
@@ -15,7 +15,7 @@ import { runRole } from './run-role.ts';
 import { readSandbox } from './sandbox.ts';
 import { readTemplateTree, type TemplateTree } from './template-tree.ts';
 
-/** `verwalter render`: one role, or what a schedule gives a node, without a daemon (spec/verwalter.md 7.2). */
+/** `verwalter render`: renders one role, or a node's part of a schedule, without a daemon. */
 export interface RenderOnceOptions {
   /** JSON of the variables; or a file that holds them. */
   readonly vars?: string;
@@ -37,7 +37,7 @@ export interface RenderOnceOptions {
   readonly diff: boolean;
 }
 
-/** Exit codes of spec/verwalter.md 5.4; with 2, 3, 4, 5 and 10 nothing was touched. */
+/** Exit codes. With 2, 3, 4, 5 and 10 nothing was changed. */
 export type RenderExit = 0 | 2 | 3 | 4 | 5 | 10 | 20 | 21 | 81;
 
 interface Surroundings {
@@ -58,7 +58,7 @@ class Refusal extends Error {
   }
 }
 
-export const renderOnce = async (options: RenderOnceOptions, around: Surroundings): Promise<RenderExit> => {
+export async function renderOnce(options: RenderOnceOptions, around: Surroundings): Promise<RenderExit> {
   try {
     if (options.check !== undefined) return checkFolder(options.check, options, around);
     if (options.all) return renderNode(options, around);
@@ -67,59 +67,70 @@ export const renderOnce = async (options: RenderOnceOptions, around: Surrounding
     around.complain((error as Error).message);
     return error instanceof Refusal ? error.code : 10;
   }
-};
+}
 
-const parsed = (text: string, name: string): JsonObject => {
+function parsed(text: string, name: string): JsonObject {
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseJson(text);
   } catch (error) {
     throw new Refusal(3, `${name}: ${(error as Error).message}`);
   }
   if (!isObject(value)) throw new Refusal(3, `${name}: not an object`);
   return value;
-};
+}
 
-const fileText = (file: string): string => {
+function fileText(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (error) {
     throw new Refusal(3, (error as Error).message);
   }
-};
+}
 
-const variablesOf = ({ vars, varsFile }: RenderOnceOptions): JsonObject => {
+function variablesOf({ vars, varsFile }: RenderOnceOptions): JsonObject {
   if (vars !== undefined) return parsed(vars, 'VARS_JSON');
   if (varsFile !== undefined) return parsed(fileText(varsFile), varsFile);
   throw new Refusal(2, 'variables are missing: VARS_JSON or --vars-file');
-};
+}
 
-const scheduleOf = ({ schedule, scheduleFile }: RenderOnceOptions): JsonObject | null => {
+function scheduleOf({ schedule, scheduleFile }: RenderOnceOptions): JsonObject | null {
   if (schedule !== undefined) return parsed(schedule, '--schedule');
   return scheduleFile === undefined ? null : parsed(fileText(scheduleFile), scheduleFile);
-};
+}
 
-const treeOf = (folder: string): TemplateTree => {
+function treeOf(folder: string): TemplateTree {
   try {
     return readTemplateTree(folder);
   } catch (error) {
     throw new Refusal(10, (error as Error).message);
   }
-};
+}
 
-const checkFolder = (folder: string, options: RenderOnceOptions, { version, print }: Surroundings): RenderExit => {
+function checkFolder(
+  folder: string,
+  options: RenderOnceOptions,
+  { version, print, complain }: Surroundings,
+): RenderExit {
   const given = options.vars === undefined && options.varsFile === undefined ? {} : variablesOf(options);
   const role = typeof given.role === 'string' ? given.role : basename(folder);
   const variables = {
-    ...{ role, node: 'localhost', removed: false, previous: null, machine: {}, full_schedule: {} },
-    ...{ timestamp: new Date(0).toISOString(), deployment_id: dryDeployment, verwalter_version: `v${version}` },
+    role,
+    node: 'localhost',
+    removed: false,
+    previous: null,
+    machine: {},
+    full_schedule: {},
+    timestamp: new Date(0).toISOString(),
+    deployment_id: dryDeployment,
+    verwalter_version: `v${version}`,
     ...given,
   };
-  print(preview(treeOf(folder), variables, role, String(variables.node), options.configDir));
+  print(preview(treeOf(folder), variables, role, String(variables.node), options.configDir, complain));
   return 0;
-};
+}
 
-const renderNode = (options: RenderOnceOptions, { version, print, complain }: Surroundings): RenderExit => {
+function renderNode(options: RenderOnceOptions, { version, print, complain }: Surroundings): RenderExit {
   const given = scheduleOf(options);
   const { node, out, configDir } = options;
   if (given === null || node === undefined) throw new Refusal(2, '--all needs --schedule-file and --node');
@@ -135,7 +146,8 @@ const renderNode = (options: RenderOnceOptions, { version, print, complain }: Su
       const tree = treeOf(join(configDir, 'templates', plan.template));
       const context = { hostname: node, schedule, deploymentId: dryDeployment, version, machine: {}, previous: null };
       const variables = templateVariables(plan, context);
-      const text = out === undefined ? '' : preview(tree, variables, plan.role, node, configDir);
+      const say = (said: string) => complain(`${plan.role}: ${said}`);
+      const text = out === undefined ? '' : preview(tree, variables, plan.role, node, configDir, say);
       if (out !== undefined) {
         mkdirSync(out, { recursive: true });
         writeFileSync(join(out, `${plan.role}.txt`), text);
@@ -147,23 +159,17 @@ const renderNode = (options: RenderOnceOptions, { version, print, complain }: Su
     }
   }
   return worst;
-};
+}
 
 /** What each !Copy of a role would change in the file that is there. */
-const differences = (
-  tree: TemplateTree,
-  variables: JsonObject,
-  role: string,
-  node: string,
-  configDir: string,
-): string =>
-  tree.renderFiles
-    .flatMap(({ templates, commands }) => {
+function differences(tree: TemplateTree, variables: JsonObject, role: string, node: string, configDir: string): string {
+  return tree.renderFiles
+    .flatMap(({ templates, commands, style }) => {
       const texts = new Map<string, Buffer>();
       const names: Record<string, string> = { role, node, config_dir: configDir };
       for (const [name, template] of Object.entries(templates)) {
         const place = `(${name})`;
-        texts.set(place, Buffer.from(tree.templates.render(template, variables)));
+        texts.set(place, Buffer.from(tree.templates.render(template, variables, style)));
         for (const key of [`files.${name}`, `templates.${name}`, 'tmp_file']) names[key] = place;
       }
       return commands.flatMap((command) => {
@@ -175,19 +181,20 @@ const differences = (
       });
     })
     .join('');
+}
 
-const readIfThere = (file: string): Buffer | null => {
+function readIfThere(file: string): Buffer | null {
   try {
     return readFileSync(file);
   } catch {
     return null;
   }
-};
+}
 
-const renderRole = async (
+async function renderRole(
   options: RenderOnceOptions,
   { version, lithosSwitch, print, complain }: Surroundings,
-): Promise<RenderExit> => {
+): Promise<RenderExit> {
   const variables = variablesOf(options);
   const schedule = scheduleOf(options);
   const text = (key: string): string => {
@@ -206,7 +213,7 @@ const renderRole = async (
   const all: JsonObject = { removed: false, previous: null, machine: {}, full_schedule: schedule ?? {}, ...variables };
   const node = typeof all.node === 'string' ? all.node : 'localhost';
   if (options.dryRun) {
-    print(preview(tree, all, role, node, options.configDir));
+    print(preview(tree, all, role, node, options.configDir, complain));
     return 0;
   }
   let sandbox: ReturnType<typeof readSandbox>;
@@ -224,7 +231,11 @@ const renderRole = async (
     const result = await runRole(
       { role, node, variables: all, merged: variables, previous, tree },
       {
-        ...{ configDir: options.configDir, workDir: work, storageDir: options.storageDir, sandbox, redact },
+        configDir: options.configDir,
+        workDir: work,
+        storageDir: options.storageDir,
+        sandbox,
+        redact,
         lithosSwitch,
         useSudo: false,
         signal: new AbortController().signal,
@@ -243,4 +254,4 @@ const renderRole = async (
     log.finish();
     rmSync(work, { recursive: true, force: true });
   }
-};
+}

@@ -1,6 +1,7 @@
 import { constants } from 'node:os';
 import { isMap, isScalar, isSeq } from 'yaml';
-import { FileError, parseYamlText, type YamlText } from '../yaml-text.ts';
+import { FileError, parseYamlText, type YamlText } from '../configuration/yaml-text.ts';
+import type { RenderStyle } from './handlebars.ts';
 import { pathPattern } from './path-pattern.ts';
 import {
   commandNames,
@@ -12,7 +13,7 @@ import {
   unknownName,
 } from './render-command.ts';
 
-/** A checked `*.render.yaml` (spec/verwalter.md 5.2). */
+/** A validated `*.render.yaml`. */
 export interface RenderFile {
   readonly file: string;
   /** Name → template, relative to this file. */
@@ -20,14 +21,15 @@ export interface RenderFile {
   readonly commands: readonly RenderCommand[];
   /** Whether a failure puts back what these commands wrote; default true. */
   readonly rollback: boolean;
+  readonly style: RenderStyle;
 }
 
 const defaultSource = '{{ tmp_file }}';
 
 /** Throws FileError with file, line and key. */
-export const parseRenderFile = (file: string, text: string): RenderFile => {
+export function parseRenderFile(file: string, text: string): RenderFile {
   const yaml = parseYamlText(file, text);
-  const top = fields(yaml, yaml.root, '', ['templates', 'commands', 'rollback']);
+  const top = fields(yaml, yaml.root, '', ['templates', 'commands', 'rollback', 'strict', 'escape']);
   for (const key of ['templates', 'commands']) {
     if (!top.has(key)) yaml.fail(yaml.root, `${key}: the key is missing`);
   }
@@ -43,27 +45,36 @@ export const parseRenderFile = (file: string, text: string): RenderFile => {
     }
     templates[name] = path;
   }
-  const rollback = top.get('rollback');
-  if (rollback !== undefined && !(isScalar(rollback) && typeof rollback.value === 'boolean')) {
-    yaml.fail(rollback, 'rollback: true or false');
-  }
+  const one = <T>(key: string, values: readonly T[]): T | undefined => {
+    const node = top.get(key);
+    if (node === undefined) return undefined;
+    const value = values.find((each) => isScalar(node) && node.value === each);
+    return value ?? yaml.fail(node, `${key}: ${values.join(' or ')}`);
+  };
+  const rollback = one('rollback', [true, false]);
+  const strict = one('strict', [true, false]);
+  const escaping = one('escape', ['html', 'none'] as const);
   const parsed: RenderFile = {
     file,
     templates,
     commands: commands(yaml, top.get('commands'), 'commands', 'top'),
-    rollback: !(isScalar(rollback) && rollback.value === false),
+    rollback: rollback ?? true,
+    style: { ...(strict === undefined ? {} : { strict }), ...(escaping === undefined ? {} : { escape: escaping }) },
   };
   checkNames(parsed, file);
   return parsed;
-};
+}
 
-const fields = (yaml: YamlText, node: unknown, path: string, known: readonly string[] | null): Map<string, unknown> => {
+function fields(yaml: YamlText, node: unknown, path: string, known: readonly string[] | null): Map<string, unknown> {
   const label = path === '' ? '' : `${path}: `;
   const result = new Map<string, unknown>();
   if (node === null || (isScalar(node) && node.value === null)) return result;
   if (!isMap(node)) return yaml.fail(node, `${label}not a mapping`);
   for (const pair of node.items) {
-    const key = String(isScalar(pair.key) ? pair.key.value : pair.key).replaceAll('-', '_');
+    const written = String(isScalar(pair.key) ? pair.key.value : pair.key);
+    // As in the original, such a key is a place for anchors.
+    if (known !== null && written.startsWith('_')) continue;
+    const key = written.replaceAll('-', '_');
     const where = path === '' ? key : `${path}.${key}`;
     if (known !== null && !known.includes(key)) {
       yaml.fail(pair.key, `${where}: unknown key (known: ${known.join(', ')})`);
@@ -72,30 +83,30 @@ const fields = (yaml: YamlText, node: unknown, path: string, known: readonly str
     result.set(key, pair.value);
   }
   return result;
-};
+}
 
-const string = (yaml: YamlText, node: unknown, path: string): string => {
+function string(yaml: YamlText, node: unknown, path: string): string {
   if (isScalar(node)) {
     if (typeof node.value === 'string') return node.value;
     // A word of a command line is what stands there: 0644, 1.10 and true are not to be rewritten.
     if (typeof node.value === 'number' || typeof node.value === 'boolean') return node.source ?? String(node.value);
   }
   return yaml.fail(node, `${path}: not a text`);
-};
+}
 
-const strings = (yaml: YamlText, node: unknown, path: string): string[] => {
+function strings(yaml: YamlText, node: unknown, path: string): string[] {
   if (!isSeq(node)) return yaml.fail(node, `${path}: not a list`);
   return node.items.map((item, index) => string(yaml, item, `${path}[${index}]`));
-};
+}
 
 /** What a list of commands stands in: an `!Atomic` may hold no other, and neither may a `!Condition`. */
 type Around = 'top' | 'Condition' | 'Atomic';
 
-const commands = (yaml: YamlText, node: unknown, path: string, around: Around): RenderCommand[] => {
+function commands(yaml: YamlText, node: unknown, path: string, around: Around): RenderCommand[] {
   if (node === null || node === undefined || (isScalar(node) && node.value === null)) return [];
   if (!isSeq(node)) return yaml.fail(node, `${path}: not a list`);
   return node.items.map((item, index) => command(yaml, item, `${path}[${index}]`, around));
-};
+}
 
 /** The keys of a command with what was said of them. */
 interface Keys {
@@ -105,7 +116,7 @@ interface Keys {
   readonly text: (key: string) => string;
 }
 
-const keysOf = (yaml: YamlText, node: unknown, path: string, known: readonly string[]): Keys => {
+function keysOf(yaml: YamlText, node: unknown, path: string, known: readonly string[]): Keys {
   const found = fields(yaml, node, path, known);
   return {
     has: (key) => found.has(key),
@@ -115,9 +126,9 @@ const keysOf = (yaml: YamlText, node: unknown, path: string, known: readonly str
         ? string(yaml, found.get(key), `${path}.${key}`)
         : yaml.fail(node, `${path}.${key}: the key is missing`),
   };
-};
+}
 
-const command = (yaml: YamlText, node: unknown, at: string, around: Around): RenderCommand => {
+function command(yaml: YamlText, node: unknown, at: string, around: Around): RenderCommand {
   const tag = (node as { tag?: string } | null)?.tag ?? '';
   const name = tag.startsWith('!') ? tag.slice(1) : '';
   const line = yaml.lineOf(node);
@@ -199,37 +210,53 @@ const command = (yaml: YamlText, node: unknown, at: string, around: Around): Ren
         name === '' ? `${at}: a command begins with a tag such as !Cmd` : `${path}: unknown command`,
       );
   }
-};
+}
 
-const source = (keys: Keys): string => (keys.has('src') ? keys.text('src') : defaultSource);
+function source(keys: Keys): string {
+  return keys.has('src') ? keys.text('src') : defaultSource;
+}
 
-const regex = (yaml: YamlText, keys: Keys, key: string, path: string): RegExp => {
+function regex(yaml: YamlText, keys: Keys, key: string, path: string): RegExp {
   const text = keys.text(key);
   try {
     return new RegExp(text, 'u');
   } catch (error) {
     return yaml.fail(keys.node(key), `${path}.${key}: ${(error as Error).message}`);
   }
-};
+}
 
 const rightsKeys = ['mode', 'owner', 'group'] as const;
 
-const rights = (yaml: YamlText, keys: Keys, path: string): FileRights => ({
-  mode: mode(yaml, keys.node('mode'), `${path}.mode`),
-  owner: keys.has('owner') ? keys.text('owner') : null,
-  group: keys.has('group') ? keys.text('group') : null,
-});
+function rights(yaml: YamlText, keys: Keys, path: string): FileRights {
+  return {
+    mode: mode(yaml, keys.node('mode'), `${path}.mode`),
+    owner: keys.has('owner') ? keys.text('owner') : null,
+    group: keys.has('group') ? keys.text('group') : null,
+  };
+}
 
-/** Octal as in chmod(1): 0644 and 0o644 and "644" are the same. */
-const mode = (yaml: YamlText, node: unknown, path: string): number | null => {
+/**
+ * Octal as in chmod(1): 0644 and 0o644 and "644" are the same. The original reads a plain number as decimal; so do we where
+ * the octal one makes no sense, because others would get a right that the owner lacks: 420 is 0644.
+ */
+function mode(yaml: YamlText, node: unknown, path: string): number | null {
   if (node === undefined) return null;
   const source = isScalar(node) ? (node.source ?? String(node.value)) : '';
-  const digits = /^(?:0o?)?([0-7]{1,4})$/.exec(source);
-  if (digits?.[1] === undefined) return yaml.fail(node, `${path}: not an octal mode`);
-  return Number.parseInt(digits[1], 8);
-};
+  const digits = /^(?:0o?)?([0-7]{1,4})$/.exec(source)?.[1];
+  const octal = digits === undefined ? null : Number.parseInt(digits, 8);
+  const isPlain = isScalar(node) && typeof node.value === 'number' && /^[1-9]\d*$/.test(source);
+  const decimal = isPlain && Number(source) <= 0o777 ? Number(source) : null;
+  if (decimal !== null && (octal === null || !isUsual(octal)) && isUsual(decimal)) return decimal;
+  return octal ?? yaml.fail(node, `${path}: not an octal mode`);
+}
 
-const checkNames = (render: RenderFile, file: string): void => {
+/** Nobody has a right that the owner lacks. */
+function isUsual(rights: number): boolean {
+  const owner = (rights >> 6) & 7;
+  return ((rights | (rights >> 3)) & 7 & ~owner) === 0;
+}
+
+function checkNames(render: RenderFile, file: string): void {
   const names = Object.keys(render.templates);
   const known = new Set<string>([...commandNames, ...names.flatMap((name) => [`files.${name}`, `templates.${name}`])]);
   if (names.length === 1) known.add('tmp_file');
@@ -245,4 +272,4 @@ const checkNames = (render: RenderFile, file: string): void => {
     }
   };
   check(render.commands, known);
-};
+}

@@ -1,27 +1,22 @@
 import { randomInt } from 'node:crypto';
-import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JsonObject } from '../canonical.ts';
 import { type DeploymentLog, openIndexedLog, type RoleLog } from '../log/indexed-log.ts';
 import type { LogKeep } from '../log/retention.ts';
-import type { Schedule } from '../schedule.ts';
+import type { Schedule } from '../schedule/schedule.ts';
 import { fileDiff } from './file-diff.ts';
-import { replaceFile } from './file-journal.ts';
-import {
-  fingerprintOf,
-  type PlannedRole,
-  planRoles,
-  type RoleRecord,
-  type RolesData,
-  readRecords,
-  retryDelayMs,
-  templateVariables,
-} from './plan.ts';
+import { fingerprintOf, type PlannedRole, type RoleRecord, type RolesData, templateVariables } from './plan.ts';
 import { preview } from './preview.ts';
 import { redactor } from './redact.ts';
-import { type RoleTools, runRole } from './run-role.ts';
-import { readSandbox } from './sandbox.ts';
-import { readTemplateTree } from './template-tree.ts';
+import { expand, innerCommands, type RenderCommand } from './render-command.ts';
+import { loadRecords, saveRecords } from './render-records.ts';
+import { initialRenderState, type RenderEffect, type RenderEvent, type RenderResult } from './render-state.ts';
+import { renderStep } from './render-step.ts';
+import type { RoleTools } from './role-job.ts';
+import { runRole } from './run-role.ts';
+import { type RenderSandbox, readSandbox } from './sandbox.ts';
+import { readTemplateTree, type TemplateTree } from './template-tree.ts';
 
 export interface RendererOptions {
   readonly hostname: string;
@@ -51,6 +46,8 @@ export interface RoleStatus {
   readonly state: 'rendered' | 'failed' | 'orphaned';
   readonly error: string | null;
   readonly retryAtMs: number | null;
+  /** Of lithos, whose process configs it writes. */
+  readonly sandboxes: readonly string[];
 }
 
 export interface Renderer {
@@ -89,305 +86,265 @@ const keptLogLines = 1000;
 const idAlphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 const deploymentIdLength = 24;
 
-const freshRecord = { fingerprint: null, orphaned: false, touched: false, failure: null } as const;
+function newDeploymentId(): string {
+  return Array.from({ length: deploymentIdLength }, () => idAlphabet[randomInt(idAlphabet.length)]).join('');
+}
 
-const newDeploymentId = (): string =>
-  Array.from({ length: deploymentIdLength }, () => idAlphabet[randomInt(idAlphabet.length)]).join('');
-
-/** Throws FileError where the folder sandbox/ cannot be used: without it there is no telling what may be touched. */
-export const startRenderer = (options: RendererOptions): Renderer => {
-  const sandboxDir = join(options.configDir, 'sandbox');
-  let sandbox = readSandbox(sandboxDir);
-  let sandboxProblem: string | null = null;
-  const indexed = openIndexedLog({ dir: options.logDir, keep: options.logKeep, nowMs: Date.now });
-  const recordsFile = join(options.storageDir, 'render', 'roles.json');
-  const records = new Map<string, RoleRecord>(loadRecords(recordsFile).map((record) => [record.role, record]));
+/**
+ * Does what render-step.ts decides. Throws FileError where the folder sandbox/ cannot be used: without it there is no telling
+ * what may be touched.
+ */
+export function startRenderer(options: RendererOptions): Renderer {
+  const { storageDir } = options;
+  const sandbox = sandboxReader(join(options.configDir, 'sandbox'));
   // Rendered files of a run that was killed hold variables that nobody needs any longer.
-  rmSync(join(options.storageDir, 'render', 'work'), { recursive: true, force: true });
-  const logs = new Map<string, string[]>();
+  rmSync(join(storageDir, 'render', 'work'), { recursive: true, force: true });
   const abort = new AbortController();
-  let current: Schedule | null = null;
-  let renderedHash: string | null = null;
-  let renderedData: JsonObject | null = null;
-  let rolesProblem: string | null = null;
-  let deploymentId: string | null = null;
-  let deployment: DeploymentLog | null = null;
-  let roleLog: RoleLog | null = null;
-  let debugText = '';
-  let loggedHash: string | null = null;
-  let failures = 0;
-  let wanted = false;
-  let forced = false;
-  let running: Promise<void> | null = null;
+  let state = initialRenderState(loadRecords(storageDir));
+  const logs = renderLogs(options, () => state.deploymentId);
+  /** The templates that were last looked at are those that are rendered. */
+  let tree: TemplateTree | null = null;
+  const sandboxes = new Map<string, readonly string[]>();
+  let underWay: Promise<void> = Promise.resolve();
   let retryTimer: NodeJS.Timeout | undefined;
 
-  const note = (role: string, line: string): void => {
-    const lines = logs.get(role) ?? [];
-    lines.push(`${new Date().toISOString()} ${deploymentId ?? '-'} ${line}`);
-    if (lines.length > keptLogLines) lines.shift();
-    logs.set(role, lines);
-    roleLog?.line(line);
-  };
-
-  /** The deployment of this round; a round in which nothing is due has none. */
-  const deploymentOf = (schedule: Schedule): DeploymentLog => {
-    deploymentId ??= newDeploymentId();
-    if (deployment !== null) return deployment;
-    deployment = indexed.deployment(deploymentId, `schedule ${schedule.hash} of ${schedule.origin}\n${debugText}`);
-    if (loggedHash !== schedule.hash) {
-      loggedHash = schedule.hash;
-      const { changes } = schedule.data;
-      if (Array.isArray(changes)) deployment.changes(schedule.hash, changes.map(String));
-    }
-    return deployment;
-  };
-
-  const fail = (role: string, template: string, fingerprint: string, code: number, error: string): void => {
-    failures += 1;
-    const old = records.get(role);
-    const count = old?.failure?.fingerprint === fingerprint ? old.failure.count + 1 : 1;
-    const retryAtMs = Date.now() + retryDelayMs(count);
-    records.set(role, {
-      role,
-      template: old?.template ?? template,
-      variables: old?.variables ?? {},
-      fingerprint: null,
-      orphaned: old?.orphaned ?? false,
-      touched: old?.touched ?? false,
-      failure: { code, error, count, fingerprint, retryAtMs },
-    });
-    note(role, `role failed (${code}): ${error}`);
-  };
-
-  const renderRole = async (plan: PlannedRole, schedule: Schedule, force: boolean): Promise<void> => {
-    const { role, template } = plan;
-    const record = records.get(role);
-    if (plan.removed && record !== undefined) records.set(role, { ...record, orphaned: true });
-    const machine = options.machine();
-    let fingerprint = fingerprintOf(plan, '', machine);
-    const due = (): boolean => {
-      if (force) return true;
-      const failure = record?.failure;
-      if (failure?.fingerprint === fingerprint) return Date.now() >= failure.retryAtMs;
-      return record?.fingerprint !== fingerprint;
-    };
+  const events: RenderEvent[] = [];
+  let isDispatching = false;
+  const dispatch = (event: RenderEvent): void => {
+    events.push(event);
+    if (isDispatching) return;
+    isDispatching = true;
     try {
-      const tree = readTemplateTree(join(options.configDir, 'templates', template));
-      fingerprint = fingerprintOf(plan, tree.usesFullSchedule ? `${tree.hash} ${schedule.hash}` : tree.hash, machine);
-      if (!due()) return;
-      roleLog = deploymentOf(schedule).role(role);
-      note(role, plan.removed ? 'role left this node: rendering it as removed' : `rendering schedule ${schedule.hash}`);
-      const previous = record?.fingerprint == null ? null : record.variables;
-      const variables = templateVariables(plan, {
-        hostname: options.hostname,
-        schedule,
-        deploymentId: deploymentId ?? '',
-        version: options.version,
-        machine,
-        previous,
-      });
-      const redact = redactor(plan.variables, sandbox.redact);
-      if (options.dryRun === true) {
-        note(role, redact(`dry run\n${preview(tree, variables, role, options.hostname, options.configDir)}`));
-        const old = record ?? { ...freshRecord, role, template };
-        records.set(role, { ...old, template, variables: plan.variables, fingerprint, failure: null });
+      for (let next = events.shift(); next !== undefined; next = events.shift()) {
+        const env = {
+          hostname: options.hostname,
+          nowMs: Date.now(),
+          dryRun: options.dryRun ?? false,
+          newId: newDeploymentId,
+        };
+        const done = renderStep(state, next, env);
+        state = done.state;
+        for (const effect of done.effects) perform(effect);
+      }
+    } finally {
+      isDispatching = false;
+    }
+  };
+
+  const look = (plan: PlannedRole, schedule: Schedule): void => {
+    const machine = options.machine();
+    try {
+      tree = readTemplateTree(join(options.configDir, 'templates', plan.template));
+      sandboxes.set(plan.role, sandboxesIn(tree, { role: plan.role, node: options.hostname }));
+      const content = tree.usesFullSchedule ? `${tree.hash} ${schedule.hash}` : tree.hash;
+      dispatch({ kind: 'looked', fingerprint: fingerprintOf(plan, content, machine), error: null });
+    } catch (error) {
+      dispatch({ kind: 'looked', fingerprint: fingerprintOf(plan, '', machine), error: (error as Error).message });
+    }
+  };
+
+  const perform = (effect: RenderEffect): void => {
+    switch (effect.kind) {
+      case 'begin':
+        clearTimeout(retryTimer);
+        sandbox.reread();
+        return;
+      case 'ask-roles': {
+        const { schedule, id, previous } = effect;
+        underWay = (async () => (await options.rolesOf?.(schedule, id, previous)) ?? null)().then(
+          (told) => dispatch({ kind: 'roles', told }),
+          (error: Error) => dispatch({ kind: 'roles-failed', error: error.message }),
+        );
         return;
       }
-      const own = roleLog;
-      const tools: RoleTools = {
-        configDir: options.configDir,
-        workDir: join(options.storageDir, 'render', 'work'),
-        storageDir: options.storageDir,
-        lithosSwitch: options.lithosSwitch,
-        useSudo: options.useSudo ?? false,
-        sandbox,
-        signal: abort.signal,
-        redact,
-        log: (line) => note(role, redact(line)),
-        wrote: (path, old, bytes) => note(role, redact(`wrote ${path}\n${fileDiff(path, old, bytes)}`)),
-        externalLog: (name, size) => own.external(name, size),
-        action: (which, file) => own.action(which === 'start' ? 'ActionStart' : 'ActionFinish', file),
-      };
-      // Stored before the first command: whatever happens from here on, the role may have left something behind.
-      const known: RoleRecord = record ?? { ...freshRecord, role, template, variables: plan.variables };
-      if (!known.touched) {
-        records.set(role, { ...known, touched: true });
-        saveRecords();
+      case 'look':
+        look(effect.plan, effect.schedule);
+        return;
+      case 'render': {
+        const job = { ...effect, tree: tree as TemplateTree };
+        underWay = renderPlan(job, options, sandbox.current(), logs, abort.signal)
+          .catch((error: Error): RenderResult => ({ ok: false, code: 10, error: error.message }))
+          .then((result) => dispatch({ kind: 'rendered', result }));
+        return;
       }
-      const result = await runRole(
-        { role, node: options.hostname, variables, merged: plan.variables, previous, tree },
-        tools,
-      );
-      if (!result.ok) {
-        // A template that fails has touched nothing.
-        if (result.code === 10) records.set(role, { ...known, orphaned: plan.removed });
-        fail(role, template, fingerprint, result.code, result.error);
-      } else if (plan.removed) {
-        records.delete(role);
-        note(role, 'removed');
-      } else {
-        const { variables: merged } = plan;
-        records.set(role, {
-          role,
-          template,
-          variables: merged,
-          fingerprint,
-          orphaned: false,
-          touched: true,
-          failure: null,
-        });
-        note(role, 'rendered');
+      case 'save': {
+        const problem = options.dryRun === true ? null : saveRecords(storageDir, state.records.values());
+        if (problem !== null) logs.note('verwalter', `cannot store the list of roles: ${problem}`);
+        return;
       }
-    } catch (error) {
-      if (due()) fail(role, template, fingerprint, 10, (error as Error).message);
-    } finally {
-      roleLog?.finish();
-      roleLog = null;
-    }
-  };
-
-  const rereadSandbox = (): void => {
-    try {
-      sandbox = readSandbox(sandboxDir);
-      sandboxProblem = null;
-    } catch (error) {
-      sandboxProblem = (error as Error).message;
-    }
-  };
-
-  const saveRecords = (): void => {
-    if (options.dryRun === true) return;
-    try {
-      mkdirSync(join(options.storageDir, 'render'), { recursive: true, mode: 0o700 });
-      const stored = [...records.values()]
-        .filter((record) => record.touched)
-        .map(({ role, template, variables }) => ({ role, template, variables }));
-      replaceFile(recordsFile, Buffer.from(JSON.stringify(stored)), 0o600);
-    } catch (error) {
-      note('verwalter', `cannot store the list of roles: ${(error as Error).message}`);
-    }
-  };
-
-  const deploy = async (): Promise<void> => {
-    while (wanted && !abort.signal.aborted) {
-      wanted = false;
-      const schedule = current;
-      if (schedule === null) return;
-      const force = forced;
-      forced = false;
-      deploymentId = null;
-      deployment = null;
-      rereadSandbox();
-      if (loggedHash !== schedule.hash && Array.isArray(schedule.data.changes)) {
-        deploymentOf(schedule);
-      }
-      let told: RolesData | null = null;
-      try {
-        deploymentId ??= newDeploymentId();
-        told = (await options.rolesOf?.(schedule, deploymentId, renderedData)) ?? null;
-        rolesProblem = null;
-      } catch (error) {
-        rolesProblem = (error as Error).message;
-        forced ||= force;
+      case 'wait':
+        retryTimer = setTimeout(() => dispatch({ kind: 'recheck' }), effect.ms);
+        retryTimer.unref();
+        return;
+      case 'changed':
         options.onChange();
-        continue;
-      }
-      const plans = planRoles(schedule.data, options.hostname, records.values(), told);
-      const kept = new Set(told?.kept ?? []);
-      // Roles that are wanted no more and never came to a command leave no mark.
-      const planned = new Set(plans.map((plan) => plan.role));
-      for (const role of [...records.keys()]) if (!planned.has(role) && !kept.has(role)) records.delete(role);
-      for (const plan of plans) {
-        if (abort.signal.aborted) return;
-        if ('error' in plan) fail(plan.role, '', hashOfError(plan.error), 4, plan.error);
-        else await renderRole(plan, schedule, force);
-      }
-      saveRecords();
-      const anyFailed = [...records.values()].some(({ failure }) => failure !== null);
-      // Asserted: what was assigned in between is not seen by the narrowing of the line above the loop.
-      (deployment as DeploymentLog | null)?.finish(anyFailed ? 'DeploymentError' : 'DeploymentFinish');
-      renderedHash = schedule.hash;
-      renderedData = schedule.data;
-      options.onChange();
+        return;
+      default:
+        logs.perform(effect);
     }
-  };
-
-  const kick = (): void => {
-    clearTimeout(retryTimer);
-    if (running !== null || abort.signal.aborted) return;
-    running = deploy().finally(() => {
-      running = null;
-      if (wanted) kick();
-      else planRetry();
-    });
-  };
-
-  const planRetry = (): void => {
-    const times = [...records.values()].flatMap(({ failure }) => (failure === null ? [] : [failure.retryAtMs]));
-    if (rolesProblem !== null) times.push(Date.now() + retryDelayMs(1));
-    if (times.length === 0 || abort.signal.aborted) return;
-    const wait = Math.max(100, Math.min(...times) - Date.now());
-    retryTimer = setTimeout(() => {
-      wanted = true;
-      kick();
-    }, wait);
-    retryTimer.unref();
   };
 
   return {
-    render(schedule, debug = '') {
-      const isNew = schedule.hash !== current?.hash;
-      current = schedule;
-      if (!isNew) return;
-      debugText = debug;
-      wanted = true;
-      kick();
-    },
-    recheck() {
-      wanted = true;
-      kick();
-    },
-    noteChange: (hash, sentence) => indexed.changes(hash, [sentence]),
-    force() {
-      wanted = true;
-      forced = true;
-      kick();
-    },
+    render: (schedule, debug = '') => dispatch({ kind: 'schedule', schedule, debug }),
+    recheck: () => dispatch({ kind: 'recheck' }),
+    force: () => dispatch({ kind: 'force' }),
+    noteChange: logs.noteChange,
     status() {
-      const roles = [...records.values()]
-        .sort((a, b) => (a.role < b.role ? -1 : 1))
-        .map(
-          (record): RoleStatus => ({
-            role: record.role,
-            template: record.template,
-            state: record.failure !== null ? 'failed' : record.orphaned ? 'orphaned' : 'rendered',
-            error: record.failure?.error ?? null,
-            retryAtMs: record.failure?.retryAtMs ?? null,
-          }),
-        );
-      const failedRoles = roles.filter((role) => role.state !== 'rendered').map((role) => role.role);
+      const { deploymentId, failures, rolesProblem } = state;
+      const roles = rolesOf(state.records.values(), sandboxes);
       return {
-        ...{ renderedHash, running: running !== null, deploymentId, roles, failedRoles, failures, sandboxProblem },
-        logProblem: indexed.problem(),
+        renderedHash: state.rendered?.hash ?? null,
+        running: state.round !== null,
+        deploymentId,
+        roles,
+        failedRoles: roles.filter((role) => role.state !== 'rendered').map((role) => role.role),
+        failures,
+        sandboxProblem: sandbox.problem(),
+        logProblem: logs.problem(),
         rolesProblem,
       };
     },
-    log: (role) => logs.get(role) ?? [],
-    logNames: () => [...logs.keys()].sort(),
+    log: logs.lines,
+    logNames: logs.names,
     async stop() {
+      dispatch({ kind: 'stop' });
       abort.abort();
       clearTimeout(retryTimer);
-      await running;
+      await underWay;
     },
   };
-};
+}
 
-const hashOfError = (error: string): string => `error ${error}`;
+function sandboxesIn({ renderFiles }: TemplateTree, names: Readonly<Record<string, string>>): readonly string[] {
+  const within = (commands: readonly RenderCommand[]): readonly string[] =>
+    commands.flatMap((command) =>
+      command.kind === 'Lithos' ? [expand(command.sandbox, names)] : within(innerCommands(command)),
+    );
+  return [...new Set(renderFiles.flatMap(({ commands }) => within(commands)))];
+}
 
-const loadRecords = (file: string): RoleRecord[] => {
-  try {
-    return readRecords(JSON.parse(readFileSync(file, 'utf8')));
-  } catch {
-    return [];
+function rolesOf(
+  records: Iterable<RoleRecord>,
+  sandboxes: ReadonlyMap<string, readonly string[]>,
+): readonly RoleStatus[] {
+  return [...records]
+    .sort((a, b) => (a.role < b.role ? -1 : 1))
+    .map(({ role, template, failure, orphaned }) => ({
+      role,
+      template,
+      state: failure !== null ? 'failed' : orphaned ? 'orphaned' : 'rendered',
+      error: failure?.error ?? null,
+      retryAtMs: failure?.retryAtMs ?? null,
+      sandboxes: sandboxes.get(role) ?? [],
+    }));
+}
+
+/** The rules of sandbox/*.yaml: with a mistake in them the last good ones hold. */
+function sandboxReader(folder: string) {
+  let sandbox = readSandbox(folder);
+  let problem: string | null = null;
+  return {
+    current: (): RenderSandbox => sandbox,
+    problem: (): string | null => problem,
+    reread(): void {
+      try {
+        sandbox = readSandbox(folder);
+        problem = null;
+      } catch (error) {
+        problem = (error as Error).message;
+      }
+    },
+  };
+}
+
+type LogEffect = Extract<
+  RenderEffect,
+  { kind: 'open-log' | 'log-changes' | 'close-log' | 'open-role' | 'close-role' | 'note' }
+>;
+
+/** Logs of deployments in files, and the newest lines of each role in memory. */
+function renderLogs({ logDir, logKeep }: RendererOptions, deploymentId: () => string | null) {
+  const indexed = openIndexedLog({ dir: logDir, keep: logKeep, nowMs: Date.now });
+  const kept = new Map<string, string[]>();
+  let deployment: DeploymentLog | null = null;
+  let role: RoleLog | null = null;
+  const note = (name: string, line: string): void => {
+    const lines = kept.get(name) ?? [];
+    lines.push(`${new Date().toISOString()} ${deploymentId() ?? '-'} ${line}`);
+    if (lines.length > keptLogLines) lines.shift();
+    kept.set(name, lines);
+    role?.line(line);
+  };
+  return {
+    note,
+    role: (): RoleLog | null => role,
+    lines: (name: string): readonly string[] => kept.get(name) ?? [],
+    names: (): readonly string[] => [...kept.keys()].sort(),
+    problem: (): string | null => indexed.problem(),
+    noteChange: (hash: string, sentence: string): void => indexed.changes(hash, [sentence]),
+    perform(effect: LogEffect): void {
+      switch (effect.kind) {
+        case 'open-log':
+          deployment = indexed.deployment(effect.id, effect.text);
+          return;
+        case 'log-changes':
+          deployment?.changes(effect.hash, effect.changes);
+          return;
+        case 'close-log':
+          deployment?.finish(effect.failed ? 'DeploymentError' : 'DeploymentFinish');
+          deployment = null;
+          return;
+        case 'open-role':
+          role = deployment?.role(effect.role) ?? null;
+          return;
+        case 'close-role':
+          role?.finish();
+          role = null;
+          return;
+        case 'note':
+          note(effect.role, effect.line);
+          return;
+        default:
+          effect satisfies never;
+      }
+    },
+  };
+}
+
+type RenderLogs = ReturnType<typeof renderLogs>;
+type RenderJob = Extract<RenderEffect, { kind: 'render' }> & { readonly tree: TemplateTree };
+
+async function renderPlan(
+  { plan, schedule, id, previous, tree }: RenderJob,
+  options: RendererOptions,
+  sandbox: RenderSandbox,
+  logs: RenderLogs,
+  signal: AbortSignal,
+): Promise<RenderResult> {
+  const { role } = plan;
+  const { hostname, version, configDir, storageDir, lithosSwitch } = options;
+  const context = { hostname, schedule, deploymentId: id, version, machine: options.machine(), previous };
+  const variables = templateVariables(plan, context);
+  const redact = redactor(plan.variables, sandbox.redact);
+  const log = (line: string): void => logs.note(role, redact(line));
+  if (options.dryRun === true) {
+    log(`dry run\n${preview(tree, variables, role, hostname, configDir, log)}`);
+    return { ok: true };
   }
-};
+  const own = logs.role();
+  const tools: RoleTools = {
+    configDir,
+    storageDir,
+    lithosSwitch,
+    sandbox,
+    signal,
+    redact,
+    log,
+    workDir: join(storageDir, 'render', 'work'),
+    useSudo: options.useSudo ?? false,
+    wrote: (path, old, bytes) => log(`wrote ${path}\n${fileDiff(path, old, bytes)}`),
+    externalLog: (name, size) => own?.external(name, size),
+    action: (which, file) => own?.action(which === 'start' ? 'ActionStart' : 'ActionFinish', file),
+  };
+  return runRole({ role, node: hostname, variables, merged: plan.variables, previous, tree }, tools);
+}

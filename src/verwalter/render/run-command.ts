@@ -1,21 +1,23 @@
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, statSync } from 'node:fs';
-import { basename, delimiter, dirname, isAbsolute, join, normalize, relative } from 'node:path';
+import { basename, dirname, isAbsolute, join, normalize, relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { accountOf, groupOf } from './account.ts';
-import { asRoot } from './as-root.ts';
+import { asRoot, sudo } from './as-root.ts';
 import { contentHash } from './content-hash.ts';
-import { type FileJournal, replaceFile, type WantedRights } from './file-journal.ts';
+import { type FileJournal, replaceDurably, type WantedRights } from './file-journal.ts';
 import { matchingFiles, pathPattern } from './path-pattern.ts';
-import { type CommandResult, cleanPath, runCommand } from './process.ts';
+import { type CommandOptions, type CommandResult, runCommand } from './process.ts';
+import { programPath } from './program-path.ts';
 import { valueAt } from './redact.ts';
 import { expand, type FileRights, innerCommands, type RenderCommand, stagingName } from './render-command.ts';
 import type { RenderFile } from './render-yaml.ts';
-import type { RoleJob, RoleTools } from './run-role.ts';
+import type { RoleJob, RoleTools } from './role-job.ts';
 import { lets } from './sandbox.ts';
 import { splitText } from './split-text.ts';
+import { needsSudoService, runBySudoService } from './sudo-service.ts';
 
 export interface Failure {
-  /** As the exit codes of spec/verwalter.md 5.4. */
+  /** The exit code for this failure: 20 command failed, 21 check failed and rolled back. */
   readonly code: 20 | 21;
   readonly error: string;
   /** What failed after files were written, to be tried again when they are back. */
@@ -43,7 +45,7 @@ export interface Run {
 
 const sandboxPattern = /^[\w-]+$/;
 
-export const runList = async (list: readonly RenderCommand[], run: Run): Promise<Failure | null> => {
+export async function runList(list: readonly RenderCommand[], run: Run): Promise<Failure | null> {
   for (const command of list) {
     const failure = await runOne(command, run);
     if (failure === null) continue;
@@ -52,9 +54,9 @@ export const runList = async (list: readonly RenderCommand[], run: Run): Promise
     return located ? failure : { ...failure, error: `${run.render.file}:${command.line}: ${failure.error}` };
   }
   return null;
-};
+}
 
-const runOne = async (command: RenderCommand, run: Run): Promise<Failure | null> => {
+async function runOne(command: RenderCommand, run: Run): Promise<Failure | null> {
   const { tools, job } = run;
   const fill = (text: string): string => expand(text, run.names);
   switch (command.kind) {
@@ -131,33 +133,35 @@ const runOne = async (command: RenderCommand, run: Run): Promise<Failure | null>
     default:
       return command satisfies never;
   }
-};
+}
 
-const refused = (kind: string, what: string, key: string): Failure => ({
-  code: 20,
-  error: `!${kind} ${what}: not among ${key} of sandbox/*.yaml`,
-});
+function refused(kind: string, what: string, key: string): Failure {
+  return {
+    code: 20,
+    error: `!${kind} ${what}: not among ${key} of sandbox/*.yaml`,
+  };
+}
 
 /** A command's ending as a failure. A check has nothing to be tried again. */
-const spawned = async (
+async function spawned(
   kind: string,
   what: string,
   run: Run,
   attempt: (run: Run) => Promise<CommandResult>,
-): Promise<Failure | null> => {
+): Promise<Failure | null> {
   const result = await attempt(run);
   if (result.ok) return null;
   const error = run.tools.redact(`!${kind} ${what}: ${result.problem}${lastLine(result)}`);
   return kind === 'Check' ? { code: 21, error } : { code: 20, error, again: attempt };
-};
+}
 
-const isWritable = (path: string, { staged, tools }: Run): boolean => {
+function isWritable(path: string, { staged, tools }: Run): boolean {
   const final =
     staged !== null && path.startsWith(`${staged.folder}/`) ? path.replace(staged.folder, () => staged.dest) : path;
   return lets(tools.sandbox.writablePaths, final.replace('(*)', '_').replaceAll(/[()]/g, ''));
-};
+}
 
-const guarded = (kind: string, path: string, run: Run, change: () => void): Failure | null => {
+function guarded(kind: string, path: string, run: Run, change: () => void): Failure | null {
   if (!isWritable(path, run)) return refused(kind, path, 'writable-paths');
   try {
     change();
@@ -165,36 +169,34 @@ const guarded = (kind: string, path: string, run: Run, change: () => void): Fail
   } catch (error) {
     return { code: 20, error: `!${kind} ${path}: ${(error as Error).message}` };
   }
-};
+}
 
-export const absolute = (path: string, tools: RoleTools): string =>
-  normalize(isAbsolute(path) ? path : join(tools.configDir, path));
+export function absolute(path: string, tools: RoleTools): string {
+  return normalize(isAbsolute(path) ? path : join(tools.configDir, path));
+}
 
-/** Where execvp(3) finds it; a name that is found nowhere stays as it is. */
-const programPath = (program: string, cwd: string): string => {
-  if (program.includes('/')) return normalize(isAbsolute(program) ? program : join(cwd, program));
-  const found = cleanPath
-    .split(delimiter)
-    .map((folder) => join(folder, program))
-    .find((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
-  return found ?? program;
-};
+function lithosProgram({ lithosSwitch, useSudo }: RoleTools): readonly [string, ...string[]] {
+  return asRoot(lithosSwitch, lithosSwitch[0], useSudo, null);
+}
 
-const lithosProgram = ({ lithosSwitch, useSudo }: RoleTools): readonly [string, ...string[]] =>
-  asRoot(lithosSwitch, lithosSwitch[0], useSudo, null);
-
-const start = async (
+async function start(
   argv: readonly [string, ...string[]],
   { job, tools, deadline, names }: Run,
   how: { readonly asUser: boolean; readonly shown?: string },
-): Promise<CommandResult> => {
+): Promise<CommandResult> {
   const left = Math.max(1, Math.round(deadline - performance.now()));
   tools.log(`$ ${how.shown ?? argv.join(' ')}`);
   const files = Object.entries(names).filter(([name]) => name.startsWith('files.'));
-  const result = await runCommand(argv, {
+  const limits = {
     timeoutMs: Math.min(tools.sandbox.commandTimeoutMs, left),
     cwd: tools.configDir,
     signal: tools.signal,
+  };
+  const [program, , ...words] = argv;
+  const run = (options: CommandOptions): Promise<CommandResult> =>
+    program === sudo && needsSudoService() ? runBySudoService(words, limits) : runCommand(argv, options);
+  const result = await run({
+    ...limits,
     env: {
       VW_ROLE: job.role,
       VW_NODE: job.node,
@@ -207,26 +209,36 @@ const start = async (
   for (const line of result.output.split('\n')) if (line !== '') tools.log(`  ${line}`);
   if (!result.ok) tools.log(`  → ${result.problem}`);
   return result;
-};
+}
 
-const lastLine = ({ output }: CommandResult): string => {
+function lastLine({ output }: CommandResult): string {
   const line = output.trimEnd().split('\n').at(-1) ?? '';
   return line === '' ? '' : `: ${line.slice(0, 500)}`;
-};
+}
 
-const wanted = ({ mode, owner, group }: FileRights): WantedRights => ({
-  mode,
-  uid: owner === null ? null : accountOf(owner).uid,
-  gid: group === null ? null : groupOf(group),
-});
+/** What is wrong. The last line of `lithos switch` says only that nothing was changed. */
+function refusalOf(result: CommandResult): string {
+  const lines = result.output.split('\n').filter((line) => line !== '' && !/^(lithos switch|warning): /.test(line));
+  const [first] = lines;
+  if (first === undefined) return lastLine(result);
+  return `: ${first.slice(0, 500)}${lines.length === 1 ? '' : ` (and ${lines.length - 1} more)`}`;
+}
 
-const write = (dest: string, bytes: Buffer, rights: FileRights, { journal, tools }: Run): void => {
+function wanted({ mode, owner, group }: FileRights): WantedRights {
+  return {
+    mode,
+    uid: owner === null ? null : accountOf(owner).uid,
+    gid: group === null ? null : groupOf(group),
+  };
+}
+
+function write(dest: string, bytes: Buffer, rights: FileRights, { journal, tools }: Run): void {
   const old = journal.write(dest, bytes, wanted(rights));
   if (old === 'same') tools.log(`${dest} has these bytes already`);
   else tools.wrote(dest, old, bytes);
-};
+}
 
-const removeMatching = (pattern: string, goes: (path: string, part: string) => boolean, run: Run): void => {
+function removeMatching(pattern: string, goes: (path: string, part: string) => boolean, run: Run): void {
   const compiled = pathPattern(pattern);
   if ('problem' in compiled) throw new Error(compiled.problem);
   for (const [path, part] of matchingFiles(compiled)) {
@@ -234,18 +246,18 @@ const removeMatching = (pattern: string, goes: (path: string, part: string) => b
     run.journal.remove(path);
     run.tools.log(`removed ${path}`);
   }
-};
+}
 
 /** The file that "ALIAS/path" names; null where the alias is not known or the path leaves its folder. */
-const externalLog = (name: string, tools: RoleTools): string | null => {
+function externalLog(name: string, tools: RoleTools): string | null {
   const [alias = '', ...rest] = name.split('/');
   const folder = Object.hasOwn(tools.sandbox.logDirs, alias) ? tools.sandbox.logDirs[alias] : undefined;
   if (folder === undefined || rest.length === 0) return null;
   const file = join(folder, ...rest);
   return relative(folder, file).startsWith('..') ? null : file;
-};
+}
 
-const signalled = (file: string, signal: NodeJS.Signals): CommandResult => {
+function signalled(file: string, signal: NodeJS.Signals): CommandResult {
   try {
     const pid = Number(readFileSync(file, 'utf8').trim());
     if (!Number.isInteger(pid) || pid < 2) throw new Error('holds no process id');
@@ -254,48 +266,49 @@ const signalled = (file: string, signal: NodeJS.Signals): CommandResult => {
   } catch (error) {
     return { ok: false, problem: (error as Error).message, output: '' };
   }
-};
+}
 
-export const keptProcessConfig = (sandbox: string, tools: RoleTools): string =>
-  join(tools.storageDir, 'render', 'lithos', `${sandbox}.yaml`);
+export function keptProcessConfig(sandbox: string, tools: RoleTools): string {
+  return join(tools.storageDir, 'render', 'lithos', `${sandbox}.yaml`);
+}
 
 /** Hands lithos a process config and remembers it as the last that it took. */
-const switchLithos = async (sandbox: string, src: string, run: Run): Promise<Failure | null> => {
+async function switchLithos(sandbox: string, src: string, run: Run): Promise<Failure | null> {
   const { tools } = run;
   if (!sandboxPattern.test(sandbox)) return { code: 20, error: `!Lithos ${sandbox}: not the name of a sandbox` };
   const kept = keptProcessConfig(sandbox, tools);
   const result = await start([...lithosProgram(tools), sandbox, src], run, { asUser: false });
-  if (!result.ok) return { code: 20, error: `!Lithos ${sandbox}: ${result.problem}${lastLine(result)}` };
+  if (!result.ok) return { code: 20, error: `!Lithos ${sandbox}: ${result.problem}${refusalOf(result)}` };
   if (!run.switched.has(sandbox)) run.switched.set(sandbox, readIfThere(kept));
   try {
     mkdirSync(dirname(kept), { recursive: true, mode: 0o700 });
-    replaceFile(kept, readFileSync(src), 0o600);
+    replaceDurably(kept, readFileSync(src), 0o600);
     return null;
   } catch (error) {
     return { code: 20, error: `!Lithos ${sandbox}: ${(error as Error).message}` };
   }
-};
+}
 
 /** Gives lithos the process config that a sandbox had before. */
-export const switchBack = async (sandbox: string, bytes: Buffer, run: Run): Promise<CommandResult> => {
+export async function switchBack(sandbox: string, bytes: Buffer, run: Run): Promise<CommandResult> {
   const kept = keptProcessConfig(sandbox, run.tools);
-  replaceFile(kept, bytes, 0o600);
+  replaceDurably(kept, bytes, 0o600);
   return start([...lithosProgram(run.tools), sandbox, kept], run, { asUser: false });
-};
+}
 
-const readIfThere = (file: string): Buffer | null => {
+function readIfThere(file: string): Buffer | null {
   try {
     return readFileSync(file);
   } catch {
     return null;
   }
-};
+}
 
-const atomic = async (
+async function atomic(
   command: Extract<RenderCommand, { readonly kind: 'Atomic' }>,
   dest: string,
   run: Run,
-): Promise<Failure | null> => {
+): Promise<Failure | null> {
   if (!isWritable(dest, run)) return refused('Atomic', dest, 'writable-paths');
   let fresh: string;
   try {
@@ -316,14 +329,14 @@ const atomic = async (
     });
   if (failure !== null) rmSync(fresh, { recursive: true, force: true });
   return failure;
-};
+}
 
 /** The folder of an earlier !Atomic that a link points at; null where it is another's, or nothing. */
-const folderBehind = (link: string): string | null => {
+function folderBehind(link: string): string | null {
   try {
     const target = readlinkSync(link);
     return target.startsWith(`${basename(link)}.`) && !target.includes('/') ? join(dirname(link), target) : null;
   } catch {
     return null;
   }
-};
+}

@@ -4,9 +4,9 @@ import picomatch from 'picomatch';
 import { isMap, isScalar, isSeq } from 'yaml';
 import { parseDuration } from '../../config/duration.ts';
 import { suggestion } from '../../config/suggest.ts';
-import { parseYamlText, type YamlText } from '../yaml-text.ts';
+import { parseYamlText, type YamlText } from '../configuration/yaml-text.ts';
 
-/** What rendering may touch on this host: `sandbox/*.yaml` of the config folder (spec/verwalter.md 2.3). */
+/** What rendering may change on this host: `sandbox/*.yaml` of the config folder. */
 export interface RenderSandbox {
   /** Name → folder whose files may be served, and named by !PeekLog. */
   readonly logDirs: Readonly<Record<string, string>>;
@@ -35,7 +35,7 @@ export const openSandbox: RenderSandbox = {
 };
 
 /** All files merged, later ones win. Throws FileError with file, line and key; no folder is an open sandbox. */
-export const readSandbox = (folder: string): RenderSandbox => {
+export function readSandbox(folder: string): RenderSandbox {
   let names: readonly string[];
   try {
     names = readdirSync(folder).filter((name) => /^[^.].*\.ya?ml$/.test(name));
@@ -44,7 +44,7 @@ export const readSandbox = (folder: string): RenderSandbox => {
     throw error;
   }
   return [...names].sort().reduce((sandbox, name) => merged(sandbox, join(folder, name)), openSandbox);
-};
+}
 
 type Draft = { -readonly [Key in keyof RenderSandbox]: RenderSandbox[Key] };
 
@@ -80,7 +80,7 @@ const readers: Readonly<Record<string, (draft: Draft, yaml: YamlText, node: unkn
   },
 };
 
-const merged = (sandbox: RenderSandbox, file: string): RenderSandbox => {
+function merged(sandbox: RenderSandbox, file: string): RenderSandbox {
   const yaml = parseYamlText(file, readFileSync(file, 'utf8'));
   const draft: Draft = { ...sandbox };
   if (yaml.root === null) return sandbox;
@@ -96,39 +96,42 @@ const merged = (sandbox: RenderSandbox, file: string): RenderSandbox => {
     read(draft, yaml, pair.value, key);
   }
   return draft;
-};
+}
 
-const text = (yaml: YamlText, node: unknown, key: string): string =>
-  isScalar(node) && typeof node.value === 'string' && node.value !== ''
+function text(yaml: YamlText, node: unknown, key: string): string {
+  return isScalar(node) && typeof node.value === 'string' && node.value !== ''
     ? node.value
     : yaml.fail(node, `${key}: not a text`);
+}
 
-const absolute = (yaml: YamlText, node: unknown, key: string): string => {
+function absolute(yaml: YamlText, node: unknown, key: string): string {
   const path = text(yaml, node, key);
   return path.startsWith('/') && !path.split('/').includes('..')
     ? path
     : yaml.fail(node, `${key}: ${path} is no absolute path without ..`);
-};
+}
 
-const list = (yaml: YamlText, node: unknown, key: string, item: typeof text): readonly string[] =>
-  isSeq(node)
+function list(yaml: YamlText, node: unknown, key: string, item: typeof text): readonly string[] {
+  return isSeq(node)
     ? node.items.map((each, index) => item(yaml, each, `${key}[${index}]`))
     : yaml.fail(node, `${key}: not a list`);
+}
 
 /** "30s", or a number of seconds. */
-const duration = (yaml: YamlText, node: unknown, key: string): number => {
+function duration(yaml: YamlText, node: unknown, key: string): number {
   const value = isScalar(node) ? node.value : null;
   const read = typeof value === 'number' ? { ms: value * 1000 } : parseDuration(String(value));
   if ('problem' in read) return yaml.fail(node, `${key}: ${read.problem}`);
   return read.ms >= 100 && read.ms <= 86_400_000 ? read.ms : yaml.fail(node, `${key}: from 0.1 s to a day`);
-};
+}
 
 /** Whether a path is one that a list of globs lets through; null lets everything through. */
-export const lets = (globs: readonly string[] | null, path: string): boolean =>
-  globs === null || picomatch.isMatch(path, [...globs], { dot: true });
+export function lets(globs: readonly string[] | null, path: string): boolean {
+  return globs === null || picomatch.isMatch(path, [...globs], { dot: true });
+}
 
 /** What `log-dirs` says now; while the files have a mistake, what it last said. */
-export const currentLogDirs = (folder: string): (() => RenderSandbox['logDirs']) => {
+export function currentLogDirs(folder: string): () => RenderSandbox['logDirs'] {
   let good: RenderSandbox['logDirs'] = {};
   return () => {
     try {
@@ -138,4 +141,4 @@ export const currentLogDirs = (folder: string): (() => RenderSandbox['logDirs'])
     }
     return good;
   };
-};
+}

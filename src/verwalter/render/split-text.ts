@@ -7,11 +7,11 @@ export interface TextPart {
  * Cuts a text at its header lines: `section` finds one and, in group 1, the name of the part that follows; the header
  * itself is dropped. A problem says which line is wrong; then nothing of the text is to be used.
  */
-export const splitText = (
+export function splitText(
   text: string,
   section: RegExp,
   validate: RegExp,
-): readonly TextPart[] | { readonly problem: string } => {
+): readonly TextPart[] | { readonly problem: string } {
   const parts: { name: string; lines: string[] }[] = [];
   const seen = new Set<string>();
   const lines = text.split('\n');
@@ -34,4 +34,4 @@ export const splitText = (
     parts.push({ name, lines: [] });
   }
   return parts.map((part) => ({ name: part.name, text: part.lines.map((line) => `${line}\n`).join('') }));
-};
+}

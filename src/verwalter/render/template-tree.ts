@@ -1,8 +1,9 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { readTextFile } from '../../base/text-file.ts';
 import { hashText } from '../canonical.ts';
-import { instead } from '../legacy.ts';
-import { FileError } from '../yaml-text.ts';
+import { instead } from '../configuration/legacy.ts';
+import { FileError } from '../configuration/yaml-text.ts';
 import { compileTemplates, type TemplateSet } from './handlebars.ts';
 import { parseRenderFile, type RenderFile } from './render-yaml.ts';
 
@@ -21,7 +22,7 @@ const maxTemplateBytes = 4 * 1024 * 1024;
 const maxDepth = 16;
 
 /** Throws FileError or TemplateError; whichever it is, nothing was run. */
-export const readTemplateTree = (folder: string): TemplateTree => {
+export function readTemplateTree(folder: string): TemplateTree {
   const sources: Record<string, string> = {};
   const renders: { path: string; text: string }[] = [];
   const everything: [string, string][] = [];
@@ -44,7 +45,7 @@ export const readTemplateTree = (folder: string): TemplateTree => {
       if (!isTemplate && !isRender) continue;
       if (stat.size > maxTemplateBytes)
         throw new FileError({ file: full, line: 0, text: `larger than ${maxTemplateBytes} bytes` });
-      const text = readFileSync(full, 'utf8');
+      const text = readTextFile(full);
       everything.push([path, text]);
       if (isTemplate) sources[path] = text;
       else renders.push({ path, text });
@@ -77,4 +78,4 @@ export const readTemplateTree = (folder: string): TemplateTree => {
     usesFullSchedule: Object.values(sources).some((text) => text.includes('full_schedule')),
     hash: hashText(JSON.stringify(everything)),
   };
-};
+}

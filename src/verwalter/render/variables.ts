@@ -1,10 +1,10 @@
 import { emptyRecord, isObject, type Json, type JsonObject } from '../canonical.ts';
 
 /**
- * Merges variables, strongest first, two levels deep (spec/verwalter.md 5.1): where the strongest value of a key is an
+ * Merges variables, strongest first, two levels deep: where the strongest value of a key is an
  * object, its missing subkeys are taken whole from weaker objects; a strongest non-object wins alone.
  */
-export const mergeVariables = (layers: readonly JsonObject[]): JsonObject => {
+export function mergeVariables(layers: readonly JsonObject[]): JsonObject {
   const result = emptyRecord<Json>();
   for (const layer of layers) {
     for (const [key, value] of Object.entries(layer)) {
@@ -18,12 +18,14 @@ export const mergeVariables = (layers: readonly JsonObject[]): JsonObject => {
     }
   }
   return result;
-};
+}
 
-const objectOf = (value: Json | undefined): JsonObject => (isObject(value) ? value : {});
+function objectOf(value: Json | undefined): JsonObject {
+  return isObject(value) ? value : {};
+}
 
 /** Merged variables of each role that the schedule gives this node, before anything is added. */
-export const rolesOfNode = (data: JsonObject, hostname: string): ReadonlyMap<string, JsonObject> => {
+export function rolesOfNode(data: JsonObject, hostname: string): ReadonlyMap<string, JsonObject> {
   const node = objectOf(objectOf(data.nodes)[hostname]);
   const common = objectOf(data.roles);
   const names = Object.keys(objectOf(node.roles)).sort();
@@ -38,10 +40,10 @@ export const rolesOfNode = (data: JsonObject, hostname: string): ReadonlyMap<str
       ]),
     ]),
   );
-};
+}
 
-/** Variables of a role that left the node: as last rendered, every instance count 0 (spec 3.3). */
-export const removedVariables = (last: JsonObject): JsonObject => {
+/** Variables of a role that left the node: as last rendered, every instance count 0. */
+export function removedVariables(last: JsonObject): JsonObject {
   const zeroed = (value: Json): Json => {
     if (Array.isArray(value)) return value.map((item: Json) => zeroed(item));
     if (!isObject(value)) return value;
@@ -52,4 +54,4 @@ export const removedVariables = (last: JsonObject): JsonObject => {
     return copy;
   };
   return { ...(zeroed(last) as JsonObject), removed: true };
-};
+}

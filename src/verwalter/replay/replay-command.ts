@@ -1,7 +1,7 @@
 import { parseDuration } from '../../config/duration.ts';
-import { countMoves } from '../diff.ts';
-import { countsText, movesSummary, moveTable } from '../move-table.ts';
 import { openRecordings } from '../recording/recordings.ts';
+import { countMoves } from '../schedule/diff.ts';
+import { countsText, movesSummary, moveTable } from '../schedule/move-table.ts';
 import { readSources, readTree, type SchedulerSources } from '../scheduler/sources.ts';
 import { replay } from './replay.ts';
 import type { ReplayedRound } from './replay-rounds.ts';
@@ -29,12 +29,12 @@ const mostLines = 100;
 const mostFailures = 20;
 
 /** `stellwerk verwalter replay`; returns the exit code. */
-export const replayCommand = async (
+export async function replayCommand(
   paths: readonly string[],
   options: ReplayCommandOptions,
   { print, complain, progress }: Terminal,
   processUrl?: URL,
-): Promise<number> => {
+): Promise<number> {
   let sources: SchedulerSources | null = null;
   try {
     sources = options.scheduler === undefined ? null : readScheduler(options.scheduler);
@@ -98,10 +98,10 @@ export const replayCommand = async (
   print(options.json ? jsonText(found, summary) : summaryText(summary, options));
   const broken = summary.failed.length > 0 || unreadable > 0;
   return broken || (options.verify && summary.different.length > 0) ? 1 : 0;
-};
+}
 
 /** A whole configuration folder, or the folder of a main.lua. */
-const readScheduler = (dir: string): SchedulerSources => {
+function readScheduler(dir: string): SchedulerSources {
   try {
     return readTree(dir);
   } catch (error) {
@@ -111,41 +111,44 @@ const readScheduler = (dir: string): SchedulerSources => {
       throw error;
     }
   }
-};
+}
 
 /** Math.max takes no list of some ten thousand. */
-const lastFew = (times: readonly number[]): readonly number[] => times.slice(-1000);
+function lastFew(times: readonly number[]): readonly number[] {
+  return times.slice(-1000);
+}
 
-const timeOf = (text: string | undefined, newestMs: number, otherwise: number): number | null => {
+function timeOf(text: string | undefined, newestMs: number, otherwise: number): number | null {
   if (text === undefined) return otherwise;
   if (/^\d{10,}$/.test(text)) return Number(text);
   const duration = parseDuration(text);
   if ('ms' in duration) return newestMs - duration.ms;
   const ms = Date.parse(text);
   return Number.isNaN(ms) ? null : ms;
-};
+}
 
-export const timeText = (ms: number): string =>
-  new Date(ms)
+export function timeText(ms: number): string {
+  return new Date(ms)
     .toISOString()
     .replace('T', ' ')
     .replace(/\.000Z$/, 'Z');
+}
 
-const stretchText = ({ from, to, rounds, moves }: Stretch): string => {
+function stretchText({ from, to, rounds, moves }: Stretch): string {
   const span =
     rounds === 1
       ? `round ${from.id}, ${timeText(from.timestamp)}`
       : `rounds ${from.id} to ${to.id}, ${timeText(from.timestamp)} to ${timeText(to.timestamp)} (${rounds})`;
   const more = moves.length > mostLines ? `  … and ${moves.length - mostLines} more; --json lists all\n` : '';
   return `${span}: ${movesSummary(moves)}\n${moveTable(moves.slice(0, mostLines), '  ')}${more}`;
-};
+}
 
-const listed = (items: readonly string[]): string => {
+function listed(items: readonly string[]): string {
   const more = items.length > mostFailures ? [`… and ${items.length - mostFailures} more; --json lists all`] : [];
   return [...items.slice(0, mostFailures), ...more].map((line) => `  ${line}\n`).join('');
-};
+}
 
-const summaryText = (summary: ReplaySummary, options: ReplayCommandOptions): string => {
+function summaryText(summary: ReplaySummary, options: ReplayCommandOptions): string {
   const { rounds, failed, different, differing, moves } = summary;
   const place = ({ id, timestamp }: Pick<ReplayedRound, 'id' | 'timestamp'>): string =>
     `round ${id} (${timeText(timestamp)})`;
@@ -158,10 +161,10 @@ const summaryText = (summary: ReplaySummary, options: ReplayCommandOptions): str
   if (options.diff && differing > 0) text += ` (${countsText(moves)}, each way counted once)`;
   if (options.verify && different.length === 0) text += ', all byte for byte as recorded';
   return `${text}\n`;
-};
+}
 
-const jsonText = (found: readonly Stretch[], { rounds, failed, different, differing }: ReplaySummary): string =>
-  `${JSON.stringify(
+function jsonText(found: readonly Stretch[], { rounds, failed, different, differing }: ReplaySummary): string {
+  return `${JSON.stringify(
     {
       rounds,
       failed,
@@ -178,3 +181,4 @@ const jsonText = (found: readonly Stretch[], { rounds, failed, different, differ
     null,
     2,
   )}\n`;
+}

@@ -33,7 +33,7 @@ process.on('message', async (task: ReplayTask) => {
   }
 });
 
-const isWanted =
-  ({ fromMs, toMs, afterId }: ReplayTask) =>
-  ({ id, timestamp }: { readonly id: number; readonly timestamp: number }): boolean =>
+function isWanted({ fromMs, toMs, afterId }: ReplayTask) {
+  return ({ id, timestamp }: { readonly id: number; readonly timestamp: number }): boolean =>
     timestamp >= fromMs && timestamp <= toMs && id > afterId;
+}

@@ -1,7 +1,7 @@
 import type { JsonObject } from '../canonical.ts';
-import { diffSchedules, type Move } from '../diff.ts';
 import type { RecordedRound } from '../recording/recorded-round.ts';
-import { runInput } from '../round.ts';
+import { runInput } from '../round/round.ts';
+import { diffSchedules, type Move } from '../schedule/diff.ts';
 import type { SchedulerRequest, SchedulerRun } from '../scheduler/engine.ts';
 import { type CheckedOutput, checkOutput, type OutputCheck } from '../scheduler/output.ts';
 import type { SchedulerSources } from '../scheduler/sources.ts';
@@ -32,7 +32,7 @@ export interface ReplayedRound {
 type Run = (request: SchedulerRequest) => Promise<SchedulerRun>;
 
 /** Runs rounds one after the other. The settings and the rounds alone decide the results, but for limits of time. */
-export const replayer = (settings: ReplaySettings, run: Run): ((round: RecordedRound) => Promise<ReplayedRound>) => {
+export function replayer(settings: ReplaySettings, run: Run): (round: RecordedRound) => Promise<ReplayedRound> {
   const check = rememberingCheck();
   let chained: { hash: string; data: JsonObject } | null = null;
   let lastMoves: string | null = null;
@@ -62,15 +62,17 @@ export const replayer = (settings: ReplaySettings, run: Run): ((round: RecordedR
       moves: known ? null : moves,
     };
   };
-};
+}
 
 /** Reasons tell of metrics, which are never the same twice. */
-export const movesKey = (moves: readonly Move[]): string => JSON.stringify(moves.map(({ why: _, ...move }) => move));
+export function movesKey(moves: readonly Move[]): string {
+  return JSON.stringify(moves.map(({ why: _, ...move }) => move));
+}
 
-const difference = (
+function difference(
   round: RecordedRound,
   { outcome, log }: Awaited<ReturnType<typeof runInput>>,
-): ReplayedRound['differs'] => {
+): ReplayedRound['differs'] {
   // An input alone, which nobody has run yet.
   if (round.ok && round.output === null) return null;
   if (!outcome.ok) return !round.ok && (outcome.error === round.error || isLimit(round.error)) ? null : 'error';
@@ -79,15 +81,18 @@ const difference = (
   if (!sameJson(outcome.answers, round.answers)) return 'answers';
   if (!sameJson(outcome.warnings, round.warnings)) return 'warnings';
   return log === round.log ? null : 'log';
-};
+}
 
 /** How far a scheduler gets within a limit is no property of its input. */
-const isLimit = (error: string | null): boolean =>
-  error !== null && /(?:time|memory) limit of \d+ \w+ exceeded/.test(error);
+function isLimit(error: string | null): boolean {
+  return error !== null && /(?:time|memory) limit of \d+ \w+ exceeded/.test(error);
+}
 
-const sameJson = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
+function sameJson(a: unknown, b: unknown): boolean {
+  return JSON.stringify(a) === JSON.stringify(b);
+}
 
-const withParent = (input: JsonObject, { hash, data }: { hash: string; data: JsonObject }): JsonObject => {
+function withParent(input: JsonObject, { hash, data }: { hash: string; data: JsonObject }): JsonObject {
   const previous = input.previous;
   const isRecord = typeof previous === 'object' && previous !== null && !Array.isArray(previous);
   return {
@@ -98,10 +103,10 @@ const withParent = (input: JsonObject, { hash, data }: { hash: string; data: Jso
     ],
     previous: isRecord ? { ...(previous as JsonObject), hash } : null,
   };
-};
+}
 
 /** Most rounds give the text of the round before: what was found out about it holds. */
-const rememberingCheck = (): typeof checkOutput => {
+function rememberingCheck(): typeof checkOutput {
   let last: { text: string; hosts: string; options: string; output: CheckedOutput } | null = null;
   return (text, knownHosts, options: OutputCheck = {}) => {
     const hosts = [...knownHosts].join(' ');
@@ -111,4 +116,4 @@ const rememberingCheck = (): typeof checkOutput => {
     last = { text, hosts, options: key, output };
     return output;
   };
-};
+}

@@ -38,7 +38,7 @@ interface Work {
 }
 
 /** Runs recorded rounds again, in as many processes as there are processors; resolves when all are told. */
-export const replay = async (options: ReplayOptions, events: ReplayEvents): Promise<void> => {
+export async function replay(options: ReplayOptions, events: ReplayEvents): Promise<void> {
   const { recordings, settings, fromMs, toMs } = options;
   const wanted = ({ timestamp }: { readonly timestamp: number }): boolean => timestamp >= fromMs && timestamp <= toMs;
   const each: Work[] = [
@@ -83,10 +83,10 @@ export const replay = async (options: ReplayOptions, events: ReplayEvents): Prom
   };
   const count = Math.max(1, Math.min(options.processes ?? availableParallelism(), works.length));
   await Promise.all(Array.from({ length: count }, work));
-};
+}
 
 /** Where a round holds the process for good, a new one goes on after that round. */
-const perform = async (work: Work, runner: ReplayProcess, events: ReplayEvents): Promise<void> => {
+async function perform(work: Work, runner: ReplayProcess, events: ReplayEvents): Promise<void> {
   let done = 0;
   while (done < work.heads.length) {
     const afterId = work.heads[done - 1]?.id ?? Number.NEGATIVE_INFINITY;
@@ -115,7 +115,7 @@ const perform = async (work: Work, runner: ReplayProcess, events: ReplayEvents):
       moves: [],
     });
   }
-};
+}
 
 type End =
   | { readonly kind: 'done'; readonly problem: string | null }
@@ -133,7 +133,7 @@ interface ReplayProcess {
 const nodeFlags = ['--single-threaded-gc', '--max-semi-space-size=64'];
 
 /** A process that stays warm from one piece of work to the next. */
-const replayProcess = (options: ReplayOptions): ReplayProcess => {
+function replayProcess(options: ReplayOptions): ReplayProcess {
   const { settings, fromMs, toMs, limits = defaultLimits } = options;
   const path = fileURLToPath(options.processUrl ?? new URL('./replay-process.js', import.meta.url));
   let child: ChildProcess | null = null;
@@ -175,4 +175,4 @@ const replayProcess = (options: ReplayOptions): ReplayProcess => {
       }),
     stop: drop,
   };
-};
+}

@@ -1,4 +1,4 @@
-import { countMoves, type Move, type MoveCounts } from '../diff.ts';
+import { countMoves, type Move, type MoveCounts } from '../schedule/diff.ts';
 import { movesKey, type ReplayedRound } from './replay-rounds.ts';
 
 /** Rounds one after the other whose schedules differ from the recorded ones in the same way. */
@@ -35,7 +35,7 @@ export interface Stretches {
 }
 
 /** `ownScheduler`: the recorded scheduler runs again, so that an error that was recorded is no news. */
-export const stretches = (ownScheduler: boolean): Stretches => {
+export function stretches(ownScheduler: boolean): Stretches {
   let open: (Stretch & { readonly key: string }) | null = null;
   let lastMoves: readonly Move[] = [];
   let rounds = 0;
@@ -73,4 +73,4 @@ export const stretches = (ownScheduler: boolean): Stretches => {
     end: close,
     summary: () => ({ rounds, failed, different, differing, moves }),
   };
-};
+}

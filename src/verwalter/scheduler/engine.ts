@@ -4,8 +4,9 @@ import { type PushMarks, pushJson, type Reading, type ReadMarks, readJson } from
 import { createVm, type LuaState, type LuaVm, leastMemoryBytes, luaErrorMemory, luaType, readText } from './lua-vm.ts';
 import sandboxLua from './sandbox.lua';
 import sandboxModulesLua from './sandbox-modules.lua';
+import { encodingWarnings } from './sources.ts';
 
-/** Limits of one round (spec/verwalter.md 3.5, 3.6). */
+/** Limits of one round. */
 export interface SchedulerLimits {
   /** A round has 5 s: it comes every 5 s, and a leader that thinks longer is of no use. */
   readonly timeLimitMs: number;
@@ -69,11 +70,11 @@ const maxLogBytes = 1024 * 1024;
  * Runs the scheduler once in a VM of its own, so that nothing survives from one round to the next. Blocks its thread for
  * up to `timeLimitMs`, or longer inside a single C function of Lua: call it in a worker (runner.ts).
  */
-export const runScheduler = async (
+export async function runScheduler(
   request: SchedulerRequest,
   limits: SchedulerLimits = defaultLimits,
   nowMs: () => number = () => performance.now(),
-): Promise<SchedulerRun> => {
+): Promise<SchedulerRun> {
   const started = nowMs();
   const log = tailLog();
   const failure = (
@@ -106,7 +107,7 @@ export const runScheduler = async (
     });
     const { api, state } = vm;
     const times = { vm: 0, input: 0, output: 0 };
-    const warnings: string[] = [];
+    const warnings = encodingWarnings(request.sources);
     if (!installSandbox(vm, request, log.note, warnings, times, nowMs)) return failure('run', textAt(vm, -1));
     times.vm = nowMs() - started;
 
@@ -153,27 +154,28 @@ export const runScheduler = async (
     if (overTime !== undefined) return failure('time', overTime);
     return failure('run', thrown instanceof Error ? thrown.message : String(thrown));
   }
-};
+}
 
 /** What is wrong with a Lua text, with chunk name and line; null = it compiles. Nothing of it runs. */
-export const luaSyntaxProblem = (text: string, name: string): string | null => {
+export function luaSyntaxProblem(text: string, name: string): string | null {
   const vm = createVm({ memoryBytes: defaultLimits.memoryLimitBytes, onRefused: () => {} });
   return vm.load(text, name) ? null : textAt(vm, -1);
-};
+}
 
 /** The string at an index; '' where there is none. */
-const textAt = (vm: LuaVm, index: number): string =>
-  vm.api.lua_type(vm.state, index) === luaType.string ? readText(vm, vm.text(vm.state, index)) : '';
+function textAt(vm: LuaVm, index: number): string {
+  return vm.api.lua_type(vm.state, index) === luaType.string ? readText(vm, vm.text(vm.state, index)) : '';
+}
 
 /** Loads the Lua side and leaves its function for the round on the stack. */
-const installSandbox = (
+function installSandbox(
   vm: LuaVm,
   request: SchedulerRequest,
   note: (text: string) => void,
   warnings: string[],
   times: { input: number; output: number },
   nowMs: () => number,
-): boolean => {
+): boolean {
   const { api, state } = vm;
   let marks: ReadMarks = { null: 0, array: 0, object: 0, readArray: 0 };
   const timed = (what: 'input' | 'output', run: () => void): void => {
@@ -238,10 +240,10 @@ const installSandbox = (
   for (const run of hostFunctions) api.lua_pushcclosure(state, vm.cFunction(run), 0);
   if (!vm.load(sandboxModulesLua, '=sandbox-modules')) return false;
   return api.lua_pcallk(state, hostFunctions.length + 1, 1, 0, 0, 0) === 0;
-};
+}
 
 /** Ids of actions are integer keys in Lua, decimal strings in JSON. */
-const pushInput = (vm: LuaVm, on: LuaState, input: unknown, marks: PushMarks): void => {
+function pushInput(vm: LuaVm, on: LuaState, input: unknown, marks: PushMarks): void {
   if (!isObject(input)) {
     pushJson(vm, on, input, marks);
     return;
@@ -259,9 +261,9 @@ const pushInput = (vm: LuaVm, on: LuaState, input: unknown, marks: PushMarks): v
     api.lua_rawset(on, -3);
   }
   api.lua_rawset(on, -3);
-};
+}
 
-const tailLog = (): { note(text: string): void; text(): string } => {
+function tailLog(): { note(text: string): void; text(): string } {
   let lines: string[] = [];
   let size = 0;
   const cut = (): string => {
@@ -283,4 +285,4 @@ const tailLog = (): { note(text: string): void; text(): string } => {
     },
     text: cut,
   };
-};
+}

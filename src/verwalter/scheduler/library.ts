@@ -20,7 +20,8 @@ export const library: Readonly<Record<string, string>> = Object.fromEntries(
   Object.entries(modules).map(([name, text]) => [`stellwerk/${name}.lua`, text]),
 );
 
-export const librarySource = (path: string): string | undefined =>
-  Object.hasOwn(library, path) ? library[path] : undefined;
+export function librarySource(path: string): string | undefined {
+  return Object.hasOwn(library, path) ? library[path] : undefined;
+}
 
 export const libraryHash: string = hashText(JSON.stringify(Object.entries(library)));

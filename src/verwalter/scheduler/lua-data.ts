@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { type LuaState, type LuaText, type LuaVm, luaType } from './lua-vm.ts';
 
-// JSON on one side, Lua tables on the other (spec/verwalter.md 3.2): walked once, through the C API, without a text
+// JSON on one side, Lua tables on the other: walked once, through the C API, without a text
 // between. Everything here runs within a call of Lua, so that an error in it unwinds to the pcall around.
 
 /** Deeper nesting is a mistake, or a table that grows into itself. */
@@ -15,7 +15,7 @@ export interface PushMarks {
 }
 
 /** Pushes a JSON value. Null is nil (a key without it is not there), within an array json.null. */
-export const pushJson = (vm: LuaVm, state: LuaState, value: unknown, marks: PushMarks): void => {
+export function pushJson(vm: LuaVm, state: LuaState, value: unknown, marks: PushMarks): void {
   const { api } = vm;
   const push = (item: unknown, depth: number): void => {
     switch (typeof item) {
@@ -64,7 +64,7 @@ export const pushJson = (vm: LuaVm, state: LuaState, value: unknown, marks: Push
     }
   };
   push(value, 0);
-};
+}
 
 /** Addresses of the marks, as lua_topointer gives them. */
 export interface ReadMarks {
@@ -90,7 +90,7 @@ const internedBytes = 40;
  * The value at the top of the stack as canonical JSON (RFC 8785). Allocates nothing in the VM once it has begun, so that
  * no string it has seen can be collected. Leaves one more value below the one that was read.
  */
-export const readJson = (vm: LuaVm, state: LuaState, marks: ReadMarks, reading: Reading): string => {
+export function readJson(vm: LuaVm, state: LuaState, marks: ReadMarks, reading: Reading): string {
   const { api } = vm;
   const path: (string | number)[] = [];
   const open = new Set<number>();
@@ -231,7 +231,7 @@ export const readJson = (vm: LuaVm, state: LuaState, marks: ReadMarks, reading: 
     }
   };
   return value();
-};
+}
 
 const kindNames: Readonly<Record<number, string>> = {
   1: 'boolean',
@@ -253,10 +253,12 @@ interface Field {
   readonly value: string;
 }
 
-const nameFrom = (text: string): Name => ({ text, quoted: JSON.stringify(text) });
+function nameFrom(text: string): Name {
+  return { text, quoted: JSON.stringify(text) };
+}
 
 /** By UTF-16 code units, as RFC 8785 has it. Most tables have few fields, for which a call of sort costs more than it does. */
-const sortFields = (fields: Field[]): void => {
+function sortFields(fields: Field[]): void {
   if (fields.length > 12) {
     fields.sort((a, b) => (a.name.text < b.name.text ? -1 : a.name.text > b.name.text ? 1 : 0));
     return;
@@ -267,21 +269,21 @@ const sortFields = (fields: Field[]): void => {
     for (; to > 0 && (fields[to - 1] as Field).name.text > field.name.text; to--) fields[to] = fields[to - 1] as Field;
     fields[to] = field;
   }
-};
+}
 
-const listOf = (items: readonly string[], numbers: readonly number[]): string => {
+function listOf(items: readonly string[], numbers: readonly number[]): string {
   if (numbers.every((index, at) => index === at + 1)) return `[${items.join(',')}]`;
   const sorted: string[] = [];
   for (let at = 0; at < numbers.length; at++) sorted[(numbers[at] ?? 0) - 1] = items[at] ?? 'null';
   return `[${sorted.join(',')}]`;
-};
+}
 
 /** Exactly the numbers 1..n, in some order. */
-const isRun = (numbers: readonly number[]): boolean => {
+function isRun(numbers: readonly number[]): boolean {
   let most = 0;
   for (const index of numbers) {
     if (index < 1) return false;
     if (index > most) most = index;
   }
   return most === numbers.length;
-};
+}

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
+import { packageRoot } from '../../native/load.ts';
 
 // wasmoon's WebAssembly build of Lua 5.4, instantiated by ourselves: a new instance for each round costs a millisecond
 // and is the same machine each time. Its memory begins at zero, its clock stands still (Lua seeds its string hash and
@@ -92,13 +92,22 @@ export interface VmLimits {
   readonly onRefused: () => void;
 }
 
+/** The WebAssembly module, which the build copies from wasmoon. */
+export function readLua(): Uint8Array<ArrayBuffer> {
+  return readFileSync(join(packageRoot(), 'dist', 'lua.wasm'));
+}
+
 let compiled: WebAssembly.Module | undefined;
-const compile = (): WebAssembly.Module => {
-  if (compiled !== undefined) return compiled;
-  const here = createRequire(import.meta.url);
-  compiled = new WebAssembly.Module(readFileSync(join(dirname(here.resolve('wasmoon')), 'glue.wasm')));
+
+/** To be called before the first VM is made, where the file is not to be read: it may be that of a newer version. */
+export function useLua(bytes: Uint8Array<ArrayBuffer>): void {
+  compiled = new WebAssembly.Module(bytes);
+}
+
+function compile(): WebAssembly.Module {
+  compiled ??= new WebAssembly.Module(readLua());
   return compiled;
-};
+}
 
 const pageBytes = 65_536;
 /** Memory of the module at its start; a smaller limit cannot be kept. */
@@ -110,8 +119,8 @@ const growByBytes = 8 * 1024 * 1024;
 const longjmp = Number.POSITIVE_INFINITY;
 
 // A JavaScript function can stand in a function table only as an export of a module: these import and export one.
-const wrapperOf = (type: readonly number[]): WebAssembly.Module =>
-  new WebAssembly.Module(
+function wrapperOf(type: readonly number[]): WebAssembly.Module {
+  return new WebAssembly.Module(
     Uint8Array.from(
       [
         [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
@@ -121,6 +130,7 @@ const wrapperOf = (type: readonly number[]): WebAssembly.Module =>
       ].flat(),
     ),
   );
+}
 const i32 = 0x7f;
 let wrappers: { readonly cFunction: WebAssembly.Module; readonly hook: WebAssembly.Module } | undefined;
 
@@ -129,7 +139,7 @@ const debugBytes = 108;
 const debugCurrentLine = 24;
 const debugShortSource = 44;
 
-export const createVm = (limits: VmLimits): LuaVm => {
+export function createVm(limits: VmLimits): LuaVm {
   const refuse = (name: string) => (): never => {
     throw new Error(`the scheduler's VM has no ${name}`);
   };
@@ -278,8 +288,9 @@ export const createVm = (limits: VmLimits): LuaVm => {
     },
   };
   return vm;
-};
+}
 
 /** The text of a string in the VM's memory; what is no UTF-8 becomes U+FFFD. */
-export const readText = (vm: LuaVm, { pointer, length }: LuaText): string =>
-  vm.bytes().toString('utf8', pointer, pointer + length);
+export function readText(vm: LuaVm, { pointer, length }: LuaText): string {
+  return vm.bytes().toString('utf8', pointer, pointer + length);
+}

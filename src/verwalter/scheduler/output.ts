@@ -1,15 +1,19 @@
-import { canonicalJson, hashText, isObject, type Json, type JsonObject } from '../canonical.ts';
-import { maxScheduleBytes } from '../schedule.ts';
+import { canonicalJson, hashText, isObject, type Json, type JsonObject, parseJson } from '../canonical.ts';
+import { readPlots } from '../schedule/plots.ts';
+import { maxScheduleBytes, maxScheduleNesting } from '../schedule/schedule.ts';
 import { setKnownKinds } from './schedule-kinds.ts';
 
 export const roleNamePattern = /^[A-Za-z0-9][\w.-]*$/;
 
 /** Relative, below `templates/`, without `..`. */
-export const isTemplatePath = (path: string): boolean =>
-  path !== '' &&
-  !path.startsWith('/') &&
-  !path.includes('\0') &&
-  path.split('/').every((part) => part !== '..' && part !== '');
+export function isTemplatePath(path: string): boolean {
+  return (
+    path !== '' &&
+    !path.startsWith('/') &&
+    !path.includes('\0') &&
+    path.split('/').every((part) => part !== '..' && part !== '')
+  );
+}
 
 export type CheckedOutput =
   | { readonly ok: true; readonly data: JsonObject; readonly hash: string; readonly warnings: readonly string[] }
@@ -26,14 +30,14 @@ export interface OutputCheck {
  * Checks the JSON text that a scheduler returned. Fatal is what no node could read; what only some node could not
  * render is a warning, named by its path.
  */
-export const checkOutput = (
+export function checkOutput(
   text: string,
   knownHosts: ReadonlySet<string>,
   { warnings: earlier = [], strict = false }: OutputCheck = {},
-): CheckedOutput => {
+): CheckedOutput {
   let value: Json;
   try {
-    value = JSON.parse(text) as Json;
+    value = parseJson(text, maxScheduleNesting);
   } catch (error) {
     return { ok: false, error: `invalid return value: not JSON: ${(error as Error).message}` };
   }
@@ -55,11 +59,13 @@ export const checkOutput = (
     return { ok: false, error: `invalid return value: ${warnings.join('; ')} (warnings are fatal by strict-schedule)` };
   }
   return { ok: true, data, hash: hashText(canonical), warnings };
-};
+}
 
-const kindOf = (value: unknown): string => (value === null ? 'null' : Array.isArray(value) ? 'a list' : typeof value);
+function kindOf(value: unknown): string {
+  return value === null ? 'null' : Array.isArray(value) ? 'a list' : typeof value;
+}
 
-const warningsOf = (data: JsonObject, knownHosts: ReadonlySet<string>): string[] => {
+function warningsOf(data: JsonObject, knownHosts: ReadonlySet<string>): string[] {
   const warnings: string[] = [];
   const objectAt = (value: Json | undefined, path: string): JsonObject => {
     if (value === undefined) return {};
@@ -68,6 +74,7 @@ const warningsOf = (data: JsonObject, knownHosts: ReadonlySet<string>): string[]
     return {};
   };
   objectAt(data.vars, 'vars');
+  readPlots(data.plots, (text) => warnings.push(text));
   const common = objectAt(data.roles, 'roles');
   for (const [role, vars] of Object.entries(common)) objectAt(vars, `roles.${role}`);
   for (const [host, node] of Object.entries(objectAt(data.nodes, 'nodes'))) {
@@ -90,4 +97,4 @@ const warningsOf = (data: JsonObject, knownHosts: ReadonlySet<string>): string[]
     }
   }
   return warnings;
-};
+}

@@ -1,5 +1,5 @@
--- Stands in the place of main.lua where a node asks query.lua (spec/verwalter.md 3.8): one call, in a VM of its own.
-local json = require 'json'
+-- Replaces main.lua when a node runs query.lua: one call in a VM of its own.
+local json = require 'stellwerk/json'
 local where = 'scheduler/v1/query.lua: '
 
 local function ask(input)

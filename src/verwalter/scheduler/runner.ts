@@ -1,6 +1,8 @@
 import { Worker } from 'node:worker_threads';
+import { failingProgram, threadProgram } from '../../native/thread-program.ts';
 import { defaultLimits, type SchedulerLimits, type SchedulerRequest, type SchedulerRun } from './engine.ts';
-import type { WorkerAnswer, WorkerQuestion } from './worker.ts';
+import { readLua } from './lua-vm.ts';
+import type { WorkerAnswer, WorkerParts, WorkerQuestion } from './worker.ts';
 
 export interface SchedulerRunner {
   /** One at a time: the next begins when the one before has ended. */
@@ -22,9 +24,21 @@ const defaultIdleMs = 30_000;
 /** Lua's hook cannot fire inside one long C function (a pattern match): then the whole thread is ended, after this. */
 const graceMs = 1000;
 
-export const startRunner = (options: RunnerOptions = {}): SchedulerRunner => {
+let lua: Uint8Array<ArrayBuffer> | null = null;
+
+/** All that a thread needs, read when the first runner is made. What cannot be read is told by each run. */
+function readThread(url: URL): { readonly program: string; readonly parts: WorkerParts } {
+  try {
+    lua ??= readLua();
+    return { program: threadProgram(url), parts: { lua } };
+  } catch (error) {
+    return { program: failingProgram(error as Error), parts: { lua: new Uint8Array() } };
+  }
+}
+
+export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
   const limits = options.limits ?? defaultLimits;
-  const url = options.workerUrl ?? new URL('./scheduler-worker.js', import.meta.url);
+  const { program, parts } = readThread(options.workerUrl ?? new URL('./scheduler-worker.cjs', import.meta.url));
   const idleMs = options.idleMs ?? defaultIdleMs;
   let worker: Worker | undefined;
   let idle: NodeJS.Timeout | undefined;
@@ -43,7 +57,11 @@ export const startRunner = (options: RunnerOptions = {}): SchedulerRunner => {
       const started = performance.now();
       clearTimeout(idle);
       if (worker === undefined) {
-        worker = new Worker(url, { resourceLimits: { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 4 } });
+        worker = new Worker(program, {
+          eval: true,
+          workerData: parts,
+          resourceLimits: { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 4 },
+        });
         worker.unref();
         worker.setMaxListeners(0);
       }
@@ -88,4 +106,4 @@ export const startRunner = (options: RunnerOptions = {}): SchedulerRunner => {
     },
     stop: drop,
   };
-};
+}

@@ -1,16 +1,17 @@
--- The modules that are always there (spec/verwalter.md 3.5): json, func, version, inspect, repr. Run once by sandbox.lua,
+-- The modules that are always there: json, func, version, inspect, repr. Run once by sandbox.lua,
 -- which gives what it has itself, before the scheduler is loaded.
 local given = ...
 local store_of, sorted_keys, none = given.store_of, given.sorted_keys, given.none
 local host_marks, host_encode, host_decode = given.host_marks, given.host_encode, given.host_decode
 -- Lua's own, which look behind __metatable.
 local raw_next, raw_getmetatable, debug_setmetatable = given.next, given.getmetatable, given.setmetatable
+local raw_rawget, raw_rawset = given.rawget, given.rawset
 
 local raw_type, raw_format, raw_setmetatable, raw_error = type, string.format, setmetatable, error
 local plain_getmetatable = getmetatable
 local raw_concat, raw_rawlen, math_type = table.concat, rawlen, math.type
 local gsub, gmatch, match = string.gsub, string.gmatch, string.match
-local ipairs, math, tostring = ipairs, math, tostring
+local ipairs, tostring, tonumber, math_max = ipairs, tostring, tonumber, math.max
 
 -- json -------------------------------------------------------------------------------------------------------------------
 local function mark(name) return { __name = name } end
@@ -47,6 +48,10 @@ function getmetatable(value)
   return plain_getmetatable(value)
 end
 function setmetatable(t, meta)
+  -- Lua 5.3 takes a <= b for not (b < a) where only __lt is there.
+  if raw_type(meta) == 'table' and raw_rawget(meta, '__lt') and raw_rawget(meta, '__le') == nil then
+    raw_rawset(meta, '__le', function(a, b) return not (b < a) end)
+  end
   local own = raw_type(t) == 'table' and raw_getmetatable(t)
   if own and marks[own] and (meta == nil or raw_type(meta) == 'table') then return debug_setmetatable(t, meta) end
   return raw_setmetatable(t, meta)
@@ -102,7 +107,7 @@ end
 --- -1, 0 or 1. A number stands above a word, and where one version ends, the longer is the higher.
 function version.compare(a, b)
   local x, y = parts_of(a), parts_of(b)
-  for i = 1, math.max(#x, #y) do
+  for i = 1, math_max(#x, #y) do
     local p, q = x[i], y[i]
     if p == nil then return -1 end
     if q == nil then return 1 end

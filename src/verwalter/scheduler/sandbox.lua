@@ -1,4 +1,4 @@
--- The Lua side of the scheduler's sandbox (spec/verwalter.md 3.1, 3.5). It runs first in a fresh Lua state, takes away
+-- The Lua side of the scheduler's sandbox. It runs first in a fresh Lua state, takes away
 -- what could make a round impure, and returns one function for the host, which loads main.lua and calls its scheduler.
 -- Of the host it gets functions only; no host object is ever reachable from the scheduler.
 local host_note, host_marks, host_input, host_encode, host_decode, host_source, load_modules = ...
@@ -7,10 +7,11 @@ local raw_next, raw_tostring, raw_type, raw_load, raw_format = next, tostring, t
 local raw_rep, raw_setmetatable, raw_sort, raw_rawset = string.rep, setmetatable, table.sort, rawset
 local raw_getmetatable = debug.getmetatable
 local raw_xpcall, raw_traceback, raw_error, raw_select = xpcall, debug.traceback, error, select
-local raw_concat, math_type, tointeger, unpack = table.concat, math.type, math.tointeger, table.unpack
+local raw_concat, math_type, unpack, math_exp, math_log = table.concat, math.type, table.unpack, math.exp, math.log
 local raw_randomseed, raw_collectgarbage, raw_rawget, raw_rawlen = math.randomseed, collectgarbage, rawget, rawlen
 local find, sub, gsub, gmatch, match = string.find, string.sub, string.gsub, string.gmatch, string.match
-local ipairs, math, table, coroutine = ipairs, math, table, coroutine
+local ipairs, raw_pack, raw_getinfo = ipairs, table.pack, debug.getinfo
+local coroutine_create, coroutine_resume, coroutine_status = coroutine.create, coroutine.resume, coroutine.status
 local debug_setmetatable = debug.setmetatable
 
 -- Frozen tables: the table itself stays empty, so that every write meets __newindex. -----------------------------------
@@ -25,7 +26,10 @@ local function freeze(t, what, hint, shallow)
   if raw_type(meta) == 'table' and raw_rawget(meta, '__metatable') ~= nil then return t end
   local store = {}
   for key, value in raw_next, t do store[key] = value end
-  for key in raw_next, store do t[key] = nil end
+  for key in raw_next, store do
+    -- What makes it a metatable stays: Lua looks for it without __index, in objects of a class that is a module.
+    if raw_type(key) ~= 'string' or sub(key, 1, 2) ~= '__' then raw_rawset(t, key, nil) end
+  end
   raw_setmetatable(store, meta)
   local frozen = {}
   if raw_type(meta) == 'table' then
@@ -208,11 +212,43 @@ function load(chunk, name, mode, env)
   return raw_load(chunk, name or '=(load)', 't', env)
 end
 dofile, loadfile, warn, io, os = nil, nil, nil, nil, nil
+--- The sandbox collects by itself; code that asks for it is not to fail.
 function collectgarbage(what)
-  if what ~= 'count' then raw_error("collectgarbage: only 'count' is available", 2) end
-  return raw_collectgarbage('count')
+  if what == 'count' then return raw_collectgarbage('count') end
+  return what == 'isrunning' or 0
 end
-debug = { traceback = raw_traceback }
+--- Where a function or a level of the stack stands. Functions and their variables stay out of reach.
+local told = { 'source', 'short_src', 'what', 'currentline', 'linedefined', 'lastlinedefined', 'name', 'namewhat' }
+local function getinfo(what)
+  if raw_type(what) == 'number' then what = what + 1 end
+  if raw_type(what) ~= 'number' and raw_type(what) ~= 'function' then
+    raw_error("bad argument #1 to 'getinfo' (function or level expected)", 2)
+  end
+  local info = raw_getinfo(what, 'Sln')
+  if info == nil then return nil end
+  local result = {}
+  for _, name in ipairs(told) do result[name] = info[name] end
+  return result
+end
+debug = { traceback = raw_traceback, getinfo = getinfo }
+-- Lua 5.3 is built with these; 5.4 has left them out.
+math.pow = math.pow or function(x, y) return x ^ y end
+math.log10 = math.log10 or function(x) return math_log(x, 10) end
+math.cosh = math.cosh or function(x) return (math_exp(x) + math_exp(-x)) / 2 end
+math.sinh = math.sinh or function(x) return (math_exp(x) - math_exp(-x)) / 2 end
+math.tanh = math.tanh or function(x)
+  if x > 20 then return 1.0 elseif x < -20 then return -1.0 end
+  local up, down = math_exp(x), math_exp(-x)
+  return (up - down) / (up + down)
+end
+math.ldexp = math.ldexp or function(m, e) return m * 2.0 ^ e end
+math.frexp = math.frexp or function(x)
+  if x == 0 or x ~= x or x == 1 / 0 or x == -1 / 0 then return x, 0 end
+  local m, e = x, 0
+  while m >= 1 or m <= -1 do m, e = m / 2, e + 1 end
+  while m < 0.5 and m > -0.5 do m, e = m * 2, e - 1 end
+  return m, e
+end
 function math.randomseed(...)
   if raw_select('#', ...) == 0 then raw_error('math.randomseed needs a seed: a round must give the same result again', 2) end
   raw_randomseed(...)
@@ -233,16 +269,24 @@ log = {
 
 local json, func, version, inspect, repr, read_array = load_modules {
   next = raw_next, getmetatable = raw_getmetatable, setmetatable = debug_setmetatable,
+  rawget = raw_rawget, rawset = raw_rawset,
   store_of = store_of, sorted_keys = sorted_keys, none = none,
   host_marks = host_marks, host_encode = host_encode, host_decode = host_decode,
 }
 
 -- require ----------------------------------------------------------------------------------------------------------------
-local loaded = {
-  json = json, func = func, version = version, inspect = inspect, repr = repr,
-  ['version/compare'] = version.compare,
-}
+-- A file of the operator's goes before a module of ours: a scheduler means what lies beside it. Ours are always at
+-- stellwerk/NAME too, where the modules that come with Stellwerk ask for them.
+local ours = { json = json, func = func, version = version, inspect = inspect, repr = repr }
+local libraries = { 'string', 'table', 'math', 'utf8', 'coroutine', 'debug' }
+local built_in = { _G = _G, ['version/compare'] = version.compare }
+for name, module in raw_next, ours do
+  built_in[name], built_in['stellwerk/' .. name] = module, module
+end
+for _, name in ipairs(libraries) do built_in[name] = _G[name] end
+local loaded = {}
 local loading, broken = {}, {}
+local strict = false
 local function module_path(name)
   if raw_type(name) ~= 'string' then raw_error("bad argument #1 to 'require' (string expected, got " .. raw_type(name) .. ')', 3) end
   local path = gsub(gsub(name, '%.lua$', ''), '%.', '/')
@@ -268,6 +312,7 @@ function require(name)
   if broken[path] then raw_error(broken[path], 0) end
   if loading[path] then raw_error("require '" .. name .. "': the module requires itself", 2) end
   local source, chunk_name = host_source(path .. '.lua')
+  if source == nil and built_in[path] ~= nil then return built_in[path] end
   if source == nil then
     raw_error("require '" .. name .. "': there is no scheduler/v1/" .. path .. '.lua, and no module of that name comes with Stellwerk', 2)
   end
@@ -277,22 +322,17 @@ function require(name)
   local ok, result = raw_xpcall(chunk, handler, name)
   loading[path] = nil
   if not ok then failed_module(path, raw_type(result) == 'table' and result.message or tostring(result)) end
+  -- A module may put itself into package.loaded instead of returning something.
+  if result == nil then result = loaded[name] end
+  if result == nil then result = loaded[path] end
   if result == nil then result = true end
-  if raw_type(result) == 'table' then freeze(result, "module '" .. path .. "'") end
+  if strict and raw_type(result) == 'table' then freeze(result, "module '" .. path .. "'") end
   loaded[path] = result
   return result
 end
 package = { loaded = loaded }
-
-local libraries = { 'string', 'table', 'math', 'utf8', 'coroutine', 'debug', 'log' }
-for _, name in ipairs(libraries) do freeze(_G[name], name) end
-for _, name in ipairs { 'json', 'func', 'version' } do freeze(loaded[name], "module '" .. name .. "'") end
-do
-  -- s:find() goes straight to the functions, and nobody changes them through getmetatable('').
-  local meta = raw_getmetatable('')
-  meta.__index = store_of(string)
-  meta.__metatable = 'string'
-end
+built_in.package = package
+for _, name in ipairs { 'json', 'func', 'version' } do freeze(ours[name], "module '" .. name .. "'") end
 
 -- A round ----------------------------------------------------------------------------------------------------------------
 local where = 'scheduler/v1/main.lua: '
@@ -311,19 +351,31 @@ local function load_main()
 end
 
 local globals = _G
-local function freeze_globals()
+--- From now on nobody writes to globals, to libraries or to modules that are loaded.
+local function be_strict()
+  strict = true
+  for _, name in ipairs(libraries) do freeze(_G[name], name) end
+  freeze(log, 'log')
+  for path, module in raw_next, loaded do
+    if raw_type(module) == 'table' then freeze(module, "module '" .. path .. "'") end
+  end
+  -- s:find() goes straight to the functions, and nobody changes them through getmetatable('').
+  local meta = raw_getmetatable('')
+  meta.__index = store_of(string)
+  meta.__metatable = 'string'
   freeze(_G, 'strict: the global environment', "; write 'local' before it", true)
   globals = store_of(_G)
 end
 
 local function call(main, input)
-  local results = table.pack(main.scheduler(input))
+  local results = raw_pack(main.scheduler(input))
   local first, second = results[1], results[2]
+  -- Kept whatever else is wrong: with nil it says why there is no schedule.
+  if raw_type(first) ~= 'table' and raw_type(second) == 'string' and second ~= '' then host_note(second) end
   if raw_type(first) == 'string' then
     if second ~= nil and raw_type(second) ~= 'string' then
       return 'output', where .. 'the second result must be the log text, not a ' .. raw_type(second)
     end
-    if second and second ~= '' then host_note(second) end
     return nil, first
   end
   if raw_type(first) ~= 'table' then
@@ -350,12 +402,10 @@ raw_collectgarbage('setpause', 900)
 
 --- Returns: kind of failure or nil; JSON text of the schedule, or the failure's message; JSON text of the answers, or the
 --- traceback.
-return function(strict, with_input, seed)
+return function(be_strict_at_once, with_input, seed)
   raw_randomseed(seed)
   _VERWALTER_ERRORS = {}
-  if strict then
-    freeze_globals()
-  end
+  if be_strict_at_once then be_strict() end
   local ok, main = raw_xpcall(load_main, handler)
   if not ok then
     -- Out of memory comes without the handler's table.
@@ -363,20 +413,20 @@ return function(strict, with_input, seed)
     return 'load', main.message, main.traceback
   end
   local errors = globals._VERWALTER_ERRORS
-  for _, message in ipairs(errors) do log.warn('a module did not load: ' .. message) end
+  for _, message in ipairs(errors or {}) do host_note('warning: a module did not load: ' .. message) end
   globals._VERWALTER_ERRORS = nil
   globals._VERWALTER_MAIN = main
-  if main.strict and not strict then freeze_globals() end
-  freeze(main, 'scheduler/v1/main.lua')
+  if main.strict and not strict then be_strict() end
+  if strict then freeze(main, 'scheduler/v1/main.lua') end
   if not with_input then return nil end
   local input = host_input(json.null, read_array)
-  local thread = coroutine.create(function() return raw_xpcall(call, handler, main, input) end)
-  local alive, success, kind, text, more = coroutine.resume(thread)
+  local thread = coroutine_create(function() return raw_xpcall(call, handler, main, input) end)
+  local alive, success, kind, text, more = coroutine_resume(thread)
   if not alive then
     local problem = handler(success)
     return 'run', problem.message, problem.traceback
   end
-  if coroutine.status(thread) ~= 'dead' then
+  if coroutine_status(thread) ~= 'dead' then
     return 'run', where .. 'scheduler yielded; it has to return', raw_traceback(thread)
   end
   if not success then

@@ -1,6 +1,6 @@
 import type { Json, JsonObject } from '../canonical.ts';
 
-// Where the form of a schedule (spec/verwalter.md 3.3) says list or object. An empty Lua table is neither: at these
+// Where the form of a schedule says list or object. An empty Lua table is neither: at these
 // places it takes the kind known, elsewhere it is an object.
 
 type Kind =
@@ -42,6 +42,7 @@ const schedule: Kind = {
     nodes: { each: { fields: { vars: object, roles: { each: placedRole }, shortinfo: 'list' } } },
     state: { each: { fields: { groups: { each: group } } } },
     query_metrics: { fields: { rules: { each: { fields: { functions: 'list' } } } } },
+    plots: 'list',
     changes: 'list',
     errors: 'list',
     warnings: 'list',
@@ -53,7 +54,7 @@ const schedule: Kind = {
  * Gives empty tables the kind that their place knows, and takes away numbers that JSON cannot hold. Changes `data` itself:
  * it may be of megabytes, and was read for this.
  */
-export const setKnownKinds = (data: JsonObject, notFinite: (path: string) => void): void => {
+export function setKnownKinds(data: JsonObject, notFinite: (path: string) => void): void {
   const path: string[] = [];
   const right = (value: Json, kind: Kind | undefined): Json => {
     if (typeof value === 'number' && !Number.isFinite(value)) {
@@ -88,4 +89,4 @@ export const setKnownKinds = (data: JsonObject, notFinite: (path: string) => voi
       Object.defineProperty(within, key, { value: result, enumerable: true, writable: true, configurable: true });
   };
   right(data, schedule);
-};
+}

@@ -1,5 +1,6 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { readTextFile } from '../../base/text-file.ts';
 import { hashText } from '../canonical.ts';
 import { libraryHash } from './library.ts';
 
@@ -19,10 +20,12 @@ const wasmTwins: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Reads `<configDir>/scheduler/v1` whole; throws an Error that names the file. */
-export const readSources = (configDir: string): SchedulerSources => readTree(join(configDir, 'scheduler', 'v1'));
+export function readSources(configDir: string): SchedulerSources {
+  return readTree(join(configDir, 'scheduler', 'v1'));
+}
 
 /** Reads the folder of a main.lua whole; throws an Error that names the file. */
-export const readTree = (root: string): SchedulerSources => {
+export function readTree(root: string): SchedulerSources {
   const files: Record<string, string> = {};
   const walk = (folder: string, prefix: string): void => {
     for (const name of readdirSync(folder).sort()) {
@@ -36,17 +39,28 @@ export const readTree = (root: string): SchedulerSources => {
         throw new Error(`${path}: WebAssembly is not run; write ${twin} instead, then take this file away`);
       } else if (name.endsWith('.lua')) {
         if (stat.size > maxSourceBytes) throw new Error(`${path}: larger than ${maxSourceBytes} bytes`);
-        files[`${prefix}${name}`] = readFileSync(path, 'utf8');
+        files[`${prefix}${name}`] = readTextFile(path);
       }
     }
   };
   walk(root, '');
   if (files['main.lua'] === undefined) throw new Error(`${join(root, 'main.lua')}: there is no such file`);
   return sourcesOf(files);
-};
+}
 
 /** `files` in the order of their names, as they are read. */
-export const sourcesOf = (files: SchedulerSources['files']): SchedulerSources => ({
-  files,
-  hash: hashText(JSON.stringify([Object.entries(files), libraryHash])),
-});
+export function sourcesOf(files: SchedulerSources['files']): SchedulerSources {
+  return {
+    files,
+    hash: hashText(JSON.stringify([Object.entries(files), libraryHash])),
+  };
+}
+
+/** Bytes in another encoding were decoded as U+FFFD: texts of the schedule would contain it. */
+export function encodingWarnings(files: SchedulerSources['files']): string[] {
+  return Object.entries(files).flatMap(([path, text]) => {
+    const at = text.indexOf('\ufffd');
+    if (at === -1) return [];
+    return [`scheduler/v1/${path}:${text.slice(0, at).split('\n').length}: not UTF-8; save the file in this encoding`];
+  });
+}

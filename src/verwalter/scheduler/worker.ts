@@ -1,7 +1,13 @@
-import { parentPort } from 'node:worker_threads';
+import { parentPort, workerData } from 'node:worker_threads';
 import { runScheduler, type SchedulerLimits, type SchedulerRequest, type SchedulerRun } from './engine.ts';
+import { useLua } from './lua-vm.ts';
 
 // The entry of the thread in which Lua runs: whatever it does there, the agent's event loop goes on.
+
+export interface WorkerParts {
+  /** readLua() of the thread that starts this one. */
+  readonly lua: Uint8Array<ArrayBuffer>;
+}
 
 export interface WorkerQuestion {
   readonly id: number;
@@ -14,6 +20,7 @@ export interface WorkerAnswer {
   readonly run: SchedulerRun;
 }
 
+useLua((workerData as WorkerParts).lua);
 parentPort?.on('message', async ({ id, request, limits }: WorkerQuestion) => {
   const run = await runScheduler(request, limits);
   parentPort?.postMessage({ id, run } satisfies WorkerAnswer);

@@ -1,7 +1,7 @@
 import { isObject, type Json, type JsonObject } from '../canonical.ts';
 import type { Member } from '../ports.ts';
 import { rolesOfNode } from '../render/variables.ts';
-import type { Schedule } from '../schedule.ts';
+import type { Schedule } from '../schedule/schedule.ts';
 import type { MetricModel, Plan, PlanEvent } from './plan.ts';
 
 // A virtual cluster at a moment, as its leader sees it. Pure: all is a function of the plan, the seed and the time.
@@ -21,17 +21,19 @@ export interface ClusterView {
 /** Gossip needs some seconds to tell a node dead. */
 const noticedAfterMs = 5000;
 
-export const virtualNodes = (count: number): readonly VirtualNode[] =>
-  Array.from({ length: count }, (_, index) => ({
+export function virtualNodes(count: number): readonly VirtualNode[] {
+  return Array.from({ length: count }, (_, index) => ({
     id: (index + 1).toString(16).padStart(32, '0'),
     hostname: `node${String(index + 1).padStart(Math.max(3, String(count).length), '0')}`,
   }));
+}
 
-const during = (event: { readonly at: number; readonly for: number }, atMs: number): boolean =>
-  atMs >= event.at && atMs < event.at + event.for;
+function during(event: { readonly at: number; readonly for: number }, atMs: number): boolean {
+  return atMs >= event.at && atMs < event.at + event.for;
+}
 
 /** When the node became unreachable for the rest; null: it is reached. Of a partition the smaller part is away. */
-const awaySince = (node: VirtualNode, events: readonly PlanEvent[], atMs: number, count: number): number | null => {
+function awaySince(node: VirtualNode, events: readonly PlanEvent[], atMs: number, count: number): number | null {
   let since: number | null = null;
   for (const { tag, value } of events) {
     if (tag !== 'Crash' && tag !== 'Partition') continue;
@@ -41,16 +43,16 @@ const awaySince = (node: VirtualNode, events: readonly PlanEvent[], atMs: number
     if (away) since = Math.max(since ?? 0, value.at);
   }
   return since;
-};
+}
 
 /** Null: no node is left to lead. `lastLeader` leads on as long as it is reached. */
-export const viewAt = (
+export function viewAt(
   plan: Plan,
   nodes: readonly VirtualNode[],
   atMs: number,
   lastLeader: string | null,
   schedule: Schedule | null,
-): ClusterView | null => {
+): ClusterView | null {
   const away = new Map(nodes.map((node) => [node, awaySince(node, plan.events, atMs, nodes.length)]));
   const there = nodes.filter((node) => away.get(node) === null);
   const leader = there.find(({ hostname }) => hostname === lastLeader) ?? there[0];
@@ -75,9 +77,11 @@ export const viewAt = (
       };
     });
   return { leader, members, reached: there };
-};
+}
 
-const stampOf = ({ timestamp, hash, origin }: Schedule) => ({ timestamp, hash, origin });
+function stampOf({ timestamp, hash, origin }: Schedule) {
+  return { timestamp, hash, origin };
+}
 
 export interface MetricsView {
   readonly plan: Plan;
@@ -89,7 +93,7 @@ export interface MetricsView {
 }
 
 /** Datasets of the rules that the schedule asks for and the plan knows, by node. */
-export const metricsAt = (view: MetricsView): JsonObject => {
+export function metricsAt(view: MetricsView): JsonObject {
   const newest = view.history[0];
   const known = (newest === undefined ? [] : rulesOf(newest.data)).flatMap((rule) => {
     const model = view.plan.metrics.get(rule);
@@ -102,17 +106,18 @@ export const metricsAt = (view: MetricsView): JsonObject => {
       Object.fromEntries(known.map(({ rule, model }) => [rule, datasetOf(view, node, rule, model)])),
     ]),
   );
-};
+}
 
 /** Ids of the metrics that a schedule asks for. */
-export const rulesOf = ({ query_metrics: query }: JsonObject): readonly string[] =>
-  isObject(query) && isObject(query.rules) ? Object.keys(query.rules) : [];
+export function rulesOf({ query_metrics: query }: JsonObject): readonly string[] {
+  return isObject(query) && isObject(query.rules) ? Object.keys(query.rules) : [];
+}
 
 /** Samples every 2 s, as cantal scans. */
 const points = 6;
 const scanMs = 2000;
 
-const datasetOf = (view: MetricsView, node: VirtualNode, rule: string, model: MetricModel): Json => {
+function datasetOf(view: MetricsView, node: VirtualNode, rule: string, model: MetricModel): Json {
   const { plan, atMs, seed, reached } = view;
   const forced = (at: number): number | null => {
     const event = plan.events.findLast(
@@ -128,12 +133,14 @@ const datasetOf = (view: MetricsView, node: VirtualNode, rule: string, model: Me
     model.tag === 'Constant' ? model.value.value : loadAt(plan, model.value, at) / reached.length;
   const values = times.map((at) => forced(at) ?? round(plain(at) * noise(at)));
   return ['SingleSeries', {}, ['Float', values], times.map((at) => plan.start + at)];
-};
+}
 
-const round = (value: number): number => Math.round(value * 1000) / 1000;
+function round(value: number): number {
+  return Math.round(value * 1000) / 1000;
+}
 
 /** Lowest twelve hours from the peak. */
-const loadAt = (plan: Plan, load: { base: number; peak: number; peakAt: number }, atMs: number): number => {
+function loadAt(plan: Plan, load: { base: number; peak: number; peakAt: number }, atMs: number): number {
   const dayMs = 86_400_000;
   const phase = (2 * Math.PI * ((plan.start + atMs - load.peakAt) % dayMs)) / dayMs;
   const curve = load.base + ((load.peak - load.base) * (1 + Math.cos(phase))) / 2;
@@ -141,22 +148,22 @@ const loadAt = (plan: Plan, load: { base: number; peak: number; peakAt: number }
     (value, { tag, value: event }) => (tag === 'Load' && during(event, atMs) ? value * event.factor : value),
     curve,
   );
-};
+}
 
-const running = (
+function running(
   { history, atMs }: MetricsView,
   node: VirtualNode,
   { role, daemon, delay }: { role: string; daemon: string; delay: number },
-): number => {
+): number {
   const old = history.find(({ sinceMs }) => atMs - sinceMs >= delay) ?? history.at(-1);
   const daemons = old === undefined ? undefined : rolesOfNode(old.data, node.hostname).get(role)?.daemons;
   const own = isObject(daemons) ? daemons[daemon] : undefined;
   const count = isObject(own) ? own.instances : undefined;
   return typeof count === 'number' ? count : 0;
-};
+}
 
 /** What cantal counts by container. */
-const containers = (daemon: string, count: number): Json => {
+function containers(daemon: string, count: number): Json {
   const series = Array.from({ length: Math.round(count) }, (_, index): Json[] => [
     { cgroup: `${daemon}.${index}` },
     ['Integer', 1],
@@ -165,13 +172,13 @@ const containers = (daemon: string, count: number): Json => {
   const [first] = series;
   if (first === undefined) return ['Empty'];
   return series.length === 1 ? ['SingleTip', ...first] : ['MultiTip', series];
-};
+}
 
 /** In [0, 1), the same for the same text everywhere (FNV-1a and a final mix). */
-const noiseOf = (text: string): number => {
+function noiseOf(text: string): number {
   let hash = 0x811c9dc5;
   for (let index = 0; index < text.length; index++) hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
   return ((hash ^ (hash >>> 16)) >>> 0) / 2 ** 32;
-};
+}

@@ -2,7 +2,7 @@ import { parseDuration } from '../../config/duration.ts';
 import { list, mapping, optional, record, required } from '../../config/record.ts';
 import { checked, decimal, matching, scalar, type ValueOf } from '../../config/schema.ts';
 import { tagged } from '../../config/tagged.ts';
-import type { Json } from '../canonical.ts';
+import { parseJson } from '../canonical.ts';
 
 // What happens to a virtual cluster: docs/verwalter-time-travel.md shows a plan in full.
 
@@ -22,7 +22,7 @@ const json = checked(
   scalar('a text', (text) => text),
   (text) => {
     try {
-      return { value: JSON.parse(text) as Json };
+      return { value: parseJson(text) };
     } catch (error) {
       return { problem: `no JSON: ${(error as Error).message}` };
     }

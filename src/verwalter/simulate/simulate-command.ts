@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
-import { readMetadata } from '../metadata.ts';
-import { countsText, movesSummary, moveTable } from '../move-table.ts';
+import { readMetadata } from '../configuration/metadata.ts';
+import { problemText } from '../configuration/yaml-text.ts';
 import { openRecorder } from '../recording/recorder.ts';
 import type { Terminal } from '../replay/replay-command.ts';
+import { countsText, movesSummary, moveTable } from '../schedule/move-table.ts';
 import { startRunner } from '../scheduler/runner.ts';
 import { readSources } from '../scheduler/sources.ts';
-import { problemText } from '../yaml-text.ts';
 import type { PlanEvent } from './plan.ts';
 import { planSchema } from './plan.ts';
 import { type Happening, type Simulated, simulate } from './simulate.ts';
@@ -25,11 +25,11 @@ export interface SimulateCommandOptions {
 const mostLines = 40;
 
 /** `stellwerk verwalter simulate`; returns the exit code. */
-export const simulateCommand = async (
+export async function simulateCommand(
   options: SimulateCommandOptions,
   { print, complain, progress }: Terminal,
   workerUrl?: URL,
-): Promise<number> => {
+): Promise<number> {
   const plan = options.plan === undefined ? null : loadConfig(options.plan, planSchema);
   if (plan?.kind === 'refused') {
     for (const problem of plan.problems) complain(`${formatProblem(problem)}\n`);
@@ -98,19 +98,19 @@ export const simulateCommand = async (
     await recorder?.stop();
     await runner.stop();
   }
-};
+}
 
 const emptyPlan = { start: 1_799_971_200_000, metrics: new Map(), events: [] } as const;
 
 /** `d hh:mm:ss` since the beginning. */
-const clockText = (ms: number): string => {
+function clockText(ms: number): string {
   const pad = (value: number): string => String(Math.floor(value)).padStart(2, '0');
   const days = Math.floor(ms / 86_400_000);
   const time = `${pad((ms / 3_600_000) % 24)}:${pad((ms / 60_000) % 60)}:${pad((ms / 1000) % 60)}`;
   return days === 0 ? `+${time}` : `+${days}d ${time}`;
-};
+}
 
-const happeningText = (happening: Happening): string => {
+function happeningText(happening: Happening): string {
   const at = clockText(happening.atMs);
   switch (happening.kind) {
     case 'event':
@@ -127,9 +127,9 @@ const happeningText = (happening: Happening): string => {
     default:
       return happening satisfies never;
   }
-};
+}
 
-const eventText = (event: PlanEvent, ends: boolean): string => {
+function eventText(event: PlanEvent, ends: boolean): string {
   switch (event.tag) {
     case 'Crash':
       return `${event.value.node} ${ends ? 'is back' : 'crashes'}`;
@@ -144,9 +144,9 @@ const eventText = (event: PlanEvent, ends: boolean): string => {
     default:
       return event satisfies never;
   }
-};
+}
 
-const summaryText = (result: Simulated, wallMs: number): string => {
+function summaryText(result: Simulated, wallMs: number): string {
   const warnings = result.warnings.map((warning) => `warning: ${warning}\n`).join('');
   const perMinute = (result.rounds / wallMs) * 60_000;
   return (
@@ -154,4 +154,4 @@ const summaryText = (result: Simulated, wallMs: number): string => {
     `${countsText(result.moves)}; ${result.elections} leader(s); ` +
     `${(wallMs / 1000).toFixed(1)} s, ${perMinute.toFixed(0)} rounds a minute\n`
   );
-};
+}

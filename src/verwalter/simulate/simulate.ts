@@ -1,12 +1,12 @@
 import type { JsonObject } from '../canonical.ts';
-import { countMoves, diffSchedules, type Move, type MoveCounts } from '../diff.ts';
-import { schedulerInput } from '../input.ts';
+import type { QueuedAction } from '../decide/state.ts';
 import type { RoundToRecord } from '../recording/body-of-round.ts';
-import { runInput } from '../round.ts';
-import type { Schedule } from '../schedule.ts';
+import { schedulerInput } from '../round/input.ts';
+import { runInput } from '../round/round.ts';
+import { countMoves, diffSchedules, type Move, type MoveCounts } from '../schedule/diff.ts';
+import type { Schedule } from '../schedule/schedule.ts';
 import type { SchedulerRunner } from '../scheduler/runner.ts';
 import type { SchedulerSources } from '../scheduler/sources.ts';
-import type { QueuedAction } from '../state.ts';
 import { metricsAt, rulesOf, viewAt, virtualNodes } from './cluster.ts';
 import type { Plan, PlanEvent } from './plan.ts';
 

@@ -22,13 +22,22 @@ const data = async (query: string, variables = {}, world = testWorld()) => {
 };
 
 describe('status', () => {
-  test('has every field of the specification', async () => {
+  test('has every field of the original', async () => {
     const fields =
       'startupTime currentTime scanDuration bootTime selfReport threadsReport processes fineValues tipValues id hostname name clusterName version numPeers numStale';
     const { status } = (await data(`{ status { ${fields} } }`)) as { status: Record<string, unknown> };
     expect(status).toMatchObject({
-      ...{ processes: 4, fineValues: 3, tipValues: 1, id: 'a'.repeat(32), hostname: 'n1', name: 'n1.example' },
-      ...{ clusterName: 'main', version: '1.2.3', numPeers: 1, numStale: 1, scanDuration: 1.5 },
+      processes: 4,
+      fineValues: 3,
+      tipValues: 1,
+      id: 'a'.repeat(32),
+      hostname: 'n1',
+      name: 'n1.example',
+      clusterName: 'main',
+      version: '1.2.3',
+      numPeers: 1,
+      numStale: 1,
+      scanDuration: 1.5,
     });
     expect(status.selfReport).toHaveProperty('memory_rss');
     expect(Object.keys(status)).toEqual(fields.split(' '));
@@ -55,25 +64,29 @@ describe('local', () => {
     const { local } = (await data(`{ local { processes { ${asked} } } }`)) as { local: { processes: unknown[] } };
     expect(local.processes.slice(0, 2)).toEqual([
       {
-        ...{
-          pid: 1,
-          command: '/sbin/init',
-          cpuTime: 5,
-          accumCpuTime: 14,
-          rss: 0,
-          uid: 0,
-          readBytes: null,
-          cgroup: null,
-        },
+        pid: 1,
+        command: '/sbin/init',
+        cpuTime: 5,
+        accumCpuTime: 14,
+        rss: 0,
+        uid: 0,
+        readBytes: null,
+        cgroup: null,
       },
       {
-        ...{ pid: 7, command: 'nginx', cpuTime: 0, accumCpuTime: 0, rss: 2 ** 40, uid: 4_294_967_294, readBytes: null },
-        ...{ cgroup: 'system.web' },
+        pid: 7,
+        command: 'nginx',
+        cpuTime: 0,
+        accumCpuTime: 0,
+        rss: 2 ** 40,
+        uid: 4_294_967_294,
+        readBytes: null,
+        cgroup: 'system.web',
       },
     ]);
   });
 
-  test('processes are narrowed to the young ones', async () => {
+  test('processes can be limited to recent ones', async () => {
     expect(await data('{ local { processes(filter: {maximumUptime: 60000}) { pid } } }')).toEqual({
       local: { processes: [{ pid: 8 }] },
     });
@@ -84,8 +97,13 @@ test('peers have their addresses and times', async () => {
   expect(await data('{ peers { id name hostname primaryAddr addresses knownSince lastReportDirect } }')).toEqual({
     peers: [
       {
-        ...{ id: peer.id, name: 'n2.example', hostname: 'n2', primaryAddr: '10.0.0.2:22682' },
-        ...{ addresses: ['10.0.0.2:22682'], knownSince: 5, lastReportDirect: null },
+        id: peer.id,
+        name: 'n2.example',
+        hostname: 'n2',
+        primaryAddr: '10.0.0.2:22682',
+        addresses: ['10.0.0.2:22682'],
+        knownSince: 5,
+        lastReportDirect: null,
       },
     ],
   });
@@ -121,7 +139,7 @@ describe('metrics', () => {
     });
   });
 
-  test('a bad rule is an error of that field, with the path within it', async () => {
+  test('an invalid rule is an error of that field, with the path in the rule', async () => {
     const { json } = await post(testWorld(), {
       query: '{ metrics(condition: ["Is"], extract: ["Tip"]) { kind } status { version } }',
     });
@@ -131,7 +149,7 @@ describe('metrics', () => {
     });
   });
 
-  test('remote asks all hosts and names who is missing', async () => {
+  test('remote asks all hosts and lists the missing ones', async () => {
     const world = testWorld({
       queryByHost: async (rules) => {
         expect(rules).toEqual({
@@ -147,7 +165,7 @@ describe('metrics', () => {
     });
   });
 
-  test('what was refused is told, what went wrong by mistake is not', async () => {
+  test('refusals are reported, unexpected errors are not', async () => {
     const query = '{ remote(condition: ["Has", "x"], extract: ["Tip"]) { missing } }';
     const refused = testWorld({ queryByHost: () => Promise.reject(new RefusedQuery('rules.metrics.extract', 'no')) });
     expect((await post(refused, { query })).json.errors).toMatchObject([{ message: 'extract: no' }]);
@@ -157,7 +175,7 @@ describe('metrics', () => {
   });
 });
 
-describe('what cannot be run', () => {
+describe('invalid operations', () => {
   test.each([
     ['nothing', undefined, /the body is/],
     ['no text', { query: 1 }, /the body is/],
@@ -187,7 +205,7 @@ describe('limits', () => {
     expect(await refused(getIntrospectionQuery())).toBeNull();
   });
 
-  test('what is too deep, too long or too much is refused before it is run', async () => {
+  test('operations that are too deep, too long or too expensive are refused before they run', async () => {
     const deep = (n: number) =>
       `{ __schema { types { fields { type { ${'ofType { '.repeat(n)} name ${'} '.repeat(n + 5)}`;
     expect(await refused(deep(10))).toBeNull();
@@ -199,21 +217,21 @@ describe('limits', () => {
     expect(await refused(aliases(25))).toMatch(/too many fields/);
   });
 
-  test('fragments that double are measured, not run', async () => {
+  test('fragments that multiply are measured without running them', async () => {
     const levels = Array.from({ length: 40 }, (_, i) => `fragment f${i} on Query { ...f${i + 1} ...f${i + 1} }`);
     expect(await refused(`{ ...f0 } ${levels.join(' ')} fragment f40 on Query { status { id } }`)).not.toBeNull();
     const few = levels.slice(0, 15).join(' ');
     expect(await refused(`{ ...f0 } ${few} fragment f15 on Query { status { id } }`)).toMatch(/too many fields/);
   });
 
-  test('a client that asked for too much waits', async () => {
+  test('a client that has requested too much must wait', async () => {
     const world = testWorld();
     world.cost.charge('127.0.0.1', 40_000_000);
     expect((await post(world, { query: '{ status { id } }' })).status).toBe(429);
   });
 });
 
-test('no query, whatever its text, does more than give errors', async () => {
+test('a query of any text gives at most errors', async () => {
   const world = testWorld();
   const words = [
     '{',
@@ -259,11 +277,11 @@ test('no query, whatever its text, does more than give errors', async () => {
   expect(world.reported).toEqual([]);
 });
 
-test('the explorer brings its page, script and style, and the script is one', () => {
+test('the explorer serves its page, script and style, and the script is valid', () => {
   const routes = graphqlRoutes(testWorld());
   const textOf = (path: string) => {
     const reply = routes.find((route) => route.path === path)?.handle({} as HttpRequest) as HttpReply;
-    return 'text' in reply ? reply.text : '';
+    return 'text' in reply ? String(reply.text) : '';
   };
   const page = textOf('/graphiql');
   for (const [, path = ''] of page.matchAll(/(?:src|href)="([^"]+)"/g)) expect(textOf(path)).not.toBe('');

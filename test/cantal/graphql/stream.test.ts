@@ -26,7 +26,7 @@ interface Talk {
   readonly socket: WebSocket;
   readonly heard: { type: string; id?: string; payload?: unknown }[];
   say(message: unknown): void;
-  /** Waits for so many messages of a type. */
+  /** Waits for this many messages of a type. */
   of(type: string, count?: number): Promise<{ type: string; id?: string; payload?: unknown }[]>;
 }
 
@@ -75,7 +75,7 @@ describe('the older protocol', () => {
     expect(await of('data')).toHaveLength(2);
   });
 
-  test('a query is answered and complete, a bad one is an error and nothing worse', async () => {
+  test('a query is answered and completed, and an invalid one gives an error', async () => {
     const { url } = await serve();
     const { say, of, socket } = await talk(url);
     say({ type: 'start', id: 'q', payload: { query: '{ status { version } }' } });
@@ -113,7 +113,7 @@ describe('the modern protocol', () => {
     await expect(client.iterate({ query: '{ nothing }' }).next()).rejects.toMatchObject([{ message: /Cannot query/ }]);
   });
 
-  test('is closed with its codes where it is broken', async () => {
+  test('is closed with its own codes after a violation', async () => {
     const { url } = await serve();
     const closedBy = async (...messages: unknown[]) => {
       const { socket, say } = await talk(url, 'graphql-transport-ws');
@@ -129,7 +129,7 @@ describe('the modern protocol', () => {
     expect(await closedBy(init, { type: 'start', id: '1' })).toBe(4400);
   });
 
-  test('a ping is answered with what it brought', async () => {
+  test('a ping is answered with its payload', async () => {
     const { url } = await serve();
     const { say, of } = await talk(url, 'graphql-transport-ws');
     say({ type: 'ping', payload: { n: 1 } });
@@ -137,7 +137,7 @@ describe('the modern protocol', () => {
   });
 });
 
-test('the subprotocol is agreed on, and one that nobody speaks is refused', async () => {
+test('the subprotocol is negotiated, and an unknown one is refused', async () => {
   const { url } = await serve();
   expect((await talk(url, ['graphql-ws', 'graphql-transport-ws'])).socket.protocol).toBe('graphql-transport-ws');
   expect((await talk(url, ['other', 'graphql-ws'])).socket.protocol).toBe('graphql-ws');
@@ -148,7 +148,7 @@ test('the subprotocol is agreed on, and one that nobody speaks is refused', asyn
   await expect(talk(url, 'other')).rejects.toThrow('400');
 });
 
-/** A session without a network: time stands still until it is told to go on. */
+/** A session without a network. The test controls the time. */
 function bench(words = olderWords, world = testWorld()) {
   let now = 0;
   const due: { at: number; act: () => void }[] = [];
@@ -164,12 +164,16 @@ function bench(words = olderWords, world = testWorld()) {
   const closed: number[] = [];
   const network = { backlog: 0 };
   const socket: StreamSocket = {
-    ...{ subprotocol: null, remoteAddress: '127.0.0.1', backlog: () => network.backlog },
+    subprotocol: null,
+    remoteAddress: '127.0.0.1',
+    path: '/graphql',
+    principal: 'loopback',
+    backlog: () => network.backlog,
     post: (text) => sent.push(text),
     close: (code) => closed.push(code),
   };
   const client = session(serviceOf(world), words, socket, timers);
-  /** Also lets what was promised happen. */
+  /** Also lets pending promises continue. */
   const pass = async (ms: number) => {
     const end = now + ms;
     for (;;) {
@@ -210,7 +214,7 @@ describe('pushes', () => {
     expect(pushes()).toBe(3);
   });
 
-  test('come for events of what was asked for alone', async () => {
+  test('are sent only for events that concern the query', async () => {
     const { world, client, pass, pushes } = bench();
     client.receive(watch('subscription { ...p } fragment p on Subscription { peers { id } }'));
     await pass(1000);
@@ -222,7 +226,7 @@ describe('pushes', () => {
     expect(pushes()).toBe(2);
   });
 
-  test('are never kept for a client that does not read: it gets the newest when it does', async () => {
+  test('are not queued for a slow client, which later gets the newest result', async () => {
     const { world, client, pass, pushes, network, sent } = bench();
     client.receive(watch('subscription { status { fineValues } }'));
     await pass(1000);
@@ -240,7 +244,7 @@ describe('pushes', () => {
     expect(JSON.parse(sent.at(-1) ?? '').payload.data.status.fineValues).toBe(53);
   });
 
-  test('end with the client, and leave nothing behind', async () => {
+  test('end with the client and free everything', async () => {
     const { world, client, pass, pushes, due } = bench();
     client.receive(JSON.stringify({ type: 'connection_init' }));
     client.receive(watch('subscription { peers { id } }'));
@@ -252,7 +256,7 @@ describe('pushes', () => {
   });
 });
 
-test('a client is told that the connection lives, unless it does not read', async () => {
+test('a client gets keep-alive messages unless it does not read', async () => {
   const { client, pass, sent, network } = bench();
   client.receive(JSON.stringify({ type: 'connection_init' }));
   await pass(61_000);
@@ -262,7 +266,7 @@ test('a client is told that the connection lives, unless it does not read', asyn
   expect(sent.filter((text) => text.includes('"ka"'))).toHaveLength(4);
 });
 
-test('who never greets is let go, and 32 operations at once are enough', async () => {
+test('a client without `init` is disconnected, and 32 operations at once are the limit', async () => {
   const silent = bench(modernWords);
   await silent.pass(10_000);
   expect(silent.closed).toEqual([4408]);
@@ -272,7 +276,7 @@ test('who never greets is let go, and 32 operations at once are enough', async (
   expect(busy.sent.filter((text) => text.includes('at once'))).toHaveLength(8);
 });
 
-test('a real client that never reads is let go once 1 MiB lies, and memory stays', async () => {
+test('a real client that never reads is disconnected after 1 MiB, and memory use stays limited', async () => {
   const world = testWorld();
   world.scanner.setProcesses(
     Array.from(
@@ -288,11 +292,11 @@ test('a real client that never reads is let go once 1 MiB lies, and memory stays
   for (let id = 2; id < 12; id++) {
     say({ type: 'start', id: String(id), payload: { query: '{ local { processes { name } } }' } });
   }
-  // Its session is over, though it has not read a byte of why.
+  // The session ends although the client has not read the reason.
   await vi.waitFor(() => expect(world.listeners()).toBe(0), 20_000);
 });
 
-test('any words in either protocol are heard as something, and answered without an end', async () => {
+test('any message in either protocol is parsed, and never ends the process', async () => {
   const message = fc.oneof(
     fc.string(),
     fc.jsonValue().map((value) => JSON.stringify(value)),

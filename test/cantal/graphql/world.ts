@@ -6,20 +6,25 @@ import { SeriesKind } from '../../../src/native/scanner.ts';
 import { type MemoryScanner, memoryScanner, processRow } from '../memory-scanner.ts';
 
 export const peer: ClusterMember = {
-  ...{ id: 'b'.repeat(32), addr: '10.0.0.2:22682', hostname: 'n2', name: 'n2.example', knownSince: 5 },
-  ...{ lastReportDirect: null, liveness: 'suspect' },
+  id: 'b'.repeat(32),
+  addr: '10.0.0.2:22682',
+  hostname: 'n2',
+  name: 'n2.example',
+  knownSince: 5,
+  lastReportDirect: null,
+  liveness: 'suspect',
 };
 
 export interface TestWorld extends World {
   readonly scanner: MemoryScanner;
   readonly reported: string[];
-  /** Something changed among the peers. */
+  /** Reports a change among the peers. */
   peersChanged(): void;
-  /** How many listen to peers. */
+  /** Number of listeners for changes of the peers. */
   listeners(): number;
 }
 
-/** An agent with a load, a counter of two nodes, a state, four processes, and a peer. */
+/** An agent with a gauge, a counter of two nodes, a state, four processes and a peer. */
 export function testWorld(remote: Partial<ClusterQueries> = {}): TestWorld {
   const scanner = memoryScanner();
   const load = scanner.series({ metric: 'load' }, SeriesKind.float);

@@ -6,6 +6,8 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { instant } from '../../../src/cantal/promql/answer.ts';
 import { catalogs } from '../../../src/cantal/promql/catalog.ts';
+import { historyStorage } from '../../../src/cantal/promql/history.ts';
+import { takeNotes } from '../../../src/cantal/promql/notes.ts';
 import { parsePromql } from '../../../src/cantal/promql/parse.ts';
 import { toObject } from '../../../src/cantal/promql/tags.ts';
 import { scannerSource } from '../../../src/cantal/scanner-source.ts';
@@ -13,7 +15,7 @@ import { SeriesKind } from '../../../src/native/scanner.ts';
 import { skipped } from '../../skipped.ts';
 import { memoryScanner } from '../memory-scanner.ts';
 
-/** Prometheus itself says what an expression is worth: its own evaluator runs in `promtool test rules`. */
+/** Compares our results with those of Prometheus, whose evaluator runs in `promtool test rules`. */
 const promtool = spawnSync('promtool', ['--version']).status === 0;
 
 let folder: string;
@@ -91,6 +93,7 @@ function scannerOf({
 const r = 'cantal_requests_total';
 const e = 'cantal_errors_total';
 const q = 'cantal_queue';
+// Not rate and increase: Debian's Prometheus extrapolates young counters as older versions did.
 const expressions = [
   ...[
     r,
@@ -110,7 +113,26 @@ const expressions = [
     'Inf',
     '3 > bool 2',
   ],
-  ...['rate', 'increase', 'irate'].flatMap((f) => [`${f}(${r}[1m])`, `${f}(${e}[10s] offset 20s)`, `${f}(${r}[1h])`]),
+  ...['irate', 'resets', 'changes'].flatMap((f) => [`${f}(${r}[1m])`, `${f}(${e}[10s] offset 20s)`, `${f}(${r}[1h])`]),
+  ...[
+    `avg_over_time(${q}[1m:8s] offset 2s)`,
+    `max_over_time(sum by (node) (irate(${r}[20s]))[1m:10s])`,
+    `${q} @ 31`,
+    `predict_linear(${q}[1m], 60)`,
+    `quantile_over_time(0.3, ${q}[1m])`,
+    `${r} / on (node) group_left () sum by (node) (${r})`,
+    `${q} * on (node) group_right (path) ${q}{node="n0"}`,
+    `label_replace(${r}, "part", "<$1>", "path", "/(.)")`,
+    `label_join(${r}, "both", "-", "node", "path")`,
+    `count_values("value", ${q})`,
+    `round(${q}, 0.5)`,
+    `absent(${q}{node="x"})`,
+    `stddev(${q})`,
+    `clamp(${q}, -1, 3)`,
+    `minute(${r})`,
+    `timestamp(${q})`,
+    `2 * pi() atan2 3`,
+  ],
   ...[
     'delta',
     'avg_over_time',
@@ -119,11 +141,16 @@ const expressions = [
     'sum_over_time',
     'count_over_time',
     'last_over_time',
+    'present_over_time',
+    'stddev_over_time',
+    'stdvar_over_time',
+    'deriv',
+    'idelta',
   ].map((f) => `${f}(${q}[40s])`),
   ...['sum', 'avg', 'min', 'max', 'count', 'group'].flatMap((a) => [
     `${a}(${q})`,
     `${a} by (node) (${r})`,
-    `${a} without (path) (rate(${r}[30s]))`,
+    `${a} without (path) (irate(${r}[30s]))`,
   ]),
   ...[
     `topk(2, ${r})`,
@@ -148,7 +175,7 @@ const expressions = [
   ...[`${q} > 1`, `${q} >= bool 0`, `2 < ${q}`, `${q} == ${q}`, `${q} != bool ${q} offset 4s`],
   ...[
     `${e} / on (node, path) ${r}`,
-    `rate(${e}[1m]) / ignoring (nothing) rate(${r}[1m])`,
+    `irate(${e}[1m]) / ignoring (nothing) irate(${r}[1m])`,
     `${q} + on (node) ${e}`,
     `${e} > ignoring (path) ${q}`,
     `${e} > on (node) ${q}`,
@@ -162,7 +189,7 @@ const expressions = [
     `${q} and ${q} > 0`,
   ],
   ...[
-    `sum by (node) (rate(${e}[1m])) / sum by (node) (rate(${r}[1m]))`,
+    `sum by (node) (irate(${e}[1m])) / sum by (node) (irate(${r}[1m]))`,
     `scalar(${q}{node="n0"}) + 1`,
     `vector(2)`,
     `time()`,
@@ -181,7 +208,10 @@ function ours(scanner: ReturnType<typeof memoryScanner>, text: string, seconds: 
   const source = scannerSource(scanner).now();
   const answer = instant(
     parsed.expr,
-    { source, catalog: catalogs()(source), budget: { samples: 2_000_000 } },
+    {
+      storage: historyStorage({ source, catalog: catalogs()(source), budget: { samples: 2_000_000 } }),
+      notes: takeNotes(),
+    },
     seconds * 1000,
   );
   if (answer.resultType === 'scalar') return [{ labels: '{}', value: answer.result[1] }];
@@ -214,12 +244,12 @@ test.skipIf(skipped(promtool, 'PromQL beside Prometheus', 'prometheus is missing
               values: (columns[index] ?? []).map((value) => (value === null ? 'stale' : String(value))).join(' '),
             };
           });
-          // At odd seconds: whether the borders of a range belong to it has changed between versions of Prometheus.
+          // Uses odd seconds, because Prometheus has changed whether a range includes its borders.
           const cases = halves.flatMap((half) => expressions.map((expr) => ({ expr, seconds: half * 2 + 1 })));
           const file = join(folder, 'tests.yml');
           writeFileSync(file, yamlOf(input, cases));
           const { stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' });
-          // All are expected to be what nothing is, so that for each it says what it got.
+          // Expects an impossible result everywhere, so that promtool prints the actual one.
           const got = [
             ...(stdout + stderr).matchAll(/^ *expr: "(.*)", time: (?:(\d+)m)?(\d+)s,\n *exp: .*\n *got: (.*)$/gm),
           ];
@@ -246,7 +276,7 @@ test.skipIf(skipped(promtool, 'PromQL beside Prometheus', 'prometheus is missing
   },
 );
 
-/** But for the last bits: the order of additions is not the same. */
+/** Ignores the last bits, because the order of additions differs. */
 function same(a: string, b: string): boolean {
   const [x, y] = [a, b].map((text) => Number(text.replace('Inf', 'Infinity')));
   if (x === undefined || y === undefined) return false;

@@ -2,7 +2,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { exposition } from '../../../src/cantal/openmetrics/exposition.ts';
+import { exposition } from '../../../bench/yardsticks/exposition.ts';
 import { parsePromql } from '../../../src/cantal/promql/parse.ts';
 import { promqlRoutes } from '../../../src/cantal/promql/routes.ts';
 import { durationOf, numberOf, stringOf } from '../../../src/cantal/promql/text.ts';
@@ -14,7 +14,7 @@ import { ask } from '../../http/ask.ts';
 import { skipped } from '../../skipped.ts';
 import { memoryScanner } from '../memory-scanner.ts';
 
-/** A counter of two nodes that grows by 10 and by 20 a second, and a load; 100 scans of 2 s. */
+/** A counter of two nodes that increases by 10 and by 20 a second, and a gauge; 100 scans at intervals of 2 s. */
 const scanner = memoryScanner();
 const [slow, fast] = ['n1', 'n2'].map((node) => scanner.series({ metric: 'requests', node }, SeriesKind.counter));
 const load = scanner.series({ metric: 'load' }, SeriesKind.float);
@@ -40,7 +40,7 @@ async function get(path: string, parameters: Readonly<Record<string, string>> = 
 }
 
 describe('/api/v1/query', () => {
-  test('answers at the newest scan, or at the time that was asked for', async () => {
+  test('answers for the newest scan or for a given time', async () => {
     expect((await get('query', { query: 'rate(cantal_requests_total[1m])' })).data).toEqual({
       resultType: 'vector',
       result: [
@@ -49,10 +49,12 @@ describe('/api/v1/query', () => {
       ],
     });
     expect((await get('query', { query: 'sum(cantal_requests_total)', time: '1002.5' })).data).toEqual({
-      ...{ resultType: 'vector', result: [{ metric: {}, value: [1002.5, '60'] }] },
+      resultType: 'vector',
+      result: [{ metric: {}, value: [1002.5, '60'] }],
     });
     expect((await get('query', { query: '1 / 0', time: '1970-01-01T00:16:40Z' })).data).toEqual({
-      ...{ resultType: 'scalar', result: [1000, '+Inf'] },
+      resultType: 'scalar',
+      result: [1000, '+Inf'],
     });
   });
 
@@ -71,7 +73,7 @@ describe('/api/v1/query', () => {
     });
   });
 
-  test('what was not seen in the newest scan has no value, nor has what is long ago', async () => {
+  test('series without a sample in the newest scan or for long have no value', async () => {
     const found = async (time: number) =>
       ((await get('query', { query: 'cantal_load', time: String(time) })).data as { result: unknown[] }).result.length;
     expect(await found(1000)).toBe(1);
@@ -103,22 +105,20 @@ test('/api/v1/query_range has a value at each step', async () => {
     ],
   });
   expect((await get('query_range', { ...range, query: '2', step: '6' })).data).toEqual({
-    ...{
-      resultType: 'matrix',
-      result: [
-        {
-          metric: {},
-          values: [
-            [1000, '2'],
-            [1006, '2'],
-          ],
-        },
-      ],
-    },
+    resultType: 'matrix',
+    result: [
+      {
+        metric: {},
+        values: [
+          [1000, '2'],
+          [1006, '2'],
+        ],
+      },
+    ],
   });
 });
 
-test('a range is what the same expression is worth at each of its steps', async () => {
+test('a range gives the same values as single queries at each step', async () => {
   const expressions = [
     'rate(cantal_requests_total[7s])',
     'cantal_load or cantal_requests_total > 500',
@@ -159,7 +159,7 @@ test('names are those of /metrics', async () => {
     'text',
   );
   for (const name of (await get('label/__name__/values')).data as string[]) {
-    // A load that the newest scan did not see is not scraped.
+    // A series without a sample in the newest scan is not exported.
     if (name !== 'cantal_load') expect(scraped).toContain(`\n${name}{`);
   }
 });
@@ -176,21 +176,24 @@ test('series, labels, values and metadata are listed', async () => {
   });
 });
 
-test('a form is taken as well as a query', async () => {
+test('parameters can be sent as a form', async () => {
   const body = new URLSearchParams({ query: 'count(cantal_requests_total)' }).toString();
   const headers = { 'content-type': 'application/x-www-form-urlencoded' };
   const reply = await ask({ port: server.port, method: 'POST', path: '/api/v1/query', headers, body });
   expect(JSON.parse(reply.text).data.result[0].value[1]).toBe('2');
 });
 
-describe('what is not answered', () => {
+describe('unsupported queries', () => {
   test.each([
-    ['rate(x[5m:1m])', /subqueries/],
-    ['x @ 100', /@ modifier/],
-    ['histogram_quantile(0.9, x)', /histogram_quantile\(\) is not answered here; there are rate/],
-    ['stddev(x)', /stddev is not answered here; there are sum/],
-    ['a / on (b) group_left () c', /group_left \(many to one\)/],
-    ['x atan2 y', /atan2/],
+    ['histogram_count(x)', /histogram_count\(\) is not answered here; there are rate/],
+    ['limit_ratio(0.5, x)', /limit_ratio is not answered here; there are sum/],
+    ['a + fill (0) b', /fill is not answered here/],
+    ['rate(x[5m] anchored)', /anchored ranges are not answered here/],
+    ['a / on (b) group_left (b) c', /label "b" must not be in both lists/],
+    ['min_of(1, 2)', /1:7: min_of\(\) is answered here only in durations/],
+    ['round(x, 1, 2)', /round\(\) takes 1 to 2 arguments, not 3/],
+    ['sum("x")', /sum takes an instant vector, not a text/],
+    ['x @ 5 @ 6', /@ is allowed only after a selector or a subquery, once/],
     ['rate(x)', /1:6: rate\(\) takes a range vector, as x\[5m\], not an instant vector/],
     ['abs(1)', /takes an instant vector, not a number/],
     ['sum(1)', /takes an instant vector/],
@@ -200,9 +203,8 @@ describe('what is not answered', () => {
     ['1 and x', /and takes an instant vector/],
     ['{a=""}', /does not match the empty text/],
     ['x{a=~"("}', /regular expression/],
-    ['x[0s]', /more than nothing/],
-    ['(x) offset 5m', /offset stands behind a selector/],
-    ['"text"', /a text is no expression/],
+    ['x[0s]', /longer than 0/],
+    ['(x) offset 5m', /offset is allowed only after a selector or a subquery, once/],
     ['x{', /1:3: the end was not expected here/],
     ['x y', /1:3: "y" was not expected here/],
     ['', /was not expected|empty/],
@@ -213,7 +215,7 @@ describe('what is not answered', () => {
     expect(error).toMatch(reason);
   });
 
-  test('nor are bad times, too many steps, series that meet, or too much', async () => {
+  test('invalid times, too many steps, duplicate series and too large queries are refused', async () => {
     const range = { query: 'cantal_load', start: '1000', end: '1100', step: '1' };
     expect(await get('query_range', { ...range, start: 'now' })).toMatchObject({
       status: 400,
@@ -234,7 +236,9 @@ describe('what is not answered', () => {
     expect(await get('query')).toMatchObject({ status: 400, error: 'the parameter query is missing' });
     expect(await get('series')).toMatchObject({ status: 400 });
     expect(await get('query', { query: 'cantal_requests_total + on () cantal_requests_total' })).toMatchObject({
-      ...{ status: 422, errorType: 'execution', error: expect.stringMatching(/many-to-many/) },
+      status: 422,
+      errorType: 'execution',
+      error: expect.stringMatching(/many-to-many/),
     });
     expect(await get('query', { query: '-{__name__=~"cantal_.*"}', time: '1000' })).toMatchObject({ status: 200 });
     expect(await get('query', { query: 'x or -{node=""} or -{__name__=~".+"}', time: '1000' })).toMatchObject({
@@ -273,7 +277,7 @@ describe('literals', () => {
   });
 });
 
-test('any text is an expression or told why not', () => {
+test('any text is an expression or gives an error', () => {
   const words = [
     'sum',
     'by',
@@ -331,7 +335,8 @@ test.skipIf(
   cost.charge('127.0.0.1', -1);
   const run = promisify(execFile);
   const fresh = await startHttp({
-    ...{ host: '127.0.0.1', port: 0 },
+    host: '127.0.0.1',
+    port: 0,
     routes: promqlRoutes(startCantal({ scanner, intervalMs: 2000, version: 'test' })),
   });
   const query = async (...words: string[]) => (await run('promtool', ['query', ...words])).stdout;
@@ -343,6 +348,8 @@ test.skipIf(
   ).toBe('cantal_requests_total{node="n1"} =>\n1000 @[1100]\n1020 @[1102]\n1040 @[1104]\n');
   expect(await query('series', '--match=cantal_load', fresh.url)).toBe('{__name__="cantal_load"}\n');
   expect(await query('labels', fresh.url, 'node')).toBe('n1\nn2\n');
-  await expect(query('instant', fresh.url, 'x @ 5')).rejects.toThrow(/the @ modifier is not answered here/);
+  await expect(query('instant', fresh.url, 'histogram_count(x)')).rejects.toThrow(
+    /histogram_count\(\) is not answered here/,
+  );
   await fresh.stop(1);
 });

@@ -9,9 +9,11 @@ const step = 10_000;
 const now = 1_700_000_000_000;
 const spec = (across: FoldSpec['across'], by: readonly string[] = []): FoldSpec => ({ step, across, by });
 const sum = spec({ how: 'Sum' });
-/** Newest first, every 2 s. */
+/** Newest sample first, at intervals of 2 s. */
 const series = (key: Labels, values: readonly (number | null)[], newest = now): Series => ({
-  ...{ key, kind: 'Float', values },
+  key,
+  kind: 'Float',
+  values,
   timestamps: values.map((_, row) => newest - row * 2000),
 });
 const part = (result: Result, of: FoldSpec = sum, host: Labels = { host: 'h' }): Part => {
@@ -22,8 +24,8 @@ const part = (result: Result, of: FoldSpec = sum, host: Labels = { host: 'h' }):
 const ofSeries = (...all: Series[]): Result => ({ kind: 'series', series: all });
 
 describe('a sum over hosts', () => {
-  test('has a point for each bucket of the clock, of the means of what falls into it', () => {
-    // now is the start of a bucket: one sample in it, five in each before.
+  test('has a point for each time bucket with the mean of its samples', () => {
+    // `now` is the start of a bucket, so this bucket has one sample, and earlier ones have five.
     const a = part(ofSeries(series({}, [10, 1, 2, 3, 4, 5, 7])));
     const b = part(ofSeries(series({}, [null, 100, 100, null, 100, 100, 100], now + 500)));
     expect(foldParts([a, b], sum, now).dataset).toEqual([
@@ -35,7 +37,7 @@ describe('a sum over hosts', () => {
     expect(foldParts([a, b], sum, now).hosts).toEqual([1, 2, 2]);
   });
 
-  test('folds to the same as if one host had it all, whatever is folded', () => {
+  test('equals the result of a single host with all series', () => {
     const values = fc.array(fc.option(fc.integer({ min: 0, max: 1000 })), { minLength: 1, maxLength: 40 });
     const host = fc.array(values, { minLength: 1, maxLength: 3 });
     const across = fc.constantFrom<FoldSpec['across']>(
@@ -53,7 +55,7 @@ describe('a sum over hosts', () => {
         const values = (dataset: Dataset) => (dataset[0] === 'SingleSeries' ? dataset[2][1].map(Number) : [Number.NaN]);
         expect(apart.dataset[0]).toBe('SingleSeries');
         expect(values(apart.dataset).length).toBe(values(together.dataset).length);
-        // Nine digits travel.
+        // Values are sent with nine digits.
         for (const [row, value] of values(apart.dataset).entries()) {
           expect(value).toBeCloseTo(values(together.dataset)[row] ?? Number.NaN, 4);
         }
@@ -61,7 +63,7 @@ describe('a sum over hosts', () => {
     );
   });
 
-  test('keeps apart what labels of the series and of the host tell apart', () => {
+  test('is grouped by labels of the series and of the host', () => {
     const of = spec({ how: 'Sum' }, ['metric', 'role', 'host']);
     const on = (host: string, value: number) =>
       part(ofSeries(series({ metric: 'm' }, [value]), series({ metric: 'n' }, [1])), of, { host, role: 'web' });
@@ -77,7 +79,7 @@ describe('a sum over hosts', () => {
     ]);
   });
 
-  test('as a quantile is over hosts, each with the sum of its series', () => {
+  test('as a quantile compares the hosts’ sums', () => {
     const of = spec({ how: 'Quantile', q: 0.5 });
     const parts = [1, 2, 30].map((value) =>
       part(ofSeries(series({ n: '1' }, [value]), series({ n: '2' }, [value])), of),
@@ -85,7 +87,7 @@ describe('a sum over hosts', () => {
     expect(foldParts(parts, of, now).dataset).toEqual(['SingleSeries', {}, ['Float', [4]], [now]]);
   });
 
-  test('takes tips as they are, and says what cannot be folded', () => {
+  test('accepts tips, and reports results that cannot be combined', () => {
     const tip = (value: number): Result => ({
       kind: 'tips',
       tips: [{ key: {}, value: { kind: 'Integer', value }, span: [now, now - 1] }],
@@ -108,13 +110,13 @@ describe('a sum over hosts', () => {
     expect(foldParts([part(ofSeries())], sum, now).dataset).toEqual(['Empty']);
   });
 
-  test('is not pushed out of sight by a host whose clock is days ahead', () => {
+  test('is not displaced by a host whose clock is days ahead', () => {
     const ahead = part(ofSeries(series({}, [5], now + 86_400_000)));
     const { dataset } = foldParts([ahead, part(ofSeries(series({}, [1])))], sum, now);
     expect(dataset).toMatchObject(['SingleSeries', {}, ['Float', [null, 1]], [now + step, now]]);
   });
 
-  test('that would be too large is refused with what to do', () => {
+  test('that would be too large is refused with a solution', () => {
     const long = Array.from({ length: 2100 }, () => 1);
     const slow = { ...series({}, long), timestamps: long.map((_, row) => now - row * step) };
     expect(partOf(ofSeries(slow), sum, {})).toMatch(/more than 2000 buckets: make the step longer/);
@@ -127,7 +129,7 @@ describe('a sum over hosts', () => {
     expect(partOf(ofSeries(...cut), spec({ how: 'Sum' }, ['n']), {})).toMatch(/60 groups with 60000 numbers/);
   });
 
-  test('that comes again is continued with the new buckets only, and is the same as asked in full', () => {
+  test('that is repeated needs only the new buckets, and equals a full query', () => {
     const value = fc.option(fc.integer({ min: 0, max: 100 }));
     fc.assert(
       fc.property(
@@ -138,7 +140,7 @@ describe('a sum over hosts', () => {
         (rows, at, window, how) => {
           const of = spec({ how } as FoldSpec['across'], ['n']);
           const end = 1 + (at % (rows.length - 1));
-          // Oldest first; the window moves with the newest.
+          // Oldest sample first. The window moves with the newest one.
           const upTo = (last: number, since: number | null): Part => {
             const newest = now + last * 2000;
             const oldestBucket = Math.floor(newest / step) - window + 1;
@@ -151,7 +153,9 @@ describe('a sum over hosts', () => {
               ofSeries(
                 ...([0, 1] as const).map(
                   (n): Series => ({
-                    ...{ key: { n: String(n) }, kind: 'Float', timestamps: seen.map(([, time]) => time) },
+                    key: { n: String(n) },
+                    kind: 'Float',
+                    timestamps: seen.map(([, time]) => time),
                     values: seen.map(([row]) => row[n]),
                   }),
                 ),
@@ -171,14 +175,14 @@ describe('a sum over hosts', () => {
   });
 });
 
-/** Groups that have nothing in the window are left out of what is continued. */
+/** Groups without data in the window are removed when parts are continued. */
 function withoutEmpty(whole: Part): Part {
   if (whole.kind !== 'series') return whole;
   return { ...whole, groups: whole.groups.filter(({ values }) => values.some((value) => value !== null)) };
 }
 
-describe('what comes from outside', () => {
-  test('a part of a peer is read as far as it is one', () => {
+describe('untrusted data', () => {
+  test('a peer’s part is read if it is valid', () => {
     const whole = part(ofSeries(series({ a: 'b' }, [1, null, 3])), spec({ how: 'Avg' }, ['a']));
     expect(readPart(JSON.parse(JSON.stringify(whole)))).toEqual(whole);
     fc.assert(
@@ -213,7 +217,7 @@ describe('what comes from outside', () => {
     expect(checkFold(fold)).toEqual({ kind: 'bad', path, reason: expect.stringMatching(reason) });
   });
 
-  test('a query says what is wrong with it and where', () => {
+  test('an invalid query gives the error and its place', () => {
     const rules = { r: { series: { source: 'Fine', condition: ['Has', 'm'] }, extract: ['Tip'] } };
     const problem = (body: unknown) => {
       const checked = checkClusterQuery(body);
@@ -248,7 +252,7 @@ describe('hosts are selected', () => {
     expect(chosen(['And', ['Has', 'zone'], ['Not', ['Eq', 'name', 'web1.example']]])).toBe(false);
   });
 
-  test('and labels are told from what is none', () => {
+  test('and invalid labels are recognised', () => {
     expect(parseLabel('role=web')).toEqual(['role', 'web']);
     expect(parseLabel('a.b-c=x=y')).toEqual(['a.b-c', 'x=y']);
     for (const wrong of ['role', '=web', '1=2', 'hostname=x', `a=${'x'.repeat(65)}`, 'a=b\nc', 'é=1']) {

@@ -29,7 +29,7 @@ function statsOf(body: Uint8Array): Stats {
   throw new Error(JSON.stringify(decoded));
 }
 
-/** One who subscribed; null: refused. */
+/** A subscriber; null if it was refused. */
 function subscriber(feed: Feed, samples: number) {
   const mirror = createMirror();
   let place: number | null = null;
@@ -47,7 +47,7 @@ function subscriber(feed: Feed, samples: number) {
   };
 }
 
-/** Labels (as text) → newest values, without series that have none in them. */
+/** Labels (as text) → newest values; omits series without values. */
 function shown(source: SeriesSource, rows: number): ReadonlyMap<string, readonly unknown[]> {
   const series = source.index.match(all.condition).map((id) => {
     return [JSON.stringify(source.index.labels(id)), source.history(id, rows)] as const;
@@ -57,8 +57,8 @@ function shown(source: SeriesSource, rows: number): ReadonlyMap<string, readonly
 
 const mirrored = (mirror: Mirror) => mirror.source(0, null);
 
-describe('what a feed tells and a mirror keeps', () => {
-  test('is what the host has, whoever came late or missed scans, while series come, go and give their ids away', () => {
+describe('the data of feeds and mirrors', () => {
+  test('equals that of the host, even for late subscribers, missed scans, and reused ids', () => {
     const value = fc.oneof(fc.nat(40), fc.constant(null), fc.double({ noNaN: true, min: 0, max: 1e6 }));
     const action = fc.oneof(
       {
@@ -77,7 +77,7 @@ describe('what a feed tells and a mirror keeps', () => {
       fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
         const scanner = memoryScanner();
         const source = scannerSource(scanner);
-        // Real hosts always have one.
+        // Real hosts always have at least one series of this kind.
         const kinds = [SeriesKind.counter as number];
         scanner.series({ metric: 'clock' }, SeriesKind.counter);
         const feed = createFeed(filter, all);
@@ -120,7 +120,7 @@ describe('what a feed tells and a mirror keeps', () => {
                 expect(rows).toBeGreaterThan(0);
                 expect(mine.scanTimes).toEqual(source.now().scanTimes.slice(0, rows));
                 const theirs = shown(source.now(), rows);
-                // What gave its id away is gone at the host; the mirror may remember it.
+                // The host has reused the id of a removed series, but the mirror may still show that series.
                 for (const [key, samples] of theirs) expect([key, shown(mine, rows).get(key)]).toEqual([key, samples]);
               }
             }
@@ -146,7 +146,7 @@ describe('what a feed tells and a mirror keeps', () => {
     return { scan, source, feed };
   }
 
-  test('reaches back 150 scans and no farther, and says whether that is enough', () => {
+  test('reaches back 150 scans, and shows whether that is enough', () => {
     const { scan, source, feed } = counting(400);
     const { mirror, catchUp } = subscriber(feed, 10);
     catchUp(source.now());
@@ -164,14 +164,14 @@ describe('what a feed tells and a mirror keeps', () => {
     expect(mirror.covers(ruleOf(['HistoryByNum', 300]))).toBe(false);
   });
 
-  test('of a host that has just started covers all that there is', () => {
+  test('of a host that has just started covers its whole history', () => {
     const { source, feed } = counting(3);
     const { mirror, catchUp } = subscriber(feed, 100);
     catchUp(source.now());
     expect(mirror.covers(ruleOf(['HistoryByTime', 3_600_000]))).toBe(true);
   });
 
-  test('has nulls where no scan was, and up to now where the host has fallen silent', () => {
+  test('has nulls for missing scans, and until now if the host no longer answers', () => {
     const { scan, source, feed } = counting(3);
     const { mirror, catchUp } = subscriber(feed, 100);
     catchUp(source.now());
@@ -184,7 +184,7 @@ describe('what a feed tells and a mirror keeps', () => {
     expect(silent.tip(0)).toBe(null);
   });
 
-  test('a connection that breaks costs only what the host itself has forgotten', () => {
+  test('after a lost connection only data that the host no longer has is missing', () => {
     const { scan, source, feed } = counting(20);
     const first = subscriber(feed, 5);
     first.catchUp(source.now());
@@ -195,7 +195,7 @@ describe('what a feed tells and a mirror keeps', () => {
     expect(mirrored(first.mirror).history(0, 15)).toEqual(source.now().history(0, 15));
   });
 
-  test('states are told when they change, as they are', () => {
+  test('states are sent when they change', () => {
     const scanner = memoryScanner();
     scanner.series({ metric: 'm' }, SeriesKind.counter);
     const source = scannerSource(scanner);
@@ -222,7 +222,7 @@ describe('what a feed tells and a mirror keeps', () => {
     expect(mirror.source(start + 2, null).states()).toEqual([state(start + 1, 'ran')]);
   });
 
-  test('a filter that selects too much is refused, so that the query is asked instead', () => {
+  test('a filter that selects too much is refused, so that the query is sent instead', () => {
     const scanner = memoryScanner();
     const values: Record<number, number> = {};
     for (let n = 0; n <= limits.mostSlots; n++) values[scanner.series({ metric: `m${n}` }, SeriesKind.counter)] = n;
@@ -233,7 +233,7 @@ describe('what a feed tells and a mirror keeps', () => {
     expect(subscriber(feed, 1).catchUp(source.now())).toMatch(/selects 2001 series, more than 2000/);
   });
 
-  test('stats that do not fit what came before are refused and change nothing', () => {
+  test('data that does not match earlier data is refused and changes nothing', () => {
     const { scan, source, feed } = counting(5);
     const { mirror, catchUp } = subscriber(feed, 5);
     scan();

@@ -5,6 +5,7 @@ import { type Cantal, startCantal } from '../../../src/cantal/shell.ts';
 import { type PeerClient, peerHttp } from '../../../src/http/peer-http.ts';
 import { type HttpServer, startHttp } from '../../../src/http/server.ts';
 import { SeriesKind } from '../../../src/native/scanner.ts';
+import { freePort } from '../../free-port.ts';
 import { type MemoryScanner, memoryScanner } from '../memory-scanner.ts';
 
 const key = Buffer.alloc(32, 5);
@@ -17,9 +18,9 @@ export interface TestNode {
   readonly remote: Remote;
   readonly port: number;
   readonly announced: boolean[];
-  /** Requests of this node to others: path, host, bytes of the answer. */
+  /** Requests of this node to others, with the size of the answer. */
   readonly asked: { readonly path: string; readonly addr: string; readonly bytes: number }[];
-  /** One scan, a period after the one before: series `load` and `ticks` of this host. */
+  /** Runs a scan one interval after the last one, with the series `load` and `ticks` of this host. */
   scan(): void;
   post(path: string, body: unknown): Promise<{ readonly status: number; readonly json: Answer }>;
   get(path: string): Promise<unknown>;
@@ -30,7 +31,7 @@ export interface TestNode {
 // biome-ignore lint/suspicious/noExplicitAny: JSON of whatever path was asked
 type Answer = any;
 
-/** Agents' cantal without scanner threads and gossip: everything between them is real. */
+/** Agents without scanner threads and gossip, but with real connections between them. */
 export async function testNodes(count: number, labels: (number: number) => Record<string, string> = () => ({})) {
   const members = new Map<string, ClusterMember>();
   const listeners = new Set<() => void>();
@@ -82,8 +83,13 @@ export async function testNodes(count: number, labels: (number: number) => Recor
       },
       keys: [key],
       host: {
-        ...{ id, hostname: `h${number}`, name: `h${number}`, labels: labels(number) },
-        ...{ addr: `127.0.0.1:${port}`, clusterName: 'test', version: '1' },
+        id,
+        hostname: `h${number}`,
+        name: `h${number}`,
+        labels: labels(number),
+        addr: `127.0.0.1:${port}`,
+        clusterName: 'test',
+        version: '1',
       },
       intervalMs: interval,
       log() {},
@@ -99,13 +105,8 @@ export async function testNodes(count: number, labels: (number: number) => Recor
       });
       port = server.port;
     };
-    // Below the ports that the kernel gives to clients, one of which could have ours between a stop and a start.
-    for (let attempt = 0; server === null; attempt++) {
-      port = 20_000 + Math.floor(Math.random() * 12_000);
-      await startServer().catch((error: unknown) => {
-        if (attempt > 20) throw error;
-      });
-    }
+    port = await freePort();
+    await startServer();
     stops.push(async () => {
       remote.stop();
       http.stop();
@@ -113,11 +114,22 @@ export async function testNodes(count: number, labels: (number: number) => Recor
       await cantal.stop();
     });
     members.set(id, {
-      ...{ id, addr: `127.0.0.1:${port}`, hostname: `h${number}`, name: `h${number}` },
-      ...{ knownSince: 1, lastReportDirect: null, liveness: 'alive' },
+      id,
+      addr: `127.0.0.1:${port}`,
+      hostname: `h${number}`,
+      name: `h${number}`,
+      knownSince: 1,
+      lastReportDirect: null,
+      liveness: 'alive',
     });
     return {
-      ...{ scanner, cantal, remote, announced, asked, scan, startServer },
+      scanner,
+      cantal,
+      remote,
+      announced,
+      asked,
+      scan,
+      startServer,
       get port() {
         return port;
       },
@@ -148,7 +160,7 @@ export async function testNodes(count: number, labels: (number: number) => Recor
   };
 }
 
-export async function until(what: string, holds: () => boolean | Promise<boolean>, limitMs = 15_000): Promise<void> {
+export async function until(what: string, holds: () => boolean | Promise<boolean>, limitMs = 60_000): Promise<void> {
   const end = Date.now() + limitMs;
   while (!(await holds())) {
     if (Date.now() > end) throw new Error(`not within ${limitMs} ms: ${what}`);

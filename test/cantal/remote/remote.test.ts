@@ -24,9 +24,16 @@ const load = (samples: number) => ({
   r: { series: { source: 'Fine', condition: ['Eq', 'metric', 'load'] }, extract: ['HistoryByNum', samples] },
 });
 const [own, other, third] = [idOf(1), idOf(2), idOf(3)];
-const fromOf = (json: { sources: Record<string, { from: string }> }, id: string) => json.sources[id]?.from;
-const byHost = (node: TestNode | undefined, samples: number) =>
-  node?.post('/v1/query_by_host', { rules: load(samples) }) ?? Promise.reject(new Error('no node'));
+const fromOf = (json: { sources: Readonly<Record<string, { from: string }>> }, id: string) => json.sources[id]?.from;
+async function byHost(node: TestNode | undefined, samples: number) {
+  if (node === undefined) throw new Error('no node');
+  const reply = await node.post('/v1/query_by_host?deadline_ms=10000', { rules: load(samples) });
+  if (reply.status !== 200) throw new Error(`/v1/query_by_host: ${reply.status} ${JSON.stringify(reply.json)}`);
+  return reply;
+}
+/** Without HTTP, which refuses more than 40 of these queries in quick succession: for tests that wait for a change. */
+const lookByHost = (node: TestNode | undefined, samples: number) =>
+  node?.remote.queryByHost(load(samples), 10_000) ?? Promise.reject(new Error('no node'));
 const connected = (node: TestNode | undefined, count: number) =>
   until(`${count} connections`, async () => {
     const stats = (await node?.get('/remote_stats')) as { peers: { connected: boolean; last_beacon: unknown }[] };
@@ -34,7 +41,7 @@ const connected = (node: TestNode | undefined, count: number) =>
   });
 
 describe('a query about all hosts', () => {
-  test('is answered at once by asking, then from streams, with the same values and where they are from', async () => {
+  test('is first answered by requests, then from streams, with the same values and their sources', async () => {
     const nodes = await start(3);
     scanAll(nodes, 10);
     const first = await byHost(nodes[0], 5);
@@ -45,15 +52,17 @@ describe('a query about all hosts', () => {
     });
     expect(nodes[0]?.announced).toEqual([true]);
     await until('streams', async () => {
-      const { json } = await byHost(nodes[0], 5);
-      return [other, third].every((id) => fromOf(json, id) === 'stream');
+      const answer = await lookByHost(nodes[0], 5);
+      return [other, third].every((id) => fromOf(answer, id) === 'stream');
     });
     const asked = nodes[0]?.asked.length;
     scanAll(nodes, 3);
     await until('the newest scan', async () => {
-      const { json } = await byHost(nodes[0], 5);
-      const [, , , times] = json.by_host[other].r;
-      return times[0] === nodes[1]?.cantal.brief().scan_time;
+      const { byHost: answers } = await lookByHost(nodes[0], 5);
+      return [other, third].every((id, index) => {
+        const dataset = answers[id]?.r;
+        return dataset?.[0] === 'SingleSeries' && dataset[3][0] === nodes[index + 1]?.cantal.brief().scan_time;
+      });
     });
     const { json } = await byHost(nodes[0], 5);
     expect(json.missing).toEqual([]);
@@ -65,7 +74,7 @@ describe('a query about all hosts', () => {
     expect((await nodes[0]?.post('/remote/query_by_host', { rules: load(5) }))?.json).toEqual(json.by_host);
   });
 
-  test('that looks back farther than the mirrors asks, and connects nobody', async () => {
+  test('that looks back further than the mirrors uses requests, and opens no streams', async () => {
     const nodes = await start(2);
     scanAll(nodes, 3);
     const { json } = await byHost(nodes[0], 151);
@@ -74,14 +83,14 @@ describe('a query about all hosts', () => {
     expect(await nodes[0]?.get('/remote/mem_info')).toBe(null);
   });
 
-  test('shows a host that is gone by what was known of it, with nulls since, and names it; and has it back', async () => {
+  test('shows the last data of a host that is gone, followed by nulls, lists it, and shows it again after its return', async () => {
     const nodes = await start(2);
     scanAll(nodes, 10);
     await byHost(nodes[0], 5);
     await connected(nodes[0], 1);
-    await until('a stream', async () => fromOf((await byHost(nodes[0], 5)).json, other) === 'stream');
+    await until('a stream', async () => fromOf(await lookByHost(nodes[0], 5), other) === 'stream');
     await nodes[1]?.stopServer();
-    await until('it is missed', async () => (await byHost(nodes[0], 5)).json.missing.includes(other));
+    await until('it is missed', async () => (await lookByHost(nodes[0], 5)).missing.includes(other));
     const { json } = await byHost(nodes[0], 5);
     expect(fromOf(json, other)).toBe('mirror');
     const [, , [, values]] = json.by_host[other].r;
@@ -91,11 +100,11 @@ describe('a query about all hosts', () => {
     expect(Object.keys(inner?.byHost ?? {})).toEqual([own]);
 
     await nodes[1]?.startServer();
-    await until('the stream again', async () => fromOf((await byHost(nodes[0], 5)).json, other) === 'stream');
+    await until('the stream again', async () => fromOf(await lookByHost(nodes[0], 5), other) === 'stream');
     expect((await byHost(nodes[0], 5)).json.missing).toEqual([]);
   });
 
-  test('over POST /start_remote has its connections before', async () => {
+  test('has its connections earlier after POST /start_remote', async () => {
     const nodes = await start(3);
     scanAll(nodes, 2);
     expect(await nodes[0]?.post('/start_remote', {})).toEqual({ status: 200, json: { ok: true } });
@@ -115,12 +124,12 @@ describe('a query about all hosts', () => {
   });
 });
 
-describe('who is asked', () => {
+describe('the answering host', () => {
   const condition = ['Eq', 'metric', 'load'];
   const text = JSON.stringify(['Fine', condition]);
   const subscribe = encodeRequest({ kind: 'subscribe', filter: filterId(text), text, samples: 3 });
 
-  /** A peer that takes what it is sent only when told. */
+  /** A peer that reads only when the test allows it. */
   function peerOf(node: TestNode | undefined) {
     if (node === undefined) throw new Error('no node');
     const sent: Uint8Array[] = [];
@@ -134,7 +143,7 @@ describe('who is asked', () => {
     return { sent, closed, peer, client };
   }
 
-  test('leaves a slow reader at most one message, and tells it all that it missed when it reads again', async () => {
+  test('queues at most one message for a slow reader, and later sends everything that it missed', async () => {
     const nodes = await start(1);
     scanAll(nodes, 5);
     const { sent, peer, client } = peerOf(nodes[0]);
@@ -155,7 +164,7 @@ describe('who is asked', () => {
     const moment = nodes[0]?.cantal.moment();
     expect(mirror.source(0, null).history(0, 43)).toEqual(moment?.history(0, 43));
     scanAll(nodes, 1);
-    // A beacon and an increment.
+    // One beacon and one increment.
     expect(sent.length).toBe(6);
     expect(sent.at(-1)?.length).toBeLessThan(120);
     client.leave();
@@ -163,7 +172,7 @@ describe('who is asked', () => {
     expect(sent.length).toBe(6);
   });
 
-  test('closes for what is no request, with the reason', async () => {
+  test('closes the connection after an invalid request, with the reason', async () => {
     const nodes = await start(1);
     scanAll(nodes, 1);
     const wrong = [
@@ -179,7 +188,7 @@ describe('who is asked', () => {
     }
   });
 
-  test('a rule’s filter is its source and condition, and its rows what it looks back', () => {
+  test('a rule’s filter consists of its source and condition, and its rows follow from its range', () => {
     const rules = {
       tip: { series: { source: 'Fine', condition }, extract: ['Tip'] },
       diff: { series: { source: 'Fine', condition }, extract: ['DiffToAtMost', 15] },
@@ -203,16 +212,17 @@ describe('a sum over hosts', () => {
   const fold = { step: 10_000, across: 'Sum' };
   const folds = (node: TestNode | undefined) => node?.asked.filter(({ path }) => path === '/v1/peer/fold') ?? [];
 
-  test('asks the hosts that are meant, and after the first time only them', async () => {
+  test('asks the selected hosts, and after the first time only these', async () => {
     const nodes = await start(3, (number) => ({ role: number === 2 ? 'db' : 'web' }));
     scanAll(nodes, 20);
-    const ask = async (hosts: unknown) => (await nodes[0]?.post('/v1/query_cluster', { rules, fold, hosts }))?.json;
+    const ask = async (hosts: unknown) =>
+      (await nodes[0]?.post('/v1/query_cluster?deadline_ms=10000', { rules, fold, hosts }))?.json;
     const first = await ask({ role: 'web' });
     expect(Object.keys(first.sources).sort()).toEqual([own, third]);
     expect(first).toMatchObject({ missing: [], refused: {}, left_out: 1 });
     expect(folds(nodes[0]).length).toBe(2);
     const [, , [, values]] = first.values.load;
-    // 1 + 3, and the same hundredths on both.
+    // 1 + 3, plus the same hundredths on both.
     expect(values[1]).toBeGreaterThan(4);
     expect(values[1]).toBeLessThan(4.2);
     await ask({ role: 'web' });
@@ -222,10 +232,10 @@ describe('a sum over hosts', () => {
     expect((await nodes[0]?.get('/status')) as object).toMatchObject({ labels: { role: 'web' } });
   });
 
-  test('that comes again is told the new buckets only, and says the same', async () => {
+  test('that is repeated gets only the new buckets, and has the same result', async () => {
     const nodes = await start(2);
     scanAll(nodes, 1800);
-    const ask = async () => (await nodes[0]?.post('/v1/query_cluster', { rules, fold }))?.json;
+    const ask = async () => (await nodes[0]?.post('/v1/query_cluster?deadline_ms=10000', { rules, fold }))?.json;
     await ask();
     scanAll(nodes, 7);
     const again = await ask();
@@ -233,15 +243,15 @@ describe('a sum over hosts', () => {
     process.stdout.write(`an hour of one sum in steps of 10 s: ${whole} bytes per host, then ${newer}\n`);
     expect(whole).toBeLessThan(6_000);
     expect(newer).toBeLessThan(500);
-    const fresh = await nodes[1]?.post('/v1/query_cluster', { rules, fold });
-    // Of the oldest bucket only a piece is left in the hour.
+    const fresh = await nodes[1]?.post('/v1/query_cluster?deadline_ms=10000', { rules, fold });
+    // The oldest bucket is only partly within the hour.
     const closed = (json: typeof again) => json.values.load[2][1].slice(0, -1);
     expect(closed(again)).toEqual(closed(fresh?.json));
     expect(again.values.load[3]).toEqual(fresh?.json.values.load[3]);
     expect(again.hosts_per_bucket.load.every((hosts: number) => hosts === 2)).toBe(true);
   });
 
-  test('names who did not answer, and refuses what is wrong', async () => {
+  test('lists hosts that did not answer, and refuses invalid queries', async () => {
     const nodes = await start(2);
     scanAll(nodes, 20);
     await nodes[1]?.stopServer();

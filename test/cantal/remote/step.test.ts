@@ -1,33 +1,58 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { seeded } from '../../../src/base/random.ts';
 import { filterId, type WantedFilter } from '../../../src/cantal/remote/filter.ts';
 import { limits } from '../../../src/cantal/remote/limits.ts';
 import type { Beacon, Reply, Stats } from '../../../src/cantal/remote/message.ts';
 import { initialState, type MemberAddr, type RemoteState } from '../../../src/cantal/remote/state.ts';
 import { type RemoteEffect, type RemoteEvent, remoteWakeMs, step } from '../../../src/cantal/remote/step.ts';
-import { seeded } from '../../../src/sim/random.ts';
 
 const idOf = (number: number): string => number.toString(16).padStart(32, '0');
 const member = (number: number, alive = true): MemberAddr => ({ id: idOf(number), addr: `10.0.0.${number}:1`, alive });
 const filterOf = (name: string, samples = 1): WantedFilter => ({ id: filterId(name), text: name, samples });
 const beaconOf = (number: number): Beacon => ({
-  ...{ version: '1', id: idOf(number), addresses: [], name: '', cluster_name: '', hostname: '', labels: {} },
-  ...{ pid: 1, current_time: 0, startup_time: 0, boot_time: 0, scan_time: 0, scan_duration: 0, interval: 2000 },
-  ...{ processes: 0, tip_values: 0, fine_values: 0, peers: 0, fine_history_length: 0, history_age: 0 },
-  ...{ remote_total: null, remote_connected: null, peers_with_remote: 0 },
+  version: '1',
+  id: idOf(number),
+  addresses: [],
+  name: '',
+  cluster_name: '',
+  hostname: '',
+  labels: {},
+  pid: 1,
+  current_time: 0,
+  startup_time: 0,
+  boot_time: 0,
+  scan_time: 0,
+  scan_duration: 0,
+  interval: 2000,
+  processes: 0,
+  tip_values: 0,
+  fine_values: 0,
+  peers: 0,
+  fine_history_length: 0,
+  history_age: 0,
+  remote_total: null,
+  remote_connected: null,
+  peers_with_remote: 0,
 });
 const statsOf = (filter: string): Stats => ({
-  ...{ filter, anew: true, times: [], keys: [], rows: new Uint8Array(), whole: false, states: null },
+  filter,
+  anew: true,
+  times: [],
+  keys: [],
+  rows: new Uint8Array(),
+  whole: false,
+  states: null,
 });
 
-/** The machine with a clock that the test turns. */
+/** The state machine with a clock that the test controls. */
 function machine(seed = 1) {
   const random = seeded(seed);
   const run = {
     nowMs: 1000,
     state: initialState as RemoteState,
     effects: [] as RemoteEffect[],
-    /** Sockets that were asked for and not closed by the machine. */
+    /** Sockets that the state machine has opened and not closed. */
     open: new Map<number, string>(),
     take(event: RemoteEvent): readonly RemoteEffect[] {
       const result = step(run.state, event, { nowMs: run.nowMs, wallMs: 1e12 + run.nowMs, random });
@@ -39,7 +64,7 @@ function machine(seed = 1) {
       }
       return result.effects;
     },
-    /** Lets time pass, with a tick whenever one is due. */
+    /** Advances the time, with a tick whenever one is due. */
     pass(ms: number): void {
       const end = run.nowMs + ms;
       for (let wake = remoteWakeMs(run.state); wake <= end; wake = remoteWakeMs(run.state)) {
@@ -95,7 +120,7 @@ describe('connections to peers', () => {
     expect([...run.open.values()].sort()).toEqual([idOf(1), idOf(2)]);
   });
 
-  test('a peer is asked for what is wanted once it has said who it is', () => {
+  test('subscriptions are sent to a peer after it has identified itself', () => {
     const run = machine();
     run.take({ kind: 'members', members: [member(1)] });
     run.take({ kind: 'ask', filters: [filterOf('a', 7)] });
@@ -112,7 +137,7 @@ describe('connections to peers', () => {
     ]);
   });
 
-  test('one where another node answers is closed, and nothing is asked of it', () => {
+  test('a connection on which another node answers is closed without a request', () => {
     const run = machine();
     run.take({ kind: 'members', members: [member(1)] });
     run.take({ kind: 'ask', filters: [filterOf('a')] });
@@ -124,7 +149,7 @@ describe('connections to peers', () => {
     expect(run.state.peers.get(idOf(1))?.lastAttempt?.reason).toBe(`another node is there: ${idOf(2)}`);
   });
 
-  test('one without any message for 15 s is made anew, and told what was missed', () => {
+  test('a connection without any message for 15 s is opened again, and gets the missed data', () => {
     const run = running(1);
     const socket = run.socketOf(1);
     run.pass(limits.silenceMs - 1);
@@ -134,7 +159,7 @@ describe('connections to peers', () => {
     expect(run.state.peers.get(idOf(1))?.lastAttempt?.reason).toBe('silent for 15 s');
     run.connect(1);
     expect(run.socketOf(1)).not.toBe(socket);
-    // 15.2 s at 2 s, and two more.
+    // 15.2 s at intervals of 2 s, and two more samples.
     expect(run.sent().at(-1)).toMatchObject({ kind: 'subscribe', samples: 10 });
   });
 
@@ -156,7 +181,7 @@ describe('connections to peers', () => {
     }
   });
 
-  test('a handshake is waited for 30 s', () => {
+  test('a handshake may take 30 s', () => {
     const run = machine();
     run.take({ kind: 'members', members: [member(1)] });
     run.take({ kind: 'start' });
@@ -166,7 +191,7 @@ describe('connections to peers', () => {
     expect(run.open.has(socket)).toBe(false);
   });
 
-  test('who is dead for gossip is not tried again until it lives', () => {
+  test('a peer that gossip considers dead is not retried until it is alive', () => {
     const run = running(1);
     run.take({ kind: 'members', members: [member(1, false)] });
     run.hear(1, { kind: 'beacon', beacon: beaconOf(1) });
@@ -187,7 +212,7 @@ describe('connections to peers', () => {
     expect(run.effects).toContainEqual(expect.objectContaining({ kind: 'connect', addr: '10.0.0.9:1' }));
   });
 
-  test('what nobody asked for in 3 minutes is unsubscribed; with nothing left all is closed', () => {
+  test('subscriptions without a query for 3 minutes end, and with the last one all connections', () => {
     const run = running(1);
     const live = (ms: number, every: () => void = () => {}) => {
       for (let passed = 0; passed < ms; passed += 10_000) {
@@ -214,7 +239,7 @@ describe('connections to peers', () => {
     expect(run.open.size).toBe(1);
   });
 
-  test('stats are kept of what is subscribed to, and of nothing else', () => {
+  test('data is stored only for current subscriptions', () => {
     const run = running(1);
     expect(run.hear(1, { kind: 'stats', stats: statsOf(filterId('a')) })).toMatchObject([{ kind: 'merge' }]);
     expect(run.hear(1, { kind: 'stats', stats: statsOf(filterId('x')) })).toEqual([]);
@@ -225,7 +250,7 @@ describe('connections to peers', () => {
     expect(run.sent().length).toBe(before);
   });
 
-  test('a filter for which there is no room in the mirrors is unsubscribed at that peer, and not tried again', () => {
+  test('a filter that does not fit into the mirrors is unsubscribed at that peer and not retried', () => {
     const run = running(1, 2);
     const effects = run.take({ kind: 'too-much', id: idOf(1), filter: filterId('a') });
     expect(effects).toEqual([
@@ -238,7 +263,7 @@ describe('connections to peers', () => {
     expect(run.sent().length).toBe(before + 1);
   });
 
-  test('whatever happens, in any order: at most 64 connects at once, 4096 peers, one socket a peer, none when off', () => {
+  test('in any order of events, at most 64 connections open at once, with 4096 peers, one socket per peer, and none when off', () => {
     const number = fc.integer({ min: 1, max: 90 });
     const action = fc.oneof(
       fc.record({ kind: fc.constant('pass' as const), ms: fc.integer({ min: 1, max: 100_000 }) }),
@@ -307,7 +332,7 @@ describe('connections to peers', () => {
           const held = links.flatMap((link) => (link.kind === 'waiting' ? [] : [link.socket]));
           expect([...run.open.keys()].sort()).toEqual([...held].sort());
           if (!run.state.on) expect([held, run.state.peers.size]).toEqual([[], 0]);
-          // No timer is in the past once it was looked at.
+          // After a step, no timer is in the past.
           expect(remoteWakeMs(run.state)).toBeGreaterThan(run.nowMs);
         }
         for (const effect of run.effects) {

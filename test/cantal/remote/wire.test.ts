@@ -26,7 +26,7 @@ const sampleOf = (of: NumberKind): fc.Arbitrary<Sample> => {
         );
   return fc.oneof({ weight: 4, arbitrary: some }, { weight: 1, arbitrary: fc.constant(null) });
 };
-/** Kinds of slots, and rows in which values often stay. */
+/** Slots of random kinds, and rows in which values often do not change. */
 const table = fc.array(kind, { maxLength: 12 }).chain((kinds) =>
   fc.record({
     kinds: fc.constant(kinds),
@@ -42,7 +42,7 @@ const filled = (kinds: readonly NumberKind[], rows: readonly (readonly (Sample |
 };
 
 describe('rows', () => {
-  test('come out bit for bit, in one piece or in several', () => {
+  test('are decoded exactly, in one piece or in several', () => {
     fc.assert(
       fc.property(table, fc.nat(8), ({ kinds, rows }, cut) => {
         const whole = filled(kinds, rows);
@@ -61,7 +61,7 @@ describe('rows', () => {
     );
   });
 
-  test('of what stays as it is cost two bytes or less a scan, small steps one byte each', () => {
+  test('without changes take at most two bytes per scan, and small changes one byte each', () => {
     const kinds = Array.from({ length: 1000 }, (): NumberKind => 'Counter');
     const last: Sample[] = [];
     encodeRows([kinds.map((_, slot) => slot * 1e9)], { kinds, last });
@@ -69,7 +69,7 @@ describe('rows', () => {
     expect(encodeRows([kinds.map((_, slot) => slot * 1e9 + 15)], { kinds, last }).length).toBe(1000);
   });
 
-  test('of damaged bytes are refused or are rows of the slots', () => {
+  test('of damaged bytes are refused or still valid', () => {
     fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 60 }),
@@ -103,13 +103,29 @@ const requests: fc.Arbitrary<Request> = fc.oneof(
   fc.record({ kind: fc.constant('unsubscribe' as const), filter }),
 );
 const beacon = fc.record({
-  ...{ version: fc.string(), name: fc.string(), cluster_name: fc.string(), hostname: fc.string(), labels },
+  version: fc.string(),
+  name: fc.string(),
+  cluster_name: fc.string(),
+  hostname: fc.string(),
+  labels,
   id: fc.bigInt({ min: 0n, max: 2n ** 128n - 1n }).map((value) => value.toString(16).padStart(32, '0')),
   addresses: fc.array(fc.string(), { maxLength: 3 }),
-  ...{ pid: count, interval: count, processes: count, tip_values: count, fine_values: count, peers: count },
-  ...{ current_time: time, startup_time: time, boot_time: time, scan_time: time, scan_duration: time },
-  ...{ fine_history_length: count, history_age: time, peers_with_remote: count },
-  ...{ remote_total: fc.option(fc.nat()), remote_connected: fc.option(fc.nat()) },
+  pid: count,
+  interval: count,
+  processes: count,
+  tip_values: count,
+  fine_values: count,
+  peers: count,
+  current_time: time,
+  startup_time: time,
+  boot_time: time,
+  scan_time: time,
+  scan_duration: time,
+  fine_history_length: count,
+  history_age: time,
+  peers_with_remote: count,
+  remote_total: fc.option(fc.nat()),
+  remote_connected: fc.option(fc.nat()),
 });
 const replies: fc.Arbitrary<Reply> = fc.oneof(
   beacon.map((told): Reply => ({ kind: 'beacon', beacon: told })),
@@ -117,7 +133,9 @@ const replies: fc.Arbitrary<Reply> = fc.oneof(
   fc.record({
     kind: fc.constant('stats' as const),
     stats: fc.record({
-      ...{ filter, anew: fc.boolean(), whole: fc.boolean() },
+      filter,
+      anew: fc.boolean(),
+      whole: fc.boolean(),
       times: fc.uniqueArray(time, { maxLength: 5 }).map((times) => times.sort((a, b) => a - b)),
       keys: fc.array(fc.record({ kind, labels }), { maxLength: 4 }),
       rows: fc.uint8Array({ maxLength: 40 }),
@@ -129,7 +147,7 @@ const replies: fc.Arbitrary<Reply> = fc.oneof(
 );
 
 describe('messages between peers', () => {
-  test('come out as they went in', () => {
+  test('are decoded as they were encoded', () => {
     fc.assert(
       fc.property(requests, (request) => {
         expect(decodeRequest(encodeRequest(request))).toEqual({ kind: 'message', message: request });
@@ -143,7 +161,7 @@ describe('messages between peers', () => {
     );
   });
 
-  test('of any bytes, or damaged anywhere, are refused with a reason and never thrown', () => {
+  test('of any bytes, or with any damage, are refused with a reason instead of an exception', () => {
     const read = (bytes: Uint8Array) => {
       for (const decoded of [decodeRequest(bytes), decodeReply(bytes)]) {
         if (decoded.kind === 'refused') expect(decoded.reason).not.toBe('');
@@ -161,7 +179,7 @@ describe('messages between peers', () => {
     );
   });
 
-  test('in which lists point to one long text again and again are refused before memory is', () => {
+  test('with many references to one long text are refused before they use much memory', () => {
     const text = 'x'.repeat(900_000);
     const keys = Array.from({ length: 100 }, () => ({ kind: 'Counter' as const, labels: { a: text } }));
     const stats = { filter: '0'.repeat(16), anew: true, times: [], keys, rows: new Uint8Array(), whole: true };

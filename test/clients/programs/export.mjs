@@ -1,4 +1,5 @@
-// Exports the metrics of a vector and stays until its standard input ends. `--kill`: leaves without a word.
+// Exports the metrics of a test case and waits until its standard input ends. With `--kill` it ends without cleaning
+// up.
 import { readFileSync } from 'node:fs';
 import { Counter, exportMetrics, Float, Integer, State } from '../../../clients/node/index.js';
 

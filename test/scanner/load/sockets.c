@@ -31,7 +31,7 @@ static void loopbackUp(void) {
   close(fd);
 }
 
-// Each holds as many as a process may have open.
+// Each process holds as many sockets as it may open.
 static int hold(int number, int pairs) {
   const struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons((unsigned short)(2000 + number)),
                                  .sin_addr = {htonl(INADDR_LOOPBACK)}};

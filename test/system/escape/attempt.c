@@ -1,4 +1,4 @@
-// One attempt to get out of a container per word on the command line; each prints `WORD: ERRNO` or `WORD: done`.
+// Tries to escape from a container: one attempt for each argument, with the result `WORD: ERRNO` or `WORD: done`.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -55,7 +55,7 @@ static long cloneUser(void) {
   return child;
 }
 
-// Out of a chroot by the well-known way: a second chroot below, and up.
+// The well-known escape from a chroot: a second chroot below the first, then `..`.
 static long leaveChroot(void) {
   if (mkdir("/tmp/jail", 0700) != 0 && errno != EEXIST) {
     return -1;

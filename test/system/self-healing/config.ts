@@ -11,7 +11,7 @@ export interface Numbers {
 
 const example = join(packageRoot(), 'examples', 'schedulers', 'self-healing');
 
-/** The example's numbers, with times that a test can wait for. */
+/** The values of the example with shorter times. */
 export const numbersYaml = ({ instances, afterSeconds, pauseSeconds }: Numbers): string => `instances: ${instances}
 max_per_node: 15
 errors_per_second: 50
@@ -47,7 +47,7 @@ volumes:
   /run: !Tmpfs { size: 1Mi }
 `;
 
-/** What the test's nodes read: the shipped example, within a scheduler that has a second role and actions of the test. */
+/** The configuration of the test's nodes: the example, in a scheduler with a second role and actions for the test. */
 export const writeConfig = ({ configDir, dir, count }: WholeNodes, numbers: Numbers): void => {
   cpSync(example, configDir, { recursive: true });
   const scheduler = join(configDir, 'scheduler', 'v1');
@@ -63,7 +63,7 @@ export const writeConfig = ({ configDir, dir, count }: WholeNodes, numbers: Numb
   for (let number = 1; number <= count; number++) mkdirSync(join(dir, `n${number}`, 'notes'));
 };
 
-/** What the image of the nodes has beside mount points. */
+/** The content of the nodes' image apart from mount points. */
 export const writeImage = (root: string): void => {
   copyPythonClient(root);
   cpSync(join(import.meta.dirname, 'django.py'), join(root, 'app', 'django.py'));

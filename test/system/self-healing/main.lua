@@ -1,4 +1,4 @@
--- The shipped example, and beside it what the test wants to see: a role that comes and goes, an action that fails.
+-- The example, with additions for the test: a role that appears and disappears, and an action that fails.
 local healing = require 'healing'
 
 local function scheduler(input)

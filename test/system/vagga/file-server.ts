@@ -1,10 +1,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-/** In a process of its own, since tests wait for vagga without an event loop. Keeps in memory what is PUT. */
+/** Runs in its own process, because the tests block while they wait for vagga. Keeps uploaded files in memory. */
 const program = `
 const files = new Map(), asked = [];
 require('node:http').createServer((request, response) => {
+  // A test that waits for vagga would not notice that an idle connection was closed, and send its next request there.
+  response.setHeader('connection', 'close');
   if (request.method === 'PUT') {
     const parts = [];
     request.on('data', (part) => parts.push(part));
@@ -16,7 +18,7 @@ require('node:http').createServer((request, response) => {
   const file = files.get(request.url);
   if (file === undefined) return response.writeHead(404).end();
   response.writeHead(200, { 'content-length': file.length });
-  // Slowly, so that two who want it are there at once.
+  // Sends the file slowly, so that two clients request it at the same time.
   response.write(file.subarray(0, file.length / 2));
   setTimeout(() => response.end(file.subarray(file.length / 2)), Number(process.argv[1]));
 }).listen(0, '127.0.0.1', function () { console.log(this.address().port); });
@@ -25,12 +27,12 @@ require('node:http').createServer((request, response) => {
 export interface FileServer {
   readonly url: string;
   put(path: string, bytes: Buffer | string): Promise<void>;
-  /** Paths in the order in which they were asked for. */
+  /** The requested paths in order. */
   asked(): Promise<readonly string[]>;
   stop(): void;
 }
 
-/** `pauseMs` in the midst of each answer. */
+/** `pauseMs`: a pause in the middle of each answer. */
 export async function fileServer(pauseMs = 0): Promise<FileServer> {
   const child = spawn(process.execPath, ['-e', program, String(pauseMs)], { stdio: ['ignore', 'pipe', 'inherit'] });
   const [line] = (await once(child.stdout, 'data')) as [Buffer];
@@ -38,7 +40,8 @@ export async function fileServer(pauseMs = 0): Promise<FileServer> {
   return {
     url,
     async put(path, bytes) {
-      await fetch(`${url}${path}`, { method: 'PUT', body: bytes });
+      const { status } = await fetch(`${url}${path}`, { method: 'PUT', body: bytes });
+      if (status !== 201) throw new Error(`PUT ${path}: ${status}`);
     },
     asked: async () => (await (await fetch(`${url}/asked`)).json()) as readonly string[],
     stop: () => child.kill('SIGKILL'),

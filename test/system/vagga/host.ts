@@ -16,36 +16,39 @@ import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { packageRoot } from '../../../src/native/load.ts';
 
-/** Of this process: two runs of the tests may share a machine. */
+/** Unique for this process, because several test runs may share a machine. */
 export const account = `vagga-test-${process.pid}`;
 const deadlineMs = 120_000; // a busy machine
 
 export type Who = 'user' | 'root';
 
-/** Why rootless containers cannot be tried here; null: they can. */
+/** Why rootless containers cannot be tested on this host; null: they can. */
 export function missingForRootless(): string | null {
   if (process.getuid?.() !== 0) return 'needs root to make a user';
   if (!existsSync('/bin/busybox')) return '/bin/busybox is missing (apt-get install busybox-static)';
-  const missing = ['useradd', 'newuidmap', 'newgidmap', 'setpriv', 'python3'].find(
+  const missing = ['useradd', 'newuidmap', 'newgidmap', 'setpriv', 'ps', 'python3'].find(
     (program) => spawnSync('sh', ['-c', `command -v ${program}`]).status !== 0,
   );
-  if (missing !== undefined) return `${missing} is missing (apt-get install passwd uidmap util-linux python3)`;
+  if (missing !== undefined) return `${missing} is missing (apt-get install passwd uidmap util-linux procps python3)`;
   return null;
 }
 
 export interface Project {
   readonly folder: string;
-  /** The real command line. */
+  /** Runs the real command line. */
   vagga(args: readonly string[], options?: LaunchOptions): SpawnSyncReturns<string>;
-  /** As `vagga`, while this process serves what it asks for; long: it may build a distribution. */
+  /**
+   * Like `vagga`, but this process can answer requests meanwhile. Allows more time, because it may build a
+   * distribution.
+   */
   vaggaServed(args: readonly string[], options?: LaunchOptions): Promise<Ended>;
-  /** What is installed as `vagga`: the fast path before the command line. */
+  /** Runs the installed program `vagga`, which tries the fast path first. */
   installed(args: readonly string[], options?: LaunchOptions): SpawnSyncReturns<string>;
-  /** Its words. */
+  /** The arguments for it. */
   program(args: readonly string[]): readonly string[];
-  /** The same as `vagga`, without waiting. */
+  /** Like `vagga`, but does not wait for the end. */
   start(args: readonly string[], options?: LaunchOptions): ReturnType<typeof spawn>;
-  /** The words of that command line, for a terminal. */
+  /** The words of the same command, for a terminal. */
   words(args: readonly string[]): readonly string[];
   file(path: string): string;
 }
@@ -59,13 +62,13 @@ export interface Ended {
 interface LaunchOptions {
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
-  /** Stand in the places of /etc/subuid and /etc/subgid. */
+  /** Replace the content of /etc/subuid and /etc/subgid. */
   readonly subuid?: string;
   readonly subgid?: string;
   readonly timeoutMs?: number;
 }
 
-/** A user of its own with ids of its own, projects of it and of root, and a base root as `root.tar.gz`. */
+/** Creates a user with subordinate ids, projects for this user and for root, and a base root as `root.tar.gz`. */
 export async function vaggaHost() {
   const source = (path: string): string => join(packageRoot(), path);
   const home = mkdtempSync(join(tmpdir(), 'vagga-test-'));
@@ -126,7 +129,7 @@ export async function vaggaHost() {
     uid,
     gid,
     project,
-    /** Processes of the user, as `ps` tells them. */
+    /** The user's processes as printed by `ps`. */
     processes: () => spawnSync('ps', ['-u', String(uid), '-o', 'pid=,args='], { encoding: 'utf8' }).stdout.trim(),
     remove: () => {
       spawnSync('pkill', ['-KILL', '-u', String(uid)]);
@@ -149,7 +152,7 @@ function ended(child: ChildProcessByStdio<null, Readable, Readable>): Promise<En
   });
 }
 
-/** Whoever else adds a user at this moment holds the lock of /etc/passwd: useradd does not wait for it. */
+/** Retries, because useradd fails if another process has locked /etc/passwd. */
 async function addAccount(home: string): Promise<void> {
   const words = ['--no-create-home', '--home-dir', home, '--shell', '/bin/sh', account];
   for (let left = 20; ; left -= 1) {
@@ -160,7 +163,7 @@ async function addAccount(home: string): Promise<void> {
   }
 }
 
-/** Busybox with a link for each of its programs, and what a distribution's root has besides. */
+/** Busybox with a link for each of its programs, and other files that distributions have. */
 function makeBase(home: string): string {
   const root = join(home, 'base');
   for (const folder of ['bin', 'usr/bin', 'usr/local/bin', 'etc', 'var/lib', 'data']) {
@@ -179,7 +182,7 @@ function makeBase(home: string): string {
   return tar;
 }
 
-/** Permission bits of the file itself. */
+/** The permission bits of the file itself, not of a link's target. */
 export const mode = (path: string): number => lstatSync(path).mode & 0o7777;
 
 export async function until(what: string, condition: () => boolean): Promise<void> {

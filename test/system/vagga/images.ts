@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const deadlineMs = 60_000; // a busy machine
 
-/** Why images cannot be made here; null: they can. */
+/** Why images cannot be created on this host; null: they can. */
 export function missingForImages(): string | null {
   const missing = ['umoci', 'skopeo', 'zstd', 'tar'].find((name) => spawnSync(name, ['--version']).error !== undefined);
   return missing === undefined ? null : `${missing} is missing (apt-get install umoci skopeo zstd tar)`;
@@ -18,8 +18,8 @@ export function run(program: string, ...words: readonly string[]): string {
 }
 
 /**
- * A layout made by umoci: `v1` is busybox with a file of 33:44, a hard link and a file that `v2` hides; `v2` brings a
- * file, hides one, and has variables.
+ * An OCI layout created with umoci. `v1` is busybox with a file owned by 33:44, a hard link, and a file that `v2`
+ * removes. `v2` adds a file, removes one, and sets variables.
  */
 export function makeLayout(folder: string, scratch: string): void {
   rmSync(scratch, { recursive: true, force: true });
@@ -60,7 +60,7 @@ export interface Served {
   stop(): void;
 }
 
-/** Serves a folder. In a process of its own: the tests wait for the command line, and answer nothing meanwhile. */
+/** Serves a folder. Runs in its own process, because the tests block while they wait for a command. */
 export function serveFolder(folder: string): Promise<Served> {
   const words = ['-u', '-m', 'http.server', '0', '--bind', '127.0.0.1', '--directory', folder];
   return served(spawn('python3', words, { stdio: ['ignore', 'pipe', 'pipe'] }), /port (\d+)/);
@@ -71,7 +71,7 @@ export const missingRegistry = (): string | null =>
     ? null
     : 'docker-registry is missing (apt-get install docker-registry)';
 
-/** The registry of distribution, on loopback, its files below `folder`. */
+/** Runs the registry "distribution" on loopback with its files below `folder`. */
 export function serveRegistry(folder: string): Promise<Served> {
   mkdirSync(folder, { recursive: true });
   const config = join(folder, 'config.yml');

@@ -13,12 +13,12 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-// A root with the package managers of languages, made of this machine's own files: no mirror is asked.
+// A root with package managers of programming languages. It is made of this machine's files, so no mirror is needed.
 
 const wanted = ['bash', 'coreutils', 'dash', 'sed', 'grep', 'findutils', 'tar', 'git', 'ca-certificates', 'unzip'];
 const languages = ['python3', 'python3-pip-whl', 'ruby', 'bundler', 'composer', 'php-cli'];
 
-/** Why there can be no such root; null: there can. */
+/** Why such a root cannot be created; null: it can. */
 export function missingForLanguages(): string | null {
   if (spawnSync('sh', ['-c', 'command -v dpkg-query apt-cache npm']).status !== 0) {
     return 'needs a Debian with npm';
@@ -30,7 +30,7 @@ export function missingForLanguages(): string | null {
 const isInstalled = (name: string): boolean =>
   output(['dpkg-query', '--show', `--showformat=\${db:Status-Status}`, name]) === 'installed';
 
-/** Packs it to `file`, uncompressed. */
+/** Writes the root to `file` as an uncompressed archive. */
 export function packLanguageBase(file: string): void {
   const kinds = ['recommends', 'suggests', 'conflicts', 'breaks', 'replaces', 'enhances'].map((kind) => `--no-${kind}`);
   const closure = output(['apt-cache', 'depends', '--recurse', '--installed', ...kinds, ...wanted, ...languages])
@@ -39,7 +39,7 @@ export function packLanguageBase(file: string): void {
   const owned = output(['dpkg-query', '--listfiles', ...new Set(closure)])
     .split('\n')
     .filter((line) => line.startsWith('/') && line !== '/.' && !/^\/usr\/share\/(doc|man|locale|info)\//.test(line));
-  // What packages make when they are set up.
+  // Links that packages create when they are installed.
   const alternatives = readdirSync('/usr/bin')
     .map((name) => join('/usr/bin', name))
     .filter((path) => linkTo(path)?.startsWith('/etc/alternatives/') === true);
@@ -54,7 +54,7 @@ export function packLanguageBase(file: string): void {
       mkdirSync(join(extra, folder), { recursive: true });
     }
     for (const name of ['bin', 'sbin', 'lib', 'lib64']) symlinkSync(`usr/${name}`, join(extra, name));
-    // The node and npm of this machine, wherever they are.
+    // The node and npm of this machine, wherever they are installed.
     mkdirSync(join(extra, 'usr/local/lib/node_modules'), { recursive: true });
     const npm = realpathSync(output(['sh', '-c', 'command -v npm']));
     spawnSync('cp', ['-a', join(npm, '../..'), join(extra, 'usr/local/lib/node_modules/npm')]);

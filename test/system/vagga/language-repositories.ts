@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { until } from './host.ts';
 
-// Repositories of gems and of Composer's packages, in their own static formats, served on loopback.
+// Repositories of gems and of Composer's packages in their static formats, served on loopback.
 
 export interface Repositories {
   readonly gems: string;
   readonly composer: string;
-  /** Paths that were asked for. */
+  /** The requested paths. */
   asked(): readonly string[];
   close(): void;
 }
@@ -19,7 +19,7 @@ export async function serveRepositories(): Promise<Repositories> {
   const folder = mkdtempSync(join(tmpdir(), 'language-repositories-'));
   const files = join(folder, 'files');
   mkdirSync(files);
-  // A process of its own: a test that waits for a build could not answer it.
+  // Runs in its own process, because the tests block while they wait for a build.
   const log = openSync(join(folder, 'log'), 'w');
   const server = spawn('python3', ['-u', '-m', 'http.server', '--bind=127.0.0.1', `--directory=${files}`, '0'], {
     stdio: ['ignore', log, log],
@@ -42,7 +42,7 @@ export async function serveRepositories(): Promise<Repositories> {
   };
 }
 
-/** Gems `vagga-hello` 1.0.0 and 1.1.0 with a program, and `vagga-extra` 1.0.0. */
+/** Creates the gems `vagga-hello` 1.0.0 and 1.1.0 with a program, and `vagga-extra` 1.0.0. */
 function makeGems(folder: string): void {
   mkdirSync(join(folder, 'gems'), { recursive: true });
   const source = mkdtempSync(join(tmpdir(), 'gem-source-'));
@@ -67,7 +67,7 @@ function makeGems(folder: string): void {
   run(['gem', 'generate_index', '--quiet', '--directory', folder], folder);
 }
 
-/** Packages `vagga/hello` 1.0.0 and 1.1.0, `vagga/extra` 1.0.0; the first has a program. */
+/** Creates the packages `vagga/hello` 1.0.0 and 1.1.0 with a program, and `vagga/extra` 1.0.0. */
 function makeComposer(folder: string, url: string): void {
   const packages: Record<string, Record<string, unknown>> = {};
   for (const [name, version, program] of [
@@ -77,8 +77,11 @@ function makeComposer(folder: string, url: string): void {
   ] as const) {
     const constant = name.replace('/', '_').toUpperCase();
     const about = {
-      ...{ name, version, license: 'MIT', description: 'x' },
-      ...{ autoload: { files: ['constant.php'] } },
+      name,
+      version,
+      license: 'MIT',
+      description: 'x',
+      autoload: { files: ['constant.php'] },
       ...(program === null ? {} : { bin: [program] }),
     };
     const source = mkdtempSync(join(tmpdir(), 'composer-source-'));

@@ -16,26 +16,26 @@ import { type AddressInfo, connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, normalize } from 'node:path';
 
-/** Programs that make repositories as distributions make them. */
+/** The programs with which distributions create their repositories. */
 export const repositoryTools = ['dpkg-deb', 'apt-ftparchive', 'gpg', 'openssl'] as const;
 
 export interface Repositories {
-  /** http://127.0.0.1:PORT, also a proxy for the names below. */
+  /** http://127.0.0.1:PORT, which is also a proxy for the host names below. */
   readonly address: string;
   readonly folder: string;
   /** For NODE_EXTRA_CA_CERTS. */
   readonly authority: string;
-  /** Of the key that has signed. */
+  /** Fingerprint of the signing key. */
   readonly fingerprint: string;
-  /** Paths that were asked for. */
+  /** The requested paths. */
   readonly asked: string[];
   close(): void;
 }
 
 /**
- * On loopback: `/plain` (flat, unsigned), `/signed` (suite stable, component main), the key at `/pks/lookup`, and behind a
- * proxy what Launchpad and its key server are on the net, with the PPA vagga/tool for `codename`. Each has a package
- * `tool-NAME`, a program that says its name. Files of `folder` are served too.
+ * Serves on loopback: `/plain` (flat, unsigned), `/signed` (suite stable, component main), and the key at
+ * `/pks/lookup`. As a proxy, it also replaces Launchpad and its key server, with the PPA vagga/tool for `codename`.
+ * Each repository has a package `tool-NAME` with a program that prints its name. Also serves the files of `folder`.
  */
 export async function serveRepositories(codename: string): Promise<Repositories> {
   const folder = mkdtempSync(join(tmpdir(), 'vagga-repositories-'));
@@ -150,7 +150,10 @@ export async function serveRepositories(codename: string): Promise<Repositories>
   await Promise.all(listening);
   return {
     address: `http://127.0.0.1:${(plain.address() as AddressInfo).port}`,
-    ...{ folder, authority: certificate, fingerprint, asked },
+    folder,
+    authority: certificate,
+    fingerprint,
+    asked,
     close: () => {
       for (const server of [plain, secure]) {
         server.close();

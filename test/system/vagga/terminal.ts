@@ -1,10 +1,10 @@
 import { type SpawnSyncReturns, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 
-/** Lines of terminal.py. */
+/** The lines for terminal.py. */
 export type TerminalScript = readonly (readonly string[])[];
 
-/** Plays the script in an interactive bash, which `setUser` starts, at a terminal of its own. */
+/** Runs the script in an interactive bash with its own terminal. `setUser` is the command that starts bash. */
 export function playInShell(
   setUser: readonly string[],
   script: TerminalScript,

@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { pack } from 'tar-stream';
 
-// Packages and indexes as Alpine's tools write them.
+// Creates packages and indexes in the format of Alpine's tools.
 
 export interface Item {
   readonly name: string;
@@ -13,7 +13,7 @@ export interface Item {
   readonly uid?: number;
 }
 
-/** A part of a tar: without its end if others follow. */
+/** Part of a tar archive; without the end marker if other parts follow. */
 async function tar(items: readonly Item[], end: boolean): Promise<Buffer> {
   const archive = pack();
   for (const { name, content, mode = 0o644, link, uid = 0 } of items) {

@@ -58,8 +58,14 @@ describe('an index of Alpine', () => {
       'http://m',
     );
     expect(found).toEqual({
-      ...{ name: 'a', version: '1.2-r3', checksum: 'Q1AAAA', size: 9, priority: 5, url: 'http://m/a-1.2-r3.apk' },
-      ...{ depends: [['so:libc.musl.so.1'], ['b'], ['c'], ['e']], provides: ['cmd:a', '/bin/sh'] },
+      name: 'a',
+      version: '1.2-r3',
+      checksum: 'Q1AAAA',
+      size: 9,
+      priority: 5,
+      url: 'http://m/a-1.2-r3.apk',
+      depends: [['so:libc.musl.so.1'], ['b'], ['c'], ['e']],
+      provides: ['cmd:a', '/bin/sh'],
     });
   });
 

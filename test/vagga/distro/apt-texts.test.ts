@@ -1,4 +1,7 @@
 import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
@@ -8,6 +11,7 @@ import {
   parsePackages,
 } from '../../../src/vagga/build/distro/apt/package-index.ts';
 import { parseRelease } from '../../../src/vagga/build/distro/apt/release.ts';
+import { ensureUniverse, sourcesOf } from '../../../src/vagga/build/distro/apt/repositories.ts';
 import { hostArchive, parseSourcesFile, parseSourcesList } from '../../../src/vagga/build/distro/apt/sources.ts';
 import { parseStanzas } from '../../../src/vagga/build/distro/apt/stanza.ts';
 import { debianSuites } from '../../../src/vagga/build/distro/apt/suites.ts';
@@ -60,7 +64,9 @@ deb [ trusted=yes ] file:/srv/repo ./
 `;
     expect(parseSourcesList(text)).toEqual([
       {
-        ...{ uris: ['http://a.test/debian'], suites: ['bookworm'], components: ['main'] },
+        uris: ['http://a.test/debian'],
+        suites: ['bookworm'],
+        components: ['main'],
         options: new Map([
           ['architectures', 'amd64,arm64'],
           ['signed-by', '/a.gpg'],
@@ -195,8 +201,16 @@ describe('an index of packages', () => {
       paragraph('a', 'Pre-Depends: libc6 (>= 2.3)\nDepends: b:any | c, d [amd64]\nProvides: v (= 1), w\n'),
     );
     expect(known.get('a')).toEqual({
-      ...{ name: 'a', version: '1', architecture: 'all', essential: false, priority: '', size: 10, sha256: sum },
-      ...{ depends: [['libc6'], ['b', 'c'], ['d']], provides: ['v', 'w'], url: 'http://m/pool/a.deb' },
+      name: 'a',
+      version: '1',
+      architecture: 'all',
+      essential: false,
+      priority: '',
+      size: 10,
+      sha256: sum,
+      depends: [['libc6'], ['b', 'c'], ['d']],
+      provides: ['v', 'w'],
+      url: 'http://m/pool/a.deb',
     });
   });
 
@@ -242,5 +256,24 @@ describe('an index of packages', () => {
         }
       }),
     );
+  });
+});
+
+describe('packages of languages on Ubuntu', () => {
+  it('come from universe, which is added once, unless the root has mirrors of its own', () => {
+    const componentsAfter = (line: string): readonly string[] => {
+      const root = mkdtempSync(join(tmpdir(), 'universe-'));
+      mkdirSync(join(root, 'etc/apt'), { recursive: true });
+      writeFileSync(join(root, 'etc/apt/sources.list'), `${line}\n`);
+      const distro = { kind: 'ubuntu', codename: 'focal', updated: true };
+      const state = ensureUniverse({ root } as never, { distro } as never, distro as never);
+      ensureUniverse({ root } as never, state, distro as never);
+      const components = sourcesOf(root).flatMap((source) => source.components);
+      rmSync(root, { recursive: true });
+      return components;
+    };
+    expect(componentsAfter('deb http://archive.test/ubuntu focal main')).toEqual(['main', 'universe']);
+    expect(componentsAfter('deb http://archive.test/ubuntu focal main universe')).toEqual(['main', 'universe']);
+    expect(componentsAfter('deb http://own.test/packages stable main')).toEqual(['main']);
   });
 });

@@ -39,7 +39,7 @@ import { checkLanguageSteps } from '../../../src/vagga/build/languages/steps.ts'
 import type { Step, StepOf } from '../../../src/vagga/config/steps.ts';
 import { containersOf, setup } from '../version/project.ts';
 
-/** Steps as a vagga.yaml has them. */
+/** Build steps as written in a vagga.yaml. */
 const steps = (...lines: readonly string[]): readonly Step[] => containersOf(setup(...lines)).get('c')?.setup ?? [];
 const stepOf = <Tag extends Step['tag']>(tag: Tag, line: string): StepOf<Tag> => {
   const step = steps(line)[0];

@@ -1,13 +1,16 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { collectPolicy, everyLayer, layersToRemove } from '../../../src/vagga/layers/collect.ts';
-import type { KeptLayer } from '../../../src/vagga/layers/store.ts';
+import { collectPolicy, everyLayer, layersToRemove } from '../../../src/vagga/build/layers/collect.ts';
+import type { KeptLayer } from '../../../src/vagga/build/layers/store.ts';
 
-/** More of them: STELLWERK_RUNS=5000. */
+/** For more runs: STELLWERK_RUNS=5000. */
 const numRuns = Number(process.env.STELLWERK_RUNS ?? 300);
 
 const layer = (name: string, below: string | null, lastUseMs: number, bytes = 10): KeptLayer => ({
-  ...{ name, below, lastUseMs, bytes },
+  name,
+  below,
+  lastUseMs,
+  bytes,
   key: `key of ${name}`,
 });
 const none = new Set<string>();
@@ -41,7 +44,7 @@ describe('layers that are removed', () => {
   });
 });
 
-/** What builds use, and all that it stands on. */
+/** The layers that builds use, and all layers below them. */
 function neededBy(layers: readonly KeptLayer[], inUse: ReadonlySet<string>): ReadonlySet<string> {
   const byName = new Map(layers.map((each) => [each.name, each]));
   const needed = new Set<string>();

@@ -1,14 +1,20 @@
 import { describe, expect, it } from 'vitest';
-import { fieldsOfStep, finishKey, type LayerWorld, layerKey } from '../../../src/vagga/layers/key.ts';
+import { fieldsOfStep, finishKey, type LayerWorld, layerKey } from '../../../src/vagga/build/layers/key.ts';
 import type { Field } from '../../../src/vagga/version/field.ts';
 
 const world: LayerWorld = {
-  ...{ uidMap: '0 1000 1\n', gidMap: '0 1000 1\n' },
-  ...{ resolvConf: '/etc/resolv.conf', hostsFile: '/etc/hosts', architecture: 'x64' },
+  uidMap: '0 1000 1\n',
+  gidMap: '0 1000 1\n',
+  resolvConf: '/etc/resolv.conf',
+  hostsFile: '/etc/hosts',
+  architecture: 'x64',
 };
 const command = (step: string, name = 'Sh'): Field => ({ kind: 'command', at: { step, command: name } });
 const script = (step: string, value: string): Field => ({
-  ...{ kind: 'value', at: { step, command: 'Sh' }, key: 'script', value },
+  kind: 'value',
+  at: { step, command: 'Sh' },
+  key: 'script',
+  value,
   file: null,
 });
 const sh = (step: string, value: string): readonly Field[] => [command(step), script(step, value)];
@@ -49,13 +55,18 @@ describe('a layer is found by', () => {
     const files = (digest: string): readonly Field[] => [
       command('0', 'Copy'),
       {
-        ...{ kind: 'file', at: { step: '0', command: 'Copy' }, name: '/work/a', size: 1, digest },
+        kind: 'file',
+        at: { step: '0', command: 'Copy' },
+        name: '/work/a',
+        size: 1,
+        digest,
         attributes: { mode: '420' },
       },
     ];
     expect(layerKey(world, null, [files('a')], [])).not.toBe(layerKey(world, null, [files('b')], []));
     const counted: Field = {
-      ...{ kind: 'files', at: { step: '0', command: 'Copy' } },
+      kind: 'files',
+      at: { step: '0', command: 'Copy' },
       name: 'a',
       entries: 1,
       bytes: 1,

@@ -1,10 +1,12 @@
 import { expect, it } from 'vitest';
 import { type BuildJob, type BuildState, initialState } from '../../../src/vagga/build/job.ts';
-import { packState, unpackState } from '../../../src/vagga/layers/state.ts';
+import { packState, unpackState } from '../../../src/vagga/build/layers/state.ts';
 
 const jobIn = (project: string, built: string): BuildJob =>
   ({
-    ...{ root: `${project}/.vagga/.roots/.tmp.x/root`, project, cache: '/shared/cache' },
+    root: `${project}/.vagga/.roots/.tmp.x/root`,
+    project,
+    cache: '/shared/cache',
     built: new Map([['tools', built]]),
   }) as unknown as BuildJob;
 

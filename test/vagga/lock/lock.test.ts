@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { changeText, lockProblems, nextLock } from '../../../src/vagga/lock/change.ts';
+import { changeText, lockProblems, nextLock } from '../../../src/vagga/built-ins/lock/change.ts';
+import { lockablesOf } from '../../../src/vagga/built-ins/lock/lockables.ts';
+import { commitOf, type Entry } from '../../../src/vagga/built-ins/lock/resolve.ts';
 import { formatLock, gitKey, imageKey, type Lock, noLock, parseLock } from '../../../src/vagga/lock/lock-file.ts';
-import { lockablesOf } from '../../../src/vagga/lock/lockables.ts';
 import { lockableName, pinnedStep } from '../../../src/vagga/lock/pinned.ts';
-import { commitOf, type Entry } from '../../../src/vagga/lock/resolve.ts';
 import { explainDifference } from '../../../src/vagga/version/diff.ts';
 import { containersOf, known, makeProject, setup, type TestProject } from '../version/project.ts';
 

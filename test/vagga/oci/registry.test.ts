@@ -15,7 +15,7 @@ import { noLock } from '../../../src/vagga/lock/lock-file.ts';
 const sha = (bytes: string): string => createHash('sha256').update(bytes).digest('hex');
 const indexType = 'application/vnd.oci.image.index.v1+json';
 
-/** An image of one layer behind an index with two platforms. */
+/** An image with one layer, in an index with two platforms. */
 function images() {
   const layer = 'layer bytes';
   const config = JSON.stringify({ architecture: 'amd64', rootfs: { diff_ids: [`sha256:${sha(layer)}`] }, config: {} });
@@ -25,7 +25,8 @@ function images() {
   });
   const other = JSON.stringify({ config: {}, layers: [] });
   const entry = (text: string, architecture: string) => ({
-    ...{ digest: `sha256:${sha(text)}`, platform: { os: 'linux', architecture } },
+    digest: `sha256:${sha(text)}`,
+    platform: { os: 'linux', architecture },
   });
   const { architecture } = machinePlatform();
   const index = JSON.stringify({

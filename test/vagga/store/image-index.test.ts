@@ -23,7 +23,7 @@ import {
 } from '../../../src/vagga/store/image-index.ts';
 import { linkIdentical } from '../../../src/vagga/store/link-identical.ts';
 
-/** More of them: STELLWERK_RUNS=5000. */
+/** For more runs: STELLWERK_RUNS=5000. */
 const numRuns = Number(process.env.STELLWERK_RUNS ?? 200);
 
 let top: string;
@@ -32,7 +32,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(top, { recursive: true, force: true }));
 
-/** A build whose root has these files. */
+/** A build with these files in its root. */
 function build(name: string, files: Readonly<Record<string, string>>): string {
   const folder = join(top, name);
   mkdirSync(join(folder, 'root/etc'), { recursive: true });
@@ -47,7 +47,7 @@ async function look(folder: string): Promise<readonly IndexEntry[]> {
 }
 
 describe('an index', () => {
-  // A letter is a byte.
+  // Each character stands for a byte.
   const bytes = fc
     .string({ unit: fc.integer({ min: 1, max: 255 }).map((code) => String.fromCharCode(code)) })
     .map((path) => `/${path}`);
@@ -58,7 +58,10 @@ describe('an index', () => {
     fc.record({ kind: fc.constant('link' as const), target: bytes, ...owner }),
     fc.record({ kind: fc.constant('other' as const), mode: fc.nat(0o177777), ...owner }),
     fc.record({
-      ...{ kind: fc.constant('file' as const), mode: fc.nat(0o7777), size: fc.maxSafeNat(), ...owner },
+      kind: fc.constant('file' as const),
+      mode: fc.nat(0o7777),
+      size: fc.maxSafeNat(),
+      ...owner,
       digest: fc.uint8Array({ minLength: 32, maxLength: 32 }).map((each) => Buffer.from(each).toString('hex')),
     }),
   );
@@ -103,7 +106,12 @@ describe('an index', () => {
     expect(await look(folder)).toEqual([
       { kind: 'folder', path: '/etc', mode: 0o1750, uid, gid },
       {
-        ...{ kind: 'file', path: '/etc/hello', mode: 0o4755, uid, gid, size: 5 },
+        kind: 'file',
+        path: '/etc/hello',
+        mode: 0o4755,
+        uid,
+        gid,
+        size: 5,
         digest: '324dcf027dd4a30a932c441f365a25e86b173defa4b8e58948253471b81b72cf',
       },
       { kind: 'link', path: '/etc/link', uid, gid, target: 'hello' },

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { folderCache, type HashCache } from '../../../src/vagga/version/cache.ts';
 import { known, makeProject, setup, type TestProject } from './project.ts';
 
-/** More of them: STELLWERK_RUNS=2000. */
+/** For more runs: STELLWERK_RUNS=2000. */
 const runs = Number(process.env.STELLWERK_RUNS ?? 12);
 
 let project: TestProject;
@@ -21,7 +21,7 @@ afterEach(() => {
 
 const yaml = setup('!Copy { source: /work/dir, path: /dir }', '!Depends dir', '!Sh "true"');
 
-/** A cache that counts what it knew. */
+/** A cache that counts its hits. */
 function counting(cache: HashCache): HashCache & { readonly hits: () => number } {
   let hits = 0;
   return {
@@ -39,13 +39,13 @@ async function hashed(cache?: HashCache): Promise<string> {
   return known(await project.version(yaml, cache === undefined ? {} : { cache })).hash;
 }
 
-/** Files of now look old enough to be trusted. */
+/** Makes current files old enough for the cache. */
 function laterBy(ms: number): void {
   const now = Date.now;
   vi.spyOn(Date, 'now').mockImplementation(() => now() + ms);
 }
 
-/** Until the clock of the file system has moved on: what changes from then on has another time. */
+/** Waits until the clock of the file system has advanced, so that later changes have another time. */
 function nextTick(): void {
   const file = join(project.root, 'tick');
   const time = (): bigint => {

@@ -123,7 +123,7 @@ describe('which files go into a version', () => {
   });
 
   describe('a tree that is written to while it is read', () => {
-    /** Writes between the look at the files and the reading of them, so many times. */
+    /** Changes a file between its check and its reading, this many times. */
     const writing = (times: number): HashCache => ({
       keep: () => undefined,
       find() {

@@ -6,8 +6,9 @@ import { formatProblem } from '../../../src/config/problem.ts';
 import { mapping, record, required } from '../../../src/config/record.ts';
 import { name } from '../../../src/vagga/config/common.ts';
 import { type Container, containerSchema } from '../../../src/vagga/config/container.ts';
+import type { VersionOptions } from '../../../src/vagga/version/options.ts';
 import { loadSubConfig } from '../../../src/vagga/version/sub-config.ts';
-import { type Version, type VersionOptions, versionOf } from '../../../src/vagga/version/version.ts';
+import { type Version, versionOf } from '../../../src/vagga/version/version.ts';
 
 const schema = record('a vagga.yaml', { containers: required(mapping(name, containerSchema)) });
 
@@ -17,13 +18,13 @@ export function containersOf(yaml: string): ReadonlyMap<string, Container> {
   return loaded.value.containers;
 }
 
-/** A folder of a project, gone with `remove`. */
+/** A project in a temporary folder; `remove` deletes it. */
 export interface TestProject {
   readonly root: string;
-  /** Makes parents; `mode` stays whatever the umask is. */
+  /** Creates parent folders. The file gets exactly this `mode`, whatever the umask is. */
   write(path: string, content: string, mode?: number): void;
   link(path: string, target: string): void;
-  /** Long ago, so that the cache trusts it. */
+  /** Sets old times, so that the cache accepts the file. */
   age(path: string): void;
   version(yaml: string, options?: Partial<VersionOptions>, container?: string): Promise<Version>;
   remove(): void;
@@ -55,7 +56,7 @@ export function makeProject(): TestProject {
   };
 }
 
-/** The container c with these steps, each a line of YAML, in flow style where it is long. */
+/** The container c with these steps, one line of YAML for each. */
 export const setup = (...steps: readonly string[]): string =>
   `containers:\n  c:\n    setup:\n${steps.map((step) => `    - ${step}\n`).join('')}`;
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { defaultRules } from '../../../src/vagga/version/glob-rules.ts';
 import { compileRules, compileSelection, type Judge, type Selection } from '../../../src/vagga/version/rules.ts';
 
-/** More of them: STELLWERK_RUNS=20000. */
+/** For more runs: STELLWERK_RUNS=20000. */
 const runs = Number(process.env.STELLWERK_RUNS ?? 200);
 
 const nothing: Selection = { ignoreRegex: null, includeRegex: null, rules: [], noDefaultRules: false };
@@ -14,7 +14,7 @@ function judgeOf(selection: Partial<Selection>): Judge {
   return compiled.judge;
 }
 
-/** A path that ends with / is a folder's. */
+/** A path that ends with / is a folder. */
 const taken = (judge: Judge, paths: readonly string[]): readonly string[] =>
   paths.filter((path) => judge.takes(path.replace(/\/$/, ''), path.endsWith('/')));
 
@@ -56,6 +56,13 @@ describe('which files a step takes', () => {
         'src/x/gen/z',
       ]),
     ).toEqual(['src/a', 'src/x/gen/z']);
+  });
+
+  it('rules with many stars take no longer than others', () => {
+    const started = process.cpuUsage();
+    const judge = judgeOf({ rules: [`/${'*a'.repeat(12)}b`, '/**/x/**/x/**/x/**/x/**/y'] });
+    expect(taken(judge, ['a'.repeat(250), 'x/'.repeat(100)])).toEqual([]);
+    expect(process.cpuUsage(started).user / 1e6).toBeLessThan(2);
   });
 
   it('later rules win', () => {
@@ -115,7 +122,7 @@ describe('which files a step takes', () => {
   });
 });
 
-// The naive model: parts compared one by one, rule by rule.
+// A simple model that compares the parts of a path one by one, rule by rule.
 
 function partMatches(pattern: string, text: string): boolean {
   if (pattern === '') return text === '';

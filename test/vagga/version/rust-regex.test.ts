@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compileRustRegex } from '../../../src/vagga/version/rust-regex.ts';
 
-/** More of them: STELLWERK_RUNS=20000. */
+/** For more runs: STELLWERK_RUNS=20000. */
 const runs = Number(process.env.STELLWERK_RUNS ?? 200);
 
 function matches(pattern: string, text: string): boolean {
@@ -23,6 +23,8 @@ describe('regexes in the syntax of Rust', () => {
     ['(?m)^b$', 'a\nb', 'a\nbc'],
     ['(?x) a b # a comment', 'ab', 'a b'],
     ['(?i)readme', 'README', 'REDME'],
+    ['^a(?i)b(?-i)c$', 'aBc', 'ABc'],
+    ['^a{2,}$', 'aaa', 'a'],
     ['^(?P<name>a|b)+$', 'abba', 'abc'],
     ['^\\x{e4}\\u00e4\\U000000e4\\xe4$', 'ääää', 'aaaa'],
     ['^\\p{Greek}\\pL\\P{L}$', 'αz1', 'a11'],
@@ -62,7 +64,7 @@ describe('regexes in the syntax of Rust', () => {
     ['[z-a]', 'a range from more to less'],
     ['\\p{Nothing}', 'the property "Nothing"'],
     ['\\y', '\\y'],
-    ['a(?i)b', 'write (?i) at its start'],
+    ['(a{1000}){1000}', 'too large'],
     ['a{3,2}', 'a repetition from more to less'],
     ['a{99999}', 'a repetition of more than 1000'],
     [`${'('.repeat(5000)}${')'.repeat(5000)}`, 'nested too deep'],
@@ -75,8 +77,18 @@ describe('regexes in the syntax of Rust', () => {
     if (compiled.kind === 'invalid') throw new Error(compiled.message);
     expect(compiled.regex.matchesWhateverFollows('x/.git/')).toBe(true);
     expect(compiled.regex.matchesWhateverFollows('x~/')).toBe(false);
-    expect(compiled.regex.matchesWhateverFollows('a/')).toBe(false);
+    expect(compiled.regex.matchesWhateverFollows('a/')).toBe(true);
+    expect(compiled.regex.matchesWhateverFollows('a')).toBe(false);
     expect(compiled.regex.matchesWhateverFollows('.github/')).toBe(false);
+  });
+
+  it('matches in a time that grows with the text only', () => {
+    const started = process.cpuUsage();
+    for (const pattern of ['^(\\w+/?)+\\.pyc$', '(a|a)*$', '(a*)*b', '(.*)(.*)(.*)(.*)x$']) {
+      expect(matches(pattern, `${'a'.repeat(4000)}!`)).toBe(pattern === '(a|a)*$');
+    }
+    expect(matches('^(\\w+/?)+\\.pyc$', 'some/long_folder_name/module.pyc')).toBe(true);
+    expect(process.cpuUsage(started).user / 1e6).toBeLessThan(2);
   });
 
   const pieces = [

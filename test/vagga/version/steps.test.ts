@@ -4,7 +4,8 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { VersionOptions } from '../../../src/vagga/version/version.ts';
+import type { VersionOptions } from '../../../src/vagga/version/options.ts';
+import { missingPrograms, skipped } from '../../skipped.ts';
 import { known, makeProject, setup, type TestProject } from './project.ts';
 
 let project: TestProject;
@@ -18,7 +19,7 @@ afterEach(() => {
 
 type Word = readonly [key: string, ...values: string[]] | string;
 
-/** The stream as vagga 4 has it, hashed by OpenSSL: a plain text is the raw content of a file. */
+/** The hash of a version's stream, computed by OpenSSL. A plain text stands for the content of a file. */
 function hashOf(words: readonly Word[], ids = '0-65536'): string {
   const parts = ([['uids', ids], ['gids', '0-65536'], ...words] as readonly Word[]).map((word) =>
     typeof word === 'string' ? word : word.map((part) => `${part}\0`).join(''),
@@ -32,7 +33,7 @@ const versionOfSteps = (steps: readonly string[], options?: Partial<VersionOptio
 const sum = 'a'.repeat(64);
 const installScript = './configure --prefix=/usr\nmake\nmake install\n';
 
-// vagga 3, the H columns.
+// The fields of each step that are hashed into the version.
 const plain: readonly (readonly [step: string, fields: readonly Word[]])[] = [
   ['!AlpineRepo { repo: r }', [['repo', 'r']]],
   [
@@ -253,7 +254,6 @@ const plain: readonly (readonly [step: string, fields: readonly Word[]])[] = [
     '!GemConfig {}',
     [
       ['install_ruby', 'true'],
-      ['gem_exe', '/usr/bin/gem'],
       ['update_gem', 'true'],
     ],
   ],
@@ -383,8 +383,9 @@ describe('packages of other languages', () => {
     expect(known(await versionOfSteps([step])).hash).toBe(hashOf([['COMMAND', 'YarnDependencies'], ...words]));
   });
 
-  it('bundler: the Gemfile, and the lock where there is one', async () => {
-    project.write('Gemfile', '# c\nsource "x"\n gem "a"\n');
+  it('bundler: the Gemfile, once more where there is a lock', async () => {
+    const gemfile = '# c\nsource "x"\n gem "a"\n';
+    project.write('Gemfile', gemfile);
     const lines: readonly Word[] = [
       ['line', 'source "x"'],
       ['line', 'gem "a"'],
@@ -397,7 +398,7 @@ describe('packages of other languages', () => {
     project.write('Gemfile.lock', 'LOCK');
     const step = '!GemBundle { without: [test], trust-policy: LowSecurity }';
     expect(known(await versionOfSteps([step])).hash).toBe(
-      hashOf([...start, 'LOCK', ...lines, ['without', 'test'], ['trust_policy', 'LowSecurity']]),
+      hashOf([...start, gemfile, ...lines, ['without', 'test'], ['trust_policy', 'LowSecurity']]),
     );
   });
 
@@ -411,17 +412,19 @@ describe('packages of other languages', () => {
       '{"packages":[{"name":"a","version":"2.0","require":{"q":"*"},"dist":{}}],"packages-dev":[{"name":"t"}]}',
     );
     const words: readonly Word[] = [
-      ...([
-        ['name', 'a'],
-        ['version', '2.0'],
-        ['require', '{"q":"*"}'],
-        ['name', 't'],
-      ] as const),
-      ...([
-        ['require', '{"a":"2","z":"1"}'],
-        ['minimum-stability', 'dev'],
-        ['require-dev', '{"t":"3"}'],
-      ] as const),
+      ['name', '"a"'],
+      ['version', '"2.0"'],
+      ['source', 'null'],
+      ['dist', '{}'],
+      ['extra', 'null'],
+      ['autoload', 'null'],
+      ['require', '{"q":"*"}'],
+      ['require-dev', 'null'],
+      ['require', '{"a":"2","z":"1"}'],
+      ...['conflict', 'replace', 'provide', 'autoload', 'repositories'].map((key): Word => [key, 'null']),
+      ['minimum-stability', '"dev"'],
+      ['prefer-stable', 'null'],
+      ['require-dev', 'null'],
     ];
     expect(known(await versionOfSteps(['!ComposerDependencies {}'])).hash).toBe(
       hashOf([['COMMAND', 'ComposerDependencies'], ...words]),
@@ -533,7 +536,9 @@ describe('containers within containers', () => {
   });
 });
 
-describe('!GitDescribe', () => {
+const noGit = missingPrograms('git');
+
+describe.skipIf(skipped(noGit === null, 'versions by !GitDescribe', noGit ?? ''))('!GitDescribe', () => {
   const git = (...words: readonly string[]) =>
     execFileSync(
       'git',

@@ -6,10 +6,10 @@ import { describe, expect, it } from 'vitest';
 import { compileSelection, type Judge, type Selection } from '../../../src/vagga/version/rules.ts';
 import { known, makeProject, setup } from './project.ts';
 
-/** More of them: STELLWERK_RUNS=2000. */
+/** For more runs: STELLWERK_RUNS=2000. */
 const runs = Number(process.env.STELLWERK_RUNS ?? 25);
 
-// The naive model: every path of the tree is judged, nothing is pruned, and one list is sorted in the end.
+// A simple model: checks every path of the tree without skipping folders, and sorts one list at the end.
 
 function pathsOf(folder: string, prefix = ''): readonly string[] {
   return readdirSync(join(folder, prefix)).flatMap((name) => {
@@ -77,7 +77,7 @@ describe('a tree of any shape, by any rules', () => {
                 if (kind === 'link') project.link(`dir/${path}`, content.slice(0, 20).replaceAll('\0', '') || 'x');
                 else project.write(`dir/${path}`, content, kind === 'executable' ? 0o755 : 0o644);
               } catch {
-                // a file where a folder stands, or the other way round
+                // the path is a file instead of a folder, or vice versa
               }
             }
             const keys = { ignoreRegex: null, includeRegex: null, rules: [], noDefaultRules: false, ...chosen };

@@ -10,7 +10,7 @@ afterEach(() => project.remove());
 
 const alpine = '!Alpine v3.4';
 
-// vagga 4, Test vectors.
+// Versions computed by the original vagga, which must not change.
 describe('the versions of vagga 0.8', () => {
   it.each([
     ['a distribution', 'd304a005', [alpine]],
@@ -41,12 +41,25 @@ describe('the versions of vagga 0.8', () => {
     expect(known(await project.version(setup(...steps))).short).toBe(short);
   });
 
+  it.each([
+    ['gems without an update of gem', 'ecca9ae2', ['!GemConfig { update_gem: false }', '!GemInstall [rake:11.1.1]']],
+    ['a bundle with its lock', 'fe593b9a', ['!GemBundle']],
+    ['packages of Composer', '1fb5bd2b', ['!ComposerDependencies { dev: false }']],
+    ['packages of Composer, for development too', '1fb5bd2b', ['!ComposerDependencies']],
+  ])('%s', async (_, short, steps) => {
+    project.write('Gemfile', "source 'https://rubygems.org'\n\ngem 'rake', '>= 11.1.0'");
+    project.write('Gemfile.lock', 'any');
+    const composer = { require: { 'task/task': '^0.6.0', 'laravel/installer': '1.3.0' }, 'require-dev': {} };
+    project.write('composer.json', JSON.stringify(composer));
+    expect(known(await project.version(setup(alpine, ...steps))).short).toBe(short);
+  });
+
   it('a copied file', async () => {
     project.write('file', 'data\n', 0o664);
     const { uid, gid } = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
     chownSync(`${project.root}/file`, uid, gid);
     const version = await project.version(setup(alpine, '!Copy { source: /work/file, path: /var/file }'), {
-      // Who made it is root inside.
+      // The owner of the files is root in the container.
       uidMap: [{ inside: 0, outside: uid, count: 1 }],
       gidMap: [{ inside: 0, outside: gid, count: 1 }],
     });

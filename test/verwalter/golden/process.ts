@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { runScheduler } from '../../../src/verwalter/scheduler/engine.ts';
 
-// Runs one request so many times and prints every distinct result with the times it came.
+// Runs a request several times, and prints each distinct result with its number of occurrences.
 
 const [requestFile = '', times = '1'] = process.argv.slice(2);
 const request = JSON.parse(readFileSync(requestFile, 'utf8'));

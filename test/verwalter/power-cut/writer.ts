@@ -1,7 +1,7 @@
 import { renameSync, writeFileSync } from 'node:fs';
 import { startJournal } from '../../../src/verwalter/render/file-journal.ts';
 
-// Writes a file again and again, each time all of it with a number, and tells each number once it has been written.
+// Writes a file repeatedly with increasing numbers, and prints each number after it has been written.
 const [dest = '', how] = process.argv.slice(2);
 const rights = { mode: null, uid: null, gid: null };
 

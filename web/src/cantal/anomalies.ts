@@ -8,5 +8,9 @@ const everyMs = 10_000;
 export const AnomaliesContext = createContext<Polled<Anomalies>>(nothingPolled);
 
 /** For the whole page, once. */
-export const useAnomaliesPoll = (): Polled<Anomalies> => usePoll<Anomalies>('/v1/anomalies', everyMs);
-export const useAnomalies = (): Polled<Anomalies> => useContext(AnomaliesContext);
+export function useAnomaliesPoll(): Polled<Anomalies> {
+  return usePoll<Anomalies>('/v1/anomalies', everyMs);
+}
+export function useAnomalies(): Polled<Anomalies> {
+  return useContext(AnomaliesContext);
+}

@@ -49,7 +49,9 @@ export const emptyTable: Table = { times: [], lines: [] };
 /** What cantal keeps. */
 export const hourMs = 3_600_000;
 
-const numberOf = (value: NumberJson): number | null => (value === null ? null : Number(value));
+function numberOf(value: NumberJson): number | null {
+  return value === null ? null : Number(value);
+}
 
 export function readDataset(dataset: Dataset): Answer {
   switch (dataset[0]) {
@@ -89,8 +91,9 @@ function tableOf(series: readonly SeriesJson[]): Table {
   };
 }
 
-export const lineId = (labels: Labels): string =>
-  JSON.stringify(Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1)));
+export function lineId(labels: Labels): string {
+  return JSON.stringify(Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
 
 /** Puts a message into what is held. What is older than the hour goes. */
 export function take(held: Answers, message: StreamMessage): Answers {
@@ -123,15 +126,15 @@ export function append(old: Table, fresh: Table, sinceMs: number): Table {
   };
 }
 
-export const tableIn = (answers: Answers, id: string): Table => {
+export function tableIn(answers: Answers, id: string): Table {
   const answer = answers[id];
   return answer?.kind === 'table' ? answer.table : emptyTable;
-};
+}
 
-export const tipsIn = (answers: Answers, id: string): readonly Tip[] => {
+export function tipsIn(answers: Answers, id: string): readonly Tip[] {
   const answer = answers[id];
   return answer?.kind === 'tips' ? answer.tips : [];
-};
+}
 
 /** The sum of lines at each moment; null where all are missing. */
 export function sumOf(table: Table, passes: (labels: Labels) => boolean): readonly (number | null)[] {

@@ -24,8 +24,9 @@ interface Props {
 /** The whole first. */
 const cpuOrder = ['usage', 'user', 'system', 'throttled_time'];
 
-const asShares = (lines: readonly ChartLine[]): ChartLine[] =>
-  lines.map(({ label, column }) => ({ label, column: asPercent(column) }));
+function asShares(lines: readonly ChartLine[]): ChartLine[] {
+  return lines.map(({ label, column }) => ({ label, column: asPercent(column) }));
+}
 
 /** One control group: what its controllers say, its processes, what they export. */
 export function CgroupDetail({ name, place, answers, timestamp, processes, containment }: Props) {

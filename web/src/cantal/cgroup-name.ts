@@ -16,7 +16,11 @@ export function decodeUnit(name: string): string {
 }
 
 /** Of ids of containers the 12 digits that their runtimes show. */
-const shortIds = (name: string): string => name.replace(/(?<![0-9a-f])([0-9a-f]{12})[0-9a-f]{52}(?![0-9a-f])/g, '$1…');
+function shortIds(name: string): string {
+  return name.replace(/(?<![0-9a-f])([0-9a-f]{12})[0-9a-f]{52}(?![0-9a-f])/g, '$1…');
+}
 
 /** The whole one belongs into the title. */
-export const shownName = (name: string): string => shortIds(decodeUnit(name));
+export function shownName(name: string): string {
+  return shortIds(decodeUnit(name));
+}

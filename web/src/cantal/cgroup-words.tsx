@@ -9,16 +9,18 @@ export interface Containment {
 
 export const noContainment: Containment = { container: null, runtime: null };
 
-export const containmentOf = ({ container, runtime }: Labels): Containment => ({
-  container: container ?? null,
-  runtime: runtime ?? null,
-});
+export function containmentOf({ container, runtime }: Labels): Containment {
+  return {
+    container: container ?? null,
+    runtime: runtime ?? null,
+  };
+}
 
 /** The name as a person reads it; the one that the agent knows is its title. */
-export const CgroupName = ({ name }: { name: string }) => {
+export function CgroupName({ name }: { name: string }) {
   const shown = shownName(name);
   return shown === name ? name : <span title={name}>{shown}</span>;
-};
+}
 
 export function ContainerWords({ container, runtime }: Containment) {
   if (runtime === null && container === null) return null;

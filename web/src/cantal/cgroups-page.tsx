@@ -27,7 +27,7 @@ const overview = {
   kills: tipOf(equal('metric', 'cgroup.memory.events.oom_kill')),
 };
 
-const detail = (name: string) => {
+function detail(name: string) {
   const of = (regex: string) => all(like('metric', regex), equal('cgroup', name));
   const exported = all(equal('cgroup', name), any(has('group'), has('state')));
   return {
@@ -41,7 +41,7 @@ const detail = (name: string) => {
     own: tipOf(exported),
     states: { series: { source: 'Tip', condition: exported }, extract: ['Tip'], functions: [] },
   };
-};
+}
 
 export function CgroupsPage({ place }: PageProps) {
   const name = place.params.get('name');
@@ -197,5 +197,6 @@ function Groups({ answers, byCgroup, filter, opened, known }: GroupsProps) {
 
 /** Of v1, where no limit is the largest multiple of a page. */
 const limitless = 2 ** 60;
-const limitText = (bytes: number | null): string =>
-  bytes !== null && bytes >= limitless ? 'none' : formatBytes(bytes);
+function limitText(bytes: number | null): string {
+  return bytes !== null && bytes >= limitless ? 'none' : formatBytes(bytes);
+}

@@ -1,5 +1,6 @@
 import type { Column } from '../plot-data.ts';
 import { type Dataset, emptyTable, readDataset, sumOf, type Table } from './answer.ts';
+import { memoryUse } from './rules.ts';
 
 /** Per second, of one core. */
 const ticksPerCore = 100;
@@ -23,11 +24,11 @@ export interface Total {
   readonly hosts: readonly [number, number] | null;
 }
 
-const tableOf = (answer: ClusterAnswer, rule: string): Table => {
+function tableOf(answer: ClusterAnswer, rule: string): Table {
   const dataset = answer.values[rule];
   const read = dataset === undefined ? null : readDataset(dataset);
   return read?.kind === 'table' ? read.table : emptyTable;
-};
+}
 
 export function totalOf(answer: ClusterAnswer): Total {
   const [cpu, memory] = [tableOf(answer, 'cpu'), tableOf(answer, 'memory')];
@@ -39,13 +40,14 @@ export function totalOf(answer: ClusterAnswer): Total {
   };
   const all = columnOf(cpu, () => true);
   const busy = columnOf(cpu, (metric) => metric !== 'cpu.idle' && metric !== 'cpu.iowait');
-  const [total, free, buffers, cached] = ['MemTotal', 'MemFree', 'Buffers', 'Cached'].map((name) =>
-    columnOf(memory, (metric) => metric === `memory.${name}`),
+  const memoryOf = (name: string) => columnOf(memory, (metric) => metric === name);
+  const columns: ReadonlyMap<string, Column> = new Map(
+    ['MemTotal', 'MemFree', 'Buffers', 'Cached', 'MemAvailable', 'ZfsReclaimable'].map((name) => {
+      return [`memory.${name}`, memoryOf(`memory.${name}`)] as const;
+    }),
   );
-  const used = times.map((_, index) => {
-    const [of, ...rest] = [total, free, buffers, cached].map((column) => column?.[index] ?? null);
-    return of == null ? null : rest.reduce<number>((left, part) => left - (part ?? 0), of);
-  });
+  const total = columns.get('memory.MemTotal');
+  const used = times.map((_, index) => memoryUse((metric) => columns.get(metric)?.[index])?.used ?? null);
   // Of the newest step a scan or two may be all there is.
   const last = (column: Column | undefined) => column?.findLast((value) => value !== null) ?? null;
   const ticks = last(all);
@@ -61,8 +63,9 @@ export function totalOf(answer: ClusterAnswer): Total {
   };
 }
 
-const shares = (parts: Column, wholes: Column): Column =>
-  parts.map((part, index) => {
+function shares(parts: Column, wholes: Column): Column {
+  return parts.map((part, index) => {
     const whole = wholes[index] ?? null;
     return part === null || whole === null || whole <= 0 ? null : (100 * part) / whole;
   });
+}

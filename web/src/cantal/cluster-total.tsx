@@ -2,7 +2,7 @@ import { formatBytes, formatCount, unknown } from '../format.ts';
 import { type ClusterAnswer, totalOf } from './cluster-sum.ts';
 import { usePoll } from './poll.ts';
 import type { Range } from './range.ts';
-import { cpuTicks, hourOf, like, perSecondFold, sumBy } from './rules.ts';
+import { cpuTicks, hourOf, memoryMetrics, perSecondFold, sumBy } from './rules.ts';
 import { Strips } from './strips.tsx';
 import { percent } from './units.ts';
 
@@ -12,7 +12,7 @@ const everyMs = 15_000;
 const question = {
   rules: {
     cpu: hourOf(cpuTicks, perSecondFold, sumBy('metric')),
-    memory: hourOf(like('metric', '^memory\\.(MemTotal|MemFree|Buffers|Cached)$'), sumBy('metric')),
+    memory: hourOf(memoryMetrics, sumBy('metric')),
   },
   fold: { step: stepMs, across: 'Sum', by: ['metric'] },
 };

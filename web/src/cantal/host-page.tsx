@@ -1,10 +1,13 @@
 import { formatBytes } from '../format.ts';
 import type { PageProps } from '../lazy-page.tsx';
+import { go } from '../place.ts';
+import { lastKnown } from '../plot-data.ts';
 import { type Answers, sumOf, type Table, tableIn, tipsIn } from './answer.ts';
 import type { ChartLine } from './chart.tsx';
 import { Donut } from './donut.tsx';
 import { Frame } from './frame.tsx';
 import { asPercent, byMetric } from './lines.ts';
+import { momentHref, type Resource } from './moment.ts';
 import { notReadWords } from './not-read.ts';
 import { rangeOf, spanOf } from './range.ts';
 import {
@@ -14,10 +17,12 @@ import {
   diskBytesEdges,
   diskOpsEdges,
   equal,
+  fullShare,
   has,
   hourOf,
   like,
   loadEdges,
+  memoryUse,
   networkEdges,
   networkEdgeWords,
   not,
@@ -27,34 +32,48 @@ import {
   stallEdges,
   sumBy,
   tipOf,
+  usedMemoryMetrics,
   wholeDisk,
 } from './rules.ts';
 import { useStatus } from './status.ts';
 import { useStream } from './stream.ts';
 import { type StripGroup, Strips } from './strips.tsx';
-import { bytesPerSecond, percent, perSecond, plain } from './units.ts';
+import { bytes, bytesPerSecond, percent, perSecond, plain } from './units.ts';
 import { Unusual } from './unusual.tsx';
 import { Zoom } from './zoom.tsx';
 
 const rules = {
   cpu: hourOf(cpuTicks, perSecondFold, sumBy('metric')),
   memory: tipOf(like('metric', '^memory\\.')),
+  memoryHour: hourOf(usedMemoryMetrics),
   net: hourOf(all(like('metric', '^net\\.interface\\.[rt]x\\.bytes$'), realInterface), perSecondFold, sumBy('metric')),
   disk: hourOf(all(like('metric', '^disk\\.(read|write)\\.(ops|bytes)$'), wholeDisk), perSecondFold, sumBy('metric')),
   queue: hourOf(all(equal('metric', 'disk.in_progress'), wholeDisk), sumBy('metric')),
   load: hourOf(like('metric', '^load_avg_')),
   pressure: hourOf(all(like('metric', '^psi\\.[a-z]+\\.some\\.total$'), not(has('cgroup'))), perSecondFold),
-  disks: tipOf(like('metric', '^fs\\.(size|avail)$')),
+  disks: tipOf(like('metric', '^fs\\.(size|free|avail)$')),
 } as const;
 
-const metricsHref = (search: string, more = '') => `/local/metrics?q=${encodeURIComponent(search)}${more}`;
+function metricsHref(search: string, more = '') {
+  return `/local/metrics?q=${encodeURIComponent(search)}${more}`;
+}
 
 export function HostPage({ place }: PageProps) {
   const { answers, timestamp, connection, error } = useStream(rules);
   const span = spanOf(answers, timestamp);
   const range = rangeOf(place.params, span);
   const table = (id: keyof typeof rules) => tableIn(answers, id);
+  const pick = (use: Resource) => (time: number) => go(momentHref(use, time));
   const groups: readonly StripGroup[] = [
+    {
+      title: 'Memory',
+      unit: bytes,
+      ...memoryBands(table('memoryHour')),
+      times: table('memoryHour').times,
+      lines: memoryLines(table('memoryHour')),
+      href: '/local/processes?use=memory',
+      onPick: pick('memory'),
+    },
     {
       title: 'CPU',
       unit: percent,
@@ -62,6 +81,7 @@ export function HostPage({ place }: PageProps) {
       times: table('cpu').times,
       lines: cpuLines(table('cpu')),
       href: metricsHref('^cpu\\. -cpu=* -idle -guest', '&rate=yes'),
+      onPick: pick('cpu'),
     },
     {
       title: 'Waiting for',
@@ -97,6 +117,7 @@ export function HostPage({ place }: PageProps) {
       times: table('disk').times,
       lines: byMetric(table('disk'), /^disk\.|\.bytes$/g, /bytes$/),
       href: metricsHref('^disk\\..*\\.bytes$', '&rate=yes'),
+      onPick: pick('disk'),
     },
     {
       title: 'Disk operations',
@@ -125,11 +146,36 @@ export function HostPage({ place }: PageProps) {
           <h2 id="strips-title">History</h2>
           <Zoom params={place.params} span={span} />
         </div>
+        <p class="muted note">Click a time in memory, CPU or disk bytes to see which processes used them.</p>
         <Strips groups={groups} range={range} />
       </section>
       <FileSystems answers={answers} />
     </Frame>
   );
+}
+
+const memoryShares = [25, 50, 75, 90];
+
+/** Shares of the whole memory. */
+function memoryBands(table: Table): Pick<StripGroup, 'edges' | 'edgeWords'> {
+  const total = lastKnown(table.lines.find(({ labels }) => labels.metric === 'memory.MemTotal')?.values ?? []) ?? 0;
+  return {
+    edges: memoryShares.map((share) => (total * share) / 100),
+    edgeWords: memoryShares.map((share) => `${share} %`),
+  };
+}
+
+function memoryLines(table: Table): ChartLine[] {
+  const columns = new Map(table.lines.map(({ labels, values }) => [labels.metric, values]));
+  const at = (index: number) => (metric: string) => columns.get(metric)?.[index];
+  const swap = table.times.map((_, index) => {
+    const [total, free] = ['memory.SwapTotal', 'memory.SwapFree'].map((metric) => at(index)(metric) ?? null);
+    return total === null || free === null || total === undefined || free === undefined ? null : total - free;
+  });
+  return [
+    { label: 'used', column: table.times.map((_, index) => memoryUse(at(index))?.used ?? null) },
+    ...((lastKnown(columns.get('memory.SwapTotal') ?? []) ?? 0) > 0 ? [{ label: 'swap', column: swap }] : []),
+  ];
 }
 
 function NotRead() {
@@ -158,8 +204,9 @@ function pressureLines(table: Table): ChartLine[] {
   return byMetric(table, /^psi\.|\.some\.total$/g).map(({ label, column }) => ({ label, column: asPercent(column) }));
 }
 
-const named = (lines: readonly ChartLine[], names: Readonly<Record<string, string>>): ChartLine[] =>
-  lines.map((line) => ({ ...line, label: names[line.label] ?? line.label }));
+function named(lines: readonly ChartLine[], names: Readonly<Record<string, string>>): ChartLine[] {
+  return lines.map((line) => ({ ...line, label: names[line.label] ?? line.label }));
+}
 
 const firstRows = [
   'MemTotal',
@@ -181,7 +228,7 @@ function Memory({ answers }: { answers: Answers }) {
   if (found.size === 0) return null;
   const at = (name: string) => found.get(name) ?? 0;
   const total = at('MemTotal');
-  found.set('Used', total - at('MemFree') - at('Buffers') - at('Cached'));
+  found.set('Used', memoryUse((metric) => found.get(metric.slice('memory.'.length)))?.used ?? 0);
   found.set('SwapUsed', at('SwapTotal') - at('SwapFree'));
   const rest = [...found.keys()].filter((name) => !firstRows.includes(name)).sort();
   const parts = ['Used', 'Cached', 'Buffers'].map((label) => ({ label, share: total > 0 ? at(label) / total : 0 }));
@@ -240,8 +287,8 @@ function FileSystems({ answers }: { answers: Answers }) {
         </thead>
         <tbody>
           {mounts.map((mount) => {
-            const [size, available] = [at(mount, 'fs.size'), at(mount, 'fs.avail')];
-            const full = size === null || available === null || size === 0 ? null : 100 - (100 * available) / size;
+            const [size, free, available] = [at(mount, 'fs.size'), at(mount, 'fs.free'), at(mount, 'fs.avail')];
+            const full = fullShare(size, free, available);
             return (
               <tr key={mount}>
                 <th scope="row">{mount}</th>

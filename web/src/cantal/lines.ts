@@ -10,5 +10,6 @@ export function byMetric(table: Table, cut: RegExp, passes = /./): ChartLine[] {
 }
 
 /** Microseconds in a second as percent of it. */
-export const asPercent = (column: readonly (number | null)[]): readonly (number | null)[] =>
-  column.map((micros) => (micros === null ? null : micros / 10_000));
+export function asPercent(column: readonly (number | null)[]): readonly (number | null)[] {
+  return column.map((micros) => (micros === null ? null : micros / 10_000));
+}

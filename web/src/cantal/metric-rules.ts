@@ -65,8 +65,12 @@ function bundles(conditions: readonly Condition[]): Condition[][] {
   return made;
 }
 
-const sizeOf = (condition: Condition): number =>
-  condition.reduce<number>((sum, part) => (Array.isArray(part) ? sum + sizeOf(part as unknown as Condition) : sum), 1);
+function sizeOf(condition: Condition): number {
+  return condition.reduce<number>(
+    (sum, part) => (Array.isArray(part) ? sum + sizeOf(part as unknown as Condition) : sum),
+    1,
+  );
+}
 
 /** All labels that metrics of a name have. */
 export function labelsByName(metrics: readonly Metric[]): LabelsByName {
@@ -88,5 +92,6 @@ export function folds(rate: boolean, join: Join, by: string): Fold[] {
 }
 
 /** For a shell: the words of the rule have no single quotes that end the text. */
-export const curlOf = (origin: string, rule: unknown): string =>
-  `curl -s ${origin}/query -H 'content-type: application/json' -d '${JSON.stringify({ rules: { plot: rule } }).replaceAll("'", "'\\''")}'`;
+export function curlOf(origin: string, rule: unknown): string {
+  return `curl -s ${origin}/query -H 'content-type: application/json' -d '${JSON.stringify({ rules: { plot: rule } }).replaceAll("'", "'\\''")}'`;
+}

@@ -1,10 +1,12 @@
+import type { PageProps } from '../lazy-page.tsx';
 import { Link } from '../link.tsx';
+import { titleOf } from '../menu.tsx';
 import { Frame } from './frame.tsx';
 
 /** What stands in place of the pages of all hosts where this agent knows of no other. */
-export function NoClusterPage({ title }: { title: string }) {
+export function NoClusterPage({ place }: PageProps) {
   return (
-    <Frame title={title}>
+    <Frame title={titleOf(place.path) ?? ''}>
       <section aria-labelledby="alone-title">
         <h2 id="alone-title">This agent is in no cluster</h2>
         <div class="prose">

@@ -41,7 +41,9 @@ export function peerFacts(allPeers: unknown, v1Peers: unknown, nowMs: number): P
     .sort((a, b) => (a.hostname === b.hostname ? compare(a.id, b.id) : compare(a.hostname, b.hostname)));
 }
 
-const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+function compare(a: string, b: string): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
 
 function byId(answer: unknown): Map<string, JsonRecord> {
   return new Map(
@@ -86,7 +88,9 @@ function factsOf(id: string, peer: JsonRecord, nowMs: number): PeerFacts {
   };
 }
 
-const asTruth = (value: unknown): boolean | null => (typeof value === 'boolean' ? value : null);
+function asTruth(value: unknown): boolean | null {
+  return typeof value === 'boolean' ? value : null;
+}
 
 /** A time, or a tuple or record that begins with one: (ms, addr). */
 function timeOf(value: unknown): number | null {

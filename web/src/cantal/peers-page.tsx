@@ -72,8 +72,9 @@ const cells: readonly Cell[] = [
   { title: 'Version', numeric: false, text: (peer) => peer.version },
 ];
 
-const known = (value: number | null, format: (value: number) => string): string | null =>
-  value === null ? null : format(value);
+function known(value: number | null, format: (value: number) => string): string | null {
+  return value === null ? null : format(value);
+}
 
 function Peers({ title, peers }: { title: string; peers: readonly PeerFacts[] }) {
   const shown = cells.filter(({ text }) => peers.some((peer) => text(peer) !== null));
@@ -126,4 +127,6 @@ function Peers({ title, peers }: { title: string; peers: readonly PeerFacts[] })
   );
 }
 
-const others = ({ addr, addresses }: PeerFacts): readonly string[] => addresses.filter((each) => each !== addr);
+function others({ addr, addresses }: PeerFacts): readonly string[] {
+  return addresses.filter((each) => each !== addr);
+}

@@ -69,5 +69,6 @@ async function ask<T>(path: string, body: string | null): Promise<Asked<T>> {
   }
 }
 
-export const isJson = (reply: Response): boolean =>
-  (reply.headers.get('content-type') ?? '').includes('application/json');
+export function isJson(reply: Response): boolean {
+  return (reply.headers.get('content-type') ?? '').includes('application/json');
+}

@@ -90,16 +90,20 @@ export function PressurePage({ place }: PageProps) {
   );
 }
 
-const resourceOf = (metric: string | undefined): string => metric?.split('.')[1] ?? '';
-const of = (table: Table, name: string): Table => ({
-  ...table,
-  lines: table.lines.filter(({ labels }) => resourceOf(labels.metric) === name),
-});
+function resourceOf(metric: string | undefined): string {
+  return metric?.split('.')[1] ?? '';
+}
+function of(table: Table, name: string): Table {
+  return {
+    ...table,
+    lines: table.lines.filter(({ labels }) => resourceOf(labels.metric) === name),
+  };
+}
 
-const shareOf = (answers: Answers, id: string, metric: string, cgroup?: string): number | null => {
+function shareOf(answers: Answers, id: string, metric: string, cgroup?: string): number | null {
   const found = tipsIn(answers, id).find(({ labels }) => labels.metric === metric && labels.cgroup === cgroup)?.value;
   return found === undefined || found === null ? null : found / 10_000;
-};
+}
 
 function Averages({ answers, names }: { answers: Answers; names: readonly (typeof resources)[number][] }) {
   const rows = names.flatMap(({ name, title }) =>

@@ -17,7 +17,7 @@ import { Zoom } from './zoom.tsx';
 
 const everyMs = 5_000;
 
-const rulesOf = (pid: string) => {
+function rulesOf(pid: string) {
   const of = (regex: string) => all(like('metric', regex), equal('pid', pid));
   const exported = all(equal('pid', pid), any(has('group'), has('state')));
   return {
@@ -27,7 +27,7 @@ const rulesOf = (pid: string) => {
     numbers: tipOf(exported),
     states: { series: { source: 'Tip', condition: exported }, extract: ['Tip'], functions: [] },
   };
-};
+}
 
 /** One process: what it uses and what it exports itself. */
 export function ProcessPage({ place }: PageProps) {
@@ -92,7 +92,7 @@ export function ProcessPage({ place }: PageProps) {
           tips={[...tipsIn(answers, 'numbers'), ...tipsIn(answers, 'states')]}
           without={['pid', 'cgroup', 'appname']}
           now={timestamp}
-          empty="It exports no metric with a group or a state (docs/cantal.md, Programs that export numbers)."
+          empty="It exports no metric with a group or a state (docs/cantal-programs.md)."
         />
       </section>
     </Frame>

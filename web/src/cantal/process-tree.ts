@@ -1,4 +1,4 @@
-/** GET /all_processes (spec cantal 4.2), as far as pages show it. */
+/** GET /all_processes, as far as pages show it. */
 export interface Process {
   readonly pid: number;
   readonly ppid: number;
@@ -109,9 +109,11 @@ export function cpuBetween(before: ProcessTable | null, after: ProcessTable, ela
 }
 
 /** cmdline has NUL between the words; a kernel thread has none. */
-export const commandOf = ({ cmdline, name }: Process): string =>
-  cmdline === '' ? `[${name}]` : cmdline.replaceAll('\0', ' ').trim();
+export function commandOf({ cmdline, name }: Process): string {
+  return cmdline === '' ? `[${name}]` : cmdline.replaceAll('\0', ' ').trim();
+}
 
 /** What a supervisor does says nothing about what it supervises. */
-export const isSupervisor = ({ name }: Process): boolean =>
-  name.startsWith('lithos_knot') || name.startsWith('lithos-knot');
+export function isSupervisor({ name }: Process): boolean {
+  return name.startsWith('lithos_knot') || name.startsWith('lithos-knot');
+}

@@ -4,6 +4,7 @@ import type { PageProps } from '../lazy-page.tsx';
 import { Link } from '../link.tsx';
 import { setParams } from '../place.ts';
 import { CgroupName } from './cgroup-words.tsx';
+import { Consumers } from './consumers.tsx';
 import { Frame } from './frame.tsx';
 import { type ListColumn, LongList } from './long-list.tsx';
 import { usePoll } from './poll.ts';
@@ -39,7 +40,17 @@ const columns: readonly ListColumn[] = [
   { title: 'Command', roomy: true },
 ];
 
+/** The processes of now, or with `at` those that used most at that time. */
 export function ProcessesPage({ place }: PageProps) {
+  if (!place.params.has('at')) return <PresentProcesses place={place} />;
+  return (
+    <Frame title="Processes">
+      <Consumers params={place.params} />
+    </Frame>
+  );
+}
+
+function PresentProcesses({ place }: PageProps) {
   const { value: table, before, problem } = usePoll<ProcessTable & { timestamp?: number }>('/all_processes', everyMs);
   const folded = new Set((place.params.get('folded') ?? '').split(',').filter(Boolean).map(Number));
   const words = (place.params.get('q') ?? '').toLowerCase().split(/\s+/).filter(Boolean);
@@ -58,6 +69,7 @@ export function ProcessesPage({ place }: PageProps) {
   };
   return (
     <Frame title="Processes" problem={problem}>
+      <Consumers params={place.params} />
       <section aria-labelledby="processes-title">
         <div class="bar">
           <h2 id="processes-title">Processes</h2>

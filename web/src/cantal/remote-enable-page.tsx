@@ -1,8 +1,9 @@
 import { useState } from 'preact/hooks';
 import { formatAge, formatCount } from '../format.ts';
 import { asText, member } from '../json.ts';
-import type { PageProps } from '../lazy-page.tsx';
 import { Link } from '../link.tsx';
+import { forbidden } from '../person.ts';
+import { useSession } from '../session.ts';
 import { Frame } from './frame.tsx';
 import { peerFacts } from './peer-facts.ts';
 import { isJson, usePoll } from './poll.ts';
@@ -18,7 +19,8 @@ const everyMs = 6_000;
 const requestTimeoutMs = 10_000;
 
 /** What it costs to ask all hosts, who does so already, and the button for this agent. */
-export function RemoteEnablePage({ token }: PageProps) {
+export function RemoteEnablePage() {
+  const blocked = forbidden(useSession().person, 'admin');
   const { value: status } = useStatus();
   const { value, problem, missing } = usePoll<unknown>('/peers_with_remote', everyMs);
   const [start, setStart] = useState<Start>({ kind: 'idle' });
@@ -26,7 +28,7 @@ export function RemoteEnablePage({ token }: PageProps) {
   const peers = status?.num_peers ?? 0;
   const press = async () => {
     setStart({ kind: 'sending' });
-    setStart(await startRemote(token ?? ''));
+    setStart(await startRemote());
   };
   return (
     <Frame title="Enable" problem={missing ? null : problem}>
@@ -68,7 +70,7 @@ export function RemoteEnablePage({ token }: PageProps) {
           <button
             type="button"
             class="action"
-            disabled={token === null}
+            disabled={blocked !== null}
             aria-disabled={start.kind === 'sending'}
             aria-describedby="start-words"
             onClick={() => start.kind !== 'sending' && void press()}
@@ -77,9 +79,7 @@ export function RemoteEnablePage({ token }: PageProps) {
           </button>
         </p>
         <p class={start.kind === 'refused' ? 'trouble' : 'muted'} id="start-words" role="status">
-          {token === null
-            ? 'Only showing: to act, open the URL with #token=… (the agent’s --token-file).'
-            : words(start)}
+          {blocked ?? words(start)}
         </p>
       </section>
     </Frame>
@@ -101,11 +101,11 @@ function words(start: Start): string {
   }
 }
 
-async function startRemote(token: string): Promise<Start> {
+async function startRemote(): Promise<Start> {
   try {
     const reply = await fetch('/start_remote', {
       method: 'POST',
-      headers: { 'content-type': 'application/json', authorization: `Bearer ${token}` },
+      headers: { 'content-type': 'application/json' },
       body: '{}',
       signal: AbortSignal.timeout(requestTimeoutMs),
     });
@@ -113,7 +113,6 @@ async function startRemote(token: string): Promise<Start> {
       return { kind: 'refused', reason: 'This agent cannot do it: it does not serve /start_remote.' };
     if (reply.ok) return { kind: 'started' };
     const error = asText(member(await reply.json(), 'error'));
-    if (reply.status === 401) return { kind: 'refused', reason: `The token was refused (${error ?? 'unauthorised'}).` };
     return { kind: 'refused', reason: `The agent refused: ${reply.status} ${error ?? ''}` };
   } catch {
     return { kind: 'refused', reason: 'The agent is not reachable.' };

@@ -15,8 +15,8 @@ import {
   busyTicks,
   cpuEdges,
   hourOf,
-  like,
   type MemoryUse,
+  memoryMetrics,
   memoryUse,
   perSecondFold,
   rateOf,
@@ -31,7 +31,7 @@ import { Zoom, zoomTo } from './zoom.tsx';
 /** Asked often: the agent has it from the streams of the others. */
 const nowRules = {
   cpu: rateOf(busyTicks, 4, sumOfAll),
-  memory: tipOf(like('metric', '^memory\\.(MemTotal|MemFree|Buffers|Cached)$')),
+  memory: tipOf(memoryMetrics),
 };
 /** Asked of each host anew, so seldom; 120 steps are as much as of 500 hosts can be had. */
 const hourRules = { cpu: hourOf(busyTicks, perSecondFold, sumOfAll, ['Step', 30_000]) };

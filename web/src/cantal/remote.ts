@@ -80,7 +80,8 @@ export function lackWords(hosts: readonly RemoteHost[]): string | null {
 }
 
 const mostNames = 4;
-const someOf = (names: readonly string[]): string =>
-  names.length <= mostNames
+function someOf(names: readonly string[]): string {
+  return names.length <= mostNames
     ? names.join(', ')
     : `${names.slice(0, mostNames).join(', ')} and ${names.length - mostNames} more`;
+}

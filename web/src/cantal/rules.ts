@@ -1,15 +1,27 @@
 import { formatBytes } from '../format.ts';
 import { hourMs } from './answer.ts';
 
-/** Rules of the query language (docs/cantal.md, "Queries"). */
+/** Rules of the query language (docs/cantal-queries.md, "Query language"). */
 export type Condition = readonly [string, ...unknown[]];
 
-export const like = (label: string, regex: string): Condition => ['RegexLike', label, regex];
-export const equal = (label: string, value: string): Condition => ['Eq', label, value];
-export const has = (label: string): Condition => ['Has', label];
-export const not = (condition: Condition): Condition => ['Not', condition];
-export const all = (first: Condition, ...others: readonly Condition[]): Condition => joined('And', [first, ...others]);
-export const any = (first: Condition, ...others: readonly Condition[]): Condition => joined('Or', [first, ...others]);
+export function like(label: string, regex: string): Condition {
+  return ['RegexLike', label, regex];
+}
+export function equal(label: string, value: string): Condition {
+  return ['Eq', label, value];
+}
+export function has(label: string): Condition {
+  return ['Has', label];
+}
+export function not(condition: Condition): Condition {
+  return ['Not', condition];
+}
+export function all(first: Condition, ...others: readonly Condition[]): Condition {
+  return joined('And', [first, ...others]);
+}
+export function any(first: Condition, ...others: readonly Condition[]): Condition {
+  return joined('Or', [first, ...others]);
+}
 
 /** As a balanced tree: the agent refuses deep ones. */
 function joined(how: 'And' | 'Or', conditions: readonly Condition[]): Condition {
@@ -21,24 +33,33 @@ function joined(how: 'And' | 'Or', conditions: readonly Condition[]): Condition 
 
 export type Fold = readonly [string, ...unknown[]];
 
-const rule = (condition: Condition, extract: readonly unknown[], functions: readonly Fold[]) => ({
-  series: { source: 'Fine', condition },
-  extract,
-  functions,
-});
+function rule(condition: Condition, extract: readonly unknown[], functions: readonly Fold[]) {
+  return {
+    series: { source: 'Fine', condition },
+    extract,
+    functions,
+  };
+}
 
 export const perSecondFold: Fold = ['NonNegativeDerivative'];
 export const sumOfAll: Fold = ['Sum', 'Ignore'];
-export const sumBy = (...labels: readonly string[]): Fold => ['SumBy', labels, 'Ignore'];
+export function sumBy(...labels: readonly string[]): Fold {
+  return ['SumBy', labels, 'Ignore'];
+}
 
-export const hourOf = (condition: Condition, ...functions: readonly Fold[]) =>
-  rule(condition, ['HistoryByTime', hourMs], functions);
-export const tipOf = (condition: Condition, ...functions: readonly Fold[]) => rule(condition, ['Tip'], functions);
+export function hourOf(condition: Condition, ...functions: readonly Fold[]) {
+  return rule(condition, ['HistoryByTime', hourMs], functions);
+}
+export function tipOf(condition: Condition, ...functions: readonly Fold[]) {
+  return rule(condition, ['Tip'], functions);
+}
 /** Mean growth per second over the newest samples, as a tip. */
-export const rateOf = (condition: Condition, samples: number, ...functions: readonly Fold[]) =>
-  rule(condition, ['HistoryByNum', samples], [['Rate'], ...functions]);
-export const growthOf = (condition: Condition, samples: number, ...functions: readonly Fold[]) =>
-  rule(condition, ['DiffToAtMost', samples], functions);
+export function rateOf(condition: Condition, samples: number, ...functions: readonly Fold[]) {
+  return rule(condition, ['HistoryByNum', samples], [['Rate'], ...functions]);
+}
+export function growthOf(condition: Condition, samples: number, ...functions: readonly Fold[]) {
+  return rule(condition, ['DiffToAtMost', samples], functions);
+}
 
 /** Loopback and virtual neighbours say little about the host. */
 export const realInterface = not(like('interface', '^(lo|tun.*|vboxnet.*)$'));
@@ -73,12 +94,32 @@ export interface MemoryUse {
   readonly words: string;
 }
 
-/** What is in use: all but what is free or would be given back. Null: nothing is known. */
+/** As df(1) counts it: what only root may use is neither used nor available. Null: nothing is known. */
+export function fullShare(size: number | null, free: number | null, available: number | null): number | null {
+  if (size === null || available === null) return null;
+  const used = size - (free ?? available);
+  return used + available > 0 ? (100 * used) / (used + available) : null;
+}
+
+/** What memoryUse() needs. */
+export const memoryMetrics = like('metric', '^memory\\.(MemTotal|MemFree|Buffers|Cached|MemAvailable|ZfsReclaimable)$');
+/** And the swap. */
+export const usedMemoryMetrics = like(
+  'metric',
+  '^memory\\.(MemTotal|MemFree|Buffers|Cached|MemAvailable|ZfsReclaimable|SwapTotal|SwapFree)$',
+);
+
+/**
+ * What is in use: all but what is free or would be given back, also by the kernel's own caches. Null: nothing is known.
+ */
 export function memoryUse(at: (metric: string) => number | null | undefined): MemoryUse | null {
   const total = at('memory.MemTotal') ?? 0;
   if (total <= 0) return null;
-  const cached = (at('memory.Buffers') ?? 0) + (at('memory.Cached') ?? 0);
-  const used = Math.max(0, total - (at('memory.MemFree') ?? 0) - cached);
+  const free = at('memory.MemFree') ?? 0;
+  // Linux before 3.14 does not say what is available.
+  const available = at('memory.MemAvailable') ?? free + (at('memory.Buffers') ?? 0) + (at('memory.Cached') ?? 0);
+  const used = Math.max(0, total - available - (at('memory.ZfsReclaimable') ?? 0));
+  const cached = Math.max(0, total - used - free);
   const words = `${formatBytes(used)} used, ${formatBytes(cached)} cached of ${formatBytes(total)}`;
   return { total, used, usedShare: used / total, cachedShare: cached / total, words };
 }

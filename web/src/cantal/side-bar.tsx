@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
+import { Account } from '../account.tsx';
 import { formatBytes, formatDuration, formatMs, unknown } from '../format.ts';
 import { Link } from '../link.tsx';
 import { Mark } from '../mark.tsx';
@@ -6,7 +7,17 @@ import { Menu } from '../menu.tsx';
 import { lastKnown } from '../plot-data.ts';
 import { hourMs, tableIn, tipsIn } from './answer.ts';
 import { Donut } from './donut.tsx';
-import { busyTicks, cpuEdges, hourOf, like, memoryUse, perSecondFold, sumOfAll, tipOf, whichCpus } from './rules.ts';
+import {
+  busyTicks,
+  cpuEdges,
+  hourOf,
+  memoryMetrics,
+  memoryUse,
+  perSecondFold,
+  sumOfAll,
+  tipOf,
+  whichCpus,
+} from './rules.ts';
 import { type Status, useStatus } from './status.ts';
 import { useStream } from './stream.ts';
 import { Strip } from './strip.tsx';
@@ -15,7 +26,7 @@ import { percent } from './units.ts';
 const rules = {
   cpu: hourOf(busyTicks, perSecondFold, sumOfAll),
   cores: tipOf(whichCpus, ['Count', 'Ignore']),
-  memory: tipOf(like('metric', '^memory\\.(MemTotal|MemFree|Buffers|Cached)$')),
+  memory: tipOf(memoryMetrics),
 };
 
 /** Below it the side bar is a head (style.css). */
@@ -45,6 +56,7 @@ export function SideBar({ path }: { path: string }) {
         <Link href="/" class="name">
           Stellwerk
         </Link>
+        <Account />
         <Menu path={path} />
         <details class="facts" open={open} onToggle={(event) => setOpen(event.currentTarget.open)}>
           <summary>
@@ -124,7 +136,7 @@ function Identity({ status }: { status: Status }) {
 function Times({ status, latencyMs }: { status: Status; latencyMs: number | null }) {
   const own = status.self_report;
   const figures: readonly (readonly [string, string])[] = [
-    ['machine up', formatDuration(status.current_time - status.boot_time)],
+    ['machine up', formatDuration(status.current_time - status.boot_time * 1000)],
     ['agent up', formatDuration(status.current_time - status.startup_time)],
     ['scan', formatMs(status.scan_duration)],
     ['latency', formatMs(latencyMs)],

@@ -1,7 +1,7 @@
 import { shownName } from './cgroup-name.ts';
 import type { Process } from './process-tree.ts';
 
-/** GET /all_sockets (spec cantal 4.5). */
+/** GET /all_sockets. */
 export interface SocketTable {
   readonly global: Stats;
   readonly by_user: Readonly<Record<string, Stats>>;
@@ -60,8 +60,12 @@ export function busiest(rows: readonly PortRow[], most = mostPorts): readonly Po
   return rows.filter((row) => kept.has(row));
 }
 
-export const countOf = ({ by_state }: Stats, state: string): number => by_state[state] ?? 0;
-export const totalOf = ({ by_state }: Stats): number => Object.values(by_state).reduce((sum, count) => sum + count, 0);
+export function countOf({ by_state }: Stats, state: string): number {
+  return by_state[state] ?? 0;
+}
+export function totalOf({ by_state }: Stats): number {
+  return Object.values(by_state).reduce((sum, count) => sum + count, 0);
+}
 
 /** Where it listens, or whom it asks: some of them in words. */
 export function placesOf({ listeners, connections }: Port, most = 4): string {

@@ -36,5 +36,9 @@ const everyMs = 5_000;
 export const StatusContext = createContext<Polled<Status>>(nothingPolled);
 
 /** For the whole page, once. */
-export const useStatusPoll = (): Polled<Status> => usePoll<Status>('/status', everyMs);
-export const useStatus = (): Polled<Status> => useContext(StatusContext);
+export function useStatusPoll(): Polled<Status> {
+  return usePoll<Status>('/status', everyMs);
+}
+export function useStatus(): Polled<Status> {
+  return useContext(StatusContext);
+}

@@ -1,6 +1,7 @@
-import { useEffect, useRef } from 'preact/hooks';
+import { useRef } from 'preact/hooks';
 import type { Column } from '../plot-data.ts';
 import { bandOf, columnsOf } from './bands.ts';
+import { surfaceOf, timeUnder, useCanvas } from './canvas.ts';
 import type { Range } from './range.ts';
 
 interface Props {
@@ -14,6 +15,8 @@ interface Props {
   readonly onPoint?: (time: number | null) => void;
   /** Told of the stretch that was drawn over. */
   readonly onZoom?: (range: Range) => void;
+  /** Told of the time that was clicked. */
+  readonly onPick?: ((time: number) => void) | undefined;
   /** Marked by a line. */
   readonly at?: number | null;
 }
@@ -26,38 +29,17 @@ const bandCount = 6;
  * A flat plot whose colour tells the magnitude and whose height tells where in it the value is: idle and busy hosts can
  * be told apart from afar, and small changes are still seen on both.
  */
-export function Strip({ label, times, values, range, edges, onPoint, onZoom, at = null }: Props) {
-  const canvas = useRef<HTMLCanvasElement>(null);
+export function Strip({ label, times, values, range, edges, onPoint, onZoom, onPick, at = null }: Props) {
   const start = useRef<number | null>(null);
-  const newest = useRef({ times, values, range, edges });
-  newest.current = { times, values, range, edges };
-
-  useEffect(() => {
-    const element = canvas.current;
-    if (!element) return;
-    const draw = () => drawStrip(element, newest.current);
-    const scheme = matchMedia('(prefers-color-scheme: dark)');
-    const observer = new ResizeObserver(draw);
-    observer.observe(element);
-    scheme.addEventListener('change', draw);
-    return () => {
-      observer.disconnect();
-      scheme.removeEventListener('change', draw);
-    };
-  }, []);
-
-  useEffect(() => {
-    if (canvas.current) drawStrip(canvas.current, newest.current);
-  }, [times, values, range.from, range.to, edges]);
-
-  const timeAt = (event: PointerEvent): number => {
-    const { left, width } = (event.currentTarget as HTMLElement).getBoundingClientRect();
-    return range.from + ((event.clientX - left) / Math.max(1, width)) * (range.to - range.from);
-  };
+  const canvas = useCanvas(
+    (element) => drawStrip(element, { times, values, range, edges }),
+    [times, values, range.from, range.to, edges],
+  );
+  const timeAt = (event: PointerEvent) => timeUnder(event, range);
   const inside = at !== null && at >= range.from && at <= range.to;
   return (
     <div
-      class="strip"
+      class={onPick ? 'strip pick' : 'strip'}
       onPointerMove={onPoint && ((event) => onPoint(timeAt(event)))}
       onPointerLeave={onPoint && (() => onPoint(null))}
       onPointerDown={
@@ -71,7 +53,7 @@ export function Strip({ label, times, values, range, edges, onPoint, onZoom, at 
         ((event) => {
           const [from, to] = [start.current ?? 0, timeAt(event)].sort((a, b) => a - b) as [number, number];
           const wide = ((to - from) / (range.to - range.from)) * event.currentTarget.clientWidth > narrowestPx;
-          if (start.current !== null && wide) onZoom({ from, to });
+          if (start.current !== null) wide ? onZoom({ from, to }) : onPick?.(to);
           start.current = null;
         })
       }
@@ -91,16 +73,10 @@ export function Strip({ label, times, values, range, edges, onPoint, onZoom, at 
 type Drawn = Pick<Props, 'times' | 'values' | 'range' | 'edges'>;
 
 function drawStrip(canvas: HTMLCanvasElement, { times, values, range, edges }: Drawn): void {
-  const { clientWidth, clientHeight } = canvas;
-  const context = canvas.getContext('2d');
-  if (context === null || clientWidth === 0) return;
-  const dense = devicePixelRatio;
-  const [width, height] = [Math.round(clientWidth * dense), Math.round(clientHeight * dense)];
-  // Setting the size clears the canvas, so that it is done each time.
-  canvas.width = width;
-  canvas.height = height;
-  const style = getComputedStyle(canvas);
-  const colours = Array.from({ length: bandCount }, (_, band) => style.getPropertyValue(`--band-${band + 1}`).trim());
+  const surface = surfaceOf(canvas);
+  if (surface === null) return;
+  const { context, width, height } = surface;
+  const colours = Array.from({ length: bandCount }, (_, band) => surface.colour(`--band-${band + 1}`));
   const colourOf = (band: number) => colours[Math.min(band, bandCount - 1)] ?? '';
   for (const [x, value] of columnsOf(times, values, range, width).entries()) {
     if (value === null) continue;

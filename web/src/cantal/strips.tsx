@@ -19,6 +19,8 @@ export interface StripGroup {
   readonly lines: readonly ChartLine[];
   /** Where the same is drawn large. */
   readonly href?: string;
+  /** Told of the time that was clicked. */
+  readonly onPick?: (time: number) => void;
 }
 
 /** Rows under each other with one time axis: what happened at one moment stands in one column. */
@@ -53,6 +55,7 @@ export function Strips({ groups, range }: { groups: readonly StripGroup[]; range
                   edges={group.edges}
                   onPoint={setAt}
                   onZoom={zoomTo}
+                  onPick={group.onPick}
                   at={at}
                 />
                 <output class="number">{group.unit.format(value)}</output>
@@ -102,8 +105,9 @@ export function TimeAxis({ range }: { range: Range }) {
   );
 }
 
-const clockOf = (time: number, seconds = true): string =>
-  new Date(time).toLocaleTimeString('en-GB', seconds ? {} : { hour: '2-digit', minute: '2-digit' });
+export function clockOf(time: number, seconds = true): string {
+  return new Date(time).toLocaleTimeString('en-GB', seconds ? {} : { hour: '2-digit', minute: '2-digit' });
+}
 
 function highestIn(times: readonly number[], column: Column, { from, to }: Range): number | null {
   let highest: number | null = null;

@@ -41,7 +41,7 @@ export const plain: Unit = { format: formatNumber, floor: 1 };
 
 const microseconds: Unit = { format: (value) => percent.format(value === null ? null : value / 10_000), floor: 1e5 };
 
-/** What the names of spec cantal 4 are measured in; of others nothing is known but their number. */
+/** The unit of metrics with known names; for all others, plain numbers. */
 export function unitOf(metrics: readonly string[], rate: boolean): Unit {
   const every = (regex: RegExp) => metrics.length > 0 && metrics.every((metric) => regex.test(metric));
   if (

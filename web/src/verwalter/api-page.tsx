@@ -8,7 +8,7 @@ const everyMs = 300_000;
 const formats = ['json', 'pretty', 'gron'] as const;
 /** These answer text of their own, in no other format. */
 const textPaths = new Set([
-  ...['/metrics', '/v1/scheduler_debug_info', '/v1/render_log'],
+  ...['/metrics', '/metrics/node', '/v1/scheduler_debug_info', '/v1/render_log'],
   ...['', '/v1'].flatMap((under) => ['', '/explorer-js', '/explorer-css'].map((part) => `${under}/graphiql${part}`)),
 ]);
 
@@ -39,7 +39,7 @@ export function ApiPage() {
           <h2 id="api-title">Addresses</h2>
           <p class="muted">
             {shown.length === all.length ? all.length : `${shown.length} of ${all.length}`}; JSON is had as CBOR too, by{' '}
-            <code>.cbor</code>. Reading is free on this host, and needs the token from elsewhere.
+            <code>.cbor</code>. Programs on other hosts need a token.
           </p>
           <input
             type="search"
@@ -69,15 +69,18 @@ export function ApiPage() {
   );
 }
 
-const endpointOf = (value: unknown): Endpoint => ({
-  method: asText(member(value, 'method')) ?? '',
-  path: asText(member(value, 'path')) ?? '',
-  access: asText(member(value, 'access')) ?? '',
-  summary: asText(member(value, 'summary')) ?? '',
-});
+function endpointOf(value: unknown): Endpoint {
+  return {
+    method: asText(member(value, 'method')) ?? '',
+    path: asText(member(value, 'path')) ?? '',
+    access: asText(member(value, 'access')) ?? '',
+    summary: asText(member(value, 'summary')) ?? '',
+  };
+}
 
 const needs: Readonly<Record<string, string>> = {
-  act: 'the token',
+  act: 'a token',
+  open: 'nothing',
   cluster: 'the cluster key',
 };
 

@@ -42,8 +42,9 @@ export function DiffPage({ place }: PageProps) {
 }
 
 /** A change of today is looked for most often: the oldest of the hours that are kept. */
-const oldestHourOf = (backups: readonly string[]): string =>
-  backups.filter((name) => name.startsWith('hourly-')).at(-1) ?? backups.at(-1) ?? '';
+function oldestHourOf(backups: readonly string[]): string {
+  return backups.filter((name) => name.startsWith('hourly-')).at(-1) ?? backups.at(-1) ?? '';
+}
 
 interface PickProps {
   readonly name: 'from' | 'to';

@@ -1,6 +1,7 @@
 import './verwalter.css';
 import { useState } from 'preact/hooks';
-import type { PageProps } from '../lazy-page.tsx';
+import { forbidden } from '../person.ts';
+import { useSession } from '../session.ts';
 import { DryRunResult } from './dry-run-result.tsx';
 import { type Answer, ask, type DryRun } from './recordings.ts';
 
@@ -8,7 +9,8 @@ import { type Answer, ask, type DryRun } from './recordings.ts';
 const mostBytes = 1024 * 1024;
 
 /** A scheduler over the last recorded rounds, before it goes live. */
-export function DryRunPage({ token }: PageProps) {
+export function DryRunPage() {
+  const blocked = forbidden(useSession().person, 'admin');
   const [text, setText] = useState('');
   const [others, setOthers] = useState<Readonly<Record<string, string>>>({});
   const [busy, setBusy] = useState(false);
@@ -31,7 +33,7 @@ export function DryRunPage({ token }: PageProps) {
       return;
     }
     setBusy(true);
-    setAnswer(await ask<DryRun>('/v1/dry_run', token, body));
+    setAnswer(await ask<DryRun>('/v1/dry_run', body));
     setBusy(false);
   };
   const paths = Object.keys(others).sort();
@@ -80,10 +82,15 @@ export function DryRunPage({ token }: PageProps) {
             </label>
           </div>
           <p class="run">
-            <button type="button" class="action" disabled={token === null || busy || text.trim() === ''} onClick={run}>
+            <button
+              type="button"
+              class="action"
+              disabled={blocked !== null || busy || text.trim() === ''}
+              onClick={run}
+            >
               {busy ? 'Running…' : 'Run over recorded rounds'}
             </button>
-            {token === null && <span class="muted">Only showing: a dry run needs the token.</span>}
+            {blocked !== null && <span class="muted">{blocked}</span>}
           </p>
           {answer !== null && <DryRunResult answer={answer} movesAre="What would move now if it went live" />}
         </section>
@@ -93,5 +100,6 @@ export function DryRunPage({ token }: PageProps) {
 }
 
 /** Below the folder that was chosen: `v1/lib/x.lua` is `lib/x.lua`. */
-const pathOf = (file: File): string =>
-  file.webkitRelativePath === '' ? file.name : file.webkitRelativePath.split('/').slice(1).join('/');
+function pathOf(file: File): string {
+  return file.webkitRelativePath === '' ? file.name : file.webkitRelativePath.split('/').slice(1).join('/');
+}

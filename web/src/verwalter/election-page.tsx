@@ -91,8 +91,9 @@ function Counts({ election: { counts } }: { election: Election }) {
 }
 
 /** "electionsStarted" → "elections started" */
-const words = (name: string): string =>
-  name.replaceAll(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`).replaceAll('_', ' ');
+function words(name: string): string {
+  return name.replaceAll(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`).replaceAll('_', ' ');
+}
 
 function Timeline({ turns, names }: { turns: readonly Turn[]; names: readonly Named[] }) {
   const now = Date.now();

@@ -19,5 +19,6 @@ export function useNames(): readonly Named[] {
 }
 
 /** Of a node by its id; the beginning of the id where it is not known. */
-export const nameOf = (names: readonly Named[], id: string): string =>
-  names.find((named) => named.id === id)?.hostname ?? `${id.slice(0, 8)}…`;
+export function nameOf(names: readonly Named[], id: string): string {
+  return names.find((named) => named.id === id)?.hostname ?? `${id.slice(0, 8)}…`;
+}

@@ -48,7 +48,7 @@ const requestTimeoutMs = 30_000;
 
 export type Answer<T> = { readonly value: T } | { readonly problem: string };
 
-export async function ask<T>(path: string, token: string | null = null, body?: unknown): Promise<Answer<T>> {
+export async function ask<T>(path: string, body?: unknown): Promise<Answer<T>> {
   try {
     const reply = await fetch(path, {
       signal: AbortSignal.timeout(requestTimeoutMs),
@@ -57,7 +57,7 @@ export async function ask<T>(path: string, token: string | null = null, body?: u
         : {
             method: 'POST',
             body: JSON.stringify(body),
-            headers: { 'content-type': 'application/json', authorization: `Bearer ${token ?? ''}` },
+            headers: { 'content-type': 'application/json' },
           }),
     });
     const answer: unknown = await reply.json().catch(() => null);
@@ -142,4 +142,6 @@ const clock = new Intl.DateTimeFormat('en-GB', {
   ...({ year: 'numeric', month: '2-digit', day: '2-digit' } as const),
   ...({ hour: '2-digit', minute: '2-digit', second: '2-digit' } as const),
 });
-export const timeText = (ms: number): string => clock.format(ms);
+export function timeText(ms: number): string {
+  return clock.format(ms);
+}

@@ -71,13 +71,15 @@ function movesOf(role: string, daemon: string, old: ByNode, fresh: ByNode): read
   return moves;
 }
 
-const rolesOfNodes = (data: unknown): readonly (readonly [node: string, role: string, said: JsonRecord])[] =>
-  Object.entries(asRecord(member(data, 'nodes'))).flatMap(([node, ofNode]) =>
+function rolesOfNodes(data: unknown): readonly (readonly [node: string, role: string, said: JsonRecord])[] {
+  return Object.entries(asRecord(member(data, 'nodes'))).flatMap(([node, ofNode]) =>
     Object.entries(asRecord(member(ofNode, 'roles'))).map(([role, said]) => [node, role, asRecord(said)] as const),
   );
+}
 
-const rolesWithDaemons = (data: unknown): readonly string[] =>
-  rolesOfNodes(data).flatMap(([, role, said]) => (Object.keys(asRecord(said.daemons)).length > 0 ? [role] : []));
+function rolesWithDaemons(data: unknown): readonly string[] {
+  return rolesOfNodes(data).flatMap(([, role, said]) => (Object.keys(asRecord(said.daemons)).length > 0 ? [role] : []));
+}
 
 /** "[role, daemon]" → node → what is there. */
 function placements(data: unknown, served: ReadonlySet<string>): ReadonlyMap<string, ByNode> {
@@ -99,18 +101,22 @@ function placements(data: unknown, served: ReadonlySet<string>): ReadonlyMap<str
   return found;
 }
 
-const differing = (a: JsonRecord, b: JsonRecord): readonly string[] =>
-  [...new Set([...Object.keys(a), ...Object.keys(b)])]
+function differing(a: JsonRecord, b: JsonRecord): readonly string[] {
+  return [...new Set([...Object.keys(a), ...Object.keys(b)])]
     .filter((key) => sorted(member(a, key)) !== sorted(member(b, key)))
     .sort();
+}
 
 /** The same text for the same value, in whatever order its keys come. */
-const sorted = (value: unknown): string =>
-  JSON.stringify(value, (_, each: unknown) =>
-    typeof each === 'object' && each !== null && !Array.isArray(each)
-      ? Object.fromEntries(Object.entries(each).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : each,
-  ) ?? '';
+function sorted(value: unknown): string {
+  return (
+    JSON.stringify(value, (_, each: unknown) =>
+      typeof each === 'object' && each !== null && !Array.isArray(each)
+        ? Object.fromEntries(Object.entries(each).sort(([a], [b]) => (a < b ? -1 : 1)))
+        : each,
+    ) ?? ''
+  );
+}
 
 /** What differs beside nodes: "vars", "state.web" …, two levels deep. */
 export function otherDifferences(before: unknown, after: unknown): readonly string[] {
@@ -124,5 +130,6 @@ export function otherDifferences(before: unknown, after: unknown): readonly stri
   return paths;
 }
 
-const isRecord = (value: unknown): value is JsonRecord =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
+function isRecord(value: unknown): value is JsonRecord {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

@@ -17,7 +17,7 @@ const spans = [
 ] as const;
 
 /** Any round that this node has led: what it saw, what it decided, what moved, and what would have if. */
-export function TimeTravelPage({ place, token }: PageProps) {
+export function TimeTravelPage({ place }: PageProps) {
   const wanted = Number(place.params.get('round') ?? Number.NaN);
   // Ids are times: a link to an older round finds it.
   const [spanMs, setSpanMs] = useState(() => spans.find(({ ms }) => Date.now() - wanted < ms)?.ms ?? hourMs);
@@ -59,7 +59,7 @@ export function TimeTravelPage({ place, token }: PageProps) {
         {round !== undefined && (
           <>
             <Slider rounds={all} index={index} />
-            <RoundView key={round.id} head={round} before={before} token={token} />
+            <RoundView key={round.id} head={round} before={before} />
           </>
         )}
       </main>
@@ -70,7 +70,9 @@ export function TimeTravelPage({ place, token }: PageProps) {
 /** To a percent of the slider. */
 const tickSteps = 4;
 
-const show = (round: RoundHead | undefined) => round !== undefined && setParams({ round: String(round.id) });
+function show(round: RoundHead | undefined) {
+  return round !== undefined && setParams({ round: String(round.id) });
+}
 
 function Slider({ rounds, index }: { rounds: readonly RoundHead[]; index: number }) {
   const round = rounds[index];
@@ -146,10 +148,9 @@ function Slider({ rounds, index }: { rounds: readonly RoundHead[]; index: number
 interface RoundViewProps {
   readonly head: RoundHead;
   readonly before: RoundHead | undefined;
-  readonly token: string | null;
 }
 
-function RoundView({ head, before, token }: RoundViewProps) {
+function RoundView({ head, before }: RoundViewProps) {
   const answer = useOnce<Round>(`/v1/recordings/${head.id}?scheduler=1`);
   const comparable = before?.hash != null && head.hash !== null && before.hash !== head.hash;
   const diff = useOnce<{ readonly moves: readonly Move[] }>(
@@ -202,7 +203,7 @@ function RoundView({ head, before, token }: RoundViewProps) {
           </>
         )}
       </section>
-      {answer !== null && 'value' in answer && <WhatIf round={answer.value} token={token} />}
+      {answer !== null && 'value' in answer && <WhatIf round={answer.value} />}
     </>
   );
 }

@@ -1,11 +1,12 @@
 import { useState } from 'preact/hooks';
 import { Foldable } from '../foldable.tsx';
+import { forbidden } from '../person.ts';
+import { useSession } from '../session.ts';
 import { DryRunResult } from './dry-run-result.tsx';
 import { type Answer, ask, type DryRun, mergePatch, type Round } from './recordings.ts';
 
 interface Props {
   readonly round: Round;
-  readonly token: string | null;
 }
 
 /** The round once more, with another input or another scheduler. */
@@ -21,7 +22,8 @@ export function WhatIf(props: Props) {
   );
 }
 
-function Editors({ round, token }: Props) {
+function Editors({ round }: Props) {
+  const blocked = forbidden(useSession().person, 'admin');
   const files = round.scheduler ?? {};
   const original = JSON.stringify(round.input, null, 2);
   const [input, setInput] = useState(original);
@@ -41,10 +43,10 @@ function Editors({ round, token }: Props) {
     setBusy(true);
     const other = Object.keys(files).some((path) => files[path] !== edited[path]);
     setAnswer(
-      await ask<DryRun>('/v1/dry_run', token, {
+      await ask<DryRun>('/v1/dry_run', {
         id: round.id,
         patch: mergePatch(round.input, wanted),
-        ...(other ? { scheduler: edited } : {}),
+        scheduler: other ? edited : undefined,
       }),
     );
     setBusy(false);
@@ -81,10 +83,10 @@ function Editors({ round, token }: Props) {
         </div>
       </div>
       <p class="run">
-        <button type="button" class="action" disabled={token === null || busy} onClick={run}>
+        <button type="button" class="action" disabled={blocked !== null || busy} onClick={run}>
           {busy ? 'Running…' : 'Run again'}
         </button>
-        {token === null && <span class="muted">Only showing: a dry run needs the token.</span>}
+        {blocked !== null && <span class="muted">{blocked}</span>}
       </p>
       {answer !== null && <DryRunResult answer={answer} movesAre="What would have moved, seen from what was decided" />}
     </>

@@ -1,5 +1,5 @@
 import './logs/logs.css';
-import { datasetText } from '../../../src/verwalter/dataset-text.ts';
+import { datasetText } from '../../../src/verwalter/schedule/dataset-text.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
 import { formatAge, shortHash } from '../format.ts';
@@ -132,10 +132,11 @@ function NodeRow({ host, node }: { host: string; node: unknown }) {
   );
 }
 
-const numbersOf = (value: unknown, between: string): string =>
-  Object.entries(asRecord(value))
+function numbersOf(value: unknown, between: string): string {
+  return Object.entries(asRecord(value))
     .map(([name, number]) => `${name}${between}${typeof number === 'number' ? Number(number.toPrecision(6)) : '?'}`)
     .join(', ');
+}
 
 function Metrics({ metrics, missing }: { metrics: unknown; missing: readonly string[] }) {
   const rows = Object.entries(asRecord(metrics)).flatMap(([host, rules]) =>

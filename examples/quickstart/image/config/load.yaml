@@ -5,8 +5,8 @@ variables:
   target_host: !DottedName
   target_port: !TcpPort
   target_count: !Name
-executable: /usr/bin/python3
-arguments: [-B, /app/load.py]
+executable: /node/node
+arguments: [/app/load.mjs]
 environ:
   CANTAL_PATH: /run/values
   NODE: "@{node}"
@@ -20,5 +20,6 @@ kill-timeout: 5
 normal-exit-codes: [0]
 volumes:
   /usr: !Readonly /usr
+  /node: !Readonly /node
   /run: !Tmpfs { size: 1Mi }
   /tmp: !Tmpfs { size: 1Mi }

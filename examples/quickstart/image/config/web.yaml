@@ -3,8 +3,8 @@ variables:
   node: !Name
   listen_host: !DottedName
   base_port: !TcpPort
-executable: /usr/bin/python3
-arguments: [-B, /app/web.py]
+executable: /node/node
+arguments: [/app/web.mjs]
 environ:
   CANTAL_PATH: /run/values
   NODE: "@{node}"
@@ -17,5 +17,6 @@ kill-timeout: 5
 normal-exit-codes: [0]
 volumes:
   /usr: !Readonly /usr
+  /node: !Readonly /node
   /run: !Tmpfs { size: 1Mi }
   /tmp: !Tmpfs { size: 1Mi }

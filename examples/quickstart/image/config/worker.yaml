@@ -1,16 +1,17 @@
 kind: Daemon
 variables:
   node: !Name
-executable: /usr/bin/python3
-arguments: [-B, /app/worker.py]
+executable: /node/node
+arguments: [/app/worker.mjs]
 environ:
   CANTAL_PATH: /run/values
   NODE: "@{node}"
-memory-limit: 64Mi
+memory-limit: 128Mi
 restart-timeout: 1
 kill-timeout: 5
 normal-exit-codes: [0]
 volumes:
   /usr: !Readonly /usr
+  /node: !Readonly /node
   /run: !Tmpfs { size: 1Mi }
   /tmp: !Tmpfs { size: 1Mi }

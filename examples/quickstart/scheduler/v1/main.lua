@@ -30,11 +30,28 @@ local function requests_a_minute(input, alive, placed)
   return per_second and per_second * 60
 end
 
+-- `home`: on the page Cluster too.
 local load_buttons = {
-  { id = 'double', title = 'Double the load', kind = 'primary' },
+  { id = 'double', title = 'Double the load', kind = 'primary', home = true },
   { id = 'halve', title = 'Halve the load' },
-  { id = 'normal', title = 'Back to normal' },
+  { id = 'normal', title = 'Back to normal', home = true },
 }
+
+--- What the page Cluster draws.
+local function plots(numbers)
+  return {
+    {
+      title = 'Requests per minute', per = 'minute', threshold = numbers.high_rpm,
+      lines = { { title = 'requests', metric = 'requests', labels = { group = 'web' } } },
+    },
+    {
+      title = 'Instances running',
+      lines = func.map(processes, function(process)
+        return { title = process, metric = 'processes.quickstart.' .. process .. '.running' }
+      end),
+    },
+  }
+end
 
 local function press_buttons(load, actions, numbers, now, changes)
   local by_role, others = toolbox.split_actions(actions)
@@ -165,17 +182,15 @@ local function scheduler(input)
   local schedule = {
     vars = { cluster = 'quickstart' },
     roles = { quickstart = {
-      template = 'quickstart', title = 'Web, workers, load', badge = level.level .. ' load',
+      template = 'quickstart', title = 'Web, workers, load', badge = string.format('load × %g', load.factor),
       frontend = { kind = 'example' },
-      info = { ['load'] = string.format('%g × normal', load.factor), ['high load from'] = numbers.high_rpm .. ' requests a minute' },
+      info = { ['request rate'] = level.level, ['high from'] = numbers.high_rpm .. ' requests a minute' },
       global_actions = load_buttons,
     } },
     nodes = json.object {},
     state = {
       level = level,
       load = load,
-      -- For the page, which draws the line.
-      quickstart = { threshold_per_minute = numbers.high_rpm },
       placement = {
         web = counts.web,
         worker = counts.worker,
@@ -184,6 +199,7 @@ local function scheduler(input)
       },
     },
     query_metrics = { rules = rules },
+    plots = plots(numbers),
     changes = changes,
     explain = why:result(),
   }

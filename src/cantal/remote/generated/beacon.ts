@@ -134,7 +134,7 @@ peers():number {
 }
 
 /**
- * Scans that are kept, and how far back they reach in ms.
+ * Number of stored scans, and how far back they reach in ms.
  */
 fineHistoryLength():number {
   const offset = this.bb!.__offset(this.bb_pos, 38);
@@ -147,7 +147,7 @@ historyAge():number {
 }
 
 /**
- * Peers that it would be connected to, and is; absent where it is not asked about the cluster.
+ * Number of peers that it should be and is connected to; absent if the connections are closed.
  */
 remoteTotal():number {
   const offset = this.bb!.__offset(this.bb_pos, 42);

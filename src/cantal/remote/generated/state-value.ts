@@ -35,7 +35,7 @@ labelsLength():number {
 }
 
 /**
- * Of the scan that saw it last; 0: of the newest time of these Stats.
+ * Time of the last scan that saw it; 0: the newest time of these Stats.
  */
 timestamp():number {
   const offset = this.bb!.__offset(this.bb_pos, 6);

@@ -9,7 +9,7 @@ import { StateValue } from './state-value.ts';
 
 
 /**
- * What one filter selects, at scans that were not told before.
+ * The data that a filter selects, for new scans.
  */
 export class Stats {
   bb: flatbuffers.ByteBuffer|null = null;
@@ -35,7 +35,7 @@ filter():bigint {
 }
 
 /**
- * The dictionary of series and the values before start anew; the samples may be known already.
+ * Resets the dictionary of series and the previous values. The samples may be known already.
  */
 anew():boolean {
   const offset = this.bb!.__offset(this.bb_pos, 6);
@@ -43,7 +43,7 @@ anew():boolean {
 }
 
 /**
- * Of the scans, the oldest first.
+ * Times of the scans, oldest first.
  */
 times(index: number):number|null {
   const offset = this.bb!.__offset(this.bb_pos, 8);
@@ -61,7 +61,7 @@ timesArray():Float64Array|null {
 }
 
 /**
- * Series that the filter had not selected before; they get the next slots.
+ * Series that the filter selects for the first time. They get the next slots.
  */
 keys(index: number, obj?:SeriesKey):SeriesKey|null {
   const offset = this.bb!.__offset(this.bb_pos, 10);
@@ -92,7 +92,7 @@ rowsArray():Uint8Array|null {
 }
 
 /**
- * There was nothing before the first of `times` (only where `anew`).
+ * There is no data before the first of `times` (only with `anew`).
  */
 whole():boolean {
   const offset = this.bb!.__offset(this.bb_pos, 14);
@@ -100,7 +100,7 @@ whole():boolean {
 }
 
 /**
- * The states replace those before; false: they are as they were.
+ * The states replace the previous ones; false: they have not changed.
  */
 hasStates():boolean {
   const offset = this.bb!.__offset(this.bb_pos, 16);

@@ -5,7 +5,7 @@
 import * as flatbuffers from 'flatbuffers';
 
 /**
- * Send Stats of what the filter selects from now on, after a chunk of at most so many samples.
+ * Requests Stats of the data that the filter selects, starting with at most `samples` old samples.
  */
 export class Subscribe {
   bb: flatbuffers.ByteBuffer|null = null;
@@ -26,7 +26,7 @@ static getSizePrefixedRootAsSubscribe(bb:flatbuffers.ByteBuffer, obj?:Subscribe)
 }
 
 /**
- * How both name the filter from here on: the first 8 bytes of the SHA-256 of its text.
+ * Id of the filter in later messages: the first 8 bytes of the SHA-256 of its text.
  */
 filter():bigint {
   const offset = this.bb!.__offset(this.bb_pos, 4);
@@ -34,7 +34,7 @@ filter():bigint {
 }
 
 /**
- * JSON: [source, condition] of spec/cantal.md 7.2.
+ * JSON: [source, condition] of a rule.
  */
 text():string|null
 text(optionalEncoding:flatbuffers.Encoding):string|Uint8Array|null

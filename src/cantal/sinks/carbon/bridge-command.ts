@@ -1,12 +1,16 @@
 import { readFileSync } from 'node:fs';
-import type { BridgeWords } from '../../commands.ts';
+
 import { compileRegex } from '../../query/regex.ts';
 import { runBridge } from './bridge.ts';
 
 const usageError = 2;
-const log = (line: string): void => void process.stderr.write(`cantal graphite-bridge: ${line}\n`);
+function log(line: string): void {
+  process.stderr.write(`cantal graphite-bridge: ${line}\n`);
+}
 
-/** Runs until SIGTERM or SIGINT. The exit code: 0; 1 where a host failed in the only round; 2 for bad options. */
+/**
+ * Runs until SIGTERM or SIGINT. Exit codes: 0; 1 if a host failed and there was only one round; 2 for invalid options.
+ */
 export async function bridge(hosts: readonly string[], words: BridgeWords): Promise<0 | 1 | typeof usageError> {
   const regex = compileRegex(words.pattern);
   if (regex.kind === 'bad') {
@@ -35,4 +39,15 @@ export async function bridge(hosts: readonly string[], words: BridgeWords): Prom
     stopped: stop.signal,
   });
   return words.once && failed > 0 ? 1 : 0;
+}
+
+export interface BridgeWords {
+  readonly carbon: string;
+  readonly interval: number;
+  readonly pattern: string;
+  readonly prefix: string;
+  readonly processes: boolean;
+  readonly everySample: boolean;
+  readonly tokenFile?: string;
+  readonly once: boolean;
 }

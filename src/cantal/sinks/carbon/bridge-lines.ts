@@ -1,21 +1,22 @@
 import { cleaned, level, line } from './path.ts';
 
 export interface BridgeNaming {
-  /** Before everything; may be empty. */
+  /** Put before all names; may be empty. */
   readonly prefix: string;
-  /** Single processes' own numbers too. */
+  /** Includes the metrics of single processes. */
   readonly processes: boolean;
 }
 
-/** Labels that are part of the way to a metric, not of its end. */
+/** Labels that are part of the path to a metric instead of its end. */
 const placed: ReadonlySet<string> = new Set([
   ...['metric', 'pid', 'cgroup', 'container', 'runtime', 'appname', 'state', 'group'],
 ]);
 
 /**
- * The lines of one reply of /v1/metrics.json (docs/cantal.md, "For scrapers"); a text says why it is none. A metric is
- * called `PREFIX.CLUSTER.HOST[.cgroups.GROUP|.apps.APPNAME][.states.STATE][.groups.GROUP].METRIC[.LABEL.VALUE …]`, and
- * processes that would have the same name are summed. Counters stay counters: Graphite's perSecond() makes rates.
+ * Converts a reply of /v1/metrics.json (docs/cantal-export.md, "For scrapers") to lines; returns a text with the reason if it
+ * is invalid. The name of a metric is
+ * `PREFIX.CLUSTER.HOST[.cgroups.GROUP|.apps.APPNAME][.states.STATE][.groups.GROUP].METRIC[.LABEL.VALUE …]`. Processes
+ * with equal names are summed. Counters are sent as they are; Graphite's perSecond() computes rates.
  */
 export function bridgeLines(reply: unknown, { prefix, processes }: BridgeNaming): readonly string[] | string {
   if (!isRecord(reply) || !Array.isArray(reply.metrics) || typeof reply.host !== 'string') {
@@ -37,7 +38,7 @@ export function bridgeLines(reply: unknown, { prefix, processes }: BridgeNaming)
       const [time, value] = Array.isArray(sample) ? (sample as readonly unknown[]) : [];
       if (value === null) continue;
       const number = typeof value === 'string' || typeof value === 'number' ? Number(value) : Number.NaN;
-      if (typeof time !== 'number' || Number.isNaN(number)) return `${path}: a sample that is no number with its time`;
+      if (typeof time !== 'number' || Number.isNaN(number)) return `${path}: a sample without a valid number and time`;
       const seconds = Math.floor(time / 1000);
       const key = `${path} ${time}`;
       const sum = sums.get(key);
@@ -53,7 +54,7 @@ function labelsOf(labels: Readonly<Record<string, unknown>>): ReadonlyMap<string
   return texts.length === Object.keys(labels).length ? new Map(texts) : null;
 }
 
-/** The kernel's numbers of one process have no other label than these. */
+/** The kernel's metrics of single processes have only these labels. */
 const ofProcess: ReadonlySet<string> = new Set(['metric', 'pid', 'cgroup', 'container', 'runtime']);
 function isOfProcess(labels: ReadonlyMap<string, string>): boolean {
   return labels.has('pid') && [...labels.keys()].every((name) => ofProcess.has(name));
@@ -75,5 +76,6 @@ function pathOf(labels: ReadonlyMap<string, string>, name: string): string {
   ].join('.');
 }
 
-const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
+function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

@@ -1,33 +1,34 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { workOn } from '../../../base/at-once.ts';
 import { type BridgeNaming, bridgeLines } from './bridge-lines.ts';
 import { type Sender, startSender } from './sender.ts';
 
 export interface BridgeOptions extends BridgeNaming {
-  /** "HOST:PORT" of the agents. */
+  /** "HOST:PORT" of each agent. */
   readonly hosts: readonly string[];
   readonly carbon: { readonly host: string; readonly port: number };
   readonly intervalMs: number;
-  /** Of names of metrics; empty: all. */
+  /** Selects metrics by name; empty: all. */
   readonly pattern: string;
-  /** All samples since the last round, not the newest alone. */
+  /** Sends all samples since the last round instead of only the newest one. */
   readonly everySample: boolean;
   readonly token: string | null;
   readonly once: boolean;
   readonly log: (line: string) => void;
-  /** Ends the bridge. */
+  /** Ends the bridge when it is aborted. */
   readonly stopped: AbortSignal;
 }
 
-/** As many are asked at a time. */
+/** Number of hosts queried at the same time. */
 const mostAtOnce = 32;
-/** A host may take as long as this, and no longer than a period. */
+/** The longest time for a host's answer; never longer than the interval. */
 const longestAskMs = 5_000;
 const mostReplyBytes = 256 * 1024 * 1024;
 const graceMs = 5_000;
 
 /**
- * Scrapes agents and sends what they say to carbon, until it is stopped. Returns how many hosts failed in the last
- * round. A host that fails is said once, and again when it answers; it delays no other.
+ * Queries agents and sends their metrics to carbon until it is stopped. Returns the number of hosts that failed in the
+ * last round. Logs when a host starts to fail and when it answers again. A failing host does not delay the others.
  */
 export async function runBridge(options: BridgeOptions): Promise<number> {
   const { hosts, carbon, intervalMs, once, stopped } = options;
@@ -58,22 +59,18 @@ async function round(
   failing: Set<string>,
   newest: Map<string, number>,
 ): Promise<void> {
-  const waiting = [...options.hosts];
-  const next = async (): Promise<void> => {
-    for (let host = waiting.shift(); host !== undefined; host = waiting.shift()) {
-      const problem = await scrape(host, options, sender, newest).catch((error: Error) => reasonOf(error));
-      if (problem === null) {
-        if (failing.delete(host)) options.log(`${host}: answers again`);
-      } else if (!failing.has(host)) {
-        failing.add(host);
-        options.log(`${host}: ${problem}`);
-      }
+  await workOn(options.hosts, mostAtOnce, async (host) => {
+    const problem = await scrape(host, options, sender, newest).catch((error: Error) => reasonOf(error));
+    if (problem === null) {
+      if (failing.delete(host)) options.log(`${host}: answers again`);
+    } else if (!failing.has(host)) {
+      failing.add(host);
+      options.log(`${host}: ${problem}`);
     }
-  };
-  await Promise.all(Array.from({ length: Math.min(mostAtOnce, waiting.length) }, next));
+  });
 }
 
-/** Null, or what is wrong. */
+/** Returns null, or an error message. */
 async function scrape(
   host: string,
   options: BridgeOptions,
@@ -82,7 +79,7 @@ async function scrape(
 ): Promise<string | null> {
   const { pattern, everySample, token, intervalMs, stopped } = options;
   const query = new URLSearchParams({ pattern });
-  // The first round has no "since": an hour of every series would be a surprise.
+  // The first round requests only the newest values, because an hour of every series would be unexpectedly much.
   const since = newest.get(host);
   if (everySample && since !== undefined) query.set('since', String(since));
   const timeout = AbortSignal.timeout(Math.min(longestAskMs, intervalMs));
@@ -107,7 +104,7 @@ function reasonOf(error: Error): string {
   return code === undefined || typeof code !== 'string' ? error.message : `cannot be asked (${code})`;
 }
 
-/** Waits for the first connection, and then until everything is sent or time is up. */
+/** Waits for the first connection, then until everything is sent or the time is over. */
 async function drained(sender: Sender): Promise<void> {
   const end = performance.now() + graceMs;
   while (performance.now() < end) {

@@ -2,12 +2,12 @@ import { connect, type Socket } from 'node:net';
 import { retryDelayMs } from '../backoff.ts';
 import { lineQueue } from '../queue.ts';
 
-/** Spec cantal 8. */
+/** The most lines that wait for a receiver. */
 export const mostQueued = 10_000;
 const writeTimeoutMs = 10_000;
 /**
- * Characters that are on their way: filled up to the upper mark, and again once less than the lower one is left. They go
- * in pieces, so that each piece that the kernel takes is a sign of life of a slow receiver.
+ * Limits of the characters being sent. More are written up to the upper limit whenever fewer than the lower limit
+ * remain. They are written in pieces, so that each accepted piece shows that a slow receiver is still reading.
  */
 const lowWater = 60_000;
 const highWater = 1_048_576;
@@ -18,20 +18,20 @@ export interface ConnectionStatus {
   /** "IP:PORT" */
   readonly address: string;
   readonly connected: boolean;
-  /** Lines that wait, and those that a write is under way with. */
+  /** Waiting lines, including those that are being written. */
   readonly queued: number;
-  /** Lines handed to the kernel. One that a broken connection took with it is sent again. */
+  /** Lines accepted by the kernel. Lines lost with a broken connection are sent again. */
   readonly sent: number;
   readonly dropped: number;
-  /** Of the last connection that failed; null: none did. */
+  /** Error of the last failed connection; null: none has failed. */
   readonly lastError: string | null;
 }
 
 export interface CarbonConnection {
-  /** Beside what `more` gives. Also the sign that it has something. */
+  /** Sends lines in addition to those of `more`. Also indicates that `more` may have lines. */
   send(lines: readonly string[]): void;
   status(): ConnectionStatus;
-  /** Gives what is queued so much time to leave, if it is connected. */
+  /** If connected, waits at most this long until queued lines are sent. */
   stop(graceMs: number): Promise<void>;
 }
 
@@ -42,11 +42,13 @@ export interface ConnectionOptions {
   readonly random?: () => number;
   /** Default 10 s. */
   readonly writeTimeoutMs?: number;
-  /** Asked for lines whenever none waits while the receiver is there; null: nothing to send now. */
+  /**
+   * Returns the next lines; called when the receiver is connected and no line is waiting. Null: nothing to send now.
+   */
   readonly more?: () => readonly string[] | null;
 }
 
-/** A connection to one receiver, made again whenever it ends; until then lines wait in a bounded queue. */
+/** A connection to one receiver that is opened again whenever it ends. Meanwhile lines wait in a limited queue. */
 export function carbonConnection(options: ConnectionOptions): CarbonConnection {
   const { host, port, random = Math.random } = options;
   const patience = options.writeTimeoutMs ?? writeTimeoutMs;
@@ -74,7 +76,7 @@ export function carbonConnection(options: ConnectionOptions): CarbonConnection {
       connected = true;
       flush();
     });
-    // Carbon says nothing; what comes is read away, so that an end is noticed.
+    // Carbon sends nothing. Reading is necessary to notice the end of the connection.
     mine.resume();
     mine.on('end', () => mine.destroy(new Error('the receiver closed the connection')));
     mine.on('error', (error) => {
@@ -89,7 +91,7 @@ export function carbonConnection(options: ConnectionOptions): CarbonConnection {
       inFlight = 0;
       idle?.();
       if (stopped) return;
-      // Counted from the attempt before, however long that took to fail (spec cantal 8).
+      // The delay counts from the start of the last attempt, however long that took to fail.
       retry = setTimeout(open, Math.max(0, retryDelayMs(failures, random()) - (performance.now() - begunMs)));
       failures += 1;
     });
@@ -109,7 +111,7 @@ export function carbonConnection(options: ConnectionOptions): CarbonConnection {
 
   const nextLines = (): readonly string[] | null => {
     const waiting = queue.take(lowWater);
-    // One period of the past at a time: to read many would take the event loop for long.
+    // Reads one interval of the past at a time, because reading many would block the event loop.
     if (waiting !== null || stopped || inFlight > 0) return waiting;
     queue.push(options.more?.() ?? []);
     return queue.take(lowWater);
@@ -132,7 +134,7 @@ export function carbonConnection(options: ConnectionOptions): CarbonConnection {
   };
 
   const watchWrites = (mine: Socket): void => {
-    watch = setTimeout(() => mine.destroy(new Error(`the receiver took nothing for ${patience} ms`)), patience);
+    watch = setTimeout(() => mine.destroy(new Error(`the receiver accepted nothing for ${patience} ms`)), patience);
   };
 
   open();

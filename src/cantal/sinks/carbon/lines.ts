@@ -5,7 +5,9 @@ import type { GroupedProcess, Moment } from '../moment.ts';
 import type { CarbonConfig } from './config.ts';
 import { cleaned, level, line } from './path.ts';
 
-/** Rates of single processes that are summed per group, by metric. USER_HZ is 100, so ticks per second are percent. */
+/**
+ * Metrics of single processes that are sent as summed rates per group. USER_HZ is 100, so ticks per second are percent.
+ */
 const processRates: Readonly<Record<string, string>> = {
   user_time: 'user_cpu_percent',
   system_time: 'system_cpu_percent',
@@ -13,7 +15,7 @@ const processRates: Readonly<Record<string, string>> = {
   write_bytes: 'write_bps',
 };
 
-/** What a sink gets at one moment (spec cantal 8); nothing before two samples exist. */
+/** The lines for a receiver at one moment; empty until there are two samples. */
 export function carbonLines(moment: Moment, sink: CarbonConfig): readonly string[] {
   const { source } = moment;
   const [newest] = source.scanTimes;
@@ -53,14 +55,16 @@ function addProcesses(rows: readonly GroupedProcess[], root: string, add: (path:
   }
 }
 
-/** One-off commands `lithos.X:cmd.NAME.PID` would make a new name each time. */
-const groupOf = (cgroup: string): string => cleaned(cgroup.replace(/^(lithos\..+:cmd\..+)\.\d+$/, '$1'));
+/** One-off commands `lithos.X:cmd.NAME.PID` would otherwise create a new name for each run. */
+function groupOf(cgroup: string): string {
+  return cleaned(cgroup.replace(/^(lithos\..+:cmd\..+)\.\d+$/, '$1'));
+}
 
 function pathsOf(labels: Labels, sink: CarbonConfig, root: string): readonly string[] {
   const { metric, cgroup, pid, group, state, appname, device } = labels;
   if (metric === undefined) return [];
   if (pid === undefined) {
-    // Of a part of the group, by name: it would be added to the whole.
+    // Series of a process name within the group are skipped, because they would be added to the whole group.
     if (!sink.enableControllerMetrics || cgroup === undefined || labels.process !== undefined) return [];
     const where = device === undefined ? '' : `.${level(device)}`;
     return [`${root}.cgroups.${groupOf(cgroup)}.controllers.${cleaned(metric.replace(/^cgroup\./, ''))}${where}`];
@@ -83,7 +87,10 @@ function pathsOf(labels: Labels, sink: CarbonConfig, root: string): readonly str
   ];
 }
 
-/** A counter's mean growth per second over the window, a level's newest value; null: missing, or infinite. */
+/**
+ * For a counter, its mean growth per second over the window; for a gauge, its newest value; null if missing or
+ * infinite.
+ */
 function reader(source: SeriesSource, windowMs: number): (id: number) => number | null {
   const oldest = (source.scanTimes[0] ?? 0) - windowMs;
   const end = source.scanTimes.findIndex((time) => time < oldest);

@@ -2,26 +2,28 @@ import { lookup } from 'node:dns/promises';
 import { lineQueue } from '../queue.ts';
 import { type CarbonConnection, type ConnectionStatus, carbonConnection, mostQueued } from './connection.ts';
 
-/** Names are looked up again this often: receivers move. */
+/** How often names are resolved again, because receivers may move. */
 const lookUpEveryMs = 60_000;
 
 export interface SenderStatus {
   readonly receivers: readonly ConnectionStatus[];
-  /** Lines that wait for the name to be known, and those of them that were too many. */
+  /** Lines that wait until the name is resolved, and how many were dropped. */
   readonly early: { readonly queued: number; readonly dropped: number };
-  /** Why the name is not known; null: it is. */
+  /** Why the name cannot be resolved; null: it is resolved. */
   readonly lookupError: string | null;
 }
 
-/** Sends the same lines to every address of a host (spec cantal 8). */
+/** Sends the same lines to all addresses of a host. */
 export interface Sender {
-  /** Nothing: where each address is asked for, there may be more. */
+  /** Without lines, only indicates that `source` may have more. */
   send(lines: readonly string[]): void;
   status(): SenderStatus;
   stop(graceMs: number): Promise<void>;
 }
 
-/** `source` makes for each address what it is asked for lines by, beside those that are sent to all. */
+/**
+ * `source` creates, for each address, a function that returns its lines, in addition to those sent to all addresses.
+ */
 export function startSender(host: string, port: number, source?: () => () => readonly string[] | null): Sender {
   const connections = new Map<string, CarbonConnection>();
   const early = lineQueue(mostQueued);

@@ -5,7 +5,7 @@ import { carbonLines } from './lines.ts';
 import { replayed } from './replay.ts';
 import { startSender } from './sender.ts';
 
-/** One connection per address of a receiver, each with its own queue, or its own place in the history. */
+/** Opens one connection for each address of a receiver, with its own queue or its own position in the history. */
 export function carbonSink(config: CarbonConfig, moment: () => Moment): Sink {
   const { host, port, replay } = config;
   const sender = startSender(host, port, replay ? () => replayed(moment, config) : undefined);

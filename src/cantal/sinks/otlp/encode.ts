@@ -5,21 +5,21 @@ import type { FreshSeries } from '../push/batch.ts';
 import type { Protocol } from '../push/pusher.ts';
 import { unitOf } from './unit.ts';
 
-/** OpenTelemetry's semantic conventions for what sends: `service.name`, `host.name` … */
+/** Attributes of the sender by OpenTelemetry's semantic conventions: `service.name`, `host.name` … */
 export type Resource = Readonly<Record<string, string>>;
 
 export interface OtlpOptions {
   readonly resource: Resource;
   readonly version: string;
-  /** Since when the machine's own counters count, ms. */
+  /** Start of the machine's own counters in ms. */
   readonly bootTimeMs: number;
 }
 
 const compress = promisify(gzip);
 
 /**
- * OTLP/HTTP 1.x with binary protobuf (opentelemetry.io/docs/specs/otlp, "OTLP/HTTP"): an ExportMetricsServiceRequest.
- * Only 429, 502, 503 and 504 may be tried again.
+ * OTLP/HTTP 1.x with binary protobuf (opentelemetry.io/docs/specs/otlp, "OTLP/HTTP"): sends an
+ * ExportMetricsServiceRequest. Only requests refused with 429, 502, 503 or 504 may be repeated.
  */
 export function otlp(options: OtlpOptions): Protocol {
   return {
@@ -33,11 +33,13 @@ export function otlp(options: OtlpOptions): Protocol {
 const bytes = 2;
 const fixed64 = 1;
 const varint = 0;
-const tag = (field: number, wire: number): number => (field << 3) | wire;
-/** Of opentelemetry/proto/metrics/v1/metrics.proto. */
+function tag(field: number, wire: number): number {
+  return (field << 3) | wire;
+}
+/** From opentelemetry/proto/metrics/v1/metrics.proto. */
 const cumulative = 2;
 
-/** Field numbers: opentelemetry/proto/{collector/metrics,metrics,resource,common}/v1. */
+/** Field numbers are from opentelemetry/proto/{collector/metrics,metrics,resource,common}/v1. */
 export function exportRequest(series: readonly FreshSeries[], options: OtlpOptions): Uint8Array {
   const writer = protobuf.Writer.create();
   const message = (field: number, write: () => void): void => {
@@ -91,10 +93,12 @@ export function exportRequest(series: readonly FreshSeries[], options: OtlpOptio
   return writer.finish();
 }
 
-/** Labels of whatever does not live as long as the machine. */
+/** Labels of owners that may start after the machine. */
 const owners: ReadonlySet<string> = new Set(['pid', 'cgroup', 'appname']);
 
-/** One metric for each name and kind: what an application counts and another measures must not become one. */
+/**
+ * One metric for each name and kind, because a counter and a gauge of different applications may have the same name.
+ */
 function byMetric(series: readonly FreshSeries[]): ReadonlyMap<string, readonly FreshSeries[]> {
   const found = new Map<string, FreshSeries[]>();
   const kinds = new Map<string, string>();
@@ -110,24 +114,27 @@ function byMetric(series: readonly FreshSeries[]): ReadonlyMap<string, readonly 
   return found;
 }
 
-/** Instrument names: letters, digits and `_.-/`, at most 255 (specification of the metrics API). */
+/** Names may contain letters, digits and `_.-/`, and at most 255 characters (OpenTelemetry, Metrics API). */
 export function metricName(ours: string): string {
   const name = `cantal.${ours.replace(/[^\w.\-/]/g, '_').replace(/_+$/, '') || 'unnamed'}`;
   return name.slice(0, 255);
 }
 
-const fitsSigned = (value: number | bigint): boolean =>
-  typeof value === 'number' ? Number.isSafeInteger(value) : value >= -(2n ** 63n) && value < 2n ** 63n;
+function fitsSigned(value: number | bigint): boolean {
+  return typeof value === 'number' ? Number.isSafeInteger(value) : value >= -(2n ** 63n) && value < 2n ** 63n;
+}
 
-const nanoseconds = (ms: number) => words(BigInt(Math.trunc(ms)) * 1_000_000n);
+function nanoseconds(ms: number) {
+  return words(BigInt(Math.trunc(ms)) * 1_000_000n);
+}
 
-/** As the library takes 64 bits without a package for them. */
+/** The representation of 64-bit numbers that the library accepts without a further package. */
 function words(value: bigint): { low: number; high: number; unsigned: boolean } {
   const bits = BigInt.asUintN(64, value);
   return { low: Number(bits & 0xffff_ffffn) | 0, high: Number(bits >> 32n) | 0, unsigned: false };
 }
 
-/** Of an ExportMetricsServiceResponse; null: all was taken, or the answer is none of that kind. */
+/** Reads an ExportMetricsServiceResponse; null: all samples were accepted, or the answer has another format. */
 export function partialSuccess(body: Uint8Array): { readonly samples: number; readonly reason: string } | null {
   try {
     const reader = protobuf.Reader.create(body);

@@ -1,4 +1,4 @@
-/** Units of our metrics in UCUM, as OTLP names them (spec cantal 4); null: a count, or not known. */
+/** The UCUM unit of a metric, as OTLP requires; null: a count, or unknown. */
 export function unitOf(metric: string): string | null {
   return units.find(([pattern]) => pattern.test(metric))?.[1] ?? null;
 }

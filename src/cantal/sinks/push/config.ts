@@ -8,17 +8,17 @@ const regex = checked(text, (pattern) => {
   return compiled.kind === 'bad' ? { problem: compiled.reason } : { value: pattern };
 });
 
-/** Keys of every receiver that takes batches of samples by HTTP POST. */
+/** Keys for all receivers that accept batches of samples by HTTP POST. */
 export const pushFields = {
   url: required(httpUrl),
-  /** Seconds between two pushes; each has all samples since the one before. */
+  /** Seconds between two requests. Each contains all samples since the previous one. */
   interval: optional(integer({ min: 1, max: 86_400 }, 'seconds'), 10),
-  /** Of our names of metrics; empty: all. */
+  /** Selects metrics by their original names; empty: all. */
   pattern: optional(regex, ''),
-  /** The kernel's numbers of single processes too: each process is a new name for ever. */
+  /** Includes the metrics of single processes. Each new process then creates new names in the receiver's database. */
   processes: optional(boolean, false),
-  /** What the receiver missed while it was away is sent from the history, as far back as that goes. */
-  replay: optional(boolean, false),
-  /** Its first line is sent as "Authorization: Bearer"; read anew for each push. */
+  /** Sends missed samples from the history after the receiver was unavailable. */
+  replay: optional(boolean, true),
+  /** The first line is sent as "Authorization: Bearer". The file is read for each request. */
   'token-file': optional(nullable(absolutePath), null),
 } as const;

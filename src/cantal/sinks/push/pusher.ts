@@ -1,16 +1,18 @@
-import { readFileSync } from 'node:fs';
+import { readTextFile } from '../../../base/text-file.ts';
 import type { SeriesSource } from '../../query/source.ts';
 import { retryDelayMs } from '../backoff.ts';
 import { type Batch, type Chosen, type FreshSeries, newBatch, nextPart, samplesOf } from './batch.ts';
 
-/** A protocol that takes batches of samples by HTTP POST. */
+/** A protocol that sends batches of samples by HTTP POST. */
 export interface Protocol {
   readonly headers: Readonly<Record<string, string>>;
-  /** The body of one request. */
+  /** Encodes the body of a request. */
   encode(series: readonly FreshSeries[]): Promise<Uint8Array> | Uint8Array;
-  /** Of a request that was refused: whether the same may be tried again. */
+  /** Whether it can say that a series has ended. */
+  readonly ends?: boolean;
+  /** Whether a request refused with this status may be repeated. */
   retries(status: number): boolean;
-  /** Samples that were refused in a request that was taken, and why. */
+  /** The samples that were refused in an accepted request, and the reason. */
   partly?(body: Uint8Array): { readonly samples: number; readonly reason: string } | null;
 }
 
@@ -18,40 +20,42 @@ export interface PusherOptions {
   readonly url: string;
   readonly tokenFile: string | null;
   readonly protocol: Protocol;
-  /** The history as it is now. */
+  /** Returns the current history. */
   readonly source: () => SeriesSource;
   readonly chosen: Chosen;
-  /** Scans that lie further back are given up; null: only those that are not kept any more. */
+  /** Older scans are dropped; null: only those that are no longer in the history. */
   readonly longestLagMs: number | null;
   readonly userAgent: string;
   /** Uniform in [0, 1); default Math.random. */
   readonly random?: () => number;
-  /** Default 10 s, as for carbon (spec cantal 8). */
+  /** Default 10 s. */
   readonly timeoutMs?: number;
 }
 
 export interface PushStatus {
   readonly url: string;
-  /** The last request was taken. */
+  /** Whether the last request was accepted. */
   readonly connected: boolean;
-  /** Scans that wait; they lie in the history, not in a queue. */
+  /** Number of waiting scans. They are read from the history and not kept in a queue. */
   readonly queued: number;
-  /** Samples. */
+  /** Number of sent samples. */
   readonly sent: number;
-  /** Samples that the receiver refused for good. */
+  /** Number of samples that the receiver refused permanently. */
   readonly refused: number;
-  /** Scans that were too old before the receiver came back. */
+  /** Scans that became too old before the receiver was available again. */
   readonly dropped: number;
-  /** Requests that failed. */
+  /** Number of failed requests. */
   readonly failures: number;
   readonly lastError: string | null;
+  /** Why the last request was not accepted completely; null: it was. */
+  readonly rejected: string | null;
 }
 
 export interface Pusher {
-  /** There may be something to send. */
+  /** Indicates that there may be data to send. */
   poke(): void;
   status(): PushStatus;
-  /** Gives what waits so much time to leave. */
+  /** Waits at most this long until the remaining data is sent. */
   stop(graceMs: number): Promise<void>;
 }
 
@@ -61,16 +65,20 @@ type Outcome =
   | { readonly kind: 'later'; readonly reason: string; readonly afterMs: number | null };
 
 const usualTimeoutMs = 10_000;
-/** A receiver may ask for patience, within reason. */
+/** The longest delay that a receiver may request. */
 const longestWaitMs = 300_000;
 const mostReplyBytes = 64 * 1024;
 
-/** Sends what the history has beyond what was sent already, one request at a time; a failed one is tried again. */
+/**
+ * Sends all samples that the history has received since the last request, one request at a time. Repeats failed
+ * requests.
+ */
 export function startPusher(options: PusherOptions): Pusher {
   const { protocol, random = Math.random } = options;
-  const scanTimes = (): readonly number[] => options.source().scanTimes;
-  let sentUntilMs = scanTimes()[0] ?? 0;
-  /** Under way; and its request that is tried until it is taken or refused. */
+  const first = options.source();
+  let sentUntilMs = first.scanTimes[0] ?? 0;
+  let { movedMs } = first;
+  /** The batch that is being sent, and its request, which is repeated until it is accepted or refused. */
   let batch: Batch | null = null;
   let request: { readonly body: Uint8Array; readonly samples: number; readonly rest: Batch | null } | null = null;
   let running: Promise<void> | null = null;
@@ -82,12 +90,28 @@ export function startPusher(options: PusherOptions): Pusher {
   const counts = { sent: 0, refused: 0, dropped: 0, failures: 0 };
   let connected = false;
   let lastError: string | null = null;
+  let rejected: string | null = null;
 
-  /** What is too old is left out, and so is what the history does not have any more. */
+  /** The current history. If the clock was set, moves the time of the last sent sample too. */
+  const source = (): SeriesSource => {
+    const now = options.source();
+    const by = now.movedMs - movedMs;
+    if (by !== 0) {
+      const moved = (one: Batch | null): Batch | null =>
+        one === null ? null : { ...one, afterMs: one.afterMs + by, untilMs: one.untilMs + by };
+      sentUntilMs += by;
+      batch = moved(batch);
+      request = request === null ? null : { ...request, rest: moved(request.rest) };
+      ({ movedMs } = now);
+    }
+    return now;
+  };
+
+  /** Skips scans that are too old or no longer in the history. */
   const giveUpOld = (): void => {
     const { longestLagMs } = options;
     if (longestLagMs === null) return;
-    const times = scanTimes();
+    const times = source().scanTimes;
     const floor = (times[0] ?? 0) - longestLagMs;
     if (sentUntilMs >= floor) return;
     counts.dropped += times.filter((time) => time > sentUntilMs && time <= floor).length;
@@ -99,19 +123,21 @@ export function startPusher(options: PusherOptions): Pusher {
   const prepare = async (): Promise<typeof request> => {
     if (batch === null) {
       giveUpOld();
-      batch = newBatch(scanTimes(), sentUntilMs);
-      if (batch === null) return null;
+      batch = newBatch(source().scanTimes, sentUntilMs);
     }
-    const { series, rest } = nextPart(options.source(), batch, options.chosen);
+    const now = source();
+    if (batch === null) return null;
+    const { series, rest } = nextPart(now, batch, options.chosen);
     return { body: await protocol.encode(series), samples: samplesOf(series), rest };
   };
 
-  /** True: there may be more. */
+  /** Returns true if there may be more data. */
   const step = async (): Promise<boolean> => {
     request ??= await prepare();
     if (request === null || batch === null) return false;
     if (request.samples > 0) {
       const outcome = await post(options, request.body, end.signal);
+      rejected = outcome.reason;
       switch (outcome.kind) {
         case 'taken':
           counts.sent += request.samples - outcome.refused;
@@ -147,7 +173,7 @@ export function startPusher(options: PusherOptions): Pusher {
     retry = setTimeout(
       () => {
         waiting = false;
-        // The receiver may have been away for long: what is too old must not be tried for ever.
+        // The receiver may have been unavailable for long, and outdated samples must not be repeated for ever.
         giveUpOld();
         poke();
       },
@@ -163,6 +189,7 @@ export function startPusher(options: PusherOptions): Pusher {
     } catch (error) {
       counts.failures += 1;
       lastError = (error as Error).message;
+      rejected = lastError;
       later(null);
     } finally {
       running = null;
@@ -178,9 +205,10 @@ export function startPusher(options: PusherOptions): Pusher {
     status: () => ({
       url: options.url,
       connected,
-      queued: scanTimes().filter((time) => time > sentUntilMs).length,
+      queued: source().scanTimes.filter((time) => time > sentUntilMs).length,
       ...counts,
       lastError,
+      rejected,
     }),
     async stop(graceMs) {
       if (stopped) return;
@@ -203,7 +231,7 @@ async function post(options: PusherOptions, body: Uint8Array, stopped: AbortSign
       method: 'POST',
       headers: { 'user-agent': userAgent, ...protocol.headers, ...authorization },
       body,
-      // A receiver elsewhere must not be handed the token by the one that is meant.
+      // A redirect could send the token to another host.
       redirect: 'error',
       signal: AbortSignal.any([stopped, AbortSignal.timeout(timeoutMs)]),
     });
@@ -220,9 +248,11 @@ async function post(options: PusherOptions, body: Uint8Array, stopped: AbortSign
   }
 }
 
-const firstLine = (file: string): string => readFileSync(file, 'utf8').split('\n')[0]?.trim() ?? '';
+function firstLine(file: string): string {
+  return readTextFile(file).split('\n')[0]?.trim() ?? '';
+}
 
-/** The beginning is enough; the rest is not waited for. */
+/** Reads only the beginning, which is sufficient. */
 async function read(reply: Response): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let length = 0;
@@ -234,13 +264,14 @@ async function read(reply: Response): Promise<Uint8Array> {
   return Buffer.concat(chunks);
 }
 
-const printable = (bytes: Uint8Array): string =>
-  Buffer.from(bytes.subarray(0, 300))
+function printable(bytes: Uint8Array): string {
+  return Buffer.from(bytes.subarray(0, 300))
     .toString('utf8')
     .replace(/[^\x20-\x7e]+/g, ' ')
     .trim();
+}
 
-/** RFC 9110, 10.2.3: seconds, or a date. */
+/** RFC 9110, section 10.2.3: seconds, or a date. */
 export function retryAfterMs(header: string | null, nowMs = Date.now()): number | null {
   if (header === null) return null;
   if (/^\d{1,9}$/.test(header)) return Number(header) * 1000;

@@ -1,4 +1,4 @@
-import { compileRegex } from '../../query/regex.ts';
+import { compileRegex, remembering } from '../../query/regex.ts';
 import type { Moment } from '../moment.ts';
 import type { Sink } from '../sink.ts';
 import { type Protocol, startPusher } from './pusher.ts';
@@ -12,7 +12,7 @@ export interface PushConfig {
   readonly tokenFile: string | null;
 }
 
-/** A receiver that is not to get the past gets what a few lost periods left, and no less than a minute. */
+/** Without `replay`, a receiver still gets the data of a few lost intervals, and of at least a minute. */
 const lagPeriods = 3;
 const leastLagMs = 60_000;
 
@@ -23,8 +23,12 @@ export function pushSink(config: PushConfig, protocol: Protocol, moment: () => M
     tokenFile: config.tokenFile,
     protocol,
     source: () => moment().source,
-    // The file was refused where it is none.
-    chosen: { passes: regex.kind === 'bad' ? () => false : regex.test, processes: config.processes },
+    // Invalid patterns were already refused when the file was read.
+    chosen: {
+      passes: regex.kind === 'bad' ? () => false : remembering(regex.test),
+      processes: config.processes,
+      ends: protocol.ends ?? false,
+    },
     longestLagMs: config.replay ? null : Math.max(leastLagMs, lagPeriods * config.interval * 1000),
     userAgent: `cantal/${version}`,
   });

@@ -4,12 +4,12 @@ import { familyOf, labelsOf } from '../../openmetrics/name.ts';
 import type { FreshSeries } from '../push/batch.ts';
 import type { Protocol } from '../push/pusher.ts';
 
-/** Labels of every series: what a scraper would add. */
+/** Labels added to all series, as a scraper would do. */
 export type ExternalLabels = readonly (readonly [name: string, value: string])[];
 
 /**
- * Prometheus remote-write 1.0 (prometheus.io/docs/specs/prw/remote_write_spec): a snappy block of a WriteRequest.
- * A refusal is for good, except where the receiver has trouble of its own (5xx) or gets too much (429).
+ * Prometheus remote-write 1.0 (prometheus.io/docs/specs/prw/remote_write_spec): a WriteRequest as a snappy block. A
+ * refused request is repeated only if the receiver has an internal error (5xx) or is overloaded (429).
  */
 export function remoteWrite(external: ExternalLabels): Protocol {
   const name = namer(external);
@@ -20,24 +20,26 @@ export function remoteWrite(external: ExternalLabels): Protocol {
       'x-prometheus-remote-write-version': '0.1.0',
     },
     encode: (series) => compress(writeRequest(series.map(name))),
+    ends: true,
     retries: (status) => status >= 500 || status === 429,
   };
 }
 
 export interface NamedSeries {
-  /** Sorted by name; `__name__` among them. */
+  /** Sorted by name, including `__name__`. */
   readonly labels: readonly (readonly [name: string, value: string])[];
-  readonly samples: readonly (readonly [timeMs: number, value: number])[];
+  /** Null: the series has ended. */
+  readonly samples: readonly (readonly [timeMs: number, value: number | null])[];
 }
 
 /**
- * Names series as /metrics does (docs/cantal.md, "For scrapers"). Labels of a series win over those of all. Of two names
- * that Prometheus cannot tell apart the one that comes second brings its own along as the label `original`, for ever:
- * a receiver refuses a request that has the same series twice.
+ * Names series as /metrics does (docs/cantal-export.md, "For scrapers"). The labels of a series take precedence over the added
+ * ones. If two names become equal in Prometheus' spelling, the second series permanently gets its own name in the label
+ * `original`, because receivers refuse requests with duplicate series.
  */
 export function namer(external: ExternalLabels): (series: FreshSeries) => NamedSeries {
   const originals = new Map<string, string>();
-  // The index hands out one object for a series as long as that lives.
+  // A series keeps its labels object for its whole life.
   const known = new WeakMap<object, NamedSeries['labels']>();
   const name = ({ labels, kind }: FreshSeries): NamedSeries['labels'] => {
     const counts = kind === 'Counter';
@@ -52,17 +54,25 @@ export function namer(external: ExternalLabels): (series: FreshSeries) => NamedS
   return (series) => {
     const labels = known.get(series.labels) ?? name(series);
     known.set(series.labels, labels);
-    return { labels, samples: series.samples.map(([time, value]) => [time, Number(value)]) };
+    const samples = series.samples.map(([time, value]) => [time, Number(value)] as const);
+    const ends = (series.endsMs ?? []).map((time) => [time, null] as const);
+    return { labels, samples: ends.length === 0 ? samples : [...samples, ...ends].sort(([a], [b]) => a - b) };
   };
 }
 
-/** Field numbers and wire types of prometheus/prompb/{remote,types}.proto: (field << 3) | type. */
+/** Field numbers and wire types from prometheus/prompb/{remote,types}.proto: (field << 3) | type. */
 const field = {
   request: { timeseries: (1 << 3) | 2 },
   timeSeries: { labels: (1 << 3) | 2, samples: (2 << 3) | 2 },
   label: { name: (1 << 3) | 2, value: (2 << 3) | 2 },
   sample: { value: (1 << 3) | 1, timestamp: 2 << 3 },
 } as const;
+
+/**
+ * The bits of the NaN by which Prometheus recognises that a series has ended (model/value/value.go, StaleNaN). Otherwise
+ * its last value would count for five more minutes. As a number, JavaScript might change the bits.
+ */
+const ended = { low: 2, high: 0x7ff0_0000, unsigned: true };
 
 export function writeRequest(all: readonly NamedSeries[]): Uint8Array {
   const writer = protobuf.Writer.create();
@@ -74,7 +84,10 @@ export function writeRequest(all: readonly NamedSeries[]): Uint8Array {
     }
     for (const [timeMs, value] of samples) {
       writer.uint32(field.timeSeries.samples).fork();
-      writer.uint32(field.sample.value).double(value).uint32(field.sample.timestamp).int64(timeMs).ldelim();
+      writer.uint32(field.sample.value);
+      if (value === null) writer.fixed64(ended as never);
+      else writer.double(value);
+      writer.uint32(field.sample.timestamp).int64(timeMs).ldelim();
     }
     writer.ldelim();
   }

@@ -32,8 +32,16 @@ life():bigint {
   return offset ? this.bb!.readUint64(this.bb_pos + offset) : BigInt('0');
 }
 
+/**
+ * As in ElectionVote.
+ */
+forgotten():bigint {
+  const offset = this.bb!.__offset(this.bb_pos, 8);
+  return offset ? this.bb!.readUint64(this.bb_pos + offset) : BigInt('0');
+}
+
 static startElectionAsk(builder:flatbuffers.Builder) {
-  builder.startObject(2);
+  builder.startObject(3);
 }
 
 static addEpoch(builder:flatbuffers.Builder, epoch:bigint) {
@@ -44,15 +52,20 @@ static addLife(builder:flatbuffers.Builder, life:bigint) {
   builder.addFieldInt64(1, life, BigInt('0'));
 }
 
+static addForgotten(builder:flatbuffers.Builder, forgotten:bigint) {
+  builder.addFieldInt64(2, forgotten, BigInt('0'));
+}
+
 static endElectionAsk(builder:flatbuffers.Builder):flatbuffers.Offset {
   const offset = builder.endObject();
   return offset;
 }
 
-static createElectionAsk(builder:flatbuffers.Builder, epoch:bigint, life:bigint):flatbuffers.Offset {
+static createElectionAsk(builder:flatbuffers.Builder, epoch:bigint, life:bigint, forgotten:bigint):flatbuffers.Offset {
   ElectionAsk.startElectionAsk(builder);
   ElectionAsk.addEpoch(builder, epoch);
   ElectionAsk.addLife(builder, life);
+  ElectionAsk.addForgotten(builder, forgotten);
   return ElectionAsk.endElectionAsk(builder);
 }
 }

@@ -46,8 +46,16 @@ schedule(obj?:Stamp):Stamp|null {
   return offset ? (obj || new Stamp()).__init(this.bb!.__indirect(this.bb_pos + offset), this.bb!) : null;
 }
 
+/**
+ * Version of the candidate's list of removed nodes; absent before 0.2.0.
+ */
+forgotten():bigint {
+  const offset = this.bb!.__offset(this.bb_pos, 12);
+  return offset ? this.bb!.readUint64(this.bb_pos + offset) : BigInt('0');
+}
+
 static startElectionVote(builder:flatbuffers.Builder) {
-  builder.startObject(4);
+  builder.startObject(5);
 }
 
 static addEpoch(builder:flatbuffers.Builder, epoch:bigint) {
@@ -64,6 +72,10 @@ static addLife(builder:flatbuffers.Builder, life:bigint) {
 
 static addSchedule(builder:flatbuffers.Builder, scheduleOffset:flatbuffers.Offset) {
   builder.addFieldOffset(3, scheduleOffset, 0);
+}
+
+static addForgotten(builder:flatbuffers.Builder, forgotten:bigint) {
+  builder.addFieldInt64(4, forgotten, BigInt('0'));
 }
 
 static endElectionVote(builder:flatbuffers.Builder):flatbuffers.Offset {

@@ -5,7 +5,7 @@
  *
  * installs them now, whichever distribution the root has. With `keep: false` they are build-deps: gone at the end of this
  * build, unless a step asked to keep them or something that is kept needs them. Throws with what to do where the root has no
- * distribution that is known; `distributionOf` tells which it has, `ensureDistribution` gives it one (vagga 3: language
+ * distribution that is known; `distributionOf` tells which it has, `ensureDistribution` gives it one (language
  * steps without a distribution stand on Alpine).
  */
 import type { BuildJob, BuildState } from '../job.ts';

@@ -14,8 +14,9 @@ const distributionTags = [
 
 export type DistributionStep = Extract<Step, { readonly tag: (typeof distributionTags)[number] }>;
 
-export const isDistributionStep = (step: Step): step is DistributionStep =>
-  (distributionTags as readonly string[]).includes(step.tag);
+export function isDistributionStep(step: Step): step is DistributionStep {
+  return (distributionTags as readonly string[]).includes(step.tag);
+}
 
 /** Does a step that selects a distribution or asks something of it. */
 export async function executeDistributionStep(

@@ -20,12 +20,16 @@ export interface Surroundings {
 
 export const nothing: PackageNames = { debian: [], alpine: [] };
 
-export const isNothing = (names: PackageNames): boolean => names.debian.length === 0 && names.alpine.length === 0;
+export function isNothing(names: PackageNames): boolean {
+  return names.debian.length === 0 && names.alpine.length === 0;
+}
 
-export const together = (...all: readonly PackageNames[]): PackageNames => ({
-  debian: [...new Set(all.flatMap((names) => names.debian))],
-  alpine: [...new Set(all.flatMap((names) => names.alpine))],
-});
+export function together(...all: readonly PackageNames[]): PackageNames {
+  return {
+    debian: [...new Set(all.flatMap((names) => names.debian))],
+    alpine: [...new Set(all.flatMap((names) => names.alpine))],
+  };
+}
 
 export const compilers: PackageNames = { debian: ['build-essential'], alpine: ['build-base'] };
 export const git: PackageNames = { debian: ['git', 'ca-certificates'], alpine: ['git'] };

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { readProjectFile } from '../../config/project-file.ts';
 import type { StepOf } from '../../config/steps.ts';
-import { readProjectFile } from '../../version/project-file.ts';
 import type { BuildJob, BuildState } from '../job.ts';
 import type { Surroundings } from './ecosystem.ts';
 import {
@@ -10,6 +10,7 @@ import {
   gemBundleProblem,
   gemInstall,
   gemNeeds,
+  gemProgram,
   gemSurroundings,
   gemUpdate,
 } from './gem.ts';
@@ -48,9 +49,9 @@ export async function gemBundleStep(job: BuildJob, before: BuildState, step: Ste
 /** With a gem that is new enough; what its programs run with. */
 async function readyGem(job: BuildJob, state: BuildState): Promise<Surroundings> {
   const { gem } = state.languages.settings;
-  const folder = await capture(job, state, plain, [gem.gemExe, 'env', 'gemdir']);
+  const folder = await capture(job, state, plain, [gemProgram(gem), 'env', 'gemdir']);
   const around = gemSurroundings(folder.trim());
-  const update = gemUpdate(gem, await capture(job, state, plain, [gem.gemExe, '--version']));
+  const update = gemUpdate(gem, await capture(job, state, plain, [gemProgram(gem), '--version']));
   if (update !== null) await run(job, state, around, update);
   return around;
 }

@@ -20,8 +20,9 @@ import {
 import { insideProject, programInside, provide, run, used, warn } from './workshop.ts';
 
 /** !NpmInstall */
-export const npmPackages = (job: BuildJob, state: BuildState, specs: readonly string[]): Promise<BuildState> =>
-  install(job, state, specs, '/work');
+export function npmPackages(job: BuildJob, state: BuildState, specs: readonly string[]): Promise<BuildState> {
+  return install(job, state, specs, '/work');
+}
 
 /** !NpmDependencies */
 export function npmDependenciesStep(
@@ -78,7 +79,9 @@ function linkAll(job: BuildJob): void {
   }
 }
 
-const namesIn = (folder: string): readonly string[] => (existsSync(folder) ? readdirSync(folder).sort() : []);
+function namesIn(folder: string): readonly string[] {
+  return existsSync(folder) ? readdirSync(folder).sort() : [];
+}
 
 function packagesIn(folder: string): readonly string[] {
   return namesIn(folder)

@@ -42,13 +42,13 @@ export const npmSurroundings: Surroundings = {
   caches: new Map([['/tmp/npm-cache', 'npm-cache']]),
 };
 
-export const npmInstall = (config: NpmConfig, specs: readonly string[]): readonly string[] => [
-  ...[config.npmExe, 'install', '--global', '--prefix=/usr', '--no-audit', '--no-fund', '--', ...specs],
-];
+export function npmInstall(config: NpmConfig, specs: readonly string[]): readonly string[] {
+  return [...[config.npmExe, 'install', '--global', '--prefix=/usr', '--no-audit', '--no-fund', '--', ...specs]];
+}
 
-export const npmList = (config: NpmConfig): readonly string[] => [
-  ...[config.npmExe, 'list', '--global', '--prefix=/usr', '--all'],
-];
+export function npmList(config: NpmConfig): readonly string[] {
+  return [...[config.npmExe, 'list', '--global', '--prefix=/usr', '--all']];
+}
 
 /** As words for npm. Bundled ones are only named: what another section says of them counts. */
 export function dependencySpecs(dependencies: readonly NpmDependency[]): readonly string[] {
@@ -57,24 +57,32 @@ export function dependencySpecs(dependencies: readonly NpmDependency[]): readonl
   return [...new Set(kept.map(({ name, version }) => `${name}@${version}`))];
 }
 
-const isBundled = ({ section }: NpmDependency): boolean => /^bundled?Dependencies$/.test(section);
+function isBundled({ section }: NpmDependency): boolean {
+  return /^bundled?Dependencies$/.test(section);
+}
 
-export const isDefaultYarn = (config: NpmConfig): boolean => ['yarn', '/usr/bin/yarn'].includes(config.yarnExe);
+export function isDefaultYarn(config: NpmConfig): boolean {
+  return ['yarn', '/usr/bin/yarn'].includes(config.yarnExe);
+}
 
 /** The package of npm's registry; without a version the last of yarn 1, the one with `--modules-folder`. */
-export const yarnPackage = (config: NpmConfig): string => `yarn@${config.yarnVersion ?? '1'}`;
+export function yarnPackage(config: NpmConfig): string {
+  return `yarn@${config.yarnVersion ?? '1'}`;
+}
 
 export const yarnSurroundings: Surroundings = {
   env: { ...npmSurroundings.env, YARN_CACHE_FOLDER: '/tmp/yarn-cache' },
   caches: new Map([...npmSurroundings.caches, ['/tmp/yarn-cache', 'yarn-cache']]),
 };
 
-export const yarnInstall = (config: NpmConfig, step: StepOf<'YarnDependencies'>): readonly string[] => [
-  ...[config.yarnExe, 'install', '--non-interactive', '--no-progress', '--frozen-lockfile'],
-  `--modules-folder=${yarnFolder}`,
-  `--production=${step.production}`,
-  ...(step.optional ? [] : ['--ignore-optional']),
-];
+export function yarnInstall(config: NpmConfig, step: StepOf<'YarnDependencies'>): readonly string[] {
+  return [
+    ...[config.yarnExe, 'install', '--non-interactive', '--no-progress', '--frozen-lockfile'],
+    `--modules-folder=${yarnFolder}`,
+    `--production=${step.production}`,
+    ...(step.optional ? [] : ['--ignore-optional']),
+  ];
+}
 
 export interface Link {
   readonly path: string;

@@ -19,12 +19,14 @@ import {
 import { capture, distributionId, insideProject, provide, run, used } from './workshop.ts';
 
 /** !Py2Install, !Py3Install */
-export const pipPackages = (
+export function pipPackages(
   job: BuildJob,
   state: BuildState,
   version: PythonVersion,
   packages: readonly string[],
-): Promise<BuildState> => install(job, state, version, { kind: 'packages', packages });
+): Promise<BuildState> {
+  return install(job, state, version, { kind: 'packages', packages });
+}
 
 /** !Py2Requirements, !Py3Requirements */
 export function pipRequirements(

@@ -19,7 +19,9 @@ export type PipSource =
   | { readonly kind: 'packages'; readonly packages: readonly string[] }
   | { readonly kind: 'requirements'; readonly file: string; readonly lines: readonly string[] };
 
-export const pythonOf = (config: PipConfig, version: PythonVersion): string => config.pythonExe ?? `python${version}`;
+export function pythonOf(config: PipConfig, version: PythonVersion): string {
+  return config.pythonExe ?? `python${version}`;
+}
 
 /** pip itself is used from its wheel, so that what the image keeps never leans on what pip would bring along. */
 const wheels: Readonly<Record<PythonVersion, PackageNames>> = {
@@ -83,18 +85,20 @@ function sources(config: PipConfig): readonly string[] {
 }
 
 /** `pip`: how pip is started. */
-export const pipInstall = (config: PipConfig, pip: readonly string[], source: PipSource): readonly string[] => [
-  ...[...pip, 'install', ...sources(config)],
-  ...(config.dependencies ? [] : ['--no-deps']),
-  ...(config.allowPreReleases ? ['--pre'] : []),
-  ...(source.kind === 'packages' ? ['--', ...source.packages] : [`--requirement=${source.file}`]),
-];
+export function pipInstall(config: PipConfig, pip: readonly string[], source: PipSource): readonly string[] {
+  return [
+    ...[...pip, 'install', ...sources(config)],
+    ...(config.dependencies ? [] : ['--no-deps']),
+    ...(config.allowPreReleases ? ['--pre'] : []),
+    ...(source.kind === 'packages' ? ['--', ...source.packages] : [`--requirement=${source.file}`]),
+  ];
+}
 
 /** The same, but only told: what would be installed, as JSON on stdout (pip 22.2 and later). */
-export const pipReport = (config: PipConfig, pip: readonly string[], source: PipSource): readonly string[] => {
+export function pipReport(config: PipConfig, pip: readonly string[], source: PipSource): readonly string[] {
   const [start, rest] = [pip.length + 1, pipInstall(config, pip, source)];
   return [...rest.slice(0, start), '--dry-run', '--quiet', '--report=-', ...rest.slice(start)];
-};
+}
 
 /** Whether something of a report comes as source, and so may want a compiler; also where it cannot be read. */
 export function hasSources(report: string): boolean {
@@ -110,9 +114,9 @@ export function hasSources(report: string): boolean {
 export const ownPip = '/tmp/vagga-pip';
 
 /** With the words of `get-pip-args`, such as `pip==23.0`. */
-export const ownPipInstall = (config: PipConfig, pip: readonly string[]): readonly string[] => [
-  ...[...pip, 'install', ...sources(config), '--upgrade', `--target=${ownPip}`, ...config.getPipArgs],
-];
+export function ownPipInstall(config: PipConfig, pip: readonly string[]): readonly string[] {
+  return [...[...pip, 'install', ...sources(config), '--upgrade', `--target=${ownPip}`, ...config.getPipArgs]];
+}
 
 /**
  * A program for any Python: tells the path of a pip for that Python. First that of a wheel, which leaves nothing behind,

@@ -11,14 +11,25 @@ export interface LanguageSettings {
 /** As the schemas have them (src/vagga/config/language-steps.ts). */
 export const defaultSettings: LanguageSettings = {
   pip: {
-    ...{ dependencies: false, indexUrls: [], findLinks: [], trustedHosts: [], cacheWheels: true },
-    ...{ installPython: true, allowPreReleases: false, pythonExe: null, getPipArgs: [] },
+    dependencies: false,
+    indexUrls: [],
+    findLinks: [],
+    trustedHosts: [],
+    cacheWheels: true,
+    installPython: true,
+    allowPreReleases: false,
+    pythonExe: null,
+    getPipArgs: [],
   },
   npm: { npmExe: 'npm', installNode: true, installYarn: true, yarnExe: '/usr/bin/yarn', yarnVersion: null },
-  gem: { installRuby: true, gemExe: '/usr/bin/gem', updateGem: true },
+  gem: { installRuby: true, gemExe: null, updateGem: true },
   composer: {
-    ...{ installRuntime: true, installDev: false, runtimeExe: null },
-    ...{ includePath: null, keepComposer: false, vendorDir: null },
+    installRuntime: true,
+    installDev: false,
+    runtimeExe: null,
+    includePath: null,
+    keepComposer: false,
+    vendorDir: null,
   },
 };
 

@@ -9,10 +9,12 @@ import { npmDependenciesStep, npmPackages, yarnDependenciesStep } from './npm-st
 import { pipPackages, pipRequirements } from './pip-steps.ts';
 import { configured } from './settings.ts';
 
-/** Steps of package managers of languages: vagga 3, the last table. */
+/** Build steps that use package managers of programming languages. */
 export type LanguageStep = Extract<Step, { readonly tag: keyof typeof languageSteps }>;
 
-export const isLanguageStep = (step: Step): step is LanguageStep => Object.hasOwn(languageSteps, step.tag);
+export function isLanguageStep(step: Step): step is LanguageStep {
+  return Object.hasOwn(languageSteps, step.tag);
+}
 
 /** Throws what is wrong with a step where it can be told before minutes went into those before it. */
 export function checkLanguageSteps(setup: readonly Step[]): void {
@@ -62,7 +64,9 @@ export async function executeLanguageStep(job: BuildJob, state: BuildState, step
 }
 
 /** The settings of a step, for those after it and for heirs of the container. */
-export const withSettings = (state: BuildState, step: Step): BuildState => ({
-  ...state,
-  languages: { ...state.languages, settings: configured(state.languages.settings, step) },
-});
+export function withSettings(state: BuildState, step: Step): BuildState {
+  return {
+    ...state,
+    languages: { ...state.languages, settings: configured(state.languages.settings, step) },
+  };
+}

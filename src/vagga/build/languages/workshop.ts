@@ -1,8 +1,9 @@
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { ContainerSpec } from '../../../native/container.ts';
+import { projectPath } from '../../config/project-file.ts';
 import { programCandidates } from '../../run/words.ts';
-import { projectPath } from '../../version/project-file.ts';
+import { ensureUniverse } from '../distro/apt/repositories.ts';
 import type { Distribution } from '../distro/distribution.ts';
 import { addPackages, distributionOf, ensureDistribution } from '../distro/packages.ts';
 import type { BuildJob, BuildState } from '../job.ts';
@@ -19,6 +20,8 @@ export async function provide(job: BuildJob, before: BuildState, { keep, build }
   if (none && isNothing(keep)) return before;
   if (none) warn('no distribution is chosen before this step: it takes Alpine');
   let state = none ? await ensureDistribution(job, before) : before;
+  const distro = distributionOf(job, state);
+  if (distro?.kind === 'ubuntu') state = ensureUniverse(job, state, distro);
   if (!isNothing(keep)) state = await addPackages(job, state, keep, { keep: true });
   if (!isNothing(build)) state = await addPackages(job, state, build, { keep: false });
   return state;
@@ -43,25 +46,31 @@ export function within(job: BuildJob, state: BuildState, { env, caches }: Surrou
   return { ...state, binds, env: new Map([...Object.entries(env), ...state.env]) };
 }
 
-export const run = (
+export function run(
   job: BuildJob,
   state: BuildState,
   around: Surroundings,
   words: readonly string[],
   change: Partial<ContainerSpec> = {},
-): Promise<void> => runInRoot(job, within(job, state, around), words, change);
+): Promise<void> {
+  return runInRoot(job, within(job, state, around), words, change);
+}
 
-export const capture = (
+export function capture(
   job: BuildJob,
   state: BuildState,
   around: Surroundings,
   words: readonly string[],
-): Promise<string> => captureInRoot(job, within(job, state, around), words);
+): Promise<string> {
+  return captureInRoot(job, within(job, state, around), words);
+}
 
-export const used = (state: BuildState, manager: PackageManager): BuildState => ({
-  ...state,
-  languages: { ...state.languages, used: new Set([...state.languages.used, manager]) },
-});
+export function used(state: BuildState, manager: PackageManager): BuildState {
+  return {
+    ...state,
+    languages: { ...state.languages, used: new Set([...state.languages.used, manager]) },
+  };
+}
 
 /** Path inside of a program; null: the root has none. */
 export function programInside(job: BuildJob, state: BuildState, name: string): string | null {
@@ -77,7 +86,9 @@ export function insideProject(path: string): string {
 }
 
 /** The host's path of what is in the project. */
-export const onHost = (job: BuildJob, inside: string): string => join(job.project, inside.slice('/work'.length));
+export function onHost(job: BuildJob, inside: string): string {
+  return join(job.project, inside.slice('/work'.length));
+}
 
 /**
  * Runs a tool that writes a lock file where there is none. It is not left in the project: it counts in the version, and so

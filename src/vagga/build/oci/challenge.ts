@@ -1,4 +1,4 @@
-/** What a WWW-Authenticate header asks for (RFC 7235, and the token specification of distribution). */
+/** What a WWW-Authenticate header asks for (RFC 7235, and the token authentication of the registry "distribution"). */
 export interface Challenge {
   /** In lower case. */
   readonly scheme: string;

@@ -1,13 +1,10 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { ImageConfig } from '../../../oci/layout.ts';
-import { noteInput } from '../../plan/inputs.ts';
+import { noteInput } from '../../base/noted-inputs.ts';
+import { imageVariablesFile as file, readBuildFile, writeBuildFile } from '../../store/build-file.ts';
 import type { BuildJob, BuildState } from '../job.ts';
 
 // Variables that an image brings stand for later steps, as those of !Env do, and below all others when commands run.
-
-/** Beside the root of a build. */
-const file = 'image-environ.json';
 
 /** `KEY=value`; what is neither is no variable. */
 export function variablesOf({ Env }: ImageConfig): ReadonlyMap<string, string> {
@@ -23,8 +20,7 @@ export function variablesOf({ Env }: ImageConfig): ReadonlyMap<string, string> {
 export function imageVariables(build: string): ReadonlyMap<string, string> {
   const path = join(build, file);
   noteInput('file', path);
-  if (!existsSync(path)) return new Map();
-  return new Map(Object.entries(JSON.parse(readFileSync(path, 'utf8')) as Readonly<Record<string, string>>));
+  return new Map(Object.entries((readBuildFile(path) ?? {}) as Readonly<Record<string, string>>));
 }
 
 /** From this step on, and for the build's commands. */
@@ -35,6 +31,6 @@ export function withImageVariables(
 ): BuildState {
   const build = dirname(job.root);
   const all = new Map([...imageVariables(build), ...variables]);
-  if (all.size > 0) writeFileSync(join(build, file), JSON.stringify(Object.fromEntries([...all].sort())));
+  if (all.size > 0) writeBuildFile(join(build, file), JSON.stringify(Object.fromEntries([...all].sort())));
   return { ...state, env: new Map([...state.env, ...variables]) };
 }

@@ -28,8 +28,9 @@ export async function devcontainerStep(
 }
 
 /** Whether the digest of the image is the lock's. */
-const isLocked = ({ lock }: BuildJob, image: string): boolean =>
-  [...lock.images.values()].some(({ digest }) => image.endsWith(`@sha256:${digest}`));
+function isLocked({ lock }: BuildJob, image: string): boolean {
+  return [...lock.images.values()].some(({ digest }) => image.endsWith(`@sha256:${digest}`));
+}
 
 function tell(message: string): void {
   process.stderr.write(`${message}\n`);

@@ -1,4 +1,4 @@
-// Several children that live and end together: which of them is told what, and when (vagga 2.7 and "Supervise" in 6).
+// Several children that run together: decides when which of them gets which signal.
 import type { JobSignal } from '../job-control.ts';
 
 export type SuperviseMode = 'stop-on-failure' | 'wait-all-successful';
@@ -68,8 +68,15 @@ const signalNumbers = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const
 /** Children are started in the order of `names`, each as soon as the one before it runs. */
 export function beginSupervision(names: readonly string[], mode: SuperviseMode, killAfterMs: number): SuperviseStep {
   const state: SuperviseState = {
-    ...{ mode, killAfterMs, waiting: names, starting: null },
-    ...{ running: new Map(), stopped: new Set(), wantTerminal: [], phase: 'running', exitCode: 0 },
+    mode,
+    killAfterMs,
+    waiting: names,
+    starting: null,
+    running: new Map(),
+    stopped: new Set(),
+    wantTerminal: [],
+    phase: 'running',
+    exitCode: 0,
   };
   return goOn(state, []);
 }
@@ -133,17 +140,21 @@ function shutDown(state: SuperviseState, exitCode: number, effects: readonly Sup
   return goOn(stopping, [...effects, ...terminate(state), ...patience(state)]);
 }
 
-const patience = ({ running, killAfterMs }: SuperviseState): readonly SuperviseEffect[] =>
-  running.size === 0 ? [] : [{ kind: 'arm-timer', ms: killAfterMs }];
+function patience({ running, killAfterMs }: SuperviseState): readonly SuperviseEffect[] {
+  return running.size === 0 ? [] : [{ kind: 'arm-timer', ms: killAfterMs }];
+}
 
-const terminate = (state: SuperviseState): readonly SuperviseEffect[] => [
-  ...[...state.running.keys()].map((name): SuperviseEffect => ({ kind: 'signal-child', name, signal: 'SIGTERM' })),
-  ...wake(state),
-];
+function terminate(state: SuperviseState): readonly SuperviseEffect[] {
+  return [
+    ...[...state.running.keys()].map((name): SuperviseEffect => ({ kind: 'signal-child', name, signal: 'SIGTERM' })),
+    ...wake(state),
+  ];
+}
 
 /** What is stopped gets no signal before it goes on. */
-const wake = ({ stopped }: SuperviseState): readonly SuperviseEffect[] =>
-  [...stopped].map((name) => ({ kind: 'signal-group', name, signal: 'SIGCONT' }));
+function wake({ stopped }: SuperviseState): readonly SuperviseEffect[] {
+  return [...stopped].map((name) => ({ kind: 'signal-group', name, signal: 'SIGCONT' }));
+}
 
 function exited(
   state: SuperviseState,
@@ -210,13 +221,17 @@ function stopped(
   }
 }
 
-const unchanged = (state: SuperviseState): SuperviseStep => ({ state, effects: [] });
+function unchanged(state: SuperviseState): SuperviseStep {
+  return { state, effects: [] };
+}
 
 /** Whoever had the terminal gets it back before others do. */
-const first = (state: SuperviseState, name: string): SuperviseState => ({
-  ...state,
-  wantTerminal: [name, ...without(state.wantTerminal, name)],
-});
+function first(state: SuperviseState, name: string): SuperviseState {
+  return {
+    ...state,
+    wantTerminal: [name, ...without(state.wantTerminal, name)],
+  };
+}
 
 /** All stop, and the supervisor after them; SIGCONT is the way back. */
 function suspend(state: SuperviseState): SuperviseStep {
@@ -274,4 +289,6 @@ function kill(state: SuperviseState): SuperviseStep {
   };
 }
 
-const without = (names: readonly string[], name: string): readonly string[] => names.filter((each) => each !== name);
+function without(names: readonly string[], name: string): readonly string[] {
+  return names.filter((each) => each !== name);
+}

@@ -1,8 +1,8 @@
---- The conventions of the page's kind `api` (spec 6.4): groups of services on named servers, changed and updated by actions.
+--- The conventions of the page's kind `api`: groups of services on named servers, changed and updated by actions.
 -- A group is `{ version, auto_update, services = { NAME = { service, servers, number_per_server, variables } }, update }`;
 -- the update is that of stellwerk/rollout.
-local func = require 'func'
-local json = require 'json'
+local func = require 'stellwerk/func'
+local json = require 'stellwerk/json'
 local rollout = require 'stellwerk/rollout'
 local api = {}
 

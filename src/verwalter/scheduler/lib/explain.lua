@@ -1,5 +1,5 @@
 --- Why each role is on a node or is not: fills the schedule's `explain`.
-local json = require 'json'
+local json = require 'stellwerk/json'
 local explain = {}
 
 local methods = {}

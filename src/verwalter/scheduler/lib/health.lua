@@ -1,6 +1,6 @@
 --- Self-healing: nodes on which a role fails are left out for a while, then tried again.
 local hold = require 'stellwerk/hold'
-local json = require 'json'
+local json = require 'stellwerk/json'
 local health = {}
 
 health.defaults = {

@@ -3,7 +3,7 @@ local nodes = {}
 
 --- Nodes that can be given work, sorted by hostname: `{ { id, host, own, errors } … }`. A dead agent is not a dead
 -- machine: its containers run on, and an agent that is restarted is back in seconds. So a node counts until gossip calls
--- it dead and it was not heard for `timeout_ms` (4 000). With `known`, a map from hostnames, others are left out; the
+-- it dead and it was not heard for `timeout_ms` (4 000). Drained nodes are left out. With `known`, a map from hostnames, others are left out; the
 -- second result lists their names, the third those not heard.
 function nodes.alive(input, options)
   options = options or {}
@@ -12,6 +12,7 @@ function nodes.alive(input, options)
   local function take(id, host, own, errors)
     if seen[host] then return end
     seen[host] = true
+    if input.drained and input.drained[host] then return end
     if options.known and options.known[host] == nil then strangers[#strangers + 1] = host
     else found[#found + 1] = { id = id, host = host, own = own, errors = errors } end
   end

@@ -1,5 +1,5 @@
 --- Placement by what instances need and nodes have: processor, memory, ports, images, labels.
-local json = require 'json'
+local json = require 'stellwerk/json'
 local pack = {}
 
 local function set_of(list)

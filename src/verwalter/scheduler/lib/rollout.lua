@@ -1,7 +1,7 @@
 --- Version rollout: steps with shares, gates on health, and the way back.
-local func = require 'func'
+local func = require 'stellwerk/func'
 local hold = require 'stellwerk/hold'
-local json = require 'json'
+local json = require 'stellwerk/json'
 local rollout = {}
 
 local modes = { time = true, smooth = true, manual = true, ack = true }
@@ -218,7 +218,7 @@ end
 -- `round.verdict`: true healthy, false bad, nil unknown; `round.actions`: `{ { id, button } … }` (toolbox.split_actions);
 -- `round.rule`: `bad_ms` (30 000: so long bad before it turns back), `backward_time` (s a step on the way back, 0),
 -- `auto_revert` (true; false: it stops with an error), `reason` (words for what is bad).
--- Returns the state `{ version, update, failed, changed }` for the schedule's `state` (the `update` has the form of spec 3.3), sentences
+-- Returns the state `{ version, update, failed, changed }` for the schedule's `state`, sentences
 -- for `changes`, and answers by id of action.
 function rollout.step(round)
   local pipeline, now = rollout.check(round.pipeline), round.now

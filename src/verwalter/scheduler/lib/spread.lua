@@ -1,5 +1,5 @@
 --- Even placement that keeps what is where it is: instances move only where evenness demands it.
-local json = require 'json'
+local json = require 'stellwerk/json'
 local spread = {}
 
 --- A heap of `{ key, name }` whose first is the least by `before`.

@@ -1,6 +1,6 @@
 --- Small things that most schedulers need; an example to copy from, as much as a library.
-local func = require 'func'
-local json = require 'json'
+local func = require 'stellwerk/func'
+local json = require 'stellwerk/json'
 local toolbox = {}
 
 --- Of several parents (two partitions that met) the state of each role that was changed last: `changed` (ms) in it says

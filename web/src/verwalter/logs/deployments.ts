@@ -1,7 +1,7 @@
 import { asList, asText, member } from '../../json.ts';
 import type { LogPlace } from './log-address.ts';
 
-/** A line of the index (spec/verwalter.md 6.1). */
+/** An entry of the log index. */
 export interface IndexEntry {
   readonly atMs: number;
   readonly id: string;
@@ -97,7 +97,9 @@ function readPointer(pointer: unknown): LogPlace | null {
   }
 }
 
-const segmentFile = (segment: string): string => `log.${segment}.txt`;
+function segmentFile(segment: string): string {
+  return `log.${segment}.txt`;
+}
 
 type Draft<T> = { -readonly [Key in keyof T]: T[Key] };
 type RoleDraft = Omit<Draft<RoleRender>, 'actions' | 'external'> & {
@@ -156,15 +158,17 @@ export function groupDeployments(entries: readonly IndexEntry[]): readonly Deplo
   return [...byId.values()].reverse();
 }
 
-const startRole = (startMs: number, place: LogPlace): RoleDraft => ({
-  role: place.log.slice(place.log.indexOf('/') + 1),
-  place,
-  startMs,
-  endMs: null,
-  bytes: null,
-  actions: [],
-  external: [],
-});
+function startRole(startMs: number, place: LogPlace): RoleDraft {
+  return {
+    role: place.log.slice(place.log.indexOf('/') + 1),
+    place,
+    startMs,
+    endMs: null,
+    bytes: null,
+    actions: [],
+    external: [],
+  };
+}
 
 /** Those that rendered a role, with that role alone; all for null. */
 export function ofRole(deployments: readonly Deployment[], role: string | null): readonly Deployment[] {

@@ -21,12 +21,18 @@ export function readLogPath(text: string): LogPath | null {
   return /^(role|external)\/[^/]+$/.test(text) ? (text as LogPath) : null;
 }
 
-const encoded = (path: string): string => path.split('/').map(encodeURIComponent).join('/');
+function encoded(path: string): string {
+  return path.split('/').map(encodeURIComponent).join('/');
+}
 
 /** Of the list of its files. */
-export const listUrl = (log: LogPath): string => `/v1/log/${encoded(log)}`;
+export function listUrl(log: LogPath): string {
+  return `/v1/log/${encoded(log)}`;
+}
 /** Of a file as it is. */
-export const fileUrl = (log: LogPath, file: string): string => `${listUrl(log)}/${encoded(file)}`;
+export function fileUrl(log: LogPath, file: string): string {
+  return `${listUrl(log)}/${encoded(file)}`;
+}
 
 /** The page that shows a log from some byte on. */
 export function tailHref({ log, file, offset }: LogView): string {

@@ -195,8 +195,12 @@ function RoleRow({ role }: { role: RoleRender }) {
 }
 
 /** The folder of the configuration is the same for all. */
-const templatePath = (file: string): string => file.replace(/^.*\/templates\//, '');
-const formatTook = (ms: number): string => (ms < 1000 ? `${ms} ms` : formatDuration(ms));
+function templatePath(file: string): string {
+  return file.replace(/^.*\/templates\//, '');
+}
+function formatTook(ms: number): string {
+  return ms < 1000 ? `${ms} ms` : formatDuration(ms);
+}
 
 function Marks({ marks }: { marks: readonly IndexEntry[] }) {
   const now = Date.now();

@@ -15,11 +15,14 @@ export interface Span {
   readonly last: number;
 }
 
-export const endOf = ({ first, bytes }: Tail): number => first + bytes.length;
+export function endOf({ first, bytes }: Tail): number {
+  return first + bytes.length;
+}
 
 /** The piece before what is held; null: it begins at the beginning. */
-export const spanBefore = ({ first }: Tail): Span | null =>
-  first === 0 ? null : { first: Math.max(0, first - pieceBytes), last: first - 1 };
+export function spanBefore({ first }: Tail): Span | null {
+  return first === 0 ? null : { first: Math.max(0, first - pieceBytes), last: first - 1 };
+}
 
 /**
  * The piece after what is held. It begins with the last byte that is held: a question for bytes that are not there yet
@@ -68,11 +71,17 @@ export function textOf({ first, bytes, size }: Tail): string {
   return decoder.decode(bytes.subarray(from, Math.max(from, to)));
 }
 
-const isContinuation = (byte: number | undefined): boolean => byte !== undefined && (byte & 0xc0) === 0x80;
-const lengthOf = (byte: number): number => (byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1);
+function isContinuation(byte: number | undefined): boolean {
+  return byte !== undefined && (byte & 0xc0) === 0x80;
+}
+function lengthOf(byte: number): number {
+  return byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1;
+}
 
 /** Whether a character has begun at the end and not ended: somebody is writing. */
-const isOpen = (bytes: Uint8Array): boolean => wholeUntil(bytes) < bytes.length;
+function isOpen(bytes: Uint8Array): boolean {
+  return wholeUntil(bytes) < bytes.length;
+}
 
 /** How many bytes are whole characters, as far as can be told from the last four. */
 function wholeUntil(bytes: Uint8Array): number {

@@ -84,4 +84,6 @@ async function load(held: Map<string, Held>): Promise<Omit<IndexOfLogs, 'problem
   };
 }
 
-const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
+function decode(bytes: Uint8Array): string {
+  return new TextDecoder().decode(bytes);
+}

@@ -100,8 +100,14 @@ export function AddProcess({ role, group, api, servers }: AddProps) {
             kind="primary"
             request={actionOf(
               {
-                ...{ role, action: 'add_daemon', group: group.name, new_name: name.trim(), service: service.trim() },
-                ...{ servers: on, number_per_server: number, variables: parsed },
+                role,
+                action: 'add_daemon',
+                group: group.name,
+                new_name: name.trim(),
+                service: service.trim(),
+                servers: on,
+                number_per_server: number,
+                variables: parsed,
               },
               `Add process ${group.name}/${name.trim()}`,
             )}

@@ -1,7 +1,7 @@
 import { roleShape } from './role-facts.ts';
 import { isRecord, type Shape, shapeOf, wordsOf } from './shape.ts';
 
-/** Of the kind `api`: groups of services on servers, and their updates (spec verwalter 3.3, 6.4). */
+/** Of the kind `api`: groups of services on servers, and their updates. */
 export interface ApiFacts {
   readonly groups: readonly Group[];
   /** Newest first. */
@@ -174,12 +174,14 @@ export interface UpdateButton {
   readonly confirm: string | null;
 }
 
-const button = (
+function button(
   action: UpdateButton['action'],
   title: string,
   kind: UpdateButton['kind'] = 'default',
   confirm: string | null = null,
-): UpdateButton => ({ action, title, kind, confirm });
+): UpdateButton {
+  return { action, title, kind, confirm };
+}
 const proceed = button('proceed', 'Proceed', 'success');
 const ack = button('ack', 'Acknowledge', 'success');
 const pause = button('pause', 'Pause');

@@ -21,7 +21,10 @@ function samplesOf(role: string, { name: group, services, update }: Group, newes
     { role, action: 'force_version', group, to_version },
     { role, action: 'set_servers', group, service: service?.name ?? 'PROCESS', servers: service?.servers ?? ['HOST'] },
     {
-      ...{ role, action: 'set_number_per_server', group, service: service?.name ?? 'PROCESS' },
+      role,
+      action: 'set_number_per_server',
+      group,
+      service: service?.name ?? 'PROCESS',
       number_per_server: service?.numberPerServer ?? 1,
     },
   ];

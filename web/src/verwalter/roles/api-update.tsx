@@ -68,7 +68,7 @@ export function UpdateProgress({ role, group, update, now }: Props) {
             kind={kind}
             confirm={confirm}
             request={actionOf(
-              { role, action: 'update_action', group, update_action: action, ...(step === null ? {} : { step }) },
+              { role, action: 'update_action', group, update_action: action, step: step ?? undefined },
               `${title} ${group}`,
             )}
           />

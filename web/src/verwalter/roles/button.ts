@@ -9,6 +9,8 @@ export interface Button {
   readonly confirm: string | null;
   readonly icon: string | null;
   readonly description: string | null;
+  /** Of `global_actions`: on the page Cluster too. */
+  readonly home: boolean;
   /** Sent with the press as it is. */
   readonly data: unknown;
 }
@@ -48,12 +50,35 @@ export function readButtons(owner: Shape, key: string, odd: string[]): readonly 
         confirm: shape.text('confirm'),
         icon: shape.text('icon'),
         description: shape.text('description'),
+        home: shape.flag('home') ?? false,
         data: item.data,
       },
     ];
   });
 }
 
+export interface HomeRole {
+  readonly role: string;
+  readonly title: string;
+  readonly badge: string | null;
+  readonly buttons: readonly Button[];
+}
+
+/** The roles that have buttons for the page Cluster, and those buttons. */
+export function readHomeButtons(data: unknown): readonly HomeRole[] {
+  // The page of the role says what of it is odd.
+  return shapeOf(data, '', [])
+    .each('roles')
+    .map(([role, shape]) => ({
+      role,
+      title: shape.text('title') ?? role,
+      badge: shape.text('badge'),
+      buttons: readButtons(shape, 'global_actions', []).filter(({ home }) => home),
+    }))
+    .filter(({ buttons }) => buttons.length > 0);
+}
+
 /** `{version}` and the like in a title or a question, by what is pressed; other braces stay. */
-export const filled = (text: string, names: Readonly<Record<string, string>>): string =>
-  text.replace(/\{(\w+)\}/g, (all, name: string) => (Object.hasOwn(names, name) ? (names[name] ?? all) : all));
+export function filled(text: string, names: Readonly<Record<string, string>>): string {
+  return text.replace(/\{(\w+)\}/g, (all, name: string) => (Object.hasOwn(names, name) ? (names[name] ?? all) : all));
+}

@@ -1,53 +1,30 @@
-import { useEffect, useRef } from 'preact/hooks';
-import { store } from './store.ts';
-
-interface Question {
-  readonly text: string;
-  /** On the button that goes on. */
-  readonly yes: string;
-  readonly danger: boolean;
-  readonly answer: (yes: boolean) => void;
-}
-
-const question = store<Question | null>(null);
+import './confirm.css';
+import { render } from 'preact';
 
 /** Resolves when the person has decided; Escape is a no. */
 export function confirmed(text: string, yes: string, danger: boolean): Promise<boolean> {
-  question.get()?.answer(false);
+  const place = document.createElement('div');
+  document.body.append(place);
   return new Promise((resolve) => {
-    question.set({
-      ...{ text, yes, danger },
-      answer(decided) {
-        question.set(null);
-        resolve(decided);
-      },
-    });
+    const answer = (decided: boolean) => {
+      render(null, place);
+      place.remove();
+      resolve(decided);
+    };
+    render(
+      <dialog class="confirm" aria-labelledby="confirm-text" onCancel={() => answer(false)}>
+        <p id="confirm-text">{text}</p>
+        <div class="presses">
+          <button type="button" class="press" onClick={() => answer(false)}>
+            Cancel
+          </button>
+          <button type="button" class={`press ${danger ? 'danger' : 'primary'}`} onClick={() => answer(true)}>
+            {yes}
+          </button>
+        </div>
+      </dialog>,
+      place,
+    );
+    place.querySelector('dialog')?.showModal();
   });
-}
-
-/** Once on a page: shows what is asked. */
-export function ConfirmDialog() {
-  const asked = question.use();
-  const dialog = useRef<HTMLDialogElement>(null);
-  useEffect(() => {
-    if (asked !== null) dialog.current?.showModal();
-    else dialog.current?.close();
-  }, [asked]);
-  return (
-    <dialog ref={dialog} class="confirm" aria-labelledby="confirm-text" onCancel={() => asked?.answer(false)}>
-      <p id="confirm-text">{asked?.text}</p>
-      <div class="presses">
-        <button type="button" class="press" onClick={() => asked?.answer(false)}>
-          Cancel
-        </button>
-        <button
-          type="button"
-          class={`press ${asked?.danger ? 'danger' : 'primary'}`}
-          onClick={() => asked?.answer(true)}
-        >
-          {asked?.yes}
-        </button>
-      </div>
-    </dialog>
-  );
 }

@@ -13,7 +13,9 @@ function remembered(): boolean {
   }
 }
 
-export const useExpert = (): boolean => expert.use();
+export function useExpert(): boolean {
+  return expert.use();
+}
 
 export function setExpert(on: boolean): void {
   expert.set(on);

@@ -9,7 +9,6 @@ import { formatCount, shortHash } from '../../format.ts';
 import { Link } from '../../link.tsx';
 import type { Live } from '../../live.ts';
 import { Mark, type Tone } from '../../mark.tsx';
-import { ConfirmDialog } from './confirm.tsx';
 import { setExpert, useExpert } from './expert.ts';
 import { logsHref, sameOn } from './links.ts';
 import { type Situation, situationOf } from './node-state.ts';
@@ -22,7 +21,6 @@ interface Props {
   /** Beside the title; default: the cluster. */
   readonly of?: ComponentChildren;
   readonly live: Live;
-  readonly token: string | null;
   /** What of the schedule was not understood, in sentences. */
   readonly odd?: readonly string[];
   readonly children: (overview: Overview, now: number) => ComponentChildren;
@@ -31,7 +29,7 @@ interface Props {
 const statusEveryMs = 5_000;
 
 /** What stands on every page about roles: who leads, whether the schedule is held here, and what fails. */
-export function Frame({ title, of, live, token, odd, children }: Props) {
+export function Frame({ title, of, live, odd, children }: Props) {
   const { value: status } = usePoll<unknown>('/v1/status', statusEveryMs);
   const { overview } = live;
   const isLive = live.connection.kind === 'live';
@@ -40,7 +38,7 @@ export function Frame({ title, of, live, token, odd, children }: Props) {
     document.title = `${title} · Stellwerk`;
   }, [title, overview === null]);
   return (
-    <ActingContext.Provider value={{ token, leader: overview?.leaderId ?? null }}>
+    <ActingContext.Provider value={{ leader: overview?.leaderId ?? null }}>
       <header class="top host">
         <div class="brand">
           <h1>{title}</h1>
@@ -63,7 +61,6 @@ export function Frame({ title, of, live, token, odd, children }: Props) {
         </main>
       )}
       <PressedList />
-      <ConfirmDialog />
     </ActingContext.Provider>
   );
 }

@@ -1,6 +1,14 @@
 /** Where the pages about a role are. */
-export const roleHref = (role: string): string => `/role?name=${encodeURIComponent(role)}`;
-export const logsHref = (role: string): string => `/logs?role=${encodeURIComponent(role)}`;
-export const whyHref = (role: string): string => `/why?role=${encodeURIComponent(role)}`;
+export function roleHref(role: string): string {
+  return `/role?name=${encodeURIComponent(role)}`;
+}
+export function logsHref(role: string): string {
+  return `/logs?role=${encodeURIComponent(role)}`;
+}
+export function whyHref(role: string): string {
+  return `/why?role=${encodeURIComponent(role)}`;
+}
 /** The same page there. */
-export const sameOn = (addr: string): string => `http://${addr}${location.pathname}${location.search}`;
+export function sameOn(addr: string): string {
+  return `http://${addr}${location.pathname}${location.search}`;
+}

@@ -1,7 +1,7 @@
 import { type Button, readButtons } from './button.ts';
 import { roleShape } from './role-facts.ts';
 
-/** Of the kind `migration`: from one version to another, with a progress (spec verwalter 3.3). */
+/** Of the kind `migration`: from one version to another, with a progress. */
 export interface MigrationFacts {
   readonly original: string | null;
   readonly target: string | null;
@@ -41,4 +41,6 @@ export function readMigration(data: unknown, name: string, odd: string[]): Migra
 }
 
 /** What is above 1 is percent. */
-const shareOf = (progress: number): number => Math.min(1, Math.max(0, progress > 1 ? progress / 100 : progress));
+function shareOf(progress: number): number {
+  return Math.min(1, Math.max(0, progress > 1 ? progress / 100 : progress));
+}

@@ -42,8 +42,11 @@ export function situationOf(overview: Overview, status: unknown): Situation {
 
 const longestBadge = 32;
 
-const firstWords = (error: string | undefined): string | undefined =>
-  error !== undefined && error.length > longestBadge ? `${error.split(':')[0]?.slice(0, longestBadge)} error` : error;
+function firstWords(error: string | undefined): string | undefined {
+  return error !== undefined && error.length > longestBadge
+    ? `${error.split(':')[0]?.slice(0, longestBadge)} error`
+    : error;
+}
 
 function failingWords(node: NodeOverview): string | null {
   if (node.liveness === 'dead') return 'dead';

@@ -1,26 +1,38 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
+import { asText, member } from '../../json.ts';
+import { forbidden, type Need } from '../../person.ts';
+import { useSession } from '../../session.ts';
 import type { Button, ButtonKind } from './button.ts';
 import { filled } from './button.ts';
-import { confirmed } from './confirm.tsx';
 import { isWaiting } from './press.ts';
 import { press, putAway, type Request, usePresses } from './press-store.ts';
 
-/** Who may press, and whether there is somebody to decide. */
+/** Whether there is somebody to decide. */
 export interface Acting {
-  readonly token: string | null;
   readonly leader: string | null;
 }
 
-export const ActingContext = createContext<Acting>({ token: null, leader: null });
-
-export const onlyShowing = 'Only showing: to act, open this page with #token=… (the agent’s --token-file)';
+export const ActingContext = createContext<Acting>({ leader: null });
 
 /** Null: it can be pressed. */
-export function useBlocked(needsLeader = true): string | null {
-  const { token, leader } = useContext(ActingContext);
-  if (token === null) return onlyShowing;
+export function useBlocked(request: Request, needsLeader = true): string | null {
+  const { leader } = useContext(ActingContext);
+  const problem = forbidden(useSession().person, needOf(request));
+  if (problem !== null) return problem;
   return needsLeader && leader === null ? 'No leader is known at the moment: nobody would decide' : null;
+}
+
+function needOf({ path, body }: Request): Need {
+  if (path.startsWith('/v1/restart/')) return { schedulerRole: null };
+  if (path !== '/v1/wait_action') return 'admin';
+  return { schedulerRole: asText(member(member(body, 'button'), 'role')) };
+}
+
+/** The dialog is loaded when it is first needed. */
+async function isConfirmed(text: string, yes: string, danger: boolean): Promise<boolean> {
+  const { confirmed } = await import('./confirm.tsx');
+  return confirmed(text, yes, danger);
 }
 
 interface Props {
@@ -45,13 +57,12 @@ export function PressButton({
   needsLeader,
   onDone,
 }: Props) {
-  const { token } = useContext(ActingContext);
   const busy = isWaiting(usePresses(), request.key);
-  const blocked = useBlocked(needsLeader);
+  const blocked = useBlocked(request, needsLeader);
   const click = async () => {
-    if (token === null || busy) return;
-    if (confirm && !(await confirmed(confirm, title, kind === 'danger'))) return;
-    const outcome = await press(request, token);
+    if (busy) return;
+    if (confirm && !(await isConfirmed(confirm, title, kind === 'danger'))) return;
+    const outcome = await press(request);
     if (outcome?.kind === 'done') onDone?.();
   };
   return (
@@ -72,7 +83,9 @@ export function PressButton({
 }
 
 /** An emoji or a sign, not the name of an icon of some font that this page does not have. */
-const isSymbol = (icon: string): boolean => icon.length <= 4 && !/^[\w-]+$/.test(icon);
+function isSymbol(icon: string): boolean {
+  return icon.length <= 4 && !/^[\w-]+$/.test(icon);
+}
 
 /** The scheduler's own buttons; `names`: what they are pressed on, for their questions; `fields` (those) go with the press. */
 export function SchedulerButtons({
@@ -102,7 +115,7 @@ export function SchedulerButtons({
           description={button.description}
           confirm={button.confirm === null ? null : filled(button.confirm, { role, ...names })}
           request={actionOf(
-            { role, action: button.id, ...fields(button), ...(button.data === undefined ? {} : { data: button.data }) },
+            { role, action: button.id, ...fields(button), data: button.data },
             `${filled(button.title, { role, ...names })}: ${what}`,
             String(index),
           )}
@@ -112,12 +125,14 @@ export function SchedulerButtons({
   );
 }
 
-export const actionOf = (button: Readonly<Record<string, unknown>>, title: string, more = ''): Request => ({
-  path: '/v1/wait_action',
-  body: { button },
-  title,
-  key: `${JSON.stringify(button)} ${more}`,
-});
+export function actionOf(button: Readonly<Record<string, unknown>>, title: string, more = ''): Request {
+  return {
+    path: '/v1/wait_action',
+    body: { button },
+    title,
+    key: `${JSON.stringify(button)} ${more}`,
+  };
+}
 
 /** What was pressed lately and what came of it, wherever the button was. */
 export function PressedList() {
@@ -152,4 +167,10 @@ export function PressedList() {
   );
 }
 
-const words = { done: '✓ ', refused: 'refused: ', 'timed-out': 'timed out: ', unknown: 'not known: ' } as const;
+const words = {
+  done: '✓ ',
+  unanswered: 'no answer: ',
+  refused: 'refused: ',
+  'timed-out': 'timed out: ',
+  unknown: 'not known: ',
+} as const;

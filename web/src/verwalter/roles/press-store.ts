@@ -1,4 +1,5 @@
 import { isJson } from '../../cantal/poll.ts';
+import { checkSession } from '../../session.ts';
 import { addPress, isWaiting, type Outcome, outcomeOf, type Press } from './press.ts';
 import { store } from './store.ts';
 
@@ -10,7 +11,9 @@ const requestTimeoutMs = 70_000;
 /** Good news is read by then; bad news stays until it is put away. */
 const shownMs = 10_000;
 
-export const usePresses = (): readonly Press[] => presses.use();
+export function usePresses(): readonly Press[] {
+  return presses.use();
+}
 
 export function putAway(number: number): void {
   presses.set(presses.get().filter((press) => press.number !== number));
@@ -19,30 +22,39 @@ export function putAway(number: number): void {
 export interface Request {
   readonly key: string;
   readonly title: string;
-  readonly path: '/v1/wait_action' | '/v1/guard' | '/v1/force_render_all' | '/v1/force_render_all?nodes=all';
+  readonly path:
+    | '/v1/wait_action'
+    | '/v1/guard'
+    | '/v1/force_render_all'
+    | '/v1/force_render_all?nodes=all'
+    | `/v1/restart/${string}`;
   readonly body: unknown;
+  /** What a success means; default: the words of the answer. */
+  readonly done?: string;
 }
 
-export async function press({ key, title, path, body }: Request, token: string): Promise<Outcome | null> {
+export async function press({ key, title, path, body, done }: Request): Promise<Outcome | null> {
   if (isWaiting(presses.get(), key)) return null;
   last += 1;
   const mine = { number: last, key, title };
   const startMs = performance.now();
   presses.set(addPress(presses.get(), { ...mine, kind: 'waiting' }));
-  const outcome = await send(path, body, token);
+  const answered = await send(path, body);
+  const outcome = answered.kind === 'done' && done !== undefined ? { ...answered, words: done } : answered;
   presses.set(addPress(presses.get(), { ...mine, ...outcome, tookMs: performance.now() - startMs }));
   if (outcome.kind === 'done') setTimeout(() => putAway(mine.number), shownMs);
   return outcome;
 }
 
-async function send(path: string, body: unknown, token: string): Promise<Outcome> {
+async function send(path: string, body: unknown): Promise<Outcome> {
   try {
     const reply = await fetch(path, {
       method: 'POST',
-      headers: { 'content-type': 'application/json', authorization: `Bearer ${token}` },
+      headers: { 'content-type': 'application/json' },
       body: JSON.stringify(body),
       signal: AbortSignal.timeout(requestTimeoutMs),
     });
+    if (reply.status === 401) void checkSession();
     return outcomeOf(reply.status, isJson(reply) && reply.status !== 204 ? await reply.json() : undefined);
   } catch (error) {
     if (error instanceof DOMException && error.name === 'TimeoutError')

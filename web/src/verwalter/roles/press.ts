@@ -1,11 +1,12 @@
-import { refusal } from '../../action.ts';
 import { asText, member } from '../../json.ts';
 import { isRecord, wordsOf } from './shape.ts';
 
 /** What became of a pressed button. The requests are in press-store.ts. */
 export type Outcome =
-  /** The scheduler answered, or a round took the action without an answer. */
+  /** The scheduler answered, or the agent did it itself. */
   | { readonly kind: 'done'; readonly words: string }
+  /** A round took the action, and the scheduler did not say what it did. */
+  | { readonly kind: 'unanswered'; readonly words: string }
   /** By the agent, or by the scheduler: nothing was done. */
   | { readonly kind: 'refused'; readonly words: string }
   /** No round took it in time. */
@@ -13,10 +14,12 @@ export type Outcome =
   /** The connection was lost while it waited. */
   | { readonly kind: 'unknown'; readonly words: string };
 
+const unanswered = 'a round has taken it, but the scheduler did not say what it did; check the result';
+
 /** Of the answer to POST /v1/wait_action, /v1/guard or /v1/force_render_all; `body` is undefined where there is none. */
 export function outcomeOf(status: number, body: unknown): Outcome {
   const error = asText(member(body, 'error'));
-  if (status === 204) return { kind: 'done', words: 'taken by the round' };
+  if (status === 204) return { kind: 'unanswered', words: unanswered };
   if (status >= 200 && status < 300) {
     // By convention an answer with `error` is the scheduler's no (docs/verwalter-scheduler.md).
     if (error !== null) return { kind: 'refused', words: error };
@@ -27,6 +30,14 @@ export function outcomeOf(status: number, body: unknown): Outcome {
   if (status === 409 || status === 422 || status === 429)
     return { kind: 'refused', words: error ?? `the agent answered ${status}` };
   return { kind: 'refused', words: refusal(status, error) };
+}
+
+/** Why the agent refused, from the status and the body's `error`. */
+function refusal(status: number, error: string | null): string {
+  const said = error === null ? '' : ` (${error})`;
+  if (status === 401 || status === 403) return error ?? 'this needs another login';
+  if (status === 503) return `no leader at the moment${said}; try again in a few seconds`;
+  return `the agent answered ${status}${said}`;
 }
 
 /** {"step": "canary", "nodes": {"a": "ok"}} → "step canary, nodes: a ok" */
@@ -49,8 +60,9 @@ export type Press = {
   readonly title: string;
 } & ({ readonly kind: 'waiting' } | (Outcome & { readonly tookMs: number }));
 
-export const isWaiting = (presses: readonly Press[], key: string): boolean =>
-  presses.some((press) => press.key === key && press.kind === 'waiting');
+export function isWaiting(presses: readonly Press[], key: string): boolean {
+  return presses.some((press) => press.key === key && press.kind === 'waiting');
+}
 
 const shownAtMost = 5;
 

@@ -1,4 +1,4 @@
-import type { NodeOverview } from '../../api.ts';
+import type { NodeOverview, Problem } from '../../api.ts';
 import { asNumber, asRecord, asText, type JsonRecord, member } from '../../json.ts';
 
 /** A daemon of a role on a node, as the node's templates see it. */
@@ -30,7 +30,7 @@ export function readProcesses(data: unknown, nodes: readonly NodeOverview[]): re
       return Object.keys(placed)
         .sort()
         .flatMap((role) => {
-          // As rendering merges them: a daemon is taken whole from the strongest place that has it (spec 5.1).
+          // As rendering merges them: a daemon is taken whole from the strongest place that has it.
           const common = asRecord(member(member(roles, role), 'daemons'));
           const daemons: JsonRecord = {
             ...everywhere,
@@ -98,4 +98,57 @@ export function sumsByRole(data: unknown, rows: readonly ProcessRow[]): Readonly
     sum.running = sum.running === null || row.running === null ? null : sum.running + row.running;
   }
   return sums;
+}
+
+interface Instances {
+  /** Null: not known. */
+  readonly running: number | null;
+  /** Null: neither the schedule nor lithos says how many. */
+  readonly wanted: number | null;
+}
+
+/**
+ * Containers of the sandboxes that each role fills, for schedules that do not list daemons. Older agents do not tell the
+ * sandboxes of a role; by convention one has its name.
+ */
+export function containersByRole(nodes: readonly NodeOverview[]): ReadonlyMap<string, Instances> {
+  const sums = new Map<string, { running: number; wanted: number }>();
+  for (const { containers, sandboxes = {} } of nodes) {
+    const roles = new Map(Object.entries(sandboxes).flatMap(([role, all]) => all.map((each) => [each, role] as const)));
+    for (const { sandbox, phase } of containers) {
+      const role = roles.get(sandbox) ?? sandbox;
+      const sum = sums.get(role) ?? { running: 0, wanted: 0 };
+      sum.wanted += 1;
+      if (phase === 'running') sum.running += 1;
+      sums.set(role, sum);
+    }
+  }
+  return sums;
+}
+
+/** By the schedule if it lists daemons, otherwise by what lithos has been told to run. */
+export function instancesOf(scheduled: Sum | undefined, found: Instances | undefined): Instances {
+  if (scheduled !== undefined && scheduled.wanted > 0) return scheduled;
+  return found ?? { running: null, wanted: null };
+}
+
+/** False: some node does not tell which containers of the role run. */
+export function isKnown(
+  role: string,
+  running: number | null,
+  wanted: number | null,
+  nodes: readonly NodeOverview[],
+): boolean {
+  if (running !== null) return true;
+  // A role may have files only.
+  return wanted === null && nodes.every((node) => node.treeRunning === true || !node.sandboxes?.[role]?.length);
+}
+
+/** The list of roles shows these by themselves. */
+const shownApart: readonly string[] = ['render-failed', 'scheduler-note'];
+
+/** How many problems the containers of a role have. */
+export function problemsOf(problems: readonly Problem[], role: string): number {
+  return problems.filter((problem) => !shownApart.includes(problem.kind) && (problem.role ?? problem.sandbox) === role)
+    .length;
 }

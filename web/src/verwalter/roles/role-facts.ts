@@ -10,7 +10,7 @@ export interface RoleNote {
   readonly text: string;
 }
 
-/** What a schedule says of a role to the UI (spec verwalter 3.3), whatever its kind. */
+/** What a schedule says of a role to the UI, whatever its kind. */
 export interface RoleFacts {
   readonly name: string;
   readonly title: string;
@@ -36,8 +36,9 @@ export function roleNames(data: unknown): readonly string[] {
   return [...names].sort();
 }
 
-export const roleShape = (data: unknown, name: string, odd: string[]): Shape =>
-  shapeOf(data, '', odd).at('roles').at(name);
+export function roleShape(data: unknown, name: string, odd: string[]): Shape {
+  return shapeOf(data, '', odd).at('roles').at(name);
+}
 
 /** Sentences about what was not understood go to `odd`. */
 export function readRole(data: unknown, name: string, odd: string[]): RoleFacts {
@@ -71,12 +72,14 @@ const stop: Button = {
   confirm: 'Stop all of {role} on all nodes?',
   icon: null,
   description: null,
+  home: false,
   data: undefined,
 };
 
 /** `frontend.allow_stop`; a scheduler that words the button itself has it once. */
-const withStop = (buttons: readonly Button[], allowed: boolean): readonly Button[] =>
-  !allowed || buttons.some(({ id }) => id === stop.id) ? buttons : [...buttons, stop];
+function withStop(buttons: readonly Button[], allowed: boolean): readonly Button[] {
+  return !allowed || buttons.some(({ id }) => id === stop.id) ? buttons : [...buttons, stop];
+}
 
 function notesOf(data: unknown, role: string, odd: string[]): RoleNote[] {
   const root = shapeOf(data, '', odd);

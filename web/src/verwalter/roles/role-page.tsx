@@ -41,7 +41,7 @@ function readKind(data: unknown, { kind, name }: RoleFacts, odd: string[]): OfKi
 }
 
 /** One role: what its kind says, and what all have. */
-export function RolePage({ place, token }: PageProps) {
+export function RolePage({ place }: PageProps) {
   const live = useLive();
   const name = place.params.get('name') ?? '';
   const data = live.overview?.schedule?.data;
@@ -60,7 +60,6 @@ export function RolePage({ place, token }: PageProps) {
         </>
       }
       live={live}
-      token={token}
       odd={there ? odd : []}
     >
       {(overview, now) =>

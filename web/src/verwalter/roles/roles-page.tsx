@@ -1,21 +1,21 @@
 import type { Overview } from '../../api.ts';
-import { formatCount, unknown } from '../../format.ts';
+import { formatCount } from '../../format.ts';
 import type { PageProps } from '../../lazy-page.tsx';
 import { Link } from '../../link.tsx';
 import { useLive } from '../../live.ts';
 import { setParams } from '../../place.ts';
 import { ForceRender, Frame } from './frame.tsx';
 import { logsHref, roleHref } from './links.ts';
-import { readProcesses, sumsByRole } from './processes.ts';
+import { containersByRole, instancesOf, isKnown, problemsOf, readProcesses, sumsByRole } from './processes.ts';
 import { noteCounts, readRole, roleNames } from './role-facts.ts';
 
 /** All roles; those without a page of their own behind a switch. */
-export function RolesPage({ place, token }: PageProps) {
+export function RolesPage({ place }: PageProps) {
   const live = useLive();
   const filter = place.params.get('q') ?? '';
   const all = place.params.get('all') === '1';
   return (
-    <Frame title="Roles" live={live} token={token}>
+    <Frame title="Roles" live={live}>
       {(overview) => <RoleList overview={overview} filter={filter} all={all} />}
     </Frame>
   );
@@ -24,6 +24,7 @@ export function RolesPage({ place, token }: PageProps) {
 function RoleList({ overview, filter, all }: { overview: Overview; filter: string; all: boolean }) {
   const data = overview.schedule?.data;
   const sums = sumsByRole(data, readProcesses(data, overview.nodes));
+  const containers = containersByRole(overview.nodes);
   const notes = noteCounts(data);
   const roles = roleNames(data).map((name) => readRole(data, name, []));
   const unlisted = roles.filter(({ listed }) => !listed).length;
@@ -80,6 +81,9 @@ function RoleList({ overview, filter, all }: { overview: Overview; filter: strin
           <tbody>
             {shown.map((role) => {
               const sum = sums.get(role.name);
+              const { running, wanted } = instancesOf(sum, containers.get(role.name));
+              const problems = problemsOf(overview.problems, role.name);
+              const missing = running !== null && wanted !== null ? wanted - running : 0;
               const count = notes.get(role.name);
               const failing = overview.nodes.filter(({ failedRoles }) => failedRoles.includes(role.name));
               return (
@@ -91,8 +95,8 @@ function RoleList({ overview, filter, all }: { overview: Overview; filter: strin
                   </th>
                   <td data-label="Kind">{role.kind ?? role.unknownKind ?? <span class="muted">no page</span>}</td>
                   <td data-label="Running" class="number">
-                    {sum?.running === null || sum === undefined ? unknown : formatCount(sum.running)}
-                    <span class="muted"> / {formatCount(sum?.wanted ?? 0)}</span>
+                    {formatCount(running)}
+                    {wanted !== null && <span class="muted"> / {formatCount(wanted)}</span>}
                   </td>
                   <td data-label="Nodes" class="number">
                     {formatCount(sum?.nodes ?? 0)}
@@ -109,7 +113,17 @@ function RoleList({ overview, filter, all }: { overview: Overview; filter: strin
                     {count !== undefined && count.warnings > 0 && (
                       <span class="badge warn">{plural(count.warnings, 'warning')}</span>
                     )}
-                    {failing.length === 0 && count === undefined && <span class="muted">fine</span>}
+                    {problems > 0 && (
+                      <Link href="/" class="badge bad">
+                        {plural(problems, 'problem')}
+                      </Link>
+                    )}
+                    {missing > 0 && <span class="badge warn">{formatCount(missing)} not running</span>}
+                    {failing.length === 0 && count === undefined && problems === 0 && missing <= 0 && (
+                      <span class="muted">
+                        {isKnown(role.name, running, wanted, overview.nodes) ? 'fine' : 'not known'}
+                      </span>
+                    )}
                   </td>
                 </tr>
               );
@@ -121,7 +135,9 @@ function RoleList({ overview, filter, all }: { overview: Overview; filter: strin
   );
 }
 
-const plural = (count: number, word: string): string => (count === 1 ? `1 ${word}` : `${count} ${word}s`);
+function plural(count: number, word: string): string {
+  return count === 1 ? `1 ${word}` : `${count} ${word}s`;
+}
 
 function noneWords({ schedule, leaderId }: Overview, roles: number): string {
   if (schedule === null)

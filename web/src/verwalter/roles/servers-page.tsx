@@ -17,12 +17,12 @@ const everyMs = 5_000;
 const tones: Readonly<Record<string, Tone>> = { alive: 'good', suspect: 'warn', dead: 'bad' };
 
 /** Every node of the cluster, this one too. */
-export function ServersPage({ place, token }: PageProps) {
+export function ServersPage({ place }: PageProps) {
   const live = useLive();
   const { value } = usePoll<unknown>('/v1/peers', everyMs);
   const filter = place.params.get('q') ?? '';
   return (
-    <Frame title="Servers" live={live} token={token}>
+    <Frame title="Servers" live={live}>
       {(overview, now) => <Servers overview={overview} peers={value} now={now} filter={filter} />}
     </Frame>
   );

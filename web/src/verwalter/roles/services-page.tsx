@@ -14,7 +14,7 @@ import { fillOf, type ServiceChoice, type ServiceLine, type ShortInfo, serviceLi
 const shownAtFirst = 200;
 
 /** What shall run where, on one page. */
-export function ServicesPage({ place, token }: PageProps) {
+export function ServicesPage({ place }: PageProps) {
   const live = useLive();
   const by = place.params.get('by') === 'role' ? 'role' : 'host';
   const hideEmpty = place.params.get('empty') === 'hide';
@@ -23,7 +23,7 @@ export function ServicesPage({ place, token }: PageProps) {
   const odd: string[] = [];
   const lines = live.overview === null ? [] : linesOf(live.overview, { by, hideEmpty, filter }, odd);
   return (
-    <Frame title="Services" live={live} token={token} odd={odd}>
+    <Frame title="Services" live={live} odd={odd}>
       {(overview) => (
         <section aria-label="Services">
           <div class="bar">

@@ -84,10 +84,13 @@ export function shapeOf(value: unknown, path: string, odd: string[]): Shape {
   };
 }
 
-export const isRecord = (value: unknown): value is JsonRecord =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
+export function isRecord(value: unknown): value is JsonRecord {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
 
-const isEmptyRecord = (value: unknown): boolean => isRecord(value) && Object.keys(value).length === 0;
+function isEmptyRecord(value: unknown): boolean {
+  return isRecord(value) && Object.keys(value).length === 0;
+}
 
 function textOf(value: unknown): string | null {
   if (typeof value === 'string') return value;

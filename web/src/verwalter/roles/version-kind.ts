@@ -2,7 +2,7 @@ import { type Button, readButtons } from './button.ts';
 import { roleShape } from './role-facts.ts';
 import { shapeOf, wordsOf } from './shape.ts';
 
-/** Of the kind `version`: what can be switched to, and what is (spec verwalter 3.3). */
+/** Of the kind `version`: what can be switched to, and what is. */
 export interface VersionFacts {
   /** As the scheduler orders them: newest first. */
   readonly versions: readonly string[];
@@ -21,6 +21,7 @@ export const usualVersionButtons: readonly Button[] = [
     confirm: 'Switch {role} to version {version}?',
     icon: null,
     description: null,
+    home: false,
     data: undefined,
   },
 ];

@@ -128,7 +128,9 @@ function withApkCache(job: BuildJob, state: BuildState, distro: AlpineDistributi
   return { ...state, distro, binds: new Map(state.binds).set(cacheFolder, { source, readonly: false }) };
 }
 
-const mirrorOf = (job: BuildJob): string => (job.mirrors.alpine ?? defaultMirror).replace(/\/+$/, '');
+function mirrorOf(job: BuildJob): string {
+  return (job.mirrors.alpine ?? defaultMirror).replace(/\/+$/, '');
+}
 
 /** Ours, and what earlier steps put into the root. */
 function knownKeys(root: string): Keys {

@@ -23,7 +23,10 @@ export function parseApkIndex(text: string, repository: string): readonly ApkPac
     const words = (key: string): readonly string[] => (fields.get(key) ?? '').split(' ').filter((word) => word !== '');
     return [
       {
-        ...{ name, version, checksum, url: `${repository}/${name}-${version}.apk` },
+        name,
+        version,
+        checksum,
+        url: `${repository}/${name}-${version}.apk`,
         // `!name` is a conflict: the repository's own base has none.
         depends: words('D:')
           .filter((word) => !word.startsWith('!'))
@@ -37,7 +40,9 @@ export function parseApkIndex(text: string, repository: string): readonly ApkPac
 }
 
 /** Without a version and the repository's tag. */
-const bareName = (word: string): string => word.replace(/[<>=~@].*$/, '');
+function bareName(word: string): string {
+  return word.replace(/[<>=~@].*$/, '');
+}
 
 /** The first of each name, those of high priority in front. */
 export function knownPackages(packages: readonly ApkPackage[]): ReadonlyMap<string, ApkPackage> {

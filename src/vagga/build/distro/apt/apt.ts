@@ -17,14 +17,15 @@ const environment = [
   ...['DEBIAN_FRONTEND=noninteractive', 'DEBCONF_NONINTERACTIVE_SEEN=true', 'DEBCONF_NOWARNINGS=yes'],
   'LC_ALL=C.UTF-8',
 ];
-const options = (job: BuildJob): readonly string[] =>
-  [
+function options(job: BuildJob): readonly string[] {
+  return [
     ...['APT::Sandbox::User=root', 'APT::Install-Recommends=false', 'Acquire::Retries=3'],
     // What is in the cache must outlast the build, and is there for others, who know other repositories.
     ...['APT::Keep-Downloaded-Packages=true', 'APT::Get::List-Cleanup=false'],
     ...['Dpkg::Use-Pty=0', 'Dpkg::Options::=--force-confold'],
     ...(job.mirrors.skipAptLocking ? ['Debug::NoLocking=true'] : []),
   ].flatMap((option) => ['-o', option]);
+}
 
 /** The state with the distribution and its caches mounted. */
 export function withApt(job: BuildJob, state: BuildState, distro: AptDistribution): BuildState {
@@ -46,7 +47,7 @@ export async function runApt(
   job: BuildJob,
   state: BuildState,
   words: readonly string[],
-  run: typeof runSilently = runInRoot,
+  run: (job: BuildJob, state: BuildState, words: readonly string[]) => Promise<void> = runInRoot,
 ): Promise<void> {
   const all = ['/usr/bin/env', ...environment, ...words];
   try {
@@ -95,7 +96,9 @@ export async function addAptPackages(
 }
 
 /** Without a version, release or architecture that was asked for. */
-export const packageName = (asked: string): string => asked.replace(/[=/:].*$/, '');
+export function packageName(asked: string): string {
+  return asked.replace(/[=/:].*$/, '');
+}
 
 async function manualPackages(job: BuildJob, state: BuildState): Promise<ReadonlySet<string>> {
   const shown = await captureInRoot(job, state, ['apt-mark', 'showmanual']);

@@ -4,6 +4,7 @@ import { type Fetcher, openFetcher } from '../../fetch.ts';
 import type { BuildJob, BuildState } from '../../job.ts';
 import { partName } from '../../part-name.ts';
 import { runInRoot, runSilently } from '../../program.ts';
+import { report } from '../../report.ts';
 import { ensureFolder, pathInRoot } from '../../root-path.ts';
 import { closed, closure } from '../closure.ts';
 import type { AptDistribution } from '../distribution.ts';
@@ -38,8 +39,10 @@ export async function bootstrap(
 ): Promise<{ readonly state: BuildState; readonly suites: readonly Suite[] }> {
   refuseSingleId();
   const distro: AptDistribution = {
-    ...{ kind: request.kind, codename: request.codename },
-    ...{ buildDeps: [], updated: false },
+    kind: request.kind,
+    codename: request.codename,
+    buildDeps: [],
+    updated: false,
   };
   const state = withApt(job, before, distro);
   const fetcher = openFetcher(job.environment);
@@ -117,8 +120,9 @@ export function basePackages(known: ReadonlyMap<string, DebPackage>, variant: Va
 }
 
 /** As apt names it in its cache. */
-export const fileName = ({ name, version, architecture }: DebPackage): string =>
-  `${name}_${version.replaceAll(':', '%3a')}_${architecture}.deb`;
+export function fileName({ name, version, architecture }: DebPackage): string {
+  return `${name}_${version.replaceAll(':', '%3a')}_${architecture}.deb`;
+}
 
 const parallelDownloads = 8;
 
@@ -128,6 +132,7 @@ async function downloadAll(fetcher: Fetcher, packages: readonly DebPackage[], fo
   const megabytes = absent.reduce((sum, { size }) => sum + size, 0) / 1e6;
   tell(`Downloading ${absent.length} packages (${megabytes.toFixed(1)} MB)`);
   const pending = [...absent];
+  let bytes = 0;
   const worker = async (): Promise<void> => {
     for (let each = pending.shift(); each !== undefined; each = pending.shift()) {
       const file = join(folder, fileName(each));
@@ -135,6 +140,8 @@ async function downloadAll(fetcher: Fetcher, packages: readonly DebPackage[], fo
       await fetcher.toFile(each.url, part);
       if (!isSound(part, each.sha256)) throw new Error(`Hashsum mismatch: ${each.url}: expected ${each.sha256}`);
       renameSync(part, file);
+      bytes += each.size;
+      report({ kind: 'download', url: `${absent.length} packages`, bytes, total: megabytes * 1e6 });
     }
   };
   await Promise.all(Array.from({ length: parallelDownloads }, worker));
@@ -188,9 +195,14 @@ async function install(
   } catch (error) {
     throw new Error(`this machine does not run programs for ${architecture}: ${(error as Error).message}`);
   }
-  tell(`Configuring ${packages.length} packages`);
+  const total = packages.length;
+  tell(`Configuring ${total} packages`);
+  const watch = (output: string): void =>
+    report({ kind: 'packages', done: output.match(/^Setting up /gm)?.length ?? 0, total });
   const files = dependenciesFirst(packages).map((each) => `${archives}/${fileName(each)}`);
-  await runApt(job, state, ['dpkg', '--force-depends', '--force-confold', '--install', ...files], runSilently);
+  await runApt(job, state, ['dpkg', '--force-depends', '--force-confold', '--install', ...files], (...run) =>
+    runSilently(...run, watch),
+  );
 }
 
 /** A package's files belong to several users. */

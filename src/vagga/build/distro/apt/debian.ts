@@ -16,7 +16,10 @@ export async function startDebian(job: BuildJob, state: BuildState, step: StepOf
   const codename = codenameOf(step.codename);
   const archive = debianArchiveOf(job, step.url);
   const { state: now, suites } = await bootstrap(job, state, {
-    ...{ kind: 'debian', codename, variant: variant satisfies Variant, components: step.components },
+    kind: 'debian',
+    codename,
+    variant: variant satisfies Variant,
+    components: step.components,
     architecture: step.arch ?? ownArchitecture(),
     suites: debianSuites(codename, archive),
   });

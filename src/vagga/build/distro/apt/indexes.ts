@@ -88,7 +88,9 @@ async function downloadIndex(fetcher: Fetcher, places: readonly IndexPlace[], fo
   );
 }
 
-export const sumOf = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
+export function sumOf(bytes: Uint8Array): string {
+  return createHash('sha256').update(bytes).digest('hex');
+}
 
 export function isSound(file: string, sha256: string): boolean {
   try {

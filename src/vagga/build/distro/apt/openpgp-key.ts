@@ -65,5 +65,9 @@ function byteAt(bytes: Buffer, at: number): number {
   return byte;
 }
 
-const number = (bytes: Buffer, at: number, size: number): number =>
-  Array.from({ length: size }, (_, index) => byteAt(bytes, at + index)).reduce((sum, byte) => sum * 256 + byte, 0);
+function number(bytes: Buffer, at: number, size: number): number {
+  return Array.from({ length: size }, (_, index) => byteAt(bytes, at + index)).reduce(
+    (sum, byte) => sum * 256 + byte,
+    0,
+  );
+}

@@ -24,7 +24,10 @@ export function parsePackages(text: string, mirror: string): readonly DebPackage
     const [name, version, filename, sha256] = [field('Package'), field('Version'), field('Filename'), field('SHA256')];
     if (name === '' || version === '' || filename === '' || !/^[0-9a-f]{64}$/.test(sha256)) continue;
     packages.push({
-      ...{ name, version, sha256, url: `${mirror}/${filename}` },
+      name,
+      version,
+      sha256,
+      url: `${mirror}/${filename}`,
       architecture: field('Architecture'),
       essential: field('Essential') === 'yes',
       priority: field('Priority'),

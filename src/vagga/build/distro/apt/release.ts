@@ -38,6 +38,14 @@ export function parseRelease(text: string): Release {
   };
 }
 
+/** What gpgv says of a signature that does not count (doc/DETAILS of GnuPG). */
+const faults: Readonly<Record<string, string>> = {
+  BADSIG: 'its signature does not fit its text',
+  EXPKEYSIG: 'signed by a key that has expired',
+  REVKEYSIG: 'signed by a key that was revoked',
+  EXPSIG: 'its signature has expired',
+};
+
 /** The text of an InRelease file that a key of these keyrings has signed; throws where none has. */
 export async function signedText(inRelease: Uint8Array, keyrings: readonly string[], subject: string): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'vagga-gpgv-'));
@@ -46,12 +54,14 @@ export async function signedText(inRelease: Uint8Array, keyrings: readonly strin
     writeFileSync(signed, inRelease);
     const rings = keyrings.filter((file) => existsSync(file)).flatMap((file) => ['--keyring', file]);
     const status = await gpgv(['--homedir', folder, '--status-fd', '1', ...rings, '--output', text, signed]);
-    // One key of several may be unknown here; none may disagree.
-    const valid = /^\[GNUPG:\] VALIDSIG /m.test(status) && !/^\[GNUPG:\] (BADSIG|EXPKEYSIG|REVKEYSIG) /m.test(status);
+    // One good signature is enough: other keys may be unknown here, or have expired. None may disagree.
+    const valid = /^\[GNUPG:\] GOODSIG /m.test(status) && !/^\[GNUPG:\] BADSIG /m.test(status);
     if (!valid) {
       const unknown = [...status.matchAll(/^\[GNUPG:\] NO_PUBKEY (\w+)/gm)].map(([, id]) => id);
       const why =
-        unknown.length > 0 ? `signed by ${unknown.join(', ')}, of which no keyring here knows one` : 'not signed';
+        unknown.length > 0
+          ? `signed by ${unknown.join(', ')}, of which no keyring here knows one`
+          : (Object.entries(faults).find(([word]) => status.includes(`[GNUPG:] ${word} `))?.[1] ?? 'not signed');
       throw new Error(`${subject}: ${why}`);
     }
     return readFileSync(text, 'utf8');

@@ -57,10 +57,12 @@ function addLines(root: string, name: string, lines: readonly string[]): void {
   writeFileSync(file, `${all.join('\n')}\n`, { mode: 0o644 });
 }
 
-const outdated = (state: BuildState, distro: AptDistribution): BuildState => ({
-  ...state,
-  distro: { ...distro, updated: false },
-});
+function outdated(state: BuildState, distro: AptDistribution): BuildState {
+  return {
+    ...state,
+    distro: { ...distro, updated: false },
+  };
+}
 
 /** !Repo: `COMPONENT` of every suite of the distribution, or `SUITE/COMPONENT`. */
 export function addOfficial(job: BuildJob, state: BuildState, distro: AptDistribution, repo: string): BuildState {
@@ -89,6 +91,16 @@ export function addOfficial(job: BuildJob, state: BuildState, distro: AptDistrib
   return outdated(state, distro);
 }
 
+/** Adds Ubuntu's universe, unless the root has it or its own mirrors. Most packages of languages are there. */
+export function ensureUniverse(job: BuildJob, state: BuildState, distro: AptDistribution): BuildState {
+  const sources = sourcesOf(job.root);
+  const isOfficial = sources.some(
+    ({ suites, components }) => components.includes('main') && suites.includes(distro.codename),
+  );
+  const isThere = sources.some(({ components }) => components.includes('universe'));
+  return isOfficial && !isThere ? addOfficial(job, state, distro, 'universe') : state;
+}
+
 export async function addRepository(
   job: BuildJob,
   before: BuildState,
@@ -105,10 +117,11 @@ export async function addRepository(
 }
 
 /** What apt needs to reach a repository by https. */
-const httpsPackages = (codename: string): readonly string[] =>
-  ['wheezy', 'jessie', 'stretch', 'precise', 'trusty', 'xenial'].includes(codename)
+function httpsPackages(codename: string): readonly string[] {
+  return ['wheezy', 'jessie', 'stretch', 'precise', 'trusty', 'xenial'].includes(codename)
     ? ['apt-transport-https', 'ca-certificates']
     : ['ca-certificates'];
+}
 
 export async function addPpa(
   job: BuildJob,

@@ -42,7 +42,9 @@ export function parseSourcesFile(text: string): readonly AptSource[] {
 }
 
 /** The two formats name some options differently. */
-const longName = (key: string): string => ({ arch: 'architectures', lang: 'languages', target: 'targets' })[key] ?? key;
+function longName(key: string): string {
+  return { arch: 'architectures', lang: 'languages', target: 'targets' }[key] ?? key;
+}
 
 export interface Archive {
   /** Without a slash at its end. */

@@ -28,5 +28,6 @@ export function parseStanzas(text: string): readonly Stanza[] {
 }
 
 /** Values of a list that white space parts. */
-export const words = (value: string | undefined): readonly string[] =>
-  (value ?? '').split(/\s+/).filter((word) => word !== '');
+export function words(value: string | undefined): readonly string[] {
+  return (value ?? '').split(/\s+/).filter((word) => word !== '');
+}

@@ -13,7 +13,9 @@ const rolling = ['sid', 'unstable', 'experimental', 'rc-buggy'];
 /** Made before `/bin` and `/usr/bin` became one. */
 const splitUsr = ['wheezy', 'jessie', 'stretch', 'precise', 'trusty', 'xenial', 'bionic'];
 
-export const hasMergedUsr = (codename: string): boolean => !splitUsr.includes(codename);
+export function hasMergedUsr(codename: string): boolean {
+  return !splitUsr.includes(codename);
+}
 
 /** The first is the release itself and must be there; the others may be missing on a mirror. */
 export function debianSuites(codename: string, { mirror, security }: Archive): readonly Suite[] {
@@ -47,10 +49,11 @@ export function debianArchitecture(nodes: string): string | null {
 }
 
 /** Ubuntu keeps its other architectures elsewhere. */
-export const ubuntuMirrorOf = (architecture: string): string =>
-  ['amd64', 'i386'].includes(architecture)
+export function ubuntuMirrorOf(architecture: string): string {
+  return ['amd64', 'i386'].includes(architecture)
     ? 'http://archive.ubuntu.com/ubuntu'
     : 'http://ports.ubuntu.com/ubuntu-ports';
+}
 
 export const debianArchive: Archive = {
   mirror: 'http://deb.debian.org/debian',

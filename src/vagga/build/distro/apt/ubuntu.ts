@@ -20,11 +20,16 @@ import { ubuntuCodenames, ubuntuMirrorOf, ubuntuSuites } from './suites.ts';
 const components = ['main'];
 
 /** !Ubuntu: as !UbuntuRelease with its defaults, for this machine. */
-export const startUbuntu = (job: BuildJob, state: BuildState, codename: string): Promise<BuildState> =>
-  startUbuntuRelease(job, state, {
-    ...{ codename, url: null, version: null, arch: ownArchitecture() },
-    ...{ keepChfnCommand: false, eatmydata: true },
+export function startUbuntu(job: BuildJob, state: BuildState, codename: string): Promise<BuildState> {
+  return startUbuntuRelease(job, state, {
+    codename,
+    url: null,
+    version: null,
+    arch: ownArchitecture(),
+    keepChfnCommand: false,
+    eatmydata: true,
   });
+}
 
 /** !UbuntuRelease: a root of Ubuntu's packages, or of the archive at an address. */
 export async function startUbuntuRelease(
@@ -52,7 +57,11 @@ async function fromMirror(job: BuildJob, before: BuildState, step: StepOf<'Ubunt
   const codename = codenameOf(name);
   const mirror = await resolvedMirror(job, job.mirrors.ubuntu ?? ubuntuMirrorOf(step.arch));
   const { state, suites } = await bootstrap(job, before, {
-    ...{ kind: 'ubuntu', codename, architecture: step.arch, components, variant: 'minbase' },
+    kind: 'ubuntu',
+    codename,
+    architecture: step.arch,
+    components,
+    variant: 'minbase',
     suites: ubuntuSuites(codename, mirror),
   });
   writeSources(job.root, suites, components);

@@ -39,8 +39,12 @@ function compareText(a: string, b: string): number {
   return 0;
 }
 
-const isDigit = (char: string | undefined): boolean => char !== undefined && char >= '0' && char <= '9';
-const digits = (text: string, from: number): string => /^\d*/.exec(text.slice(from))?.[0] ?? '';
+function isDigit(char: string | undefined): boolean {
+  return char !== undefined && char >= '0' && char <= '9';
+}
+function digits(text: string, from: number): string {
+  return /^\d*/.exec(text.slice(from))?.[0] ?? '';
+}
 
 function weight(char: string | undefined): number {
   if (char === undefined || isDigit(char)) return 0;

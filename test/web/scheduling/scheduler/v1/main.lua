@@ -1,4 +1,4 @@
--- A role of each kind that the pages know, and what a careless scheduler might say. For test/web/role-pages.test.ts.
+-- A scheduler for test/web/role-pages.test.ts with one role of each kind that the pages support, and with unusual data.
 local api = require 'stellwerk/api'
 local json = require 'json'
 local toolbox = require 'stellwerk/toolbox'
@@ -81,7 +81,7 @@ local function scheduler(input)
     errors = { { role = 'sample', node = hosts[1], text = 'two instances have no place' } },
     warnings = { { role = 'django', text = 'v1.30 is not tested yet' } },
   }
-  -- The press itself would explain the loss; the round after it has no excuse.
+  -- The user's action would explain the loss in its own round, but not in the next one.
   local shrunk = state.sample.shrink ~= nil and input.actions[state.sample.shrink] == nil
   for index, host in ipairs(hosts) do
     local sample = json.object {}

@@ -1,0 +1,138 @@
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { packageRoot } from '../src/native/load.ts';
+import { need } from './programs.ts';
+import { type BenchRow, benchRow, median } from './row.ts';
+
+const programs = 20;
+const countersEach = 500;
+const ports = { agent: 29_111, plain: 29_112 } as const;
+const paths = ['/health', '/v1/overview', '/v1/metrics.json', '/metrics'] as const;
+const connections = 50;
+const rounds = 3;
+const secondsEach = 2;
+const run = promisify(execFile);
+
+/**
+ * Requests per second of an agent with 10 000 exported metrics and a scan every 2 s. Compares it with a minimal server
+ * of the same library that sends the same bytes from memory. wrk creates the load (1 thread, 50 connections), in
+ * alternating rounds.
+ */
+export async function measure(): Promise<readonly BenchRow[]> {
+  need('wrk');
+  const folder = mkdtempSync(join(tmpdir(), 'stellwerk-bench-'));
+  const children: ChildProcess[] = [];
+  try {
+    for (let index = 0; index < programs; index++) children.push(exporter(join(folder, `program${index}`)));
+    children.push(agent(folder));
+    const { http, series } = await settled();
+    const files = await Promise.all(
+      paths.map(async (path, index) => [path, await saved(folder, path, index)] as const),
+    );
+    children.push(plainServer(http.backend, Object.fromEntries(files)));
+    await answers(ports.plain, '/health');
+
+    const rows: BenchRow[] = [];
+    for (const path of paths) {
+      const rates = { agent: [] as number[], plain: [] as number[] };
+      for (let round = 0; round < rounds; round++) {
+        for (const who of ['agent', 'plain'] as const) rates[who].push(await rate(ports[who], path));
+      }
+      const why = http.fallback_reason === null ? '' : ` (no uWebSockets.js: ${http.fallback_reason})`;
+      rows.push(
+        benchRow({
+          bench: 'http',
+          figure: `${path} with ${series} series${why}`,
+          unit: 'requests/s',
+          value: median(rates.agent),
+          peer: `plain ${http.backend}`,
+          peerValue: median(rates.plain),
+        }),
+      );
+    }
+    return rows;
+  } finally {
+    for (const child of children) child.kill('SIGKILL');
+    await sleep(200);
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** A process whose environment names the files with its metrics, like any program that uses clients/. */
+function exporter(path: string): ChildProcess {
+  const lines = Array.from({ length: countersEach }, (_, n) => `counter 8: {"metric":"m${n}","group":"bench"}\n`);
+  writeFileSync(`${path}.values`, Buffer.alloc(8 * countersEach, 1));
+  writeFileSync(`${path}.meta`, lines.join(''));
+  return spawn('sleep', ['3600'], { env: { ...process.env, CANTAL_PATH: path }, stdio: 'ignore' });
+}
+
+function agent(folder: string): ChildProcess {
+  const dirs = ['storage', 'log', 'carbon'].map((name) => join(folder, name));
+  for (const dir of dirs) mkdirSync(dir);
+  const [storage = '', log = '', carbon = ''] = dirs;
+  const words = [
+    ...[join(packageRoot(), 'bin/stellwerk.js'), 'agent', '--port', String(ports.agent), '--carbon-dir', carbon],
+    ...['--config-dir', join(packageRoot(), 'examples/quickstart'), '--storage-dir', storage, '--log-dir', log],
+  ];
+  return spawn(process.execPath, words, { stdio: 'ignore' });
+}
+
+interface AgentStatus {
+  readonly health: { readonly series: number };
+  readonly http: { readonly backend: string; readonly fallback_reason: string | null };
+}
+
+async function settled(): Promise<{ readonly http: AgentStatus['http']; readonly series: number }> {
+  await answers(ports.agent, '/health');
+  for (let attempt = 0; attempt < 100; attempt++) {
+    const { health, http } = (await (await ask(ports.agent, '/status')).json()) as AgentStatus;
+    if (health.series > programs * countersEach) return { http, series: health.series };
+    await sleep(500);
+  }
+  throw new Error(`the agent does not see ${programs * countersEach} series`);
+}
+
+function ask(port: number, path: string): Promise<Response> {
+  return fetch(`http://127.0.0.1:${port}${path}`);
+}
+
+async function answers(port: number, path: string): Promise<void> {
+  for (let attempt = 0; attempt < 150; attempt++) {
+    const found = await ask(port, path).catch(() => null);
+    if (found?.ok) return;
+    await sleep(200);
+  }
+  throw new Error(`nobody answers at port ${port}`);
+}
+
+async function saved(folder: string, path: string, index: number): Promise<string> {
+  const file = join(folder, `body${index}`);
+  writeFileSync(file, Buffer.from(await (await ask(ports.agent, path)).arrayBuffer()));
+  return file;
+}
+
+/** A minimal server that sends constant bytes, with the library that the agent uses. */
+function plainServer(backend: string, files: Readonly<Record<string, string>>): ChildProcess {
+  const library = join(packageRoot(), 'prebuilds', `linux-${process.arch}`, `uws_${process.versions.modules}.node`);
+  const bodies = `const { readFileSync } = require('node:fs');
+    const bodies = new Map(Object.entries(${JSON.stringify(files)}).map(([path, file]) => [path, readFileSync(file)]));`;
+  const program =
+    backend === 'node:http' || !existsSync(library)
+      ? `${bodies} require('node:http').createServer((request, response) => response.end(bodies.get(request.url)))
+          .listen(${ports.plain}, '127.0.0.1');`
+      : `${bodies} const loaded = { exports: {} }; process.dlopen(loaded, ${JSON.stringify(library)});
+          loaded.exports.App().get('/*', (response, request) => { response.end(bodies.get(request.getUrl())); })
+          .listen('127.0.0.1', ${ports.plain}, () => {});`;
+  return spawn(process.execPath, ['-e', program], { stdio: ['ignore', 'ignore', 'inherit'] });
+}
+
+async function rate(port: number, path: string): Promise<number> {
+  const words = ['-t1', `-c${connections}`, `-d${secondsEach}s`, `http://127.0.0.1:${port}${path}`];
+  const { stdout } = await run('wrk', words);
+  if (/Non-2xx/.test(stdout)) throw new Error(`${path}: not all answers were 200\n${stdout}`);
+  return Number(/Requests\/sec:\s+([\d.]+)/.exec(stdout)?.[1]);
+}

@@ -1,0 +1,61 @@
+import { accessSync, constants } from 'node:fs';
+import { join } from 'node:path';
+
+/** The Debian package of each program that benchmarks need or compare with. */
+const packages: Readonly<Record<string, string>> = {
+  b2sum: 'coreutils',
+  b3sum: 'b3sum',
+  busybox: 'busybox-static',
+  bwrap: 'bubblewrap',
+  'c++': 'g++',
+  cc: 'gcc',
+  conmon: 'conmon',
+  crun: 'crun',
+  curl: 'curl',
+  'lua5.4': 'lua5.4',
+  netdata: 'netdata',
+  podman: 'podman',
+  'prometheus-node-exporter': 'prometheus-node-exporter',
+  runc: 'runc',
+  sha256sum: 'coreutils',
+  tini: 'tini',
+  useradd: 'passwd',
+  wrk: 'wrk',
+};
+
+/** The path of a program. Throws an error with its Debian package if PATH has no such program. */
+export function need(program: string): string {
+  if (program.includes('/')) return program;
+  for (const folder of (process.env.PATH ?? '').split(':')) {
+    const path = join(folder, program);
+    try {
+      accessSync(path, constants.X_OK);
+      return path;
+    } catch {
+      // The next folder may have it.
+    }
+  }
+  const name = packages[program];
+  throw new Error(`${program} is not installed${name === undefined ? '' : ` (Debian package ${name})`}`);
+}
+
+interface Ended {
+  readonly status: number | null;
+  readonly signal?: NodeJS.Signals | null;
+  readonly stderr?: unknown;
+  readonly error?: Error | undefined;
+}
+
+/** Throws if a program has failed. `what`: the program, and words that say which call it was. */
+export function must({ status, signal, stderr, error }: Ended, what: string): void {
+  if (status === 0) return;
+  const [program = what] = what.split(' ');
+  if ((error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT') need(program);
+  const output = String(stderr ?? '').trim();
+  const reason = error?.message ?? `ended with ${signal ?? `exit code ${status}`}`;
+  throw new Error(`${what}: ${reason}${output === '' ? '' : `: ${output}`}`);
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

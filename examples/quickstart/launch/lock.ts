@@ -1,0 +1,22 @@
+import { createHash } from 'node:crypto';
+import { realpathSync } from 'node:fs';
+import { createServer } from 'node:net';
+
+/**
+ * False: another process has the folder. True: this one has it until it ends. The lock is a socket of the abstract
+ * namespace (unix(7)), which the kernel removes with its process.
+ */
+export function lockFolder(dir: string): Promise<boolean> {
+  const name = createHash('sha256').update(realpathSync(dir)).digest('hex');
+  return new Promise((resolve, reject) => {
+    const server = createServer((socket) => socket.destroy());
+    server.on('error', (error: NodeJS.ErrnoException) => {
+      if (error.code === 'EADDRINUSE') resolve(false);
+      else reject(error);
+    });
+    server.listen(`\0stellwerk-quickstart:${name}`, () => {
+      server.unref();
+      resolve(true);
+    });
+  });
+}

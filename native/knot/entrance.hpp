@@ -1,0 +1,41 @@
+// The way for a further program into a running container.
+#pragma once
+
+#include "base/failure.hpp"
+#include "base/fd.hpp"
+#include "container/spec.hpp"
+
+#include <cstdint>
+
+namespace stellwerk::knot {
+
+// The knot of the container, named so that no reuse of its pid can be mistaken for it.
+struct KnotIdentity {
+  pid_t pid = -1;
+  std::uint64_t startTime = 0; // clock ticks since boot
+};
+
+struct Entrance {
+  Fd user;
+  Fd net;
+  Fd uts;
+  Fd ipc;
+  Fd cgroup;
+  Fd pid;
+  Fd mount;
+  Fd root;
+
+  Joined join() const noexcept;
+};
+
+// Opens the namespaces that `namespaces` lists, and the root.
+Result<Entrance> openEntrance(const KnotIdentity& knot, const Namespaces& namespaces);
+
+// The specification of a program with the identity, limits and restrictions of the container that `container` describes.
+// Without the parts that set up a container, which exists already.
+Spec insideOf(const Spec& container, const Entrance& entrance);
+
+// The programs that a name without a slash may mean, from PATH in `env`.
+std::vector<std::string> candidates(const std::string& name, const std::vector<std::string>& env);
+
+} // namespace stellwerk::knot

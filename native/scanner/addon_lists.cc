@@ -1,0 +1,88 @@
+#include "scanner/addon_lists.hpp"
+
+#include "scanner/addon_objects.hpp"
+#include "scanner/addon_options.hpp"
+#include "scanner/export_shared.hpp"
+
+#include <string_view>
+#include <unistd.h>
+#include <vector>
+
+namespace stellwerk {
+namespace {
+
+Napi::Object labelsObject(Napi::Env env, const std::vector<OwnedLabel>& labels) {
+  auto object = Napi::Object::New(env);
+  for (const auto& [name, value] : labels) {
+    object.Set(Napi::String::New(env, name), value); // a name may hold a zero
+  }
+  return object;
+}
+
+} // namespace
+
+Napi::Value listKeys(const Napi::CallbackInfo& info, Scan& scan) {
+  const Napi::Env env = info.Env();
+  if (info.Length() < 1 || !info[0].IsNumber()) {
+    failScanner(env, "keysSince: expected a number");
+    return env.Undefined();
+  }
+  auto keys = Napi::Array::New(env);
+  std::uint32_t found = 0;
+  eachKey(scan.series(), info[0].As<Napi::Number>().Uint32Value(),
+          [&](std::uint32_t id, Kind kind, std::string_view key) {
+            auto labels = Napi::Object::New(env);
+            decodeKey(key, [&](std::string_view name, std::string_view value) {
+              labels.Set(Napi::String::New(env, name.data(), name.size()),
+                         Napi::String::New(env, value.data(), value.size()));
+            });
+            auto entry = Napi::Object::New(env);
+            entry.Set("id", id);
+            entry.Set("kind", static_cast<std::uint32_t>(kind));
+            entry.Set("labels", labels);
+            keys.Set(found++, entry);
+          });
+  return keys;
+}
+
+Napi::Value listProcesses(Napi::Env env, Scan& scan) {
+  const auto rows = scan.publication().processes();
+  auto all = Napi::Array::New(env, rows->size());
+  std::uint32_t at = 0;
+  const auto pageSize = static_cast<double>(sysconf(_SC_PAGESIZE));
+  for (const ProcessRow& row : *rows) {
+    all.Set(at++, processObject(env, row, pageSize));
+  }
+  return all;
+}
+
+Napi::Value listStates(Napi::Env env, Scan& scan) {
+  const auto [rows, timestamp] = scan.publication().states();
+  auto all = Napi::Array::New(env, rows->size());
+  std::uint32_t at = 0;
+  for (const StateRow& row : *rows) {
+    auto object = Napi::Object::New(env);
+    object.Set("labels", labelsObject(env, row.labels));
+    object.Set("timestamp", static_cast<double>(timestamp));
+    object.Set("since", static_cast<double>(row.since));
+    object.Set("text", row.text);
+    all.Set(at++, object);
+  }
+  return all;
+}
+
+Napi::Value listAnomalies(Napi::Env env, Scan& scan) {
+  const auto rows = scan.publication().anomalies();
+  auto all = Napi::Array::New(env, rows->size());
+  std::uint32_t at = 0;
+  for (const Anomaly& row : *rows) {
+    auto object = Napi::Object::New(env);
+    object.Set("id", row.id);
+    object.Set("score", row.score);
+    object.Set("since", static_cast<double>(row.since));
+    all.Set(at++, object);
+  }
+  return all;
+}
+
+} // namespace stellwerk

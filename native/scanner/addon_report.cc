@@ -1,0 +1,52 @@
+#include "scanner/addon_report.hpp"
+
+#include "scanner/addon_options.hpp"
+
+#include <bit>
+#include <cmath>
+#include <string>
+
+namespace stellwerk {
+namespace {
+
+// False if the entry is not { group, name, kind, value }, or if the value does not fit the kind.
+bool reportOne(Scan& scan, const Napi::Object& entry) {
+  const Napi::Value group = entry.Get("group");
+  const Napi::Value name = entry.Get("name");
+  const Napi::Value kind = entry.Get("kind");
+  const Napi::Value value = entry.Get("value");
+  const double number = value.IsNumber() ? value.As<Napi::Number>().DoubleValue() : std::nan("");
+  const double code = kind.IsNumber() ? kind.As<Napi::Number>().DoubleValue() : -1;
+  constexpr double kMostWhole = 9'007'199'254'740'992; // 2^53
+  const bool isFloat = code == 2;
+  if (!group.IsString() || !name.IsString() || !(code == 0 || code == 1 || isFloat) ||
+      (!isFloat && !(number >= (code == 0 ? 0 : -kMostWhole) && number <= kMostWhole))) {
+    return false;
+  }
+  scan.reported().set({group.As<Napi::String>().Utf8Value(), name.As<Napi::String>().Utf8Value()},
+                      {static_cast<Kind>(static_cast<int>(code)),
+                       isFloat ? std::bit_cast<std::uint64_t>(number)
+                               : static_cast<std::uint64_t>(static_cast<std::int64_t>(number))});
+  return true;
+}
+
+} // namespace
+
+Napi::Value reportNumbers(const Napi::CallbackInfo& info, Scan& scan) {
+  const Napi::Env env = info.Env();
+  if (info.Length() < 1 || !info[0].IsArray()) {
+    failScanner(env, "report: expected an array");
+    return env.Undefined();
+  }
+  const auto metrics = info[0].As<Napi::Array>();
+  for (std::uint32_t i = 0; i < metrics.Length(); ++i) {
+    const Napi::Value entry = metrics.Get(i);
+    if (!reportOne(scan, entry.IsObject() ? entry.As<Napi::Object>() : Napi::Object::New(env))) {
+      failScanner(env, "report: entry " + std::to_string(i) + ": expected a group, a name, a kind and a number");
+      return env.Undefined();
+    }
+  }
+  return env.Undefined();
+}
+
+} // namespace stellwerk

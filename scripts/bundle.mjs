@@ -1,0 +1,124 @@
+// Bundles the program into `dist/`, so that nothing is loaded from node_modules at run time.
+import { copyFileSync, existsSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { root } from './run.mjs';
+import { vaggaProgram } from './vagga-program.mjs';
+
+/** Bundled CommonJS packages call require() and search for their own files. */
+const commonJsNames = `import { createRequire as __createRequire } from 'node:module';
+import { dirname as __dirnameOf } from 'node:path';
+import { fileURLToPath as __toPath } from 'node:url';
+const require = __createRequire(import.meta.url), __filename = __toPath(import.meta.url), __dirname = __dirnameOf(__filename);`;
+
+function options(outdir) {
+  return {
+    absWorkingDir: root,
+    outdir,
+    bundle: true,
+    platform: 'node',
+    target: 'node20.19',
+    loader: { '.lua': 'text' },
+    sourcemap: true,
+    legalComments: 'none',
+    logLevel: 'warning',
+    define: {
+      STELLWERK_VERSION: JSON.stringify(JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version),
+    },
+  };
+}
+
+function modules(outdir) {
+  return { ...options(outdir), format: 'esm', splitting: true, banner: { js: commonJsNames } };
+}
+
+/**
+ * Each daemon is a single file with everything that it may need. A file that is loaded later could belong to a newer
+ * version that was installed in the meantime.
+ */
+const daemons = { agent: 'src/agent/agent.ts', 'cantal-agent': 'src/agent/cantal-agent.ts' };
+
+const daemonsApart = {
+  name: 'daemons-apart',
+  setup(build) {
+    build.onResolve({ filter: /^\.\/(agent|cantal-agent)\.ts$/ }, ({ path, kind, importer }) =>
+      kind === 'dynamic-import' && importer.startsWith(join(root, 'src', 'agent'))
+        ? { path: `./${basename(path, '.ts')}.js`, external: true }
+        : undefined,
+    );
+  },
+};
+
+/** Creates the files in the folder `outdir`. */
+export async function bundleProgram(outdir) {
+  const { build } = await import('esbuild');
+  await Promise.all([
+    build({
+      ...modules(outdir),
+      entryPoints: {
+        main: 'src/cli/main.ts',
+        quickstart: 'examples/quickstart/launch/main.ts',
+        'vagga-builder': 'src/vagga/build/builder.ts',
+        'vagga-network-keeper': 'src/vagga/test-network/keeper.ts',
+        'vagga-image': 'src/vagga/build/image/worker.ts',
+        'vagga-store-worker': 'src/vagga/store/worker.ts',
+        'replay-process': 'src/verwalter/replay/replay-process.ts',
+      },
+      plugins: [daemonsApart],
+    }),
+    build({ ...modules(outdir), splitting: false, entryPoints: daemons }),
+    // Programs of the agent's threads, which it reads at its start (src/native/thread-program.ts).
+    build({
+      ...options(outdir),
+      entryPoints: {
+        'front-worker': 'src/front/worker.ts',
+        'reader-worker': 'src/front/reader.ts',
+        'scheduler-worker': 'src/verwalter/scheduler/worker.ts',
+      },
+      outExtension: { '.js': '.cjs' },
+      format: 'cjs',
+      define: { ...options(outdir).define, 'import.meta.url': '__moduleUrl' },
+    }),
+    build({
+      ...options(outdir),
+      ...vaggaProgram,
+      define: { ...options(outdir).define, 'import.meta.url': '__moduleUrl' },
+    }),
+    bundleFfi(build, outdir),
+  ]);
+  copyFileSync(join(root, 'node_modules/wasmoon/dist/glue.wasm'), join(root, outdir, 'lua.wasm'));
+}
+
+/** Bundles ffi-napi, if this optional package is installed; its binaries are in `prebuilds/`. */
+async function bundleFfi(build, outdir) {
+  if (!existsSync(join(root, 'node_modules/ffi-napi'))) return;
+  const binaries = {
+    name: 'binaries-in-prebuilds',
+    setup(building) {
+      building.onResolve({ filter: /^node-gyp-build$/ }, ({ importer }) => ({
+        path: importer.includes('ref-napi') ? 'ref-napi' : 'ffi-napi',
+        namespace: 'binary',
+      }));
+      building.onLoad({ filter: /.*/, namespace: 'binary' }, ({ path }) => ({
+        contents: `const { join } = require('node:path');
+module.exports = () => require(join(__dirname, '../prebuilds/linux-' + process.arch, '${path}.node'));`,
+      }));
+    },
+  };
+  await build({
+    ...options(outdir),
+    entryPoints: { ffi: 'node_modules/ffi-napi/lib/ffi.js' },
+    outExtension: { '.js': '.cjs' },
+    format: 'cjs',
+    sourcemap: false,
+    plugins: [binaries],
+  });
+}
+
+/** Benchmarks, the simulator and the soak test. They are not part of the product. */
+export async function bundleTools(outdir = 'build/tools') {
+  const { build } = await import('esbuild');
+  await build({
+    ...modules(outdir),
+    entryPoints: { bench: 'bench/main.ts', sim: 'src/sim/main.ts', soak: 'examples/quickstart/soak/main.ts' },
+  });
+}

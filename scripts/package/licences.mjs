@@ -1,0 +1,104 @@
+// Creates the copyright file of the packages. It lists the included third-party packages with their licence texts, read
+// from the installed files.
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fail, root } from '../run.mjs';
+import { bundledNodeVersion } from './node.mjs';
+
+const modules = join(root, 'node_modules');
+
+/** @returns {Set<string>} folders below node_modules that code in `dist/` comes from */
+export function bundledPackages() {
+  const found = new Set(webPackages());
+  // These are not in any bundle: WebAssembly that is copied, and headers that are compiled into the addons.
+  for (const name of ['wasmoon', 'node-addon-api']) found.add(name);
+  const dist = join(root, 'dist');
+  for (const file of readdirSync(dist)) {
+    // A bundle lists its sources in its source map, and in comments unless it is minified.
+    if (!/\.(js|cjs|map)$/.test(file)) continue;
+    const text = readFileSync(join(dist, file), 'utf8');
+    for (const [, path] of text.matchAll(/(?:^\/\/ |"[./]*)node_modules\/([^"\n]+)/gm)) found.add(packageOf(path));
+  }
+  return found;
+}
+
+/** "a/node_modules/@b/c/lib/d.js" → "a/node_modules/@b/c" */
+function packageOf(path) {
+  const parts = path.split('/');
+  const at = parts.lastIndexOf('node_modules') + 1;
+  return parts.slice(0, at + (parts[at].startsWith('@') ? 2 : 1)).join('/');
+}
+
+/** The web UI's bundle has neither a source map nor comments. Its packages have no dependencies. */
+function webPackages() {
+  const names = new Set();
+  const folder = join(root, 'web', 'src');
+  for (const file of readdirSync(folder, { recursive: true })) {
+    if (!/\.tsx?$/.test(file)) continue;
+    const text = readFileSync(join(folder, file), 'utf8');
+    for (const [, path] of text.matchAll(/from '([^.'][^']*)'/g)) names.add(packageOf(path));
+  }
+  return names;
+}
+
+function npmPackage(name) {
+  const folder = join(modules, name);
+  const { version, license, licenses } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+  const texts = readdirSync(folder).filter((file) => /^(licen[cs]e|copying|notice)/i.test(file));
+  const kind =
+    license ??
+    [licenses]
+      .flat()
+      .map((each) => each?.type ?? 'see its text')
+      .join(', ');
+  if (texts.length === 0) fail(`the npm package ${name} has no licence file: scripts/package/licences.mjs needs one`);
+  return {
+    title: `${name.split('node_modules/').at(-1)} ${version} (${kind})`,
+    text: texts.map((file) => readFileSync(join(folder, file), 'utf8').trim()).join('\n\n'),
+  };
+}
+
+/** Debian's copyright files of the libraries in the static programs. */
+function staticLibraries() {
+  const documents = '/usr/share/doc';
+  const [compiler = 'libstdc++-12-dev'] = readdirSync(documents)
+    .filter((name) => /^libstdc\+\+-\d+-dev$/.test(name))
+    .sort((a, b) => b.localeCompare(a, 'en', { numeric: true }));
+  return ['libc6-dev', compiler].map((name) => {
+    const file = join(documents, name, 'copyright');
+    if (!existsSync(file)) fail(`${file} is missing: the copyright file of the packages quotes it`);
+    return { title: name, text: readFileSync(file, 'utf8').trim() };
+  });
+}
+
+const rule = '='.repeat(100);
+function chapter(title, text) {
+  return `${rule}\n${title}\n${rule}\n\n${text}\n`;
+}
+
+/** Prints each text once, below the names of all packages that use it. */
+function npmChapters(packages) {
+  const byText = new Map();
+  for (const { title, text } of packages) byText.set(text, [...(byText.get(text) ?? []), title]);
+  return [...byText].map(([text, titles]) => chapter(titles.join('\n'), text));
+}
+
+/** `node`: the folder of the bundled Node.js; undefined for the npm package, which does not include it. */
+export function copyrightFile(node) {
+  const packages = [...bundledPackages()].sort().map(npmPackage);
+  const parts = [
+    readFileSync(join(root, 'LICENSE'), 'utf8'),
+    `This package also contains works of others. Their licences follow:
+
+${node === undefined ? '' : `- Node.js ${bundledNodeVersion()} in bin/node\n`}- npm packages in dist/: ${packages.length}, by name
+- uWebSockets.js in prebuilds/linux-*/uws_*.node, Apache License 2.0 (text below)
+- parts of the GNU C Library, libstdc++ and libgcc in the programs in prebuilds/linux-*
+`,
+    ...(node === undefined
+      ? []
+      : [chapter(`Node.js ${bundledNodeVersion()}`, readFileSync(join(node, 'LICENSE'), 'utf8').trim())]),
+    ...npmChapters(packages),
+    ...staticLibraries().map(({ title, text }) => chapter(title, text)),
+  ];
+  return parts.join('\n');
+}

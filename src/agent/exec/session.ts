@@ -1,0 +1,168 @@
+import type { Socket } from 'node:net';
+import type { PeerConnector } from '../../http/peer-connector.ts';
+import { openPeerSocket } from '../../http/peer-socket.ts';
+import type { HostTree } from '../tree.ts';
+import { frameOf, frameReader, messageOf } from './frames.ts';
+import { type ToClient, windowBytes } from './messages.ts';
+import { readClientMessage } from './read-message.ts';
+
+/** Where a session sends its messages, as JSON. */
+export interface ExecOutlet {
+  post(text: string): void;
+  /** Codes of RFC 6455, section 7.4. */
+  close(code: number, reason: string): void;
+}
+
+export interface ExecSession {
+  receive(text: string): void;
+  /** The client has gone: the program ends. */
+  leave(): void;
+}
+
+/** Who runs something where. */
+export interface ExecRequest {
+  /** SANDBOX/PROCESS.N */
+  readonly name: string;
+  readonly principal: string;
+  readonly address: string;
+}
+
+/** A stream for other agents; its first message is an ExecRequest. */
+export const peerPath = '/v1/peer/exec';
+/** The largest message of a host: a block of output in base64. */
+const mostPeerBytes = 256 * 1024;
+const normal = 1000;
+const refused = 1008;
+const broken = 1011;
+
+/** Ends a session whose program was not started. */
+export function fail(outlet: ExecOutlet, reason: string): void {
+  outlet.post(JSON.stringify({ failed: reason } satisfies ToClient));
+  outlet.close(refused, 'not started');
+}
+
+/** Whether a message of the host is its last one. */
+function isLast(text: string): boolean {
+  return /^\{"(exit|failed)"/.test(text);
+}
+
+/** What the client sends before the connection is there. */
+function waitingRoom(outlet: ExecOutlet) {
+  let waiting: (string | Buffer)[] = [];
+  let bytes = 0;
+  return {
+    add(message: string | Buffer): void {
+      bytes += message.length;
+      if (bytes > 2 * windowBytes) outlet.close(refused, 'too much input');
+      else waiting.push(message);
+    },
+    empty(): readonly (string | Buffer)[] {
+      const all = waiting;
+      waiting = [];
+      return all;
+    },
+  };
+}
+
+/** A session in a container of this host. */
+export function hostSession(tree: HostTree, { name, principal }: ExecRequest, outlet: ExecOutlet): ExecSession {
+  const room = waitingRoom(outlet);
+  const read = frameReader();
+  let socket: Socket | null = null;
+  let isOver = false;
+
+  const connected = (opened: Socket): void => {
+    opened.on('error', () => opened.destroy());
+    if (isOver) return void opened.destroy();
+    socket = opened;
+    for (const frame of room.empty()) opened.write(frame);
+    opened.on('data', (piece: Buffer) => {
+      for (const frame of read(piece)) {
+        const message = messageOf(frame);
+        if (message === null || isOver) continue;
+        outlet.post(JSON.stringify(message));
+        if (!('exit' in message) && !('failed' in message)) continue;
+        isOver = true;
+        outlet.close(normal, '');
+      }
+    });
+    opened.on('close', () => {
+      if (!isOver) outlet.close(broken, 'the connection to the container was lost');
+      isOver = true;
+    });
+  };
+  tree.exec(name, principal).then(connected, (error: Error) => {
+    if (!isOver) fail(outlet, error.message);
+    isOver = true;
+  });
+
+  return {
+    receive(text) {
+      const message = readClientMessage(text);
+      if (typeof message === 'string') return fail(outlet, message);
+      if (socket === null) room.add(frameOf(message));
+      else socket.write(frameOf(message));
+    },
+    leave() {
+      isOver = true;
+      socket?.destroy();
+    },
+  };
+}
+
+/** Another host, and how its agent is reached. */
+export interface RemoteHost {
+  readonly addr: string;
+  readonly host: string;
+  readonly keys: readonly Uint8Array[];
+  readonly connector: PeerConnector | undefined;
+}
+
+/** A session in a container of another host, through its agent. */
+export function remoteSession(
+  { addr, host, keys, connector }: RemoteHost,
+  request: ExecRequest,
+  outlet: ExecOutlet,
+): ExecSession {
+  const room = waitingRoom(outlet);
+  let isOpen = false;
+  let isOver = false;
+  let hasAnswered = false;
+  const peer = openPeerSocket(
+    { addr, path: peerPath, keys, connector, maxMessageBytes: mostPeerBytes },
+    {
+      opened() {
+        isOpen = true;
+        peer.send(Buffer.from(JSON.stringify(request)));
+        for (const text of room.empty()) peer.send(Buffer.from(text as string));
+      },
+      message(body) {
+        const text = Buffer.from(body).toString('utf8');
+        hasAnswered = true;
+        outlet.post(text);
+        if (!isLast(text)) return;
+        isOver = true;
+        outlet.close(normal, '');
+        peer.close();
+      },
+      lost(_why, reason) {
+        if (isOver) return;
+        isOver = true;
+        if (hasAnswered) outlet.close(broken, `${host}: ${reason}`);
+        else fail(outlet, `${host}: ${/^404/.test(reason) ? 'its agent is too old for this; upgrade it' : reason}`);
+      },
+    },
+  );
+  return {
+    receive(text) {
+      const message = readClientMessage(text);
+      if (typeof message === 'string') return fail(outlet, message);
+      if (isOpen) peer.send(Buffer.from(text));
+      else room.add(text);
+    },
+    leave() {
+      isOver = true;
+      peer.close();
+    },
+  };
+}

@@ -1,0 +1,165 @@
+import type { Audit } from '../../http/audit.ts';
+import type { PeerConnector } from '../../http/peer-connector.ts';
+import type { PeerStream } from '../../http/peer-streams.ts';
+import type { Stream } from '../../http/route.ts';
+import type { Peers } from '../../verwalter/ports.ts';
+import type { Overview } from '../api.ts';
+import { runningContainer } from '../find-container.ts';
+import type { HostTree } from '../tree.ts';
+import { readClientMessage } from './read-message.ts';
+import {
+  type ExecOutlet,
+  type ExecRequest,
+  type ExecSession,
+  fail,
+  hostSession,
+  peerPath,
+  remoteSession,
+} from './session.ts';
+
+export interface ExecOptions {
+  readonly peers: Pick<Peers, 'self'>;
+  /** Of the cluster. Without one, other agents are not believed. */
+  readonly keys: readonly Uint8Array[];
+  readonly connector: PeerConnector | undefined;
+  readonly overview: () => Promise<Overview>;
+  readonly tree: HostTree;
+  readonly audit: Audit;
+}
+
+const path = '/v1/exec/';
+
+/**
+ * Programs in running containers. The agent only passes messages on: the tree of the host decides whether the container's
+ * sandbox allows this, and starts the program.
+ */
+export function execStreams(options: ExecOptions): { readonly stream: Stream; readonly peerStream: PeerStream } {
+  const { keys, tree, audit } = options;
+  return {
+    stream: {
+      path: `${path}*`,
+      access: 'admin',
+      summary: 'WebSocket: runs a program in the container SANDBOX/PROCESS[.N], on ?host=HOST if several have one',
+      open(query, _send, socket) {
+        const { principal, remoteAddress: address } = socket;
+        const name = decoded(socket.path.slice(path.length));
+        return audited(audit, { name, principal, address }, socket, (request, outlet) =>
+          found(options, request, query.get('host'), outlet),
+        );
+      },
+    },
+    peerStream: {
+      path: peerPath,
+      summary: 'another agent runs a program in a container of this host',
+      open(peer) {
+        let session: ExecSession | null = null;
+        const outlet: ExecOutlet = {
+          post: (text) => peer.send(Buffer.from(text)),
+          close: (_code, reason) => peer.close(reason),
+        };
+        return {
+          receive(bytes) {
+            const text = Buffer.from(bytes).toString('utf8');
+            if (session !== null) return session.receive(text);
+            // On a machine without a key anybody could claim to be an agent.
+            if (keys.length === 0) return fail(outlet, 'agents without a cluster key run nothing for others');
+            const request = JSON.parse(text) as ExecRequest;
+            session = audited(audit, request, outlet, (asked, to) => hostSession(tree, asked, to));
+          },
+          drained() {},
+          leave: () => session?.leave(),
+        };
+      },
+    },
+  };
+}
+
+/** Looks for the container, and keeps the client's messages until it is found. */
+function found(
+  { peers, keys, connector, overview, tree }: ExecOptions,
+  request: ExecRequest,
+  host: string | null,
+  outlet: ExecOutlet,
+): ExecSession {
+  let session: ExecSession | null = null;
+  let hasLeft = false;
+  const early: string[] = [];
+  overview().then(
+    (now) => {
+      if (hasLeft) return;
+      const place = runningContainer(now, request.name, host);
+      if ('refusal' in place) return fail(outlet, place.refusal);
+      const asked = { ...request, name: place.name };
+      const { id, addr, hostname } = place.node;
+      session =
+        id === peers.self.id
+          ? hostSession(tree, asked, outlet)
+          : remoteSession({ addr, host: hostname, keys, connector }, asked, outlet);
+      for (const text of early) session.receive(text);
+    },
+    (error: Error) => fail(outlet, error.message),
+  );
+  return {
+    receive(text) {
+      if (session !== null) session.receive(text);
+      else if (early.push(text) > mostEarly) outlet.close(1008, 'too much input');
+    },
+    leave() {
+      hasLeft = true;
+      session?.leave();
+    },
+  };
+}
+
+/** Messages of a client that does not wait for an answer: the request and a first window of input. */
+const mostEarly = 64;
+
+/** Writes what is run, and why it was not run, into the audit log. */
+function audited(
+  audit: Audit,
+  request: ExecRequest,
+  outlet: ExecOutlet,
+  open: (request: ExecRequest, outlet: ExecOutlet) => ExecSession,
+): ExecSession {
+  const { name, principal, address } = request;
+  const startMs = performance.now();
+  let command = '';
+  const note = (status: number, error: string | null): void =>
+    audit({
+      principal,
+      address,
+      method: 'GET',
+      path: path + name,
+      status,
+      error,
+      action: null,
+      tookMs: Math.round(performance.now() - startMs),
+      command,
+    });
+  const session = open(request, {
+    post(text) {
+      if (text.startsWith('{"failed"')) note(403, String((JSON.parse(text) as { failed: unknown }).failed));
+      outlet.post(text);
+    },
+    close: (code, reason) => outlet.close(code, reason),
+  });
+  return {
+    receive(text) {
+      const message = command === '' ? readClientMessage(text) : '';
+      if (typeof message === 'object' && 'start' in message) {
+        command = message.start.argv.join(' ');
+        note(101, null);
+      }
+      session.receive(text);
+    },
+    leave: () => session.leave(),
+  };
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}

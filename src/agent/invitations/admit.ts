@@ -1,0 +1,102 @@
+import { clockToleranceMs } from '../../http/cluster-auth.ts';
+import { isObject, type Json } from '../../verwalter/canonical.ts';
+import { newName } from './text.ts';
+
+/** The value of a record `invitation/NAME`. */
+export interface InvitationRecord {
+  /** Milliseconds since the epoch. */
+  readonly expires: number;
+  /** Number of hosts that may join with it. */
+  readonly uses: number;
+  /** Machine ids of those that have. */
+  readonly hosts: readonly string[];
+}
+
+export const validMs = 3_600_000;
+/** Their ids must fit into a shared record. */
+export const mostHosts = 100;
+/** Records cannot be removed for good, so the names of expired invitations are used again from this number on. */
+const mostNames = 32;
+const mostValid = 200;
+
+export function readInvitationRecord(value: Json): InvitationRecord | null {
+  if (!isObject(value)) return null;
+  const { expires, uses, hosts } = value;
+  if (typeof expires !== 'number' || typeof uses !== 'number' || !Array.isArray(hosts)) return null;
+  return { expires, uses, hosts: hosts.filter((each): each is string => typeof each === 'string') };
+}
+
+/** The name for a new invitation; null if too many are valid. `random` returns a random element. */
+export function freeName(
+  records: ReadonlyMap<string, Json>,
+  nowMs: number,
+  random: <T>(list: readonly T[]) => T | undefined,
+): string | null {
+  const ended = [...records].filter(([, value]) => (readInvitationRecord(value)?.expires ?? 0) <= nowMs);
+  if (records.size - ended.length >= mostValid) return null;
+  if (records.size >= mostNames) {
+    const again = random(ended);
+    if (again !== undefined) return again[0];
+  }
+  for (;;) {
+    const name = newName();
+    if (!records.has(name)) return name;
+  }
+}
+
+/** A host that has proved that it knows the invitation. */
+export interface Candidate {
+  readonly hostname: string;
+  readonly machineId: string;
+}
+
+export interface KnownHost {
+  readonly id: string;
+  readonly hostname: string;
+  readonly alive: boolean;
+}
+
+export type Verdict =
+  | { readonly kind: 'admitted'; readonly record: InvitationRecord }
+  | { readonly kind: 'refused'; readonly status: 409 | 410; readonly error: string };
+
+/**
+ * Whether the host may join. One that has already used the invitation may do so again, because it may not have received
+ * the answer.
+ */
+export function admit(record: InvitationRecord, host: Candidate, known: readonly KnownHost[], nowMs: number): Verdict {
+  const again = 'Print a new one on a host of the cluster: stellwerk invite';
+  if (record.expires <= nowMs) return refused(410, `this invitation has expired. ${again}`);
+  const alive = known.filter((each) => each.alive);
+  const twin = alive.find(({ id, hostname }) => id === host.machineId && hostname !== host.hostname);
+  if (twin !== undefined) {
+    return refused(
+      409,
+      `${twin.hostname} has the same /etc/machine-id as this host, as copies of one disk do. Give this host its own: rm /etc/machine-id && systemd-machine-id-setup`,
+    );
+  }
+  if (alive.some(({ id, hostname }) => id !== host.machineId && hostname === host.hostname)) {
+    return refused(
+      409,
+      `the cluster already has a host with the name ${host.hostname}. Give this host another name: hostnamectl set-hostname NAME`,
+    );
+  }
+  if (record.hosts.includes(host.machineId)) return { kind: 'admitted', record };
+  if (record.hosts.length >= record.uses) {
+    const count = record.uses === 1 ? 'another host' : `${record.uses} hosts`;
+    return refused(410, `this invitation was already used by ${count}. ${again}`);
+  }
+  return { kind: 'admitted', record: { ...record, hosts: [...record.hosts, host.machineId] } };
+}
+
+/** Null: the clocks are close enough. Otherwise agents would refuse each other's requests. */
+export function clockProblem(theirsMs: number, oursMs: number, ourName: string): string | null {
+  const difference = theirsMs - oursMs;
+  if (Math.abs(difference) <= clockToleranceMs) return null;
+  const seconds = Math.round(Math.abs(difference) / 1000);
+  return `the clock of this host is ${seconds} s ${difference > 0 ? 'ahead of' : 'behind'} the clock of ${ourName}; at most ${clockToleranceMs / 1000} s are possible. Synchronise both: timedatectl set-ntp true`;
+}
+
+function refused(status: 409 | 410, error: string): Verdict {
+  return { kind: 'refused', status, error };
+}

@@ -1,0 +1,192 @@
+import { randomInt } from 'node:crypto';
+import { networkInterfaces } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isLoopback } from '../../base/address.ts';
+import { attempts } from '../../http/attempts.ts';
+import { type PeerClient, PeerError } from '../../http/peer-http.ts';
+import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import { isObject, type Json, type JsonObject } from '../../verwalter/canonical.ts';
+import type { Peers } from '../../verwalter/ports.ts';
+import type { RecordStore } from '../records/store.ts';
+import { removedKind } from '../removal/follow.ts';
+import {
+  admit,
+  type Candidate,
+  clockProblem,
+  freeName,
+  type InvitationRecord,
+  mostHosts,
+  readInvitationRecord,
+  type Verdict,
+  validMs,
+} from './admit.ts';
+import { answerJoin, type JoinRequest, knowsSecret, readJoinRequest } from './exchange.ts';
+import { invitePath, joinPath } from './paths.ts';
+import { invitationText, memberInvitation, secretOf } from './text.ts';
+import type { Welcome } from './welcome.ts';
+
+const admitPath = '/v1/peer/admit';
+
+export interface InvitationOptions {
+  readonly records: Pick<RecordStore, 'get' | 'all' | 'set'>;
+  readonly keys: readonly Uint8Array[];
+  readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
+  readonly http: Pick<PeerClient, 'postJson'>;
+  readonly options: JsonObject;
+  readonly firstScheduler: () => boolean;
+  readonly nowMs: () => number;
+  /** Pause before the leader is asked again. */
+  readonly againMs?: number;
+}
+
+const timeoutMs = 3_000;
+const mostBytes = 16 * 1024;
+/** An election after the loss of a leader takes less time than these attempts. */
+const leaderTries = 8;
+/** Enough to find the others. */
+const mostJoin = 5;
+
+/**
+ * The leader decides who may join, so that an invitation for one host admits one host. While there is no leader, the
+ * host that is asked decides. Then two hosts can join with one invitation if they ask different hosts before these have
+ * told each other, which takes milliseconds, or until a divided network is whole again.
+ */
+export function invitationRoutes(options: InvitationOptions): readonly Route[] {
+  const { records, keys, peers, http, nowMs } = options;
+  const guesses = attempts();
+
+  const decide = async (name: string, host: Candidate, given: InvitationRecord): Promise<Verdict> => {
+    // The node that asks may know an invitation that has not reached this one yet.
+    const record = readInvitationRecord(records.get(`invitation/${name}`)) ?? given;
+    const members = peers
+      .members()
+      .map(({ id, hostname, liveness }) => ({ id, hostname, alive: liveness === 'alive' }));
+    const known = [...members, { ...peers.self, alive: true }];
+    const verdict = admit(record, host, known, nowMs());
+    // The store has the new value before this waits, so a second request meets it.
+    if (verdict.kind === 'admitted' && verdict.record !== record) {
+      await records.set(`invitation/${name}`, { ...verdict.record });
+    }
+    return verdict;
+  };
+
+  const askLeader = async (name: string, host: Candidate, record: InvitationRecord): Promise<Verdict> => {
+    for (let tries = 0; tries < leaderTries; tries++) {
+      const leadership = peers.leadership();
+      if (leadership.role !== 'follower') break;
+      const addr = peers.members().find(({ id }) => id === leadership.leaderId)?.addr;
+      if (addr === undefined) break;
+      try {
+        return (await http.postJson(addr, admitPath, { name, host, record }, timeoutMs, mostBytes)) as Verdict;
+      } catch (error) {
+        // An older version, which has no such path.
+        if (error instanceof PeerError && error.status !== null) break;
+      }
+      await sleep(options.againMs ?? 1_000);
+    }
+    return decide(name, host, record);
+  };
+
+  const invite = async ({ body, remoteAddress }: HttpRequest): Promise<HttpReply> => {
+    const [key] = keys;
+    if (key === undefined)
+      return problem(409, 'this host has no cluster key yet. Make a cluster first: stellwerk setup');
+    if (!isOwnAddress(remoteAddress)) {
+      return problem(403, 'an invitation does not travel through a network: run this on a host of the cluster');
+    }
+    const hosts = isObject(body) ? (body.hosts ?? 1) : 1;
+    if (typeof hosts !== 'number' || !Number.isInteger(hosts) || hosts < 1 || hosts > mostHosts) {
+      return problem(400, `hosts is a whole number from 1 to ${mostHosts}`);
+    }
+    const now = nowMs();
+    const name = freeName(records.all('invitation'), now, (list) => list[randomInt(list.length || 1)]);
+    if (name === null) return problem(409, 'too many invitations are valid: wait until one of them expires');
+    const expires = now + validMs;
+    const untold = await records.set(`invitation/${name}`, { expires, uses: hosts, hosts: [] });
+    return json({ invitation: invitationText({ name, secret: secretOf(key, name, expires) }), expires, hosts, untold });
+  };
+
+  const join = async ({ body, remoteAddress }: HttpRequest): Promise<HttpReply> => {
+    const request = readJoinRequest(body);
+    if (request === null) return problem(400, 'this is no request to join; do both hosts have the same version?');
+    const waitS = guesses.waitS(remoteAddress, request.mac, nowMs());
+    if (waitS > 0) {
+      return {
+        ...problem(429, `too many wrong invitations from this address: wait ${waitS} s`),
+        headers: { 'retry-after': String(waitS) },
+      };
+    }
+    const member = keys
+      .map(memberInvitation)
+      .find((each) => each.name === request.invitation && knowsSecret(each.secret, request));
+    const record = readInvitationRecord(records.get(`invitation/${request.invitation}`));
+    const secret = member?.secret ?? (record === null ? null : usedSecret(keys, request, record.expires));
+    guesses.note(remoteAddress, request.mac, secret !== null, nowMs());
+    if (secret === null) {
+      return problem(
+        403,
+        'this cluster does not know the invitation. It may be of another cluster, or replaced by a newer one. Print a new one on a host of this cluster: stellwerk invite',
+      );
+    }
+    const late = clockProblem(request.date, nowMs(), peers.self.hostname);
+    if (late !== null) return problem(409, late);
+    const { hostname, machineId } = request;
+    if (records.get(`${removedKind}/${machineId}`) !== null) {
+      return problem(
+        409,
+        `this host was removed from the cluster. Take it back on a host of the cluster, then run the same command again: stellwerk forget --undo ${machineId}`,
+      );
+    }
+    const verdict = record === null ? null : await askLeader(request.invitation, { hostname, machineId }, record);
+    if (verdict?.kind === 'refused') return problem(verdict.status, verdict.error);
+    const others = peers.members().filter(({ id, liveness }) => id !== machineId && liveness === 'alive');
+    const welcome: Welcome = {
+      keys: keys.map((key) => Buffer.from(key).toString('hex')),
+      options: options.options,
+      join: [peers.self, ...others].slice(0, mostJoin).map(({ addr }) => addr),
+      hosts: [peers.self, ...others].map((each) => each.hostname),
+      firstScheduler: options.firstScheduler(),
+    };
+    return json(answerJoin(secret, request, { ...welcome }));
+  };
+
+  return [
+    {
+      method: 'POST',
+      path: invitePath,
+      access: 'admin',
+      summary: '{"hosts": 1} → an invitation, with which so many new hosts can join within an hour',
+      handle: invite,
+    },
+    {
+      method: 'POST',
+      path: joinPath,
+      access: 'open',
+      summary: 'gives the cluster key to a new host that proves to have an invitation (stellwerk setup --join)',
+      handle: join,
+    },
+    {
+      method: 'POST',
+      path: admitPath,
+      access: 'cluster',
+      summary: 'whether a host may join, decided by the leader',
+      async handle({ body }) {
+        const { name, host, record: given } = (body ?? {}) as { name?: unknown; host?: Candidate; record?: Json };
+        const record = readInvitationRecord(given ?? null);
+        if (typeof name !== 'string' || !isObject(host) || record === null) return problem(400, 'not understood');
+        return json(await decide(name, host as unknown as Candidate, record));
+      },
+    },
+  ];
+}
+
+/** The secret with the cluster key that was the first one when the invitation was made; null: the host has another secret. */
+function usedSecret(keys: readonly Uint8Array[], request: JoinRequest, expires: number): string | null {
+  const secrets = keys.map((key) => secretOf(key, request.invitation, expires));
+  return secrets.find((secret) => knowsSecret(secret, request)) ?? null;
+}
+
+function isOwnAddress(ip: string): boolean {
+  if (isLoopback(ip)) return true;
+  return Object.values(networkInterfaces()).some((list) => list?.some(({ address }) => address === ip));
+}

@@ -1,0 +1,25 @@
+/** Answers about the output of containers: GET /v1/logs/NAME and the stream /v1/logs. */
+
+/** Of one answer. */
+export const mostLines = 10_000;
+
+export interface LogLine {
+  /** When it was written, in milliseconds since 1970; null: not known. */
+  readonly time: number | null;
+  readonly host: string;
+  /** SANDBOX/PROCESS.N; null: from a log that several instances share. */
+  readonly instance: string | null;
+  readonly text: string;
+}
+
+export interface LogNote {
+  readonly host: string;
+  readonly text: string;
+}
+
+export interface LogAnswer {
+  /** In order of time as far as it is known. */
+  readonly lines: readonly LogLine[];
+  /** Why lines are missing: hosts that did not answer, and logs that cannot be read. */
+  readonly notes: readonly LogNote[];
+}

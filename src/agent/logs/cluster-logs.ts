@@ -1,0 +1,204 @@
+import type { PeerClient } from '../../http/peer-http.ts';
+import type { Peers } from '../../verwalter/ports.ts';
+import { type LogAnswer, type LogLine, type LogNote, mostLines } from './api.ts';
+import { type LogName, nearestNames } from './name.ts';
+import { inOrder, type OwnAnswer, type OwnLogs, type OwnQuestion } from './own-logs.ts';
+
+export interface ClusterLogsOptions {
+  readonly peers: Pick<Peers, 'self' | 'members'>;
+  readonly http: Pick<PeerClient, 'postJson'>;
+  readonly own: OwnLogs;
+}
+
+export interface LogQuestion {
+  readonly text: string;
+  readonly name: LogName;
+  readonly lines: number;
+  readonly since: number | null;
+  /** Null: all hosts. */
+  readonly host: string | null;
+}
+
+/** A reader that keeps up with what it gets. */
+export interface LogReader {
+  send(answer: LogAnswer): void;
+  /** The name is unknown, and nothing follows. */
+  refuse(error: string): void;
+  /** It still has much to read. */
+  isBusy(): boolean;
+}
+
+export interface ClusterLogs {
+  /** The last lines of all hosts, or an error if no host knows the name. */
+  last(question: LogQuestion): Promise<LogAnswer | { readonly error: string }>;
+  /** The same, and then what is written. Returns a function that ends it. */
+  follow(question: LogQuestion, reader: LogReader): () => void;
+}
+
+export const peerLogsPath = '/v1/peer/logs';
+/** A host that takes longer is named instead. */
+const timeoutMs = 3_000;
+const mostAnswerBytes = 64 * 1024 * 1024;
+
+interface Host {
+  readonly id: string;
+  readonly hostname: string;
+  ask(question: OwnQuestion): Promise<OwnAnswer>;
+}
+
+interface HostAnswer {
+  readonly host: Host;
+  /** Null: it did not answer, and the reason is in `notes`. */
+  readonly answer: OwnAnswer | null;
+  readonly notes: readonly LogNote[];
+}
+
+export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLogs {
+  const hosts = (only: string | null): readonly Host[] =>
+    allHosts().filter(({ hostname }) => only === null || hostname === only);
+  const allHosts = (): readonly Host[] => [
+    { ...peers.self, ask: own },
+    ...peers.members().map(
+      ({ id, hostname, addr, liveness }): Host => ({
+        id,
+        hostname,
+        async ask(question) {
+          if (liveness === 'dead') throw new Error('the host is not reachable');
+          const answer = await http.postJson(addr, peerLogsPath, question, timeoutMs, mostAnswerBytes);
+          if (!isOwnAnswer(answer)) throw new Error('its answer is not understood');
+          return answer;
+        },
+      }),
+    ),
+  ];
+
+  const ask = async (host: Host, question: OwnQuestion): Promise<HostAnswer> => {
+    try {
+      const answer = await host.ask(question);
+      return { host, answer, notes: answer.notes.map((text) => ({ host: host.hostname, text })) };
+    } catch (error) {
+      return { host, answer: null, notes: [{ host: host.hostname, text: reasonOf(error) }] };
+    }
+  };
+
+  const first = async (question: LogQuestion, follow: boolean) => {
+    const { name, lines, since } = question;
+    const answers = await Promise.all(
+      hosts(question.host).map((host) => ask(host, { name, lines, since, after: null, follow })),
+    );
+    const others = answers.flatMap(({ answer }) => answer?.others ?? []);
+    const isKnown = answers.some(({ answer }) => answer !== null && answer.others === null);
+    return { answers, error: isKnown ? null : unknownName(question, others, answers) };
+  };
+
+  return {
+    async last(question) {
+      const { answers, error } = await first(question, false);
+      return error === null ? merged(answers, question.lines) : { error };
+    },
+
+    follow(question, reader) {
+      const followed = new Map<string, Followed>();
+      const startMs = Date.now();
+      let over = false;
+      let waiting: HostAnswer[] = [];
+      let sentMs = Date.now();
+
+      const note = (answered: HostAnswer): void => {
+        const { host, answer, notes } = answered;
+        const before = followed.get(host.id);
+        const isMissing = answer === null;
+        followed.set(host.id, {
+          isAsked: false,
+          isMissing,
+          places: answer?.places ?? before?.places ?? null,
+          dueMs: Date.now() + (isMissing || Object.keys(answer.places).length === 0 ? idleMs : busyMs),
+        });
+        // Says once that a host is missing, and not each time that it is asked.
+        waiting.push(isMissing && before?.isMissing === true ? { ...answered, notes: [] } : { ...answered, notes });
+      };
+
+      const round = (): void => {
+        const now = Date.now();
+        if (waiting.some(({ answer, notes }) => notes.length > 0 || (answer?.lines.length ?? 0) > 0)) {
+          reader.send(merged(waiting, Number.POSITIVE_INFINITY));
+          sentMs = now;
+        } else if (now - sentMs > aliveMs) {
+          reader.send({ lines: [], notes: [] });
+          sentMs = now;
+        }
+        waiting = [];
+        if (reader.isBusy()) return;
+        for (const host of hosts(question.host)) {
+          const known = followed.get(host.id);
+          if (known !== undefined && (known.isAsked || known.dueMs > now)) continue;
+          const places = known?.places ?? null;
+          followed.set(host.id, { isMissing: known?.isMissing ?? false, places, isAsked: true, dueMs: 0 });
+          // A host that has not answered yet tells what it has written since the reader came.
+          void ask(host, { name: question.name, lines: mostLines, since: startMs, after: places, follow: true }).then(
+            (answered) => {
+              if (!over) note(answered);
+            },
+          );
+        }
+      };
+
+      let timer: NodeJS.Timeout | undefined;
+      void first(question, true).then(({ answers, error }) => {
+        if (over) return;
+        if (error !== null) return reader.refuse(error);
+        for (const answered of answers) note(answered);
+        reader.send(merged(waiting.splice(0), question.lines));
+        timer = setInterval(round, busyMs);
+      });
+      return () => {
+        over = true;
+        clearInterval(timer);
+      };
+    },
+  };
+}
+
+interface Followed {
+  readonly places: OwnAnswer['places'] | null;
+  readonly isMissing: boolean;
+  /** A question is under way. */
+  readonly isAsked: boolean;
+  readonly dueMs: number;
+}
+
+/** How often a host is asked that has such containers, and one that has none or does not answer. */
+const busyMs = 500;
+const idleMs = 5_000;
+/** Readers consider a connection lost that is silent for longer. */
+const aliveMs = 3_000;
+
+function merged(answers: readonly HostAnswer[], most: number): LogAnswer {
+  const lines = inOrder(
+    answers.map(({ host, answer }) =>
+      (answer?.lines ?? []).map(({ time, instance, text }): LogLine => ({ time, host: host.hostname, instance, text })),
+    ),
+  );
+  return { lines: lines.slice(Math.max(0, lines.length - most)), notes: answers.flatMap(({ notes }) => notes) };
+}
+
+function unknownName({ text, host }: LogQuestion, others: readonly string[], answers: readonly HostAnswer[]): string {
+  const missing = answers.filter(({ answer }) => answer === null).map(({ host }) => host.hostname);
+  const nearest = nearestNames(text, others);
+  return [
+    `no container "${text}" on ${host ?? 'any host'}`,
+    ...(nearest.length === 0 ? [] : [`the nearest names: ${nearest.join(', ')}`]),
+    ...(missing.length === 0 ? [] : [`without an answer: ${missing.join(', ')}`]),
+  ].join('; ');
+}
+
+function reasonOf(error: unknown): string {
+  const { status, message } = error as { readonly status?: number | null; readonly message: string };
+  if (status === 404) return 'no logs: the agent has version 0.1.0';
+  return `no logs: ${message}`;
+}
+
+function isOwnAnswer(value: unknown): value is OwnAnswer {
+  const { lines, places, notes, others } = (value ?? {}) as Partial<Record<keyof OwnAnswer, unknown>>;
+  return [lines, notes, others ?? []].every(Array.isArray) && typeof places === 'object' && places !== null;
+}

@@ -1,0 +1,153 @@
+import { constants } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+
+/**
+ * Reads a log that consists of several files: PATH is the newest, PATH.1 the one before it, and so on. The writer renames
+ * them at any time, so a file is identified by its inode.
+ */
+
+/** The place after the last line that was read. */
+export interface LogPlace {
+  readonly inode: number;
+  readonly offset: number;
+}
+
+export interface ReadLines {
+  /** In the order in which they were written, without line ends. */
+  readonly lines: readonly string[];
+  /** Null: there is no file yet. */
+  readonly place: LogPlace | null;
+}
+
+export interface Wanted {
+  readonly lines: number;
+  /** Stops at the first line for which this is true; it and earlier lines are not wanted. */
+  readonly isTooOld: (line: string) => boolean;
+  /** Includes a last line that has no end yet. nextLines() returns it again when it is complete. */
+  readonly unfinished: boolean;
+}
+
+const blockBytes = 64 * 1024;
+/** More than the longest line, so that each call gets on. */
+const mostBytes = 1024 * 1024;
+/** As many old files as the master config may keep. */
+const mostFiles = 1001;
+
+interface OpenLog {
+  readonly handle: FileHandle;
+  readonly inode: number;
+  readonly size: number;
+}
+
+export async function lastLines(path: string, { lines: most, isTooOld, unfinished }: Wanted): Promise<ReadLines> {
+  let place: LogPlace | null = null;
+  let text = Buffer.alloc(0);
+  let enough = false;
+  const seen = new Set<number>();
+  for (let number = 0; number < mostFiles && !enough; number++) {
+    const file = await openLog(path, number);
+    if (file === null) break;
+    try {
+      // It was renamed after it had been read under its former name.
+      if (seen.has(file.inode)) continue;
+      seen.add(file.inode);
+      for (let end = file.size; end > 0 && !enough; ) {
+        const start = Math.max(0, end - blockBytes);
+        const block = await readAt(file.handle, start, end - start);
+        if (place === null) {
+          // The next call continues at the beginning of an unfinished line.
+          const lineEnd = block.lastIndexOf(0x0a) + 1;
+          if (lineEnd > 0 || start === 0) place = { inode: file.inode, offset: start + lineEnd };
+        }
+        text = Buffer.concat([block, text]);
+        end = start;
+        enough = text.length >= mostBytes || countLines(text) > most || isTooOld(firstWhole(text));
+      }
+      place ??= { inode: file.inode, offset: file.size };
+    } finally {
+      await file.handle.close();
+    }
+  }
+  const found = text.toString('utf8').split('\n');
+  if (found.at(-1) === '' || !unfinished) found.pop();
+  // Begins in the middle of a line, unless this is all that there is.
+  if (enough) found.shift();
+  const young = found.slice(found.findLastIndex(isTooOld) + 1);
+  return { lines: young.slice(Math.max(0, young.length - most)), place };
+}
+
+/** What was written after a place, at most 1 MiB at once. Without a place, reads from the beginning. */
+export async function nextLines(path: string, after: LogPlace | null): Promise<ReadLines> {
+  const files: OpenLog[] = [];
+  try {
+    for (let number = 0; number < mostFiles; number++) {
+      const file = await openLog(path, number);
+      if (file === null) break;
+      if (files.some(({ inode }) => inode === file.inode)) {
+        await file.handle.close();
+        continue;
+      }
+      files.push(file);
+      if (file.inode === after?.inode) break;
+    }
+    let place = after;
+    const lines: string[] = [];
+    let budget = mostBytes;
+    for (const [index, file] of files.toReversed().entries()) {
+      const from = file.inode === place?.inode && place.offset <= file.size ? place.offset : 0;
+      const block = await readAt(file.handle, from, Math.min(budget, file.size - from));
+      const isRead = from + block.length >= file.size;
+      // Nobody continues the last line of an old file, and a line without end must not stop the reader.
+      const isWhole = (isRead && index < files.length - 1) || (block.length === mostBytes && !block.includes(0x0a));
+      const end = isWhole ? block.length : block.lastIndexOf(0x0a) + 1;
+      if (end > 0) lines.push(...block.subarray(0, end).toString('utf8').replace(/\n$/, '').split('\n'));
+      place = { inode: file.inode, offset: from + end };
+      budget -= block.length;
+      if (!isRead || budget <= 0) break;
+    }
+    return { lines, place };
+  } finally {
+    for (const { handle } of files) await handle.close();
+  }
+}
+
+/** Null: there is no such file. */
+async function openLog(path: string, number: number): Promise<OpenLog | null> {
+  const name = number === 0 ? path : `${path}.${number}`;
+  let handle: FileHandle;
+  try {
+    handle = await open(name, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw error;
+  }
+  const stat = await handle.stat();
+  if (stat.isFile()) return { handle, inode: stat.ino, size: stat.size };
+  await handle.close();
+  return null;
+}
+
+/** Fewer bytes if the file was truncated. */
+async function readAt(handle: FileHandle, offset: number, length: number): Promise<Buffer> {
+  const block = Buffer.alloc(length);
+  let got = 0;
+  while (got < length) {
+    const { bytesRead } = await handle.read(block, got, length - got, offset + got);
+    if (bytesRead === 0) break;
+    got += bytesRead;
+  }
+  return block.subarray(0, got);
+}
+
+function countLines(text: Buffer): number {
+  let count = 0;
+  for (let at = text.indexOf(0x0a); at !== -1; at = text.indexOf(0x0a, at + 1)) count += 1;
+  return count;
+}
+
+/** The first line that begins within the text. */
+function firstWhole(text: Buffer): string {
+  const start = text.indexOf(0x0a) + 1;
+  const end = text.indexOf(0x0a, start);
+  return start === 0 || end === -1 ? '' : text.subarray(start, end).toString('utf8');
+}

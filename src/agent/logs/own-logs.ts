@@ -1,0 +1,139 @@
+import { existsSync } from 'node:fs';
+import { loadMaster } from '../../lithos/config/master.ts';
+import { instanceLogOf, sharedLogOf } from '../../lithos/instance-log.ts';
+import { instanceLogs } from '../../lithos/limit-logs.ts';
+import type { TreeStatus } from '../../lithos/status.ts';
+import { type LogPlace, lastLines, nextLines, type ReadLines } from './log-file.ts';
+import { isMeant, type LogName } from './name.ts';
+
+/** What one host has to tell about a name. */
+export interface OwnAnswer {
+  readonly lines: readonly OwnLine[];
+  /** By name of the instance; '' is the log that all instances of the sandbox share. */
+  readonly places: Readonly<Record<string, LogPlace>>;
+  readonly notes: readonly string[];
+  /** Null: this host knows the name. Otherwise, the instances that it has. */
+  readonly others: readonly string[] | null;
+}
+
+export interface OwnLine {
+  readonly time: number | null;
+  readonly instance: string | null;
+  readonly text: string;
+}
+
+export interface OwnQuestion {
+  readonly name: LogName;
+  /** Of the whole host. */
+  readonly lines: number;
+  /** Milliseconds since 1970; null: any time. */
+  readonly since: number | null;
+  /** Where the last answer ended; null: asks for the last lines. */
+  readonly after: OwnAnswer['places'] | null;
+  /** More questions will follow. */
+  readonly follow: boolean;
+}
+
+export type OwnLogs = (question: OwnQuestion) => Promise<OwnAnswer>;
+
+const shared = '';
+const timeLength = '2026-01-31T23:59:59.123Z'.length;
+
+/** Reads the logs of this host's containers as their knots write them. */
+export function ownLogs(masterFile: string, treeStatus: () => Promise<TreeStatus>): OwnLogs {
+  let folder: string | null = null;
+  return async (question) => {
+    const { name, after } = question;
+    if (folder === null) {
+      const loaded = loadMaster(masterFile);
+      // A host without containers has none of this name.
+      if (loaded.kind === 'refused') return nothing;
+      folder = loaded.master.stdioLogDir;
+    }
+    const stdioLogDir = folder;
+    const stored = instanceLogs(stdioLogDir, [name.sandbox]).map((log) => log.name);
+    // Asked often while a log is followed, and then only needed for containers without a log of their own.
+    const needsTree = after === null || after[shared] !== undefined;
+    const running = needsTree
+      ? await treeStatus().then(
+          ({ containers }) => containers.map((each) => each.name),
+          () => [],
+        )
+      : [];
+    const meant = [...new Set([...stored, ...running])].filter((each) => isMeant(name, each)).sort();
+    if (meant.length === 0) {
+      const all = after === null ? [...instanceLogs(stdioLogDir).map((log) => log.name), ...running] : [];
+      return { ...nothing, others: [...new Set(all)].sort() };
+    }
+
+    const own = meant.filter((each) => stored.includes(each));
+    // Version 0.1.0 has started these, so their lines are only in the log of the sandbox.
+    const without = meant.filter((each) => !stored.includes(each));
+    const sharedPath = sharedLogOf(stdioLogDir, name.sandbox);
+    const needsShared = without.length > 0 && (own.length === 0 || after?.[shared] !== undefined);
+    const notes: string[] = [];
+    if (without.length > 0 && after === null && existsSync(sharedPath)) {
+      notes.push(
+        `${without.join(', ')}: started by version 0.1.0, so the lines are only in ${sharedPath}, which has no names of instances, until the next start`,
+      );
+    }
+    const read = async (instance: string, path: string): Promise<readonly [string, ReadLines]> => {
+      try {
+        const place = after?.[instance] ?? null;
+        if (after !== null) return [instance, await nextLines(path, place)];
+        const { lines, since, follow } = question;
+        const isTooOld = (line: string): boolean => since !== null && (timeOf(line) ?? since) < since;
+        return [instance, await lastLines(path, { lines, isTooOld, unfinished: !follow })];
+      } catch (error) {
+        const { code, path: file = path, message } = error as NodeJS.ErrnoException;
+        notes.push(code === 'EACCES' ? `the agent’s user may not read ${file}` : message);
+        return [instance, { lines: [], place: after?.[instance] ?? null }];
+      }
+    };
+    const answers = await Promise.all([
+      ...own.map((each) => read(each, instanceLogOf(stdioLogDir, each) ?? '')),
+      ...(needsShared ? [read(shared, sharedPath)] : []),
+    ]);
+    const lines = inOrder(answers.map(([instance, { lines }]) => lines.map((line) => parsed(instance, line))));
+    return {
+      lines: after === null ? lines.slice(Math.max(0, lines.length - question.lines)) : lines,
+      places: Object.fromEntries(
+        answers.flatMap(([instance, { place }]) => (place === null ? [] : [[instance, place]])),
+      ),
+      notes: after === null ? notes : [],
+      others: null,
+    };
+  };
+}
+
+const nothing: OwnAnswer = { lines: [], places: {}, notes: [], others: [] };
+
+function parsed(instance: string, line: string): OwnLine {
+  const time = timeOf(line);
+  if (instance === shared) return { time, instance: null, text: line };
+  return { time, instance, text: time === null ? line : line.slice(timeLength + 1) };
+}
+
+function timeOf(line: string): number | null {
+  if (!/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z[ :]/.test(line)) return null;
+  return Date.parse(line.slice(0, timeLength));
+}
+
+/**
+ * Merges sources by time. Lines of one source keep their order, even if a clock was set back. A line without a time
+ * belongs to the one before it.
+ */
+export function inOrder<Line extends { readonly time: number | null }>(
+  sources: readonly (readonly Line[])[],
+): readonly Line[] {
+  return sources
+    .flatMap((lines) => {
+      let latest = lines.find(({ time }) => time !== null)?.time ?? 0;
+      return lines.map((line) => {
+        latest = Math.max(latest, line.time ?? 0);
+        return { line, at: latest };
+      });
+    })
+    .sort((a, b) => a.at - b.at)
+    .map(({ line }) => line);
+}

@@ -1,0 +1,119 @@
+import { json, problem, type Route, type Stream } from '../../http/route.ts';
+import { type LogAnswer, mostLines } from './api.ts';
+import { type ClusterLogs, type LogQuestion, peerLogsPath } from './cluster-logs.ts';
+import { parseLogName } from './name.ts';
+import type { OwnLogs, OwnQuestion } from './own-logs.ts';
+
+const usualLines = 100;
+
+/**
+ * The log files on disk are readable for root only, because programs may print secrets. Every local user and every
+ * container in the host's network can reach the agent on loopback, so reading them needs a token there as well.
+ */
+const access = 'act';
+
+export function containerLogRoutes(logs: ClusterLogs, own: OwnLogs): readonly Route[] {
+  return [
+    {
+      method: 'GET',
+      path: '/v1/logs/*name',
+      access,
+      summary: `output of the containers SANDBOX[/PROCESS[.N]] of all hosts: the last ?lines=${usualLines}, since ?since=MS, of ?host=HOST`,
+      async handle({ params, query }) {
+        if (query.has('follow')) return problem(400, 'to follow a log, open the WebSocket /v1/logs?name=NAME');
+        const question = questionOf(params.name ?? '', query);
+        if ('error' in question) return problem(400, question.error);
+        const answer = await logs.last(question);
+        return 'error' in answer ? problem(404, answer.error) : json(answer);
+      },
+    },
+    {
+      method: 'POST',
+      path: peerLogsPath,
+      // Only reads. The signature is checked below, so that such requests do not count as changes.
+      access: 'read',
+      summary: 'output of this node’s containers, for other agents',
+      async handle({ principal, body }) {
+        if (principal !== 'cluster') return problem(403, 'for agents with the cluster key: others use /v1/logs/NAME');
+        const question = ownQuestion(body);
+        return question === null ? problem(400, 'the question is not understood') : json(await own(question));
+      },
+    },
+  ];
+}
+
+/** Bytes that a client may have to read before it gets more. */
+const busyBytes = 256 * 1024;
+/** A message has at most this many characters of text, and so stays below the limit for unread data. */
+const messageLength = 128 * 1024;
+
+export function containerLogStream(logs: ClusterLogs): Stream {
+  return {
+    path: '/v1/logs',
+    access,
+    summary: 'WebSocket ?name=SANDBOX[/PROCESS[.N]]: the same lines as GET /v1/logs/NAME, and then each new one',
+    open(query, _send, socket) {
+      const question = questionOf(query.get('name') ?? '', query);
+      const refuse = (error: string): void => {
+        socket.post(JSON.stringify({ error }));
+        socket.close(1008, 'refused');
+      };
+      if ('error' in question) {
+        refuse(question.error);
+        return () => {};
+      }
+      const waiting: string[] = [];
+      const drained = (): void => {
+        while (waiting.length > 0 && socket.backlog() < busyBytes) socket.post(waiting.shift() ?? '');
+      };
+      const leave = logs.follow(question, {
+        refuse,
+        isBusy: () => waiting.length > 0 || socket.backlog() >= busyBytes,
+        send(answer) {
+          waiting.push(...inPieces(answer).map((piece) => JSON.stringify(piece)));
+          drained();
+        },
+      });
+      return { receive() {}, drained, leave };
+    },
+  };
+}
+
+function inPieces({ lines, notes }: LogAnswer): readonly LogAnswer[] {
+  const pieces: LogAnswer[] = [];
+  let from = 0;
+  let length = 0;
+  for (const [index, { text }] of lines.entries()) {
+    length += text.length;
+    if (length < messageLength) continue;
+    pieces.push({ lines: lines.slice(from, index + 1), notes: [] });
+    from = index + 1;
+    length = 0;
+  }
+  return [...pieces, { lines: lines.slice(from), notes }];
+}
+
+function questionOf(text: string, query: URLSearchParams): LogQuestion | { readonly error: string } {
+  const name = parseLogName(text);
+  if (name === null) return { error: `"${text}": expected SANDBOX, SANDBOX/PROCESS or SANDBOX/PROCESS.N` };
+  const lines = Number(query.get('lines') ?? usualLines);
+  if (!Number.isInteger(lines) || lines < 0 || lines > mostLines) return { error: `lines is 0 to ${mostLines}` };
+  const since = query.get('since');
+  if (since !== null && !/^\d{1,15}$/.test(since)) return { error: 'since is a time in milliseconds since 1970' };
+  return { text, name, lines, since: since === null ? null : Number(since), host: query.get('host') };
+}
+
+/** Null: no question of an agent. */
+function ownQuestion(body: unknown): OwnQuestion | null {
+  const { name, lines, since, after, follow } = (body ?? {}) as Partial<OwnQuestion>;
+  const { sandbox, process = null, instance = null } = name ?? {};
+  const text = `${sandbox}${process === null ? '' : `/${process}${instance === null ? '' : `.${instance}`}`}`;
+  const parsed = parseLogName(text);
+  const isNumber = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
+  if (parsed === null || !isNumber(lines) || lines > mostLines) return null;
+  if (since !== null && !isNumber(since)) return null;
+  const places = Object.entries(after ?? {}).flatMap(([key, place]) =>
+    isNumber(place?.inode) && isNumber(place.offset) ? [[key, { inode: place.inode, offset: place.offset }]] : [],
+  );
+  return { name: parsed, lines, since, after: after ? Object.fromEntries(places) : null, follow: follow === true };
+}

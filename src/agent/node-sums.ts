@@ -1,0 +1,84 @@
+import type { ByHost } from '../cantal/remote/by-host.ts';
+import { gridMs, type Points } from './grid.ts';
+
+/** Which series of the nodes are added up. */
+export interface Wanted {
+  /** A condition of a cantal query. */
+  readonly condition: readonly unknown[];
+  /** Growth per second instead of values. */
+  readonly growth: boolean;
+  /** One sum for each name of a metric, instead of one for all. */
+  readonly byMetric: boolean;
+}
+
+/** Hosts are asked for a little more, so that the first slot has its value everywhere. */
+const marginMs = 3 * gridMs;
+
+/**
+ * The rules by which each host sums what it has. Where several nodes share a host, the label `node` tells their series
+ * apart; everywhere else series have no such label and belong to the host that answers.
+ */
+export function sumRules(id: string, wanted: Wanted, spanMs: number): Readonly<Record<string, unknown>> {
+  const { condition, growth, byMetric } = wanted;
+  const extract = ['HistoryByTime', spanMs + marginMs];
+  const first = growth ? [['NonNegativeDerivative']] : [];
+  const named = ['Has', 'node'];
+  return {
+    [`${id} of nodes`]: {
+      series: { source: 'Fine', condition: ['And', condition, named] },
+      extract,
+      functions: [...first, ['SumBy', byMetric ? ['node', 'metric'] : 'node', 'Ignore']],
+    },
+    [`${id} of hosts`]: {
+      series: { source: 'Fine', condition: ['And', condition, ['Not', named]] },
+      extract,
+      functions: [...first, byMetric ? ['SumBy', 'metric', 'Ignore'] : ['Sum', 'Ignore']],
+    },
+  };
+}
+
+export interface NodeSum {
+  /** Empty where sums are not by metric. */
+  readonly metric: string;
+  readonly points: Points;
+}
+
+/**
+ * The sums of all nodes. Agents that share a host see the series of all its nodes, so each node's counts once: the
+ * longest, because an agent that was started again remembers less than the others.
+ */
+export function nodeSums(id: string, { byMetric }: Wanted, byHost: ByHost['byHost']): readonly NodeSum[] {
+  const best = new Map<string, NodeSum>();
+  const add = (node: string, { key, points }: Keyed): void => {
+    const metric = byMetric ? (key.metric ?? '') : '';
+    const name = JSON.stringify([node, metric]);
+    const known = best.get(name);
+    if (known === undefined || known.points.timestamps.length < points.timestamps.length)
+      best.set(name, { metric, points });
+  };
+  for (const [host, answer] of Object.entries(byHost)) {
+    for (const each of seriesOf(answer[`${id} of nodes`])) if (each.key.node) add(`node ${each.key.node}`, each);
+    for (const each of seriesOf(answer[`${id} of hosts`])) add(`host ${host}`, each);
+  }
+  return [...best.values()];
+}
+
+interface Keyed {
+  readonly key: Readonly<Record<string, string>>;
+  readonly points: Points;
+}
+
+/** The series in a dataset of spec cantal 7.2; what has another shape (a peer sent it) holds none. */
+function seriesOf(dataset: unknown): readonly Keyed[] {
+  if (!Array.isArray(dataset)) return [];
+  const [name, ...rest] = dataset as readonly unknown[];
+  const all = name === 'SingleSeries' ? [rest] : name === 'MultiSeries' && Array.isArray(rest[0]) ? rest[0] : [];
+  return all.flatMap((each: unknown): readonly Keyed[] => {
+    if (!Array.isArray(each)) return [];
+    const [key, chunk, timestamps] = each as readonly unknown[];
+    const values = Array.isArray(chunk) ? chunk[1] : null;
+    if (typeof key !== 'object' || key === null || !Array.isArray(values) || !Array.isArray(timestamps)) return [];
+    const known = values.map((value: unknown) => (value === null || value === undefined ? null : Number(value)));
+    return [{ key: key as Keyed['key'], points: { timestamps: timestamps.map(Number), values: known } }];
+  });
+}

@@ -1,0 +1,97 @@
+import { type HttpReply, json, problem, type Route } from '../http/route.ts';
+import { isValidName, isValidSchedulerRole, type TokenRole, tokenRoles } from '../http/token.ts';
+import { isObject, type Json } from '../verwalter/canonical.ts';
+import type { RecordStore } from './records/store.ts';
+
+export const peoplePath = '/v1/people';
+
+/** The value of a record `people/NAME`. */
+export interface Person {
+  readonly role: TokenRole;
+  /** For `act`: the roles of the scheduler on which this person may act; null: all. */
+  readonly schedulerRoles: readonly string[] | null;
+  /** SHA-256 of the token, in hex. */
+  readonly digest: string;
+  /** When the token was made, in milliseconds since the epoch. */
+  readonly at: number;
+}
+
+export interface PeopleOptions {
+  readonly records: Pick<RecordStore, 'get' | 'all' | 'set'>;
+  /** Without one, no host trusts the list. */
+  readonly hasKey: boolean;
+  readonly nowMs: () => number;
+}
+
+/** The people who may use the cluster. All hosts hold the list. */
+export function peopleRoutes({ records, hasKey, nowMs }: PeopleOptions): readonly Route[] {
+  const list = (): readonly {
+    readonly name: string;
+    readonly role: Json;
+    readonly schedulerRoles: Json;
+    readonly at: Json;
+  }[] =>
+    [...records.all('people')].flatMap(([name, value]) =>
+      isObject(value)
+        ? [{ name, role: value.role ?? null, schedulerRoles: value.schedulerRoles ?? null, at: value.at ?? null }]
+        : [],
+    );
+
+  const change = async (body: unknown): Promise<HttpReply> => {
+    if (!hasKey) return problem(409, 'this host has no cluster key yet. Make a cluster first: stellwerk setup');
+    if (!isObject(body)) return problem(400, expected);
+    const { name, remove, role, schedulerRoles = null, digest } = body;
+    if (typeof name !== 'string' || !isValidName(name)) {
+      return problem(
+        400,
+        'a name has letters, digits, _ . @ - and at most 64 of them, and is none of the reserved names',
+      );
+    }
+    const key = `people/${name}`;
+    if (remove === true) {
+      if (records.get(key) === null) return problem(404, `nobody has the name ${name}`);
+      return json({ untold: await records.set(key, null) });
+    }
+    const known = tokenRoles.find((each) => each === role);
+    if (known === undefined || typeof digest !== 'string' || !/^[0-9a-f]{64}$/.test(digest))
+      return problem(400, expected);
+    if (schedulerRoles !== null && (known !== 'act' || !isRoleList(schedulerRoles))) {
+      return problem(400, 'only the role act can be limited, to a list of names of roles of the scheduler');
+    }
+    const person: Person = {
+      role: known,
+      schedulerRoles: schedulerRoles as readonly string[] | null,
+      digest,
+      at: nowMs(),
+    };
+    return json({ untold: await records.set(key, { ...person }) });
+  };
+
+  return [
+    {
+      method: 'GET',
+      path: peoplePath,
+      access: 'admin',
+      summary: 'the people who may use the cluster, with their roles',
+      handle: () => json({ people: list() }),
+    },
+    {
+      method: 'POST',
+      path: peoplePath,
+      access: 'admin',
+      summary: '{"name", "role": "view|act|admin", "schedulerRoles": [] or null, "digest"} or {"name", "remove": true}',
+      handle: ({ body }) => change(body),
+    },
+  ];
+}
+
+const expected =
+  'the body is {"name": …, "role": "view", "act" or "admin", "digest": SHA-256 of the token in hex}, or {"name": …, "remove": true}';
+
+function isRoleList(value: Json): boolean {
+  return (
+    Array.isArray(value) &&
+    value.length > 0 &&
+    value.every((each: Json) => typeof each === 'string' && isValidSchedulerRole(each))
+  );
+}

@@ -1,0 +1,38 @@
+import { clockFindings, goneFindings, leaderFindings, noteFindings, twinFindings, versionFindings } from './cluster.ts';
+import type { ClusterFacts, NodeFacts } from './facts.ts';
+import type { Finding } from './problem.ts';
+import { receiverFindings } from './receivers.ts';
+import { errorFindings, heldFindings, renderFindings } from './scheduling.ts';
+import { spaceFindings } from './space.ts';
+import { treeFindings } from './tree.ts';
+
+// To add a kind of problem, write a function from facts to findings with a test, and list it here and in
+// docs/verwalter-api.md.
+
+/** What each node finds out about itself. */
+const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
+  treeFindings,
+  renderFindings,
+  heldFindings,
+  errorFindings,
+  spaceFindings,
+  receiverFindings,
+];
+
+/** What each node knows about the cluster. */
+const ofCluster: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
+  leaderFindings,
+  goneFindings,
+  clockFindings,
+  versionFindings,
+  twinFindings,
+  noteFindings,
+];
+
+export function nodeFindings(facts: NodeFacts): readonly Finding[] {
+  return ofNode.flatMap((check) => check(facts));
+}
+
+export function clusterFindings(facts: ClusterFacts): readonly Finding[] {
+  return ofCluster.flatMap((check) => check(facts));
+}

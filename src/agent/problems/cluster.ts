@@ -1,0 +1,148 @@
+import { groupBy } from '../../base/group-by.ts';
+import type { ClusterFacts, ElectionFacts, MemberFacts } from './facts.ts';
+import type { Finding } from './problem.ts';
+
+/** An election takes a few seconds. */
+const electionMs = 10_000;
+/** With a larger difference, schedules may be merged in the wrong order. */
+const mostSkewMs = 1_000;
+/** One slow packet looks like a wrong clock. */
+const skewLastsMs = 10_000;
+
+export function leaderFindings({ election, members }: Pick<ClusterFacts, 'election' | 'members'>): readonly Finding[] {
+  if (election.leaderId !== null) return [];
+  const away = members.filter(({ liveness }) => liveness !== 'alive').map(({ hostname }) => hostname);
+  const lacks = election.visible < Math.max(election.needed, election.minCluster);
+  return [
+    {
+      kind: 'no-leader',
+      severity: 'critical',
+      host: null,
+      message: `No leader: ${whyNoLeader(election)}`,
+      afterMs: electionMs,
+      ...(election.last_stable_timestamp === null ? {} : { sinceMs: election.last_stable_timestamp }),
+      advice: lacks
+        ? `All nodes keep what they run. Start the missing nodes${away.length === 0 ? '' : `: ${away.join(', ')}`}. Remove those that will not return: stellwerk forget NODE`
+        : 'All nodes keep what they run. Correct the problems below, and see the page Election.',
+    },
+  ];
+}
+
+function whyNoLeader({ visible, known, needed, minCluster, neverLead, willing }: ElectionFacts): string {
+  if (visible < needed) return `${visible} of ${Math.max(known, visible)} nodes seen, ${needed} needed`;
+  if (visible < minCluster) return `${visible} nodes seen, ${minCluster} needed by min-cluster`;
+  if (neverLead) return 'this node may not lead, and no other one does';
+  return willing
+    ? 'the nodes have not agreed on one yet'
+    : 'this node has no working scheduler, and no other one leads';
+}
+
+export function goneFindings({ members }: Pick<ClusterFacts, 'members'>): readonly Finding[] {
+  return members
+    .filter(({ liveness }) => liveness === 'dead')
+    .map(({ hostname, lastReportDirect }) => ({
+      kind: 'node-gone',
+      severity: 'critical',
+      host: hostname,
+      message: `Node ${hostname} is gone: nothing is heard from it`,
+      ...(lastReportDirect === null ? {} : { sinceMs: lastReportDirect }),
+      advice: `Check its power, its network and its agent. If it will not return: stellwerk forget ${hostname}`,
+    }));
+}
+
+/** Compares all clocks with the one in the middle, so that all nodes name the same hosts. */
+export function clockFindings({ hostname, members }: Pick<ClusterFacts, 'hostname' | 'members'>): readonly Finding[] {
+  const known = members.filter(({ liveness }) => liveness === 'alive');
+  const clocks = [{ hostname, skewMs: 0 }, ...known.flatMap(clockOf)].sort((a, b) => a.skewMs - b.skewMs);
+  const middle = clocks[Math.floor((clocks.length - 1) / 2)];
+  if (middle === undefined) return [];
+  return clocks.flatMap((clock) => {
+    const byMs = clock.skewMs - middle.skewMs;
+    if (Math.abs(byMs) <= mostSkewMs) return [];
+    const seconds = (Math.abs(byMs) / 1_000).toFixed(1);
+    return [
+      {
+        kind: 'clock-difference',
+        severity: 'warning',
+        host: clock.hostname,
+        message: `The clock of ${clock.hostname} is ${seconds} s ${byMs > 0 ? 'ahead of' : 'behind'} that of ${middle.hostname}`,
+        afterMs: skewLastsMs,
+        advice: 'Set up time synchronisation on both hosts, for example with chrony. To check it: timedatectl',
+      },
+    ];
+  });
+}
+
+function clockOf({ hostname, skewMs }: MemberFacts) {
+  return skewMs === null ? [] : [{ hostname, skewMs }];
+}
+
+export function versionFindings({
+  hostname,
+  version,
+  members,
+}: Pick<ClusterFacts, 'hostname' | 'version' | 'members'>): readonly Finding[] {
+  const alive = members.filter((member) => member.liveness === 'alive' && member.version !== '');
+  const hosts = groupBy([{ hostname, version }, ...alive], (node) => node.version);
+  if (hosts.size < 2) return [];
+  const parts = [...hosts]
+    .sort(([a], [b]) => b.localeCompare(a, 'en', { numeric: true }))
+    .map(([each, nodes]) => `${each} on ${hostsText(nodes.map((node) => node.hostname))}`);
+  return [
+    {
+      kind: 'version-difference',
+      severity: 'warning',
+      host: null,
+      subject: 'nodes',
+      message: `The nodes have different versions: ${parts.join('; ')}`,
+      advice: 'Upgrade the older ones. The cluster works meanwhile.',
+    },
+  ];
+}
+
+const namedHosts = 5;
+
+function hostsText(hosts: readonly string[]): string {
+  const named = [...hosts].sort().slice(0, namedHosts).join(', ');
+  return hosts.length > namedHosts ? `${named} and ${hosts.length - namedHosts} more` : named;
+}
+
+export function twinFindings({ election }: Pick<ClusterFacts, 'election'>): readonly Finding[] {
+  return election.twins.map(({ id, addr }) => ({
+    kind: 'machine-id-twice',
+    severity: 'error',
+    host: null,
+    subject: `${id} ${addr}`,
+    message: `Two machines have the id ${id}; one of them is at ${addr}`,
+    advice: 'Give one of them a new id: rm /etc/machine-id && systemd-machine-id-setup, then restart its agent',
+  }));
+}
+
+/** Errors and warnings that the scheduler wrote into the schedule, for people. */
+export function noteFindings({ notes }: Pick<ClusterFacts, 'notes'>): readonly Finding[] {
+  const { errors, warnings } = (typeof notes === 'object' && notes !== null ? notes : {}) as Readonly<
+    Record<string, unknown>
+  >;
+  return [...notesIn(errors, 'error'), ...notesIn(warnings, 'warning')];
+}
+
+function notesIn(list: unknown, severity: 'error' | 'warning'): readonly Finding[] {
+  if (!Array.isArray(list)) return [];
+  return list.flatMap((note: unknown): readonly Finding[] => {
+    const { role, node, text } = (typeof note === 'object' && note !== null ? note : { text: note }) as Readonly<
+      Record<string, unknown>
+    >;
+    if (typeof text !== 'string' || text === '') return [];
+    return [
+      {
+        kind: 'scheduler-note',
+        severity,
+        host: typeof node === 'string' ? node : null,
+        role: typeof role === 'string' ? role : null,
+        subject: `${role} ${text}`,
+        message: text,
+        advice: 'The scheduler reports this. Its reasons: the page Why',
+      },
+    ];
+  });
+}

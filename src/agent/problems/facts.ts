@@ -1,0 +1,80 @@
+import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
+import type { ConfigProblem } from '../../config/problem.ts';
+import type { ContainerStatus } from '../../lithos/status.ts';
+import type { Member } from '../../verwalter/ports.ts';
+import type { VerwalterStatus } from '../../verwalter/verwalter.ts';
+
+/** What a node knows about itself. */
+export interface NodeFacts {
+  readonly nowMs: number;
+  readonly version: string;
+  readonly tree: TreeFacts;
+  readonly verwalter: Pick<VerwalterStatus, 'errors' | 'roles' | 'held'>;
+  readonly spaces: readonly Space[];
+  readonly receivers: readonly SinkStatus[];
+}
+
+export type TreeFacts =
+  | {
+      readonly kind: 'answers';
+      readonly version: string;
+      readonly containers: readonly ContainerFacts[];
+      readonly problems: readonly ConfigProblem[];
+    }
+  | { readonly kind: 'silent'; readonly reason: string }
+  /** lithos is not set up on this host. */
+  | { readonly kind: 'absent' };
+
+export type ContainerFacts = Pick<
+  ContainerStatus,
+  | 'name'
+  | 'sandbox'
+  | 'process'
+  | 'phase'
+  | 'startedAtMs'
+  | 'restarts'
+  | 'lastEnd'
+  | 'nextStartAtMs'
+  | 'failing'
+  | 'lastOutput'
+>;
+
+/** Something of which a host has a limited amount. */
+export interface Space {
+  readonly what: 'memory' | 'disk' | 'inodes';
+  /** Mount point; empty for memory. */
+  readonly mount: string;
+  readonly free: number;
+  readonly all: number;
+  /** How fast it became less in the last hour, per millisecond; null: it did not, or this is not known. */
+  readonly shrinkPerMs: number | null;
+}
+
+/** What a node knows about the cluster without asking others. */
+export interface ClusterFacts {
+  readonly nowMs: number;
+  readonly hostname: string;
+  readonly version: string;
+  readonly members: readonly MemberFacts[];
+  readonly election: ElectionFacts;
+  /** Of the newest schedule. */
+  readonly notes: unknown;
+}
+
+export interface MemberFacts extends Pick<Member, 'hostname' | 'liveness' | 'lastReportDirect' | 'knownSince'> {
+  readonly version: string;
+  /** Its clock minus that of this node. */
+  readonly skewMs: number | null;
+}
+
+export interface ElectionFacts {
+  readonly leaderId: string | null;
+  readonly needed: number;
+  readonly known: number;
+  readonly visible: number;
+  readonly minCluster: number;
+  readonly willing: boolean;
+  readonly neverLead: boolean;
+  readonly last_stable_timestamp: number | null;
+  readonly twins: readonly { readonly id: string; readonly addr: string }[];
+}

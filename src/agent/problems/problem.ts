@@ -1,0 +1,80 @@
+/** Something in the cluster that needs attention, as GET /v1/problems shows it. */
+export interface Problem {
+  /** Stable, for programs: docs/verwalter-api.md lists all. */
+  readonly kind: string;
+  readonly severity: Severity;
+  /** What is wrong, in one sentence. */
+  readonly message: string;
+  /** Null, like the other places: it concerns the whole cluster, or there is none. */
+  readonly host: string | null;
+  readonly sandbox: string | null;
+  /** `SANDBOX/PROCESS.N` */
+  readonly instance: string | null;
+  readonly role: string | null;
+  readonly file: string | null;
+  /** Milliseconds since the epoch. */
+  readonly since: number;
+  /** The last lines that the failing program printed. */
+  readonly output: readonly string[];
+  /** What to do. */
+  readonly advice: string;
+}
+
+/** critical: no scheduling, or a node is gone. error: something does not work. warning: it works, but not for long. */
+export const severities = ['critical', 'error', 'warning'] as const;
+export type Severity = (typeof severities)[number];
+
+/** What a check finds. Left out: null, or nothing. */
+export interface Finding
+  extends Pick<Problem, 'kind' | 'severity' | 'message' | 'advice'>,
+    Partial<Pick<Problem, 'sandbox' | 'instance' | 'role' | 'file' | 'output'>> {
+  /** Default: the node that looks; null: the whole cluster. */
+  readonly host?: string | null;
+  /** Tells apart findings of one kind and host: a process, a receiver. The message may change, this does not. */
+  readonly subject?: string;
+  /** Since when, if this is known. Default: since it was first found. */
+  readonly sinceMs?: number;
+  /** It is a problem only if it lasts for longer. */
+  readonly afterMs?: number;
+}
+
+/** Most serious first, then by kind, oldest first. The order is the same on all nodes. */
+export function sortProblems(problems: readonly Problem[]): readonly Problem[] {
+  const rank = ({ severity }: Problem): number => severities.indexOf(severity);
+  const place = ({ host, sandbox, instance, role, file, message }: Problem): string =>
+    [host, sandbox, instance, role, file, message].join(' ');
+  return [...problems].sort(
+    (a, b) => rank(a) - rank(b) || compare(a.kind, b.kind) || a.since - b.since || compare(place(a), place(b)),
+  );
+}
+
+function compare(a: string, b: string): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+/** Problems in the report of another node, which may have another version. What is not understood is left out. */
+export function readProblems(value: unknown): readonly Problem[] {
+  return Array.isArray(value) ? value.flatMap(readProblem) : [];
+}
+
+function readProblem(value: unknown): readonly Problem[] {
+  if (typeof value !== 'object' || value === null) return [];
+  const { kind, severity, message, since, output, advice, ...places } = value as Readonly<Record<string, unknown>>;
+  if (typeof kind !== 'string' || typeof message !== 'string' || typeof since !== 'number') return [];
+  const textOf = (name: string): string | null => (typeof places[name] === 'string' ? places[name] : null);
+  return [
+    {
+      kind,
+      severity: severities.find((each) => each === severity) ?? 'error',
+      message,
+      host: textOf('host'),
+      sandbox: textOf('sandbox'),
+      instance: textOf('instance'),
+      role: textOf('role'),
+      file: textOf('file'),
+      since,
+      output: Array.isArray(output) ? output.filter((line) => typeof line === 'string') : [],
+      advice: typeof advice === 'string' ? advice : '',
+    },
+  ];
+}

@@ -1,0 +1,92 @@
+import { formatBytes } from '../../base/quantities.ts';
+import type { SeriesSource } from '../../cantal/query/source.ts';
+import type { NodeFacts, Space } from './facts.ts';
+import type { Finding } from './problem.ts';
+
+/** The trend is computed only below this share, so that a short burst on an empty disk is no alarm. */
+const trendShare = 0.15;
+const lowShare = 0.05;
+const emptyShare = 0.02;
+/** Of a very large disk, a small share is still plenty. */
+const plentyBytes = 100 * 1024 ** 3;
+const leastTrendMs = 600_000;
+const soonMs = { memory: 3_600_000, disk: 24 * 3_600_000, inodes: 24 * 3_600_000 } as const;
+
+export function spaceFindings({ spaces }: Pick<NodeFacts, 'spaces'>): readonly Finding[] {
+  return spaces.flatMap((space) => {
+    const { what, mount, free, all, shrinkPerMs } = space;
+    const share = free / all;
+    const leftMs = shrinkPerMs === null ? Number.POSITIVE_INFINITY : free / shrinkPerMs;
+    const isLow = share < lowShare && (what !== 'disk' || free < plentyBytes);
+    if (!isLow && leftMs > soonMs[what]) return [];
+    const left = `${what === 'inodes' ? free : formatBytes(free)} of ${what === 'inodes' ? all : formatBytes(all)} left`;
+    const until = leftMs <= soonMs[what] ? `, full in about ${durationText(leftMs)}` : '';
+    return [
+      {
+        kind: what === 'memory' ? 'memory-low' : 'disk-full',
+        severity: isLow && share < emptyShare ? 'error' : 'warning',
+        subject: `${what} ${mount}`,
+        message: `${names[what]}${mount === '' ? '' : ` on ${mount}`} run${what === 'inodes' ? '' : 's'} out: ${left}${until}`,
+        file: mount === '' ? null : mount,
+        // A short peak of memory is normal.
+        afterMs: what === 'memory' ? 10_000 : 0,
+        advice:
+          what === 'memory'
+            ? 'Set memory limits, move containers to other hosts, or add memory.'
+            : 'Delete what is not needed, such as unused images (stellwerk lithos clean --unused), or enlarge the disk.',
+      },
+    ];
+  });
+}
+
+const names = { memory: 'Memory', disk: 'Disk space', inodes: 'Inodes' } as const;
+
+/** Reads few series, and their history only where little is left. */
+export function readSpaces(source: SeriesSource): readonly Space[] {
+  const { index, scanTimes } = source;
+  const spaces: Space[] = [];
+  const add = (what: Space['what'], mount: string, freeId: number | undefined, allId: number | undefined): void => {
+    const free = newest(source, freeId);
+    const all = newest(source, allId);
+    if (free === null || all === null || all <= 0 || freeId === undefined) return;
+    const shrinkPerMs = free / all < trendShare ? trend(source.floats(freeId, scanTimes.length), scanTimes) : null;
+    spaces.push({ what, mount, free, all, shrinkPerMs });
+  };
+  const idOf = (metric: string, mount: string): number | undefined =>
+    index.withLabel('metric', metric).find((id) => (index.labels(id)?.mount ?? '') === mount);
+  add('memory', '', idOf('memory.MemAvailable', ''), idOf('memory.MemTotal', ''));
+  for (const id of index.withLabel('metric', 'fs.avail')) {
+    const { mount } = index.labels(id) ?? {};
+    if (mount !== undefined) add('disk', mount, id, idOf('fs.size', mount));
+  }
+  for (const id of index.withLabel('metric', 'fs.files_free')) {
+    const { mount } = index.labels(id) ?? {};
+    if (mount !== undefined) add('inodes', mount, id, idOf('fs.files', mount));
+  }
+  return spaces;
+}
+
+/** File systems are not asked at each scan. */
+const newestScans = 10;
+
+function newest(source: SeriesSource, id: number | undefined): number | null {
+  if (id === undefined) return null;
+  const found = source.history(id, newestScans).find((sample) => sample !== null);
+  return found === undefined || found === null ? null : Number(found);
+}
+
+/** Both lists are newest first. */
+export function trend(values: Float64Array | null, times: readonly number[]): number | null {
+  if (values === null) return null;
+  const first = values.findIndex((value) => !Number.isNaN(value));
+  const last = values.findLastIndex((value) => !Number.isNaN(value));
+  const ms = (times[first] ?? 0) - (times[last] ?? 0);
+  const by = (values[last] ?? 0) - (values[first] ?? 0);
+  return first < 0 || ms < leastTrendMs || by <= 0 ? null : by / ms;
+}
+
+function durationText(ms: number): string {
+  const minutes = Math.max(1, Math.round(ms / 60_000));
+  if (minutes < 90) return minutes === 1 ? '1 minute' : `${minutes} minutes`;
+  return `${Math.round(minutes / 60)} hours`;
+}

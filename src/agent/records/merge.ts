@@ -1,0 +1,105 @@
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import { canonicalJson, isObject, type Json, parseJson } from '../../verwalter/canonical.ts';
+
+/**
+ * A small set of named values that every node of a cluster holds, such as the people who may use it. The newest version
+ * of each value wins. A removed value leaves a record with null, because a node that was away would restore it
+ * otherwise.
+ */
+export interface SharedRecord {
+  /** KIND/NAME */
+  readonly key: string;
+  /** Null: removed. */
+  readonly value: Json;
+  /** Milliseconds since the epoch, on the clock of the node that set it; greater than in all records of its kind that this node knew. */
+  readonly at: number;
+  /** HMAC with the cluster key, in hex. Empty: the cluster has no key. */
+  readonly mac: string;
+}
+
+export type SharedRecords = ReadonlyMap<string, SharedRecord>;
+
+export const mostRecords = 2_000;
+const mostValueBytes = 4 * 1024;
+const keyPattern = /^[a-z][a-z-]{0,31}\/[\w.:@-]{1,128}$/;
+/** The year 2200. */
+const latest = Date.UTC(2200, 0);
+
+/** Throws an Error if the key or the value cannot be stored. */
+export function newRecord(
+  keys: readonly Uint8Array[],
+  records: SharedRecords,
+  key: string,
+  value: Json,
+  nowMs: number,
+): SharedRecord {
+  if (!keyPattern.test(key)) throw new Error(`"${key}" cannot be the name of a shared value`);
+  const text = canonicalJson(value);
+  if (text.length > mostValueBytes) throw new Error(`${key}: longer than ${mostValueBytes} bytes`);
+  const former = records.get(key);
+  if (former === undefined && records.size >= mostRecords) {
+    throw new Error(`${key}: the cluster already holds ${mostRecords} shared values`);
+  }
+  const at = Math.max(Math.floor(nowMs), newestOf(records, key.split('/')[0] ?? '') + 1);
+  return signed(keys, { key, value, at });
+}
+
+/** Time of the newest record KIND/NAME, also of a removed one; 0: there never was one. */
+export function newestOf(records: SharedRecords, kind: string): number {
+  let newest = 0;
+  for (const { key, at } of records.values()) if (at > newest && key.startsWith(`${kind}/`)) newest = at;
+  return newest;
+}
+
+/** The records that are newer than ours, or null if there are none. */
+export function newerThan(ours: SharedRecords, theirs: readonly SharedRecord[]): readonly SharedRecord[] | null {
+  const news = theirs.filter((record) => isNewer(record, ours.get(record.key)));
+  return news.length === 0 ? null : news;
+}
+
+/** Equal times have an order too, so that all nodes keep the same version. */
+function isNewer(record: SharedRecord, former: SharedRecord | undefined): boolean {
+  if (former === undefined) return true;
+  if (record.at !== former.at) return record.at > former.at;
+  return canonicalJson(record.value) > canonicalJson(former.value);
+}
+
+/**
+ * Reads a list of records from a file or from another node. Drops records that are invalid or not signed with a key of
+ * this cluster. Signs those of a former key again, because that key will be removed from the key file.
+ */
+export function readRecords(keys: readonly Uint8Array[], given: unknown): readonly SharedRecord[] {
+  if (!Array.isArray(given)) return [];
+  return given.flatMap((each: unknown) => {
+    if (!isObject(each)) return [];
+    const { key, value, at, mac } = each;
+    if (typeof key !== 'string' || !keyPattern.test(key) || value === undefined) return [];
+    if (typeof at !== 'number' || !Number.isInteger(at) || at <= 0 || at > latest || typeof mac !== 'string') return [];
+    const plain = { key, value, at };
+    if (keys.length === 0) return mac === '' ? [{ ...plain, mac }] : [];
+    return keys.some((one) => sameText(macOf(one, plain), mac)) ? [signed(keys, plain)] : [];
+  });
+}
+
+export function recordsOfText(keys: readonly Uint8Array[], text: string): readonly SharedRecord[] {
+  const parsed = parseJson(text);
+  return readRecords(keys, isObject(parsed) ? parsed.records : null);
+}
+
+type Unsigned = Omit<SharedRecord, 'mac'>;
+
+function signed(keys: readonly Uint8Array[], record: Unsigned): SharedRecord {
+  const [first] = keys;
+  return { ...record, mac: first === undefined ? '' : macOf(first, record) };
+}
+
+function macOf(key: Uint8Array, { key: name, value, at }: Unsigned): string {
+  return createHmac('sha256', key)
+    .update(`stellwerk record 1\n${canonicalJson([name, value, at])}`)
+    .digest('hex');
+}
+
+function sameText(a: string, b: string): boolean {
+  const [left, right] = [Buffer.from(a), Buffer.from(b)];
+  return left.length === right.length && timingSafeEqual(left, right);
+}

@@ -1,0 +1,16 @@
+import type { Cluster } from '../../cluster/shell.ts';
+import type { Stops } from '../daemon.ts';
+import { followRemovals } from '../removal/follow.ts';
+import { openRecords, type RecordStore, type RecordStoreOptions } from './store.ts';
+
+export interface RecordsPart extends Pick<RecordStoreOptions, 'storageDir' | 'keys' | 'http'> {
+  readonly cluster: Cluster;
+}
+
+/** Opens the shared records of an agent, which follows the removals of nodes in them. */
+export function startRecords({ cluster, ...options }: RecordsPart, { stops, warn }: Stops): RecordStore {
+  const records = openRecords({ ...options, peers: cluster, nowMs: Date.now, random: Math.random, log: warn });
+  stops.push(() => records.stop());
+  followRemovals({ records, cluster, nowMs: () => performance.now(), warn });
+  return records;
+}

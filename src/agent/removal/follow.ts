@@ -1,0 +1,69 @@
+import type { Cluster } from '../../cluster/shell.ts';
+import { isObject } from '../../verwalter/canonical.ts';
+import type { RecordStore } from '../records/store.ts';
+
+/** The kind of the shared records that name removed nodes: `forgotten/MACHINE-ID` = `{hostname, at, remaining, addresses}`. */
+export const removedKind = 'forgotten';
+
+const tellAgainMs = 10_000;
+
+export interface RemovalFollowerOptions {
+  readonly records: Pick<RecordStore, 'get' | 'all' | 'version' | 'exchange' | 'onChange'>;
+  readonly cluster: Pick<Cluster, 'self' | 'forget' | 'addHost' | 'onOutdated'>;
+  /** A clock that never jumps. */
+  readonly nowMs: () => number;
+  readonly warn: (line: string) => void;
+}
+
+/** Tells the cluster which nodes the shared records name as removed, and tells other nodes that do not know it. */
+export function followRemovals({ records, cluster, nowMs, warn }: RemovalFollowerOptions): void {
+  let known = '';
+  let wasRemoved = false;
+  const toldMs = new Map<string, number>();
+
+  const apply = (): void => {
+    const ids = new Set(records.all(removedKind).keys());
+    const version = Math.max(1, records.version(removedKind));
+    const now = JSON.stringify([version, ...ids]);
+    if (now === known || (known === '' && version === 1)) return;
+    known = now;
+    const newest = [...records.all(removedKind).values()]
+      .filter(isObject)
+      .sort((a, b) => Number(b.at) - Number(a.at))[0];
+    const remaining = typeof newest?.remaining === 'number' ? { remaining: newest.remaining } : {};
+    cluster.forget({ ids, version, ...remaining });
+    // This node may have been away for so long that it knows only removed nodes.
+    const addresses = Array.isArray(newest?.addresses) ? newest.addresses : [];
+    for (const addr of addresses) if (typeof addr === 'string') cluster.addHost(addr);
+    const isRemoved = ids.has(cluster.self.id);
+    if (isRemoved !== wasRemoved) {
+      warn(isRemoved ? (removalOf(records, cluster) ?? '') : 'this node belongs to the cluster again');
+    }
+    wasRemoved = isRemoved;
+  };
+  records.onChange(apply);
+  apply();
+
+  cluster.onOutdated((addr) => {
+    const now = nowMs();
+    for (const [each, atMs] of toldMs) if (now - atMs >= tellAgainMs) toldMs.delete(each);
+    if (toldMs.has(addr)) return;
+    toldMs.set(addr, now);
+    // A node of 0.1.0 does not understand it, and one that is cut off is told later.
+    records.exchange(addr).catch(() => {});
+  });
+}
+
+/** What a removed node says of itself; null: it belongs to the cluster. */
+export function removalOf(
+  records: Pick<RecordStore, 'get'>,
+  { self }: { readonly self: { readonly id: string; readonly hostname: string } },
+): string | null {
+  const record = records.get(`${removedKind}/${self.id}`);
+  if (!isObject(record)) return null;
+  const when = typeof record.at === 'number' ? ` on ${new Date(record.at).toISOString()}` : '';
+  return (
+    `this node was removed from the cluster${when}: it neither votes nor leads, and gets no schedule. Its containers run on. ` +
+    `To take it back, run on another node: stellwerk forget --undo ${self.hostname}`
+  );
+}

@@ -1,0 +1,79 @@
+import { join } from 'node:path';
+import { loadMaster } from '../../lithos/config/master.ts';
+import { loadSandbox } from '../../lithos/config/sandbox.ts';
+import { isObject } from '../../verwalter/canonical.ts';
+import type { Peers } from '../../verwalter/ports.ts';
+import type { NodeReport } from '../api.ts';
+import type { LastAnswer } from '../overview.ts';
+import type { LastWork } from './remove.ts';
+
+export interface LastWorkSources {
+  /** What other nodes reported last, by id. */
+  readonly lastAnswers: ReadonlyMap<string, Pick<LastAnswer, 'report'>>;
+  readonly scheduleData: () => unknown;
+  readonly lithosMaster: string;
+}
+
+export interface KeepReportsOptions {
+  readonly peers: Pick<Peers, 'members'>;
+  readonly reportOf: (addr: string) => Promise<NodeReport>;
+  /** By id. */
+  readonly lastAnswers: Map<string, LastAnswer>;
+}
+
+const everyMs = 60_000;
+const mostEachTime = 10;
+
+/**
+ * Asks other nodes for their reports from time to time, so that it is known what ran on one that is lost, also if nobody
+ * has looked at a page before. Returns a function that ends this.
+ */
+export function keepReports({ peers, reportOf, lastAnswers }: KeepReportsOptions): () => void {
+  let turn = 0;
+  const ask = (): void => {
+    const alive = peers.members().filter(({ liveness }) => liveness === 'alive');
+    for (let count = Math.min(mostEachTime, alive.length); count > 0; count -= 1) {
+      const member = alive[turn % alive.length];
+      turn += 1;
+      if (member === undefined) continue;
+      // One that does not answer keeps its last report.
+      reportOf(member.addr).then(
+        (report) => lastAnswers.set(member.id, { report, atMs: Date.now(), isSilent: false }),
+        () => {},
+      );
+    }
+  };
+  const timer = setInterval(ask, everyMs).unref();
+  return () => clearInterval(timer);
+}
+
+/** What ran on a node, as far as this agent knows. */
+export function lastWorkOf({ lastAnswers, scheduleData, lithosMaster }: LastWorkSources) {
+  return ({ id, hostname }: { readonly id: string; readonly hostname: string }): LastWork => {
+    const containers = lastAnswers.get(id)?.report?.containers ?? null;
+    const sandboxes = new Set(containers?.map(({ sandbox }) => sandbox));
+    return {
+      containers: containers?.map(({ name }) => name).sort() ?? null,
+      roles: rolesOn(scheduleData(), hostname),
+      folders: writableFolders(lithosMaster, sandboxes),
+    };
+  };
+}
+
+function rolesOn(data: unknown, hostname: string): readonly string[] {
+  const nodes = isObject(data) && isObject(data.nodes) ? data.nodes : {};
+  const node = Object.hasOwn(nodes, hostname) ? nodes[hostname] : null;
+  return isObject(node) && isObject(node.roles) ? Object.keys(node.roles).sort() : [];
+}
+
+/** All hosts usually have the same sandbox configs. One that cannot be read here has no folders. */
+function writableFolders(masterFile: string, sandboxes: ReadonlySet<string>): readonly string[] {
+  if (sandboxes.size === 0) return [];
+  const master = loadMaster(masterFile);
+  if (master.kind === 'refused') return [];
+  const folders = [...sandboxes].flatMap((name) => {
+    const loaded = loadSandbox(join(master.master.sandboxesDir, `${name}.yaml`));
+    return loaded.kind === 'refused' ? [] : [...loaded.value.writablePaths.values()];
+  });
+  return [...new Set(folders)].sort();
+}

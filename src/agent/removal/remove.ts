@@ -1,0 +1,204 @@
+import { quorum } from '../../cluster/election/quorum.ts';
+import type { Cluster } from '../../cluster/shell.ts';
+import type { Member } from '../../cluster/views.ts';
+import { type HttpReply, json, problem, type Route } from '../../http/route.ts';
+import { isObject } from '../../verwalter/canonical.ts';
+import type { RecordStore } from '../records/store.ts';
+import { removedKind } from './follow.ts';
+
+/** What is known of the work of a removed node. Only the node itself knows what its folders contain. */
+export interface LastWork {
+  /** `SANDBOX/PROCESS.N`, as the node reported them last; null: it never reported to this agent. */
+  readonly containers: readonly string[] | null;
+  /** Its roles in the current schedule. */
+  readonly roles: readonly string[];
+  /** Folders in which containers of its sandboxes may write, by the sandbox configs of this agent's host. */
+  readonly folders: readonly string[];
+}
+
+/** Why a removal needs an explicit confirmation. */
+export type Danger = 'alive' | 'no-majority';
+
+export interface RemovalOptions {
+  readonly records: Pick<RecordStore, 'all' | 'set' | 'exchange'>;
+  readonly cluster: Pick<Cluster, 'self' | 'members' | 'electionView'>;
+  readonly lastWork: (node: { readonly id: string; readonly hostname: string }) => LastWork;
+  readonly nowMs: () => number;
+}
+
+/** Enough for a node that was away to find the others. */
+const mostAddresses = 10;
+
+interface Target {
+  readonly id: string;
+  readonly hostname: string;
+  /** Null: it was removed earlier. */
+  readonly member: Member | null;
+}
+
+/** Removes a node from the cluster, or takes it back. */
+export function removalRoutes(options: RemovalOptions): readonly Route[] {
+  // One after the other: each removal must reach a majority before the next one.
+  let last: Promise<unknown> = Promise.resolve();
+  return [
+    {
+      method: 'GET',
+      path: '/v1/forgotten',
+      access: 'read',
+      summary: 'The nodes that were removed from the cluster',
+      handle: () =>
+        json({ nodes: [...options.records.all(removedKind)].map(([id, value]) => ({ id, ...(value as object) })) }),
+    },
+    {
+      method: 'POST',
+      path: '/v1/forget',
+      access: 'admin',
+      summary: '{"node": HOSTNAME or id} → removes it, so that it does not count towards the majority',
+      handle({ body }) {
+        const { node, undo, accept } = isObject(body) ? body : {};
+        if (typeof node !== 'string') return problem(400, 'node: the hostname or the machine id is missing');
+        const accepted = Array.isArray(accept) ? accept : [];
+        const next = last.then(() =>
+          undo === true ? takeBack(options, node, accepted) : remove(options, node, accepted),
+        );
+        last = next.catch(() => {});
+        return next;
+      },
+    },
+  ];
+}
+
+async function remove(options: RemovalOptions, name: string, accepted: readonly unknown[]): Promise<HttpReply> {
+  const { cluster, records, nowMs, lastWork } = options;
+  const target = find(options, name);
+  if ('status' in target) return target;
+  const { id, hostname, member } = target;
+  const work = lastWork(target);
+  if (member === null) return json({ removed: { id, hostname }, before: true, untold: [], work });
+
+  const others = cluster.members().filter((other) => other.id !== id && other.liveness !== 'dead');
+  const untold = await exchange(records, others);
+  // Stopped agents refuse connections at once, but gossip declares them dead only after some seconds.
+  const isAlive = member.liveness !== 'dead' && (await exchange(records, [member])).length === 0;
+  if (member.liveness !== 'dead' && !accepted.includes('alive' satisfies Danger)) {
+    return refused('alive', isAlive ? aliveText(hostname) : silentText(hostname), { silent: !isAlive, work });
+  }
+  const { needed, known, expectedPeers } = cluster.electionView();
+  const told = 1 + others.length - untold.length + (isAlive ? 1 : 0);
+  if (told < needed && !accepted.includes('no-majority' satisfies Danger)) {
+    return refused('no-majority', minorityText({ what: `${hostname} is removed`, told, needed, known, untold }), {
+      work,
+    });
+  }
+  const remaining = [cluster.self, ...cluster.members().filter((other) => other.id !== id)].map(({ addr }) => addr);
+  await records.set(`${removedKind}/${id}`, {
+    hostname,
+    at: nowMs(),
+    remaining: Math.max(1, known - 1),
+    addresses: remaining.slice(0, mostAddresses),
+  });
+  // The removed node is no member any more, so it is told separately.
+  if (isAlive) await exchange(records, [member]);
+  const after = cluster.electionView();
+  return json({
+    removed: { id, hostname },
+    untold,
+    work,
+    known: after.known,
+    needed: after.needed,
+    ...(expectedPeers === null ? {} : { expectedPeers }),
+  });
+}
+
+async function takeBack(options: RemovalOptions, name: string, accepted: readonly unknown[]): Promise<HttpReply> {
+  const target = find(options, name);
+  if ('status' in target) return target;
+  const { id, hostname, member } = target;
+  if (member !== null) return problem(409, `${hostname} was not removed`);
+  // Otherwise those who know of its return and those who do not could each have a majority of their own.
+  const { cluster, records } = options;
+  const others = cluster.members().filter(({ liveness }) => liveness !== 'dead');
+  const untold = await exchange(records, others);
+  const { known } = cluster.electionView();
+  const [told, needed] = [1 + others.length - untold.length, quorum(known + 1)];
+  if (told < needed && !accepted.includes('no-majority' satisfies Danger)) {
+    return refused(
+      'no-majority',
+      minorityText({ what: `${hostname} returns`, told, needed, known: known + 1, untold }),
+      {},
+    );
+  }
+  await records.set(`${removedKind}/${id}`, null);
+  return json({ returned: { id, hostname }, untold });
+}
+
+function find({ cluster, records }: RemovalOptions, name: string): Target | HttpReply {
+  const removed = [...records.all(removedKind)].map(([id, value]): Target => {
+    const hostname = isObject(value) && typeof value.hostname === 'string' ? value.hostname : id;
+    return { id, hostname, member: null };
+  });
+  const { self } = cluster;
+  if (removed.some(({ id }) => id === self.id)) {
+    return problem(409, `${self.hostname} was removed from the cluster itself: ask another node with --to`);
+  }
+  if ([self.id, self.hostname, self.name].includes(name)) {
+    return problem(409, `${name} is the node that you ask: ask another node with --to`);
+  }
+  const members = cluster.members().map((member): Target => ({ id: member.id, hostname: member.hostname, member }));
+  const found = [...members, ...removed].filter(
+    ({ id, hostname, member }) => id === name || hostname === name || member?.name === name,
+  );
+  const [first, second] = found;
+  if (first === undefined) {
+    const names = members.map(({ hostname }) => hostname).sort();
+    return problem(404, `there is no node ${name}; the others are: ${names.join(', ') || 'none'}`);
+  }
+  if (second === undefined) return first;
+  return problem(409, `several nodes are called ${name}; give the id: ${found.map(({ id }) => id).join(', ')}`);
+}
+
+/** Tries twice, because a busy node may answer late. Returns the host names of those with which it was not possible. */
+async function exchange(records: Pick<RecordStore, 'exchange'>, nodes: readonly Member[]): Promise<readonly string[]> {
+  const attempt = async (node: Member): Promise<readonly Member[]> => {
+    try {
+      await records.exchange(node.addr);
+      return [];
+    } catch {
+      return [node];
+    }
+  };
+  const failed = (await Promise.all(nodes.map(attempt))).flat();
+  return (await Promise.all(failed.map(attempt))).flat().map(({ hostname }) => hostname);
+}
+
+function refused(danger: Danger, error: string, more: object): HttpReply {
+  return json({ error, danger, ...more }, 409);
+}
+
+function aliveText(hostname: string): string {
+  return (
+    `${hostname} is running. Stop its agent first (systemctl stop stellwerk-agent), and its containers if they ` +
+    'should end (systemctl kill --kill-whom=main lithos-tree). If it is removed while it runs, it neither votes nor ' +
+    'leads any more, but its containers run on, also where the scheduler starts them again on other nodes'
+  );
+}
+
+function silentText(hostname: string): string {
+  return `${hostname} does not answer, but was heard a few seconds ago`;
+}
+
+function minorityText(of: {
+  readonly what: string;
+  readonly told: number;
+  readonly needed: number;
+  readonly known: number;
+  readonly untold: readonly string[];
+}): string {
+  const { what, told, needed, known, untold } = of;
+  const old = untold.length === 0 ? '' : `; these did not confirm, or run version 0.1.0: ${untold.join(', ')}`;
+  return (
+    `only ${told} of ${known} nodes can be told that ${what}, ${needed} are needed${old}. ` +
+    'If the missing nodes are running and only cut off from here, they may have a leader of their own: then two ' +
+    'leaders start and stop containers without knowing of each other. Make sure that the missing nodes are off'
+  );
+}

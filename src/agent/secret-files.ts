@@ -1,0 +1,26 @@
+import { statSync } from 'node:fs';
+
+/** What is wrong with the permissions of a file with secrets, and how to correct it; null: nothing. */
+export function openToAll(file: string): string | null {
+  const mode = statSync(file, { throwIfNoEntry: false })?.mode ?? 0;
+  if ((mode & 0o007) === 0) return null;
+  return `every user of this host can read or change ${file}, and so control the cluster: chmod o= ${file}`;
+}
+
+/** Fewer different bytes or steps than this occur in less than one of a billion random keys. */
+const leastVariety = 8;
+
+/** Whether somebody may guess the key, because it was typed instead of generated. */
+export function isWeakKey(key: Uint8Array): boolean {
+  const first = key.subarray(0, 16);
+  const steps = first.map((byte, index) => byte - (first[index - 1] ?? 0));
+  return new Set(first).size < leastVariety || new Set(steps).size < leastVariety;
+}
+
+const leastSecretLength = 16;
+const leastLetters = 5;
+
+/** The same for a token, which may be any text. */
+export function isWeakSecret(secret: string): boolean {
+  return secret.length < leastSecretLength || new Set(secret).size < leastLetters;
+}

@@ -1,0 +1,27 @@
+import { isUtf8 } from 'node:buffer';
+import { readFileSync } from 'node:fs';
+
+/**
+ * The text of a file that people edit. Windows programs mark UTF-8 and UTF-16 with a byte order mark, which is not a part
+ * of the text.
+ */
+export function decodeText(bytes: Uint8Array): string {
+  const [first, second] = bytes;
+  const encoding =
+    first === 0xff && second === 0xfe ? 'utf-16le' : first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
+  return new TextDecoder(encoding).decode(bytes);
+}
+
+/** `file`: a path, or 0 for standard input. */
+export function readTextFile(file: string | number): string {
+  return decodeText(readFileSync(file));
+}
+
+/** The first line that is not UTF-8, from 1; the last line if all are. */
+export function firstNonUtf8Line(bytes: Uint8Array): number {
+  for (let line = 1, start = 0; ; line++) {
+    const end = bytes.indexOf(0x0a, start);
+    if (end === -1 || !isUtf8(bytes.subarray(start, end))) return line;
+    start = end + 1;
+  }
+}

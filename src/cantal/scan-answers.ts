@@ -1,0 +1,35 @@
+/**
+ * Shares one answer among all clients that request the same data of a scan. Answers are created one after another, so
+ * that readers use only a part of the thread pool.
+ */
+export interface ScanAnswers<Answer> {
+  get(question: string, make: () => Promise<Answer>): Promise<Answer>;
+  /** Called when there is a newer scan. */
+  forget(): void;
+}
+
+/** Number of different answers kept for a scan. A scraper needs one or two, and an answer may have 16 MB. */
+const mostKept = 4;
+
+export function scanAnswers<Answer>(): ScanAnswers<Answer> {
+  const known = new Map<string, Promise<Answer>>();
+  let last: Promise<unknown> = Promise.resolve();
+
+  return {
+    get(question, make) {
+      const before = known.get(question);
+      if (before !== undefined) return before;
+      const answer = last.then(make);
+      last = answer.catch(() => {});
+      known.set(question, answer);
+      // A failed answer is removed, because the next attempt may succeed.
+      answer.catch(() => {
+        if (known.get(question) === answer) known.delete(question);
+      });
+      const [oldest] = known.keys();
+      if (known.size > mostKept && oldest !== undefined) known.delete(oldest);
+      return answer;
+    },
+    forget: () => known.clear(),
+  };
+}

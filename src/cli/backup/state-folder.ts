@@ -1,0 +1,81 @@
+import { chownSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { isObject, parseJson } from '../../verwalter/canonical.ts';
+
+/** Which files of an agent's state folder are saved, and how a restored one continues on this host. */
+
+const stateFiles = ['life', 'peers.json', 'records.json'];
+
+export function isStateFolder(folder: string): boolean {
+  return stateFiles.some((name) => existsSync(join(folder, name)));
+}
+
+/** Metrics and the recorded input of the scheduler, which are by far the largest part. */
+export function isHistory(name: string): boolean {
+  return name === 'history' || name === 'recordings' || /\.(history|journal)$/.test(name);
+}
+
+/** Says what was rendered on a host. Without it, the agent renders everything again. */
+export function isNeverSaved(name: string): boolean {
+  return name === 'render' || name.endsWith('.new') || name.endsWith('.tmp');
+}
+
+export interface FormerState {
+  /** The state folder that is replaced; it may be missing. */
+  readonly former: string;
+  readonly isSameMachine: boolean;
+}
+
+/**
+ * Changes a restored state folder before it is used.
+ *
+ * `life`: other nodes drop the packets of an earlier start, so the number must not fall. `peers.json` names the nodes of
+ * the time of the backup; the current file is better, and another machine must not count those nodes. Of each shared
+ * value the newest version holds, because the other nodes hold it too.
+ */
+export function continueState(folder: string, { former, isSameMachine }: FormerState): void {
+  const { uid, gid } = statSync(folder);
+  const put = (name: string, text: string, mode: number): void => {
+    writeFileSync(join(folder, name), text, { mode });
+    if (process.getuid?.() === 0) chownSync(join(folder, name), uid, gid);
+  };
+  const lives = [former, ...(isSameMachine ? [folder] : [])].map((each) => Number(textOf(join(each, 'life')) ?? 0));
+  rmSync(join(folder, 'life'), { force: true });
+  const life = Math.max(...lives.filter(Number.isSafeInteger), 0);
+  if (life > 0) put('life', `${life}\n`, 0o640);
+
+  const peers = textOf(join(former, 'peers.json')) ?? (isSameMachine ? textOf(join(folder, 'peers.json')) : null);
+  rmSync(join(folder, 'peers.json'), { force: true });
+  if (peers !== null) put('peers.json', peers, 0o640);
+
+  // The agent keeps the last valid version of each value, and knows with which keys they must be signed.
+  const records = [former, folder].flatMap((each) => recordsIn(join(each, 'records.json')));
+  records.sort((a, b) => a.at - b.at);
+  if (records.length > 0) put('records.json', `${JSON.stringify({ version: 1, records })}\n`, 0o600);
+}
+
+/** Names in the former folder that the backup does not contain and that continue to be used. */
+export function carriedOver(former: string, restored: string): readonly string[] {
+  if (!existsSync(former) || !statSync(former).isDirectory() || !isStateFolder(former)) return [];
+  return readdirSync(former).filter((name) => isHistory(name) && !existsSync(join(restored, name)));
+}
+
+function textOf(file: string): string | null {
+  try {
+    return readFileSync(file, 'utf8');
+  } catch {
+    return null;
+  }
+}
+
+function recordsIn(file: string): { readonly at: number }[] {
+  const text = textOf(file);
+  if (text === null) return [];
+  try {
+    const value = parseJson(text);
+    const list = isObject(value) && Array.isArray(value.records) ? value.records : [];
+    return list.flatMap((each) => (isObject(each) && typeof each.at === 'number' ? [{ ...each, at: each.at }] : []));
+  } catch {
+    return [];
+  }
+}

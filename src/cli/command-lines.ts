@@ -1,0 +1,108 @@
+import type { Command, Option } from 'commander';
+import { type CommandName, commandNames, type ProgramName, summaries } from './names.ts';
+
+/** The definition of a command line, from which help, manual pages and completion are generated. */
+export async function commandLine(name: CommandName): Promise<Command> {
+  const command = await definition(name);
+  const { Help } = await import('commander');
+  const standard = new Help();
+  const optionDescription = (option: Option): string =>
+    standard.optionDescription(
+      hasPlainDefault(option) ? option : Object.assign(Object.create(option), { defaultValue: undefined }),
+    );
+  for (const each of allOf(command)) each.configureHelp({ optionDescription });
+  return command;
+}
+
+/** False if the default is meaningless to users (off, none), or if the description states it in other units. */
+function hasPlainDefault({ defaultValue, description }: Option): boolean {
+  return (
+    defaultValue !== false &&
+    !(Array.isArray(defaultValue) && defaultValue.length === 0) &&
+    !description.includes('(default: ')
+  );
+}
+
+/** The command and all its subcommands. */
+export function allOf(command: Command): readonly Command[] {
+  return [command, ...command.commands.flatMap(allOf)];
+}
+
+async function definition(name: CommandName): Promise<Command> {
+  switch (name) {
+    case 'vagga':
+      return (await import('../vagga/built-ins/definition.ts')).vaggaDefinition();
+    case 'lithos':
+      return (await import('../lithos/commands.ts')).lithosCommand();
+    case 'cantal':
+      return cantalDefinition();
+    case 'verwalter':
+      return (await import('../verwalter/commands/commands.ts')).verwalterCommand();
+    case 'cantal-agent':
+      return (await import('../agent/cantal-agent-command.ts')).cantalAgentCommand();
+    case 'agent':
+      return (await import('../agent/commands.ts')).agentCommand();
+    case 'setup':
+      return (await import('./operate/setup/command.ts')).setupCommand();
+    case 'invite':
+      return (await import('./operate/invite.ts')).inviteCommand();
+    case 'allow':
+      return (await import('./operate/allow.ts')).allowCommand();
+    case 'logs':
+      return (await import('./operate/logs.ts')).logsCommand();
+    case 'restart':
+      return (await import('./operate/restart-command.ts')).restartCommand();
+    case 'exec':
+      return (await import('./operate/exec-command.ts')).execCommand();
+    case 'quickstart':
+      return (await import('./quickstart.ts')).quickstartCommand();
+    case 'drain':
+      return (await import('./operate/drain.ts')).drainCommand();
+    case 'undrain':
+      return (await import('./operate/drain.ts')).undrainCommand();
+    case 'forget':
+      return (await import('./operate/forget.ts')).forgetCommand();
+    case 'backup':
+      return (await import('./operate/backup.ts')).backupCommand();
+    case 'restore':
+      return (await import('./operate/restore.ts')).restoreCommand();
+    case 'doctor':
+      return (await import('./doctor/command.ts')).doctorCommand();
+    case 'status':
+      return (await import('./operate/status.ts')).statusCommand();
+    case 'completion':
+      return (await import('./completion/command.ts')).completionCommand();
+    default:
+      return name satisfies never;
+  }
+}
+
+/** `cantal top` asks an agent as the commands of stellwerk do, which cantal itself does not import. */
+async function cantalDefinition(): Promise<Command> {
+  const { cantalCommand } = await import('../cantal/commands.ts');
+  const { topCommand } = await import('./top/command.ts');
+  return cantalCommand().addCommand(topCommand());
+}
+
+/** A program with the name by which it is called. */
+export async function programLine(name: ProgramName): Promise<Command> {
+  if (name === 'stellwerk') return stellwerkLine();
+  const command = (await commandLine(name)).name(name);
+  // The agent implements the daemon, so the definition of cantal does not contain it.
+  if (name === 'cantal') command.addCommand((await commandLine('cantal-agent')).name('agent'));
+  return command;
+}
+
+async function stellwerkLine(): Promise<Command> {
+  const { Command } = await import('commander');
+  const { version } = await import('../base/version.ts');
+  const stellwerk = new Command('stellwerk')
+    .enablePositionalOptions()
+    .description('Orchestration for small and medium Linux clusters')
+    .version(version, '-V, --version', 'print the version')
+    .helpOption('-h, --help', 'print this help');
+  for (const name of commandNames) {
+    stellwerk.addCommand((await commandLine(name)).name(name).summary(summaries[name]));
+  }
+  return stellwerk;
+}

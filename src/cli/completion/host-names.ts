@@ -1,0 +1,73 @@
+import { join, resolve } from 'node:path';
+import type { Overview } from '../../agent/api.ts';
+import type { Asked } from './complete.ts';
+
+/** The user is waiting for the list, so a slow agent is ignored. */
+const agentTimeoutMs = 400;
+
+/** Names that only this host or its agent knows: sandboxes, commands of a sandbox, roles, nodes. */
+export async function namesOnHost(asked: Asked): Promise<readonly string[]> {
+  const { path, name, words, options } = asked;
+  if (path.startsWith('lithos ')) {
+    const master = options.get('--master') ?? options.get('--config');
+    if (name === 'SANDBOX' || name === '--sandbox') return sandboxes(master);
+    if (path === 'lithos cmd' && name === 'NAME') return commandsOf(master, words[0] ?? '');
+  }
+  if (path.startsWith('verwalter ')) {
+    const url = options.get('--url');
+    if (name === 'role') return (await scheduled(url)).roles;
+    if (name === 'node') return (await scheduled(url)).nodes;
+  }
+  if (path === 'stellwerk logs' && name === 'name') return containers(options.get('--to'));
+  return [];
+}
+
+/** SANDBOX, SANDBOX/PROCESS and SANDBOX/PROCESS.N of all hosts. */
+async function containers(agent = '127.0.0.1'): Promise<readonly string[]> {
+  try {
+    const { agentUrl } = await import('../../verwalter/commands/client.ts');
+    const reply = await fetch(`${agentUrl(agent)}/v1/overview`, { signal: AbortSignal.timeout(agentTimeoutMs) });
+    const { nodes } = (await reply.json()) as Pick<Overview, 'nodes'>;
+    const names = nodes.flatMap((node) => node.containers.map((container) => container.name));
+    return [...new Set(names.flatMap((name) => [name.replace(/\/.*$/, ''), name.replace(/\.\d+$/, ''), name]))].sort();
+  } catch {
+    return [];
+  }
+}
+
+async function masterOf(file = '/etc/lithos/master.yaml') {
+  const { loadMaster } = await import('../../lithos/config/master.ts');
+  const loaded = loadMaster(file);
+  return loaded.kind === 'loaded' ? loaded.master : null;
+}
+
+async function sandboxes(file: string | undefined): Promise<readonly string[]> {
+  const { sandboxNames } = await import('../../lithos/config/load-desired.ts');
+  const master = await masterOf(file);
+  const found = master === null ? null : sandboxNames(master.sandboxesDir);
+  return found !== null && 'names' in found ? found.names : [];
+}
+
+async function commandsOf(file: string | undefined, sandbox: string): Promise<readonly string[]> {
+  const { loadSandbox } = await import('../../lithos/config/sandbox.ts');
+  const { loadProcesses } = await import('../../lithos/config/process.ts');
+  const master = await masterOf(file);
+  if (master === null) return [];
+  const own = loadSandbox(join(master.sandboxesDir, `${sandbox}.yaml`));
+  if (own.kind !== 'loaded') return [];
+  const processes = loadProcesses(resolve(master.processesDir, own.value.configFile ?? `${sandbox}.yaml`));
+  if (processes.kind !== 'loaded') return [];
+  return [...processes.value].filter(([, { kind }]) => kind === 'Command').map(([name]) => name);
+}
+
+async function scheduled(url = 'http://127.0.0.1:8379'): Promise<Readonly<Record<'roles' | 'nodes', string[]>>> {
+  const keys = (value: unknown): string[] => (typeof value === 'object' && value !== null ? Object.keys(value) : []);
+  try {
+    const { fetchLocally } = await import('../../verwalter/commands/client.ts');
+    const reply = await fetchLocally(new URL('/v1/schedule', url), { signal: AbortSignal.timeout(agentTimeoutMs) });
+    const { data } = (await reply.json()) as { readonly data?: { readonly roles?: unknown; readonly nodes?: unknown } };
+    return { roles: keys(data?.roles), nodes: keys(data?.nodes) };
+  } catch {
+    return { roles: [], nodes: [] };
+  }
+}

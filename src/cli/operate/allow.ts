@@ -1,0 +1,132 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { Command, Option } from 'commander';
+import { withNotes } from '../../base/command-notes.ts';
+import { type TokenRole, tokenRoles } from '../../http/token.ts';
+import { type AgentClient, type ClientReply, errorOf } from '../../verwalter/commands/client.ts';
+import { attempt, type ConnectionOptions, connect, exits, withConnection } from './connection.ts';
+
+interface AllowOptions extends ConnectionOptions {
+  readonly role?: TokenRole;
+  readonly apps?: readonly string[];
+  readonly remove: boolean;
+}
+
+const path = '/v1/people';
+const longestMs = 15_000;
+
+export function allowCommand(): Command {
+  const command = withConnection(
+    new Command('stellwerk allow')
+      .description('Let a person use the cluster and print a new token for them; without a name, list who may use it')
+      .argument('[name]', 'name of the person, which the audit log shows'),
+  )
+    .addOption(
+      new Option(
+        '--role <role>',
+        'view: read; act: also request actions from the scheduler; admin: everything (default: act, or the role that the person has)',
+      ).choices(tokenRoles),
+    )
+    .option('--apps <names>', 'act on these roles of the scheduler only, such as shop,blog', (text: string) =>
+      text.split(','),
+    )
+    .option('--remove', 'the person may no longer use the cluster', false)
+    .action((name: string | undefined, options: AllowOptions, self: Command) => {
+      const wrong = misuse(name, options);
+      if (wrong !== null) self.error(`error: ${wrong}`);
+      return attempt('allow', () => allow(connect(options), name, options));
+    });
+  return withNotes(command, {
+    text: [
+      'All hosts hold the list of people. A new token for the same person replaces the former one. The token itself is not stored: give it to the person, who logs in to the web UI with it or writes it to ~/.config/stellwerk/tokens.',
+    ],
+    exitStatus: [
+      ['0', 'done'],
+      ['1', 'refused'],
+      ['2', 'wrong options'],
+      ['3', 'no agent answered'],
+    ],
+    examples: [
+      ['stellwerk allow anna --role admin', 'Let anna administrate the cluster.'],
+      ['stellwerk allow bert --apps shop,blog', 'Let bert act on shop and blog only.'],
+      ['stellwerk allow bert --remove', 'Refuse the token of bert on all hosts.'],
+    ],
+  });
+}
+
+function misuse(name: string | undefined, { role, apps, remove }: AllowOptions): string | null {
+  if (name === undefined && (role !== undefined || apps !== undefined || remove))
+    return 'the name of the person is missing';
+  if (remove && (role !== undefined || apps !== undefined)) return '--remove has no other options';
+  if (apps !== undefined && role !== undefined && role !== 'act') return '--apps limits the role act only';
+  return null;
+}
+
+interface Person {
+  readonly name: string;
+  readonly role: TokenRole;
+  readonly schedulerRoles: readonly string[] | null;
+  readonly at: number;
+}
+
+async function allow(agent: AgentClient, name: string | undefined, options: AllowOptions): Promise<number> {
+  const { people } = accepted(await agent.get(path, longestMs)) as { readonly people: readonly Person[] };
+  if (name === undefined) {
+    process.stdout.write(table(people));
+    return exits.fine;
+  }
+  if (options.remove) {
+    report(accepted(await agent.post(path, { name, remove: true }, { timeoutMs: longestMs })));
+    process.stderr.write(`${name} may no longer use the cluster.\n`);
+    return exits.fine;
+  }
+  const former = people.find((each) => each.name === name);
+  const grant =
+    options.apps !== undefined
+      ? { role: 'act' as const, schedulerRoles: options.apps }
+      : options.role !== undefined
+        ? { role: options.role, schedulerRoles: null }
+        : { role: former?.role ?? ('act' as const), schedulerRoles: former?.schedulerRoles ?? null };
+  // Only its digest leaves this process, so nobody can read it in the network.
+  const token = randomBytes(20).toString('hex');
+  const digest = createHash('sha256').update(token).digest('hex');
+  report(accepted(await agent.post(path, { name, ...grant, digest }, { timeoutMs: longestMs })));
+  process.stdout.write(`${token}\n`);
+  const replaced = former === undefined ? '' : ' The former token is no longer valid.';
+  process.stderr.write(
+    `This is the token of ${name} (${rightsOf(grant)}). It cannot be shown again.${replaced}\n` +
+      `For the command line, ${name} writes this line to ~/.config/stellwerk/tokens: ${name} ${fileRole(grant)} TOKEN\n`,
+  );
+  return exits.fine;
+}
+
+function accepted(reply: ClientReply): unknown {
+  if (reply.status !== 200) throw new Error(errorOf(reply));
+  return reply.value;
+}
+
+function report(value: unknown): void {
+  const { untold } = value as { readonly untold: readonly string[] };
+  if (untold.length > 0) process.stderr.write(`These hosts do not know it yet: ${untold.join(', ')}\n`);
+}
+
+type Rights = Pick<Person, 'role' | 'schedulerRoles'>;
+
+function rightsOf({ role, schedulerRoles }: Rights): string {
+  return schedulerRoles === null ? role : `${role} on ${schedulerRoles.join(', ')}`;
+}
+
+/** As in a token file. */
+function fileRole({ role, schedulerRoles }: Rights): string {
+  return schedulerRoles === null ? role : `${role}:${schedulerRoles.join(',')}`;
+}
+
+export function table(people: readonly Person[]): string {
+  if (people.length === 0) return 'Nobody yet, besides the administrators of the hosts: stellwerk allow NAME\n';
+  const width = Math.max(...people.map(({ name }) => name.length));
+  return people
+    .map(
+      (each) =>
+        `${each.name.padEnd(width)}  since ${new Date(each.at).toISOString().slice(0, 10)}  ${rightsOf(each)}\n`,
+    )
+    .join('');
+}

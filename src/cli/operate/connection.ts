@@ -1,0 +1,55 @@
+import type { Command } from 'commander';
+import {
+  type AgentClient,
+  AgentUnreachable,
+  agentClient,
+  agentUrl,
+  readableTokens,
+  secretOf,
+  strongestSecret,
+} from '../../verwalter/commands/client.ts';
+
+/** Exit codes of the commands that ask an agent. */
+export const exits = { fine: 0, notFine: 1, usage: 2, unreachable: 3 } as const;
+
+export interface ConnectionOptions {
+  readonly to: string;
+  readonly tokenFile?: string;
+  readonly as?: string;
+}
+
+/** Options of all commands that operate a cluster through an agent. */
+export function withConnection(command: Command): Command {
+  return command
+    .option('--to <agent>', 'agent to ask: HOST, HOST:PORT or a URL; any node of the cluster', '127.0.0.1:8379')
+    .option(
+      '--token-file <file>',
+      'file with the access token (default: ~/.config/stellwerk/tokens, then /etc/verwalter/tokens)',
+    )
+    .option('--as <name>', 'name of the token to use, if the file has several');
+}
+
+export function connect(options: ConnectionOptions): AgentClient {
+  return agentClient(agentUrl(options.to), secretFor(options));
+}
+
+/** The secret to send. Null: there is no file with tokens, so only what needs no token is possible. */
+export function secretFor({ tokenFile, as: name }: ConnectionOptions): string | null {
+  if (tokenFile !== undefined) return secretOf(tokenFile, name);
+  const file = readableTokens();
+  if (file === null) {
+    if (name === undefined) return null;
+    throw new Error(`--as ${name}: no file with tokens can be read; name one with --token-file`);
+  }
+  return name === undefined ? strongestSecret(file) : secretOf(file, name);
+}
+
+/** Runs a command and sets the exit code that it returns. Errors become one line on standard error. */
+export async function attempt(name: string, run: () => Promise<number>, program = 'stellwerk'): Promise<void> {
+  try {
+    process.exitCode = await run();
+  } catch (error) {
+    process.stderr.write(`${program} ${name}: ${(error as Error).message}\n`);
+    process.exitCode = error instanceof AgentUnreachable ? exits.unreachable : exits.notFine;
+  }
+}

@@ -1,0 +1,53 @@
+import type { ContainerEnd, ContainerStatus } from '../../lithos/status.ts';
+
+/** As much of a container's state as tells how its restart goes on. */
+export type Seen = Pick<ContainerStatus, 'phase' | 'pid' | 'startTime' | 'restarts' | 'lastEnd'>;
+
+export interface Watched {
+  readonly before: Seen;
+  /** Until then the new program must run. */
+  readonly untilMs: number;
+  /** The new program, and since when it has been seen running. */
+  readonly running: { readonly program: string; readonly sinceMs: number } | null;
+}
+
+export type Progress =
+  | { readonly kind: 'waits'; readonly watched: Watched }
+  | { readonly kind: 'back'; readonly pid: number | null }
+  | { readonly kind: 'failed'; readonly reason: string };
+
+/** So long a program must run to count as started: most mistakes in a config end it earlier. */
+export const settledMs = 2_000;
+
+/** Judges what was seen of a container after its restart was requested. Null: its host no longer has it. */
+export function restartProgress(watched: Watched, seen: Seen | null, nowMs: number): Progress {
+  const { before, running } = watched;
+  if (seen === null) return { kind: 'failed', reason: 'it has been removed from the configuration' };
+  const program = programOf(seen);
+  const isNew = program !== null && program !== programOf(before);
+  if (running !== null && program !== running.program) return ended(seen.lastEnd);
+  // The start after the one that was requested: the first has failed between two looks.
+  if (seen.restarts > before.restarts + 1) return ended(seen.lastEnd);
+  if (seen.phase === 'waiting' && seen.restarts > before.restarts) return ended(seen.lastEnd);
+  if (isNew && seen.phase === 'running') {
+    const sinceMs = running?.sinceMs ?? nowMs;
+    if (nowMs - sinceMs >= settledMs) return { kind: 'back', pid: seen.pid };
+    return { kind: 'waits', watched: { ...watched, running: { program, sinceMs } } };
+  }
+  if (nowMs > watched.untilMs) return { kind: 'failed', reason: `it is still ${seen.phase}` };
+  return { kind: 'waits', watched };
+}
+
+function programOf({ pid, startTime }: Seen): string | null {
+  return pid === null ? null : `${pid} ${startTime}`;
+}
+
+function ended(end: ContainerEnd | null): Progress {
+  return { kind: 'failed', reason: `its program has ended again: ${end === null ? 'unknown reason' : causeOf(end)}` };
+}
+
+function causeOf({ failure, oomKilled, signal, exitCode }: ContainerEnd): string {
+  if (failure !== null) return failure.message;
+  if (oomKilled) return 'out of memory';
+  return signal === null ? `exit code ${exitCode}` : `signal ${signal}`;
+}

@@ -1,0 +1,64 @@
+import { createInterface } from 'node:readline';
+import { Writable } from 'node:stream';
+import { text as readAll } from 'node:stream/consumers';
+import { type Invitation, parseInvitation } from '../../../agent/invitations/text.ts';
+import type { CandidateAddress } from './addresses.ts';
+
+/** Reads a line of the terminal; `echo` false: without showing it. Rejects at Ctrl-C and Ctrl-D. */
+function askLine(question: string, echo: boolean): Promise<string> {
+  const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const lines = createInterface({ input: process.stdin, output: echo ? process.stderr : silent, terminal: true });
+  // Only now: from here on, the terminal does not show what is typed.
+  process.stderr.write(question);
+  return new Promise((resolve, reject) => {
+    lines.once('line', (line) => {
+      lines.removeAllListeners('close');
+      lines.close();
+      if (!echo) process.stderr.write('\n');
+      resolve(line.trim());
+    });
+    lines.once('close', () => {
+      process.stderr.write('\n');
+      reject(new Error('nothing was changed'));
+    });
+  });
+}
+
+const damaged = 'this is not a complete invitation: it has six groups of five letters and digits';
+const mostTries = 3;
+
+/** Asks for the invitation, or reads it from standard input if that is not a terminal. */
+export async function askInvitation(): Promise<Invitation> {
+  if (process.stdin.isTTY !== true) {
+    const given = await readAll(process.stdin);
+    if (given.trim() === '') {
+      throw new Error('there is no invitation on standard input. Print one on a host of the cluster: stellwerk invite');
+    }
+    const invitation = parseInvitation(given);
+    if (invitation === null) throw new Error(damaged);
+    return invitation;
+  }
+  for (let tries = 1; ; tries++) {
+    const invitation = parseInvitation(await askLine('Invitation: ', false));
+    if (invitation !== null) return invitation;
+    if (tries === mostTries) throw new Error(damaged);
+    process.stderr.write(`${damaged[0]?.toUpperCase()}${damaged.slice(1)}.\n`);
+  }
+}
+
+/** Lets the user choose one of several addresses of this host. */
+export async function askAddress(all: readonly CandidateAddress[]): Promise<string> {
+  const lines = all.map(({ ip, interface: name }, index) => `  ${index + 1}  ${ip.padEnd(15)}  ${name}\n`).join('');
+  const [first] = all;
+  if (process.stdin.isTTY !== true) {
+    throw new Error(
+      `this host has several addresses. Choose the one at which the other hosts reach it, such as --address ${first?.ip}:\n${lines.trimEnd()}`,
+    );
+  }
+  process.stderr.write(`At which address do the other hosts reach this one?\n${lines}`);
+  for (;;) {
+    const answer = (await askLine('Number, or Enter for 1: ', true)) || '1';
+    const chosen = all[Number(answer) - 1] ?? all.find(({ ip }) => ip === answer);
+    if (chosen !== undefined) return chosen.ip;
+  }
+}

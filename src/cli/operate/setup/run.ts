@@ -1,0 +1,196 @@
+import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { writeFirstScheduler } from '../../../agent/first-scheduler.ts';
+import { readMachineId, shortHostname } from '../../../agent/identity.ts';
+import type { Joining } from '../../../agent/invitations/exchange.ts';
+import { memberInvitation } from '../../../agent/invitations/text.ts';
+import type { Welcome } from '../../../agent/invitations/welcome.ts';
+import { isLoopback, joinAddr } from '../../../base/address.ts';
+import { replaceFile } from '../../../base/replace-file.ts';
+import { readTextFile } from '../../../base/text-file.ts';
+import { systemAddresses } from '../../../cluster/own-addresses.ts';
+import { type AgentClient, agentClient, errorOf } from '../../../verwalter/commands/client.ts';
+import { exits, secretFor } from '../connection.ts';
+import { candidates } from './addresses.ts';
+import { type AgentConfig, readAgentConfig } from './agent-config.ts';
+import { askAddress, askInvitation } from './ask.ts';
+import { type ClusterState, nextSteps, portsText } from './next-steps.ts';
+import { withOptions } from './options-text.ts';
+import { type Reached, reach, requestWelcome } from './reach.ts';
+import { ensureAdminToken, existingKeys, letAgentRead, newKey, writeKeys } from './secrets.ts';
+import { agentGroup, ensureService, isCurrent, restart } from './service.ts';
+import { configuredAddress, missingOptions } from './wanted-options.ts';
+import { writtenOptions } from './written-options.ts';
+
+export interface SetupOptions {
+  readonly address?: string;
+  readonly join?: string;
+}
+
+const say = (line: string): void => void process.stderr.write(`${line}\n`);
+
+/**
+ * Makes a new cluster, or lets this host join one. Each step looks at what is there, so that a second run completes an
+ * interrupted one. Nothing is written before everything was checked that can be checked.
+ */
+export async function runSetup({ address, join: host }: SetupOptions): Promise<number> {
+  if (process.getuid?.() !== 0) throw new Error('this needs root: run it with sudo');
+  checkAddress(address);
+  const installed = ensureService();
+  if (installed !== null) say(installed);
+  const config = readAgentConfig();
+  const keyFile = config.options.clusterKeyFile ?? writtenOptions['cluster-key-file'];
+  const keys = existingKeys(keyFile);
+  const joined = host === undefined ? null : await joinCluster(host, config, keys, keyFile);
+  const chosen = address ?? configuredAddress(config) ?? joined?.ownIp ?? (await chooseAddress());
+  if (config.options.host !== chosen) say(`The address of this host in the cluster is ${chosen}.`);
+  const isNew = await write(config, keyFile, keys === null, chosen, joined?.welcome ?? null);
+  const { options } = readAgentConfig();
+  const state = await waitForCluster(options, joined !== null);
+  const place = isWildcard(chosen) ? (candidates(systemAddresses())[0]?.ip ?? chosen) : chosen;
+  process.stdout.write(
+    `${isNew ? '' : 'Nothing had to be changed.\n'}${nextSteps(state, { address: place, port: options.port })}`,
+  );
+  if (!existsSync(join(options.configDir, 'scheduler'))) {
+    process.stdout.write(
+      `\nThis host cannot lead yet. Copy ${join(options.configDir, 'scheduler')} and templates from ${joined?.welcome.hosts[0] ?? 'another host'} to it.\n`,
+    );
+  }
+  return exits.fine;
+}
+
+function checkAddress(address: string | undefined): void {
+  if (address === undefined || isWildcard(address)) return;
+  const own = systemAddresses().map(({ ip }) => ip);
+  if (own.includes(address) && !isLoopback(address)) return;
+  const usable = candidates(systemAddresses()).map(({ ip }) => ip);
+  throw new Error(`--address ${address}: other hosts cannot reach this one there. Its addresses: ${usable.join(', ')}`);
+}
+
+function isWildcard(address: string): boolean {
+  return address === '0.0.0.0' || address === '::';
+}
+
+async function chooseAddress(): Promise<string> {
+  const all = candidates(systemAddresses());
+  const [only] = all;
+  if (only === undefined) {
+    throw new Error('this host has no address in a network. Connect it, then run the same command again');
+  }
+  return all.length > 1 ? askAddress(all) : only.ip;
+}
+
+interface Joined extends Pick<Reached, 'ownIp'> {
+  readonly welcome: Welcome;
+}
+
+/** Gets the cluster key. A host that has it already needs no invitation. */
+async function joinCluster(
+  host: string,
+  { options }: AgentConfig,
+  keys: readonly Buffer[] | null,
+  keyFile: string,
+): Promise<Joined> {
+  const { addr, ownIp } = await reach(host);
+  const { id, random } = readMachineId();
+  if (random && options.machineId === undefined) {
+    throw new Error('/etc/machine-id is missing or empty, so this host has no identity: run systemd-machine-id-setup');
+  }
+  const joining = (): Joining => ({
+    hostname: options.hostname ?? shortHostname(),
+    machineId: options.machineId ?? id,
+    date: Date.now(),
+  });
+  const [key] = keys ?? [];
+  const invitation = key === undefined ? await askInvitation() : memberInvitation(key);
+  const reply = await requestWelcome(addr, invitation, joining());
+  if (reply.kind === 'welcome') return { ownIp, welcome: reply.welcome };
+  if (key !== undefined && reply.status === 403) {
+    throw new Error(
+      `this host is already in another cluster than ${host}. To move it, put its key aside and run the same command again: mv ${keyFile} ${keyFile}.old`,
+    );
+  }
+  throw new Error(reply.error);
+}
+
+/** Writes what is missing, and starts the agent if it does not run with it. Returns whether anything had to be done. */
+async function write(
+  config: AgentConfig,
+  keyFile: string,
+  needsKey: boolean,
+  address: string,
+  welcome: Welcome | null,
+): Promise<boolean> {
+  const { options, file } = config;
+  const group = agentGroup();
+  const tokenFile = options.tokenFile ?? writtenOptions['token-file'];
+  const missing = missingOptions(config, { address, welcome });
+  for (const folder of new Set([keyFile, tokenFile, file].map((each) => dirname(each)))) {
+    mkdirSync(folder, { recursive: true, mode: 0o755 });
+  }
+  const hostname = options.hostname ?? shortHostname();
+  ensureAdminToken(tokenFile, `root@${hostname}`.slice(0, 64), group);
+  if (needsKey) writeKeys(keyFile, welcome?.keys ?? [newKey()], group);
+  for (const secret of [keyFile, tokenFile]) letAgentRead(secret, group);
+  if (Object.keys(missing).length > 0) {
+    const before = existsSync(file) ? readTextFile(file) : '';
+    const mode = existsSync(file) ? statSync(file).mode & 0o777 : 0o644;
+    replaceFile(file, withOptions(before, missing), { mode, temporary: `${file}.new`, durable: true });
+  }
+  if (welcome?.firstScheduler !== false) writeFirstScheduler(options.configDir);
+  if (isCurrent([keyFile, tokenFile, file])) return false;
+  restart(() => {
+    // Hosts of a former cluster would count as missing ones of this cluster, and could prevent a leader.
+    if (needsKey) rmSync(join(options.storageDir, 'peers.json'), { force: true });
+  });
+  return true;
+}
+
+const answerMs = 60_000;
+const againMs = 250;
+
+/** Waits until this host has a leader, and another host if it has joined one. */
+async function waitForCluster(options: AgentConfig['options'], hasJoined: boolean): Promise<ClusterState> {
+  const { host, port, bindLocalhost, tokenFile } = options;
+  const local = bindLocalhost || isWildcard(host) ? '127.0.0.1' : host;
+  const agent = agentClient(`http://${joinAddr(local, port)}`, secretFor({ to: '', ...(tokenFile && { tokenFile }) }));
+  const deadline = Date.now() + answerMs;
+  for (;;) {
+    const state = await stateOf(agent).catch((error: Error) => error);
+    const isComplete = !(state instanceof Error) && state.leader !== null && (!hasJoined || state.hosts.length > 1);
+    if (isComplete) return state;
+    if (Date.now() > deadline) throw new Error(whyNot(state, options, hasJoined));
+    await sleep(againMs);
+  }
+}
+
+function whyNot(state: ClusterState | Error, { port, tokenFile }: AgentConfig['options'], hasJoined: boolean): string {
+  const again = 'then run the same command again; it needs no invitation any more';
+  if (state instanceof Error) {
+    return `the agent runs, but does not answer: ${state.message}\nLook at: journalctl --unit stellwerk-agent --lines 50`;
+  }
+  if (state.hosts.length === 1 && hasJoined) {
+    return `this host has the cluster key, but hears nothing from the other hosts. Let ${portsText(port)} through the firewalls in both directions, ${again}`;
+  }
+  return `no host leads. These are alive: ${state.hosts.join(', ')}. A leader needs a scheduler without errors, and more than half of all hosts. See: verwalter status --token-file ${tokenFile}`;
+}
+
+async function stateOf(agent: AgentClient): Promise<ClusterState> {
+  const ask = async (path: string): Promise<unknown> => {
+    const reply = await agent.get(path, answerMs);
+    if (reply.status !== 200) throw new Error(errorOf(reply));
+    return reply.value;
+  };
+  const { self, peers } = (await ask('/v1/peers')) as {
+    readonly self: { readonly id: string; readonly hostname: string };
+    readonly peers: readonly { readonly id: string; readonly hostname: string; readonly liveness: string }[];
+  };
+  const { leaderId } = (await ask('/v1/election')) as { readonly leaderId: string | null };
+  const alive = [self, ...peers.filter(({ liveness }) => liveness === 'alive')];
+  return {
+    self: self.hostname,
+    hosts: alive.map(({ hostname }) => hostname).sort(),
+    leader: alive.find(({ id }) => id === leaderId)?.hostname ?? null,
+  };
+}

@@ -1,0 +1,93 @@
+import { spawnSync } from 'node:child_process';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { packageRoot } from '../../../native/load.ts';
+import { programNames } from '../../names.ts';
+
+const unit = 'stellwerk-agent.service';
+const user = 'stellwerk';
+
+interface Result {
+  readonly ok: boolean;
+  readonly output: string;
+}
+
+function run(program: string, ...words: readonly string[]): Result {
+  const { status, stdout, stderr, error } = spawnSync(program, words, { encoding: 'utf8' });
+  return { ok: status === 0, output: error === undefined ? `${stdout}${stderr}`.trim() : error.message };
+}
+
+function must(program: string, ...words: readonly string[]): string {
+  const { ok, output } = run(program, ...words);
+  if (!ok) throw new Error(`${[program, ...words].join(' ')}: ${output}`);
+  return output;
+}
+
+/**
+ * Makes sure that the service is installed. The Debian package brings it. From an unpacked archive, this installs it.
+ * Returns what it did, or null.
+ */
+export function ensureService(root = packageRoot()): string | null {
+  if (!existsSync('/run/systemd/system')) {
+    throw new Error(
+      'systemd does not run on this host, so there is no service to start. Write the files yourself and start "stellwerk agent": see "Without systemd" in docs/install.md',
+    );
+  }
+  if (run('systemctl', 'cat', unit).ok) return null;
+  const packaging = join(root, 'packaging');
+  if (!existsSync(join(packaging, 'systemd', unit))) {
+    throw new Error(
+      `the service ${unit} is not installed. Install the Debian package, or unpack the archive into /opt and run its bin/stellwerk setup`,
+    );
+  }
+  installService(root, packaging);
+  return `installed the services of ${root}; the folder must stay there`;
+}
+
+function installService(root: string, packaging: string): void {
+  for (const name of programNames) {
+    const link = join('/usr/bin', name);
+    if (!existsSync(link)) symlinkSync(join(root, 'bin', name), link);
+  }
+  for (const [from, to] of [
+    ['sysusers.d', '/etc/sysusers.d'],
+    ['tmpfiles.d', '/etc/tmpfiles.d'],
+    ['systemd', '/etc/systemd/system'],
+  ] as const) {
+    mkdirSync(to, { recursive: true });
+    for (const file of readdirSync(join(packaging, from))) copyFileSync(join(packaging, from, file), join(to, file));
+  }
+  must('systemd-sysusers', '/etc/sysusers.d/stellwerk.conf');
+  must('systemd-tmpfiles', '--create', '/etc/tmpfiles.d/stellwerk.conf');
+  must('systemctl', 'daemon-reload');
+  must('systemctl', 'enable', '--quiet', '--now', 'lithos-tree.service');
+}
+
+/** The group of the agent, which may read the secrets. */
+export function agentGroup(): number {
+  const { ok, output } = run('getent', 'group', user);
+  const id = Number(output.split(':')[2]);
+  if (ok && Number.isInteger(id)) return id;
+  throw new Error(`the group ${user} is missing. Install the package again, or run: systemd-sysusers`);
+}
+
+/** Whether the agent runs and has started after the last change of these files. */
+export function isCurrent(files: readonly string[]): boolean {
+  if (!run('systemctl', 'is-active', '--quiet', unit).ok) return false;
+  const started = Number(must('systemctl', 'show', '--property=ExecMainStartTimestampMonotonic', '--value', unit));
+  const agoMs = Number(process.hrtime.bigint() / 1_000_000n) - started / 1000;
+  return files.every((file) => statSync(file).mtimeMs < Date.now() - agoMs);
+}
+
+/** Starts the agent with its new configuration, now and at each boot. `between` runs while it is stopped. */
+export function restart(between: () => void = () => {}): void {
+  must('systemctl', 'stop', unit);
+  between();
+  const enabled = run('systemctl', 'enable', '--quiet', unit);
+  const started = run('systemctl', 'start', unit);
+  if (started.ok && enabled.ok) return;
+  const log = run('journalctl', '--unit', unit, '--lines', '5', '--output', 'cat', '--no-pager').output;
+  throw new Error(
+    `the service ${unit} does not start: ${started.ok ? enabled.output : started.output}\n${log}\nCorrect this and run the same command again`,
+  );
+}

@@ -1,0 +1,66 @@
+import { commonOptions } from '../../../agent/common-options.ts';
+import type { Welcome } from '../../../agent/invitations/welcome.ts';
+import { isLoopback } from '../../../base/address.ts';
+import type { JoinTarget } from '../../../cluster/discovery.ts';
+import type { AgentConfig } from './agent-config.ts';
+import type { OptionValue } from './options-text.ts';
+import { writtenOptions } from './written-options.ts';
+
+export interface Wanted {
+  /** The address of this host in the cluster. */
+  readonly address: string;
+  /** Null: a new cluster. */
+  readonly welcome: Pick<Welcome, 'options' | 'join'> | null;
+}
+
+/**
+ * The options that verwalter.yaml lacks. Those that are set stay, except for a host on loopback, which no other host
+ * could reach, and those that must be the same in the whole cluster.
+ */
+export function missingOptions(
+  { options, sourceOf }: Pick<AgentConfig, 'options' | 'sourceOf'>,
+  { address, welcome }: Wanted,
+): Readonly<Record<string, OptionValue>> {
+  const missing: Record<string, OptionValue> = {};
+  const want = (name: string, value: OptionValue): void => {
+    if (sourceOf(attributeOf(name)) === 'cli') {
+      throw new Error(
+        `/etc/default/stellwerk-agent sets --${name}, which takes precedence over verwalter.yaml: remove it there, then run the same command again`,
+      );
+    }
+    missing[name] = value;
+  };
+  if (options.host !== address) want('host', address);
+  for (const [name, value] of Object.entries(welcome?.options ?? {})) {
+    const attribute = (commonOptions as Readonly<Record<string, keyof typeof options | undefined>>)[name];
+    if (attribute !== undefined && String(options[attribute]) !== String(value)) want(name, String(value));
+  }
+  const own = options.join.map(targetText);
+  if (welcome !== null && !welcome.join.some((addr) => own.includes(addr))) want('join', [...own, ...welcome.join]);
+  for (const [name, value] of Object.entries(writtenOptions)) {
+    if (sourceOf(attributeOf(name)) === 'default' && welcome?.options[name] === undefined) want(name, value);
+  }
+  return missing;
+}
+
+/** The address that is configured, if other hosts can reach it. */
+export function configuredAddress({ options }: Pick<AgentConfig, 'options'>): string | null {
+  return options.host === 'localhost' || isLoopback(options.host) ? null : options.host;
+}
+
+function attributeOf(name: string): string {
+  return name.replaceAll(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
+}
+
+function targetText(target: JoinTarget): string {
+  switch (target.kind) {
+    case 'address':
+      return target.addr;
+    case 'name':
+      return `${target.name}:${target.port}`;
+    case 'file':
+      return `@${target.path}`;
+    default:
+      return target satisfies never;
+  }
+}

@@ -1,0 +1,66 @@
+import { formatBytes } from '../../base/quantities.ts';
+import type { TopAnswer, TopProcess } from '../../cantal/top/routes.ts';
+
+const unknown = '-';
+
+interface Column {
+  readonly title: string;
+  readonly isLeft?: true;
+  readonly text: (process: TopProcess) => string;
+}
+
+const columns: readonly Column[] = [
+  { title: 'MEMORY', text: ({ rss }) => formatBytes(rss) },
+  { title: 'CPU', text: ({ cpu_percent: cpu }) => (cpu === null ? unknown : `${cpu.toFixed(cpu < 10 ? 1 : 0)} %`) },
+  { title: 'DISK', text: ({ disk_bps: disk }) => (disk === null ? unknown : `${formatBytes(disk)}/s`) },
+  { title: 'FILES', text: ({ num_fds: files }) => (files === null ? unknown : `${files}`) },
+  { title: 'PID', text: ({ pid }) => `${pid}` },
+  { title: 'USER', isLeft: true, text: ({ user, uid }) => user ?? `${uid}` },
+  { title: 'SEEN', isLeft: true, text: seen },
+  { title: 'CGROUP', isLeft: true, text: ({ cgroup }) => cgroup ?? unknown },
+  { title: 'COMMAND', isLeft: true, text: ({ cmdline, name }) => (cmdline === '' ? `[${name}]` : cmdline) },
+];
+
+/** What `cantal top` prints. `width`: of the terminal; null: lines are complete. */
+export function topText({ from, to, machine, processes }: TopAnswer, width: number | null): string {
+  const time = from === to ? clock(from) : `${clock(from)} to ${clock(to)}`;
+  const { cpu_percent: cpu, memory_used: used, memory_total: total } = machine;
+  const head = [
+    time,
+    ...(used === null || total === null ? [] : [`memory ${formatBytes(used)} of ${formatBytes(total)}`]),
+    ...(cpu === null ? [] : [`CPU ${Math.round(cpu)} % of all cores`]),
+  ].join(', ');
+  if (processes.length === 0) return `${head}\n\nno process used this resource\n`;
+  const rows = [
+    columns.map(({ title }) => title),
+    ...processes.map((process) => columns.map(({ text }) => text(process))),
+  ];
+  const widths = columns.map((_, index) => Math.max(...rows.map((row) => row[index]?.length ?? 0)));
+  const lines = rows.map((row) =>
+    row
+      .map((text, index) => {
+        const size = widths[index] ?? 0;
+        return columns[index]?.isLeft ? text.padEnd(size) : text.padStart(size);
+      })
+      .join('  ')
+      .trimEnd(),
+  );
+  return `${[head, '', ...lines].map((line) => cut(plain(line), width)).join('\n')}\n`;
+}
+
+function seen({ running, first_seen: first, last_seen: last }: TopProcess): string {
+  return running ? `since ${clock(first)}` : `${clock(first)} to ${clock(last)}`;
+}
+
+function clock(ms: number): string {
+  return new Date(ms).toLocaleTimeString('en-GB');
+}
+
+/** Command lines may contain anything. A terminal would obey control characters. */
+function plain(line: string): string {
+  return line.replace(/\p{Cc}/gu, ' ');
+}
+
+function cut(line: string, width: number | null): string {
+  return width === null || line.length <= width ? line : `${line.slice(0, Math.max(1, width - 1))}…`;
+}

@@ -1,0 +1,106 @@
+import { Composer, type CST, type Document, LineCounter, type Node, Parser } from 'yaml';
+
+/** Deeper than any of our schemas. The composer is recursive: without a bound a file could use up the stack. */
+export const mostNesting = 64;
+/** Nobody reads more at once, and a binary file would give one for each byte. */
+export const mostProblems = 100;
+
+export interface SyntaxProblem {
+  readonly offset: number;
+  readonly message: string;
+}
+
+export interface ParsedDocument {
+  readonly root: Node | null;
+  readonly lines: LineCounter;
+  /** In the order in which they were found. Composing ends at the last one that is told. */
+  readonly problems: readonly SyntaxProblem[];
+  /** Offset of a second document; null: there is none. */
+  readonly second: number | null;
+}
+
+type Place = number | readonly [number, number, number?] | { readonly offset: number };
+type OnError = (place: Place, code: string, message: string, isWarning?: boolean) => void;
+
+/**
+ * The one document of a YAML text. `schema` says what plain scalars are: text always (`failsafe`), or numbers and booleans
+ * too (`core`).
+ */
+export function parseDocument(text: string, schema: 'failsafe' | 'core'): ParsedDocument {
+  const lines = new LineCounter();
+  const tokens = [...new Parser(lines.addNewLine).parse(text)];
+  const deep = tooDeep(tokens);
+  if (deep !== null) {
+    const message = `nested too deeply; expected at most ${mostNesting} levels`;
+    return { root: null, lines, problems: [{ offset: deep, message }], second: null };
+  }
+  return { ...compose(tokens, schema, text.length), lines };
+}
+
+function compose(
+  tokens: readonly CST.Token[],
+  schema: 'failsafe' | 'core',
+  end: number,
+): Omit<ParsedDocument, 'lines'> {
+  const problems: SyntaxProblem[] = [];
+  const documents: Document[] = [];
+  const composer = new Composer({
+    schema,
+    uniqueKeys: false, // quadratic; who reads the tree looks for doubles
+    prettyErrors: false,
+    logLevel: 'silent',
+  });
+  const enough = new Error('enough problems');
+  // The library would make an error with a stack trace for each problem: seconds for a damaged file.
+  (composer as unknown as { onError: OnError }).onError = (place, code, message, isWarning) => {
+    // `- !Env NAME: value` and `a: b: c` mean one mapping in another, as the original tools read them.
+    if (isWarning === true || (code === 'BLOCK_AS_IMPLICIT_KEY' && message.startsWith('Nested mappings'))) return;
+    const clear = code === 'ALIAS_PROPS' ? 'a tag or an anchor before an alias; remove it' : firstLine(message);
+    problems.push({ offset: offsetOf(place), message: clear });
+    if (problems.length >= mostProblems) throw enough;
+  };
+  try {
+    let misplaced = 0;
+    for (const token of tokens) {
+      documents.push(...composer.next(token));
+      if (documents.length > 1 || (token.type === 'error' && ++misplaced >= mostProblems)) break;
+    }
+    documents.push(...composer.end(true, end));
+  } catch (error) {
+    if (error !== enough) throw error;
+  }
+  const [first, second] = documents;
+  for (const { pos, message } of first?.errors ?? []) problems.push({ offset: pos[0], message: firstLine(message) });
+  return {
+    root: (first?.contents ?? null) as Node | null,
+    problems: problems.slice(0, mostProblems),
+    second: second === undefined ? null : (second.range?.[0] ?? 0),
+  };
+}
+
+function firstLine(text: string): string {
+  return text.split('\n', 1)[0] ?? text;
+}
+
+function offsetOf(place: Place): number {
+  return typeof place === 'number' ? place : 'offset' in place ? place.offset : place[0];
+}
+
+/** Offset of the first token beyond the bound. Level by level: no recursion of ours either. */
+function tooDeep(tokens: readonly CST.Token[]): number | null {
+  let level: readonly CST.Token[] = tokens;
+  for (let depth = 0; level.length > 0; depth++) {
+    if (depth > mostNesting) return level[0]?.offset ?? 0;
+    const next: CST.Token[] = [];
+    for (const token of level) {
+      if (token.type === 'document' && token.value !== undefined) next.push(token.value);
+      if (!('items' in token)) continue;
+      for (const { key, value } of token.items) {
+        if (key) next.push(key);
+        if (value) next.push(value);
+      }
+    }
+    level = next;
+  }
+  return null;
+}

@@ -1,0 +1,2 @@
+/** The format of a reply. */
+export type Format = 'json' | 'pretty' | 'cbor' | 'gron';

@@ -1,0 +1,69 @@
+import { closeSync, ftruncateSync, openSync, readFileSync, statSync, writeSync } from 'node:fs';
+import type { DesiredInstance, Preparation } from './desired.ts';
+
+type FilePreparation = Preparation & { readonly kind: 'file' };
+
+/** What the host resolves without these files. A minimal Debian has none of them. */
+const withoutFile: Readonly<Record<string, string>> = {
+  '/etc/hosts': '127.0.0.1 localhost\n::1 localhost\n',
+  '/etc/resolv.conf': '',
+};
+
+/** What a file of a container holds: a copy of the host's, and lines of its own. */
+export function contentOf({ copyFrom, append }: FilePreparation): string {
+  const copied = copyFrom === null ? '' : readHostFile(copyFrom);
+  return copied + (copied === '' || copied.endsWith('\n') ? '' : '\n') + append;
+}
+
+function readHostFile(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    const instead = withoutFile[path];
+    if (instead === undefined || (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    return instead;
+  }
+}
+
+/**
+ * Brings copies of host files up to date that running containers have mounted, such as resolv.conf after a change of
+ * network. Call it at intervals; files are only read after their originals have changed.
+ */
+export function fileFollower(): (running: readonly Pick<DesiredInstance, 'preparations'>[]) => void {
+  let seen: ReadonlyMap<string, string> = new Map();
+  return (running) => {
+    const copies = running.flatMap(({ preparations }) =>
+      preparations.filter((each): each is FilePreparation => each.kind === 'file' && each.copyFrom !== null),
+    );
+    const sources = new Set(copies.map(({ copyFrom }) => copyFrom ?? ''));
+    const now = new Map([...sources].map((source) => [source, identityOf(source)] as const));
+    const before = seen;
+    seen = now;
+    for (const copy of copies) {
+      const source = copy.copyFrom ?? '';
+      // A file that is being replaced is there again at the next look.
+      if (now.get(source) !== '' && now.get(source) !== before.get(source)) update(copy);
+    }
+  };
+}
+
+function identityOf(path: string): string {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  return stats === undefined ? '' : `${stats.dev}:${stats.ino}:${stats.size}:${stats.mtimeMs}`;
+}
+
+/** In place: the container has this very file mounted, not its name. */
+function update(copy: FilePreparation): void {
+  try {
+    const text = contentOf(copy);
+    if (readFileSync(copy.path, 'utf8') === text) return;
+    const fd = openSync(copy.path, 'r+');
+    try {
+      ftruncateSync(fd, writeSync(fd, text, 0));
+    } finally {
+      closeSync(fd);
+    }
+  } catch {
+    // The container has just ended, or the original is gone: the next start prepares the file anew.
+  }
+}

@@ -1,0 +1,46 @@
+import { openSync, readFileSync } from 'node:fs';
+import { type Addon, keptAddons, nativeFile } from './load.ts';
+
+const programs = new Map<string, string>();
+
+/**
+ * Returns the program of a worker thread, for `new Worker(program, { eval: true })`. A daemon starts threads at any
+ * time, and its files may have been upgraded by then. So the program is read once at the start, and threads use the
+ * addons that this process has loaded. If the program cannot be read, the thread fails with that error.
+ */
+export function threadProgram(url: URL): string {
+  const known = programs.get(url.href);
+  if (known !== undefined) return known;
+  try {
+    const program = `${preamble(url)}${readFileSync(url, 'utf8')}`;
+    programs.set(url.href, program);
+    return program;
+  } catch (error) {
+    return failingProgram(error as Error);
+  }
+}
+
+export function failingProgram(error: Error): string {
+  return `throw new Error(${JSON.stringify(error.message)})`;
+}
+
+/**
+ * The build replaces `import.meta.url` by `__moduleUrl`. The preamble is a single line, so that line numbers stay
+ * nearly correct.
+ */
+function preamble(url: URL): string {
+  return `const __moduleUrl = ${JSON.stringify(url.href)}; globalThis[Symbol.for(${JSON.stringify(keptAddons.description)})] = ${JSON.stringify(keep())};\n`;
+}
+
+let kept: Partial<Record<Addon, string>> | null = null;
+
+/** dlopen(3) identifies a library by its inode, so an open file stays the same library even if its path is replaced. */
+function keep(): Partial<Record<Addon, string>> {
+  kept ??= Object.fromEntries(
+    (['container', 'scanner'] as const).map((name) => [
+      name,
+      `/proc/self/fd/${openSync(nativeFile(`${name}.node`), 'r')}`,
+    ]),
+  );
+  return kept;
+}

@@ -1,0 +1,23 @@
+import type { Command } from 'commander';
+import type { Workplace } from '../build/workplace.ts';
+import type { GlobalOptions } from '../command-line/global-options.ts';
+import type { Project } from '../config/project.ts';
+
+/** What a built-in command works with. */
+export interface BuiltInContext {
+  readonly project: Project;
+  /** The caller's folder, relative to the project's; empty at its root. */
+  readonly workDir: string;
+  readonly print: (text: string) => void;
+  readonly place: Workplace;
+  readonly options: GlobalOptions;
+  /** The caller's folder. */
+  readonly cwd: string;
+  /** Sets the exit code; without it a command that ends well exits 0. */
+  readonly end: (code: number) => void;
+}
+
+export interface BuiltIn {
+  readonly summary: string;
+  readonly command: (context: BuiltInContext) => Command;
+}

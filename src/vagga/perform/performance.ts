@@ -1,0 +1,15 @@
+import type { Containers, Workplace } from '../build/workplace.ts';
+import type { GlobalOptions } from '../command-line/global-options.ts';
+
+export interface Performance {
+  readonly place: Workplace;
+  readonly containers: Containers;
+  readonly options: GlobalOptions;
+  /** The caller's folder. */
+  readonly cwd: string;
+  readonly print: (text: string) => void;
+  /** Names of commands that have run: each runs once. */
+  readonly done: Set<string>;
+}
+
+export type Perform = (performance: Performance, word: string, args: readonly string[]) => Promise<number>;

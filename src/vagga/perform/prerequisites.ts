@@ -1,0 +1,18 @@
+import { exitCodes } from '../base/exit-codes.ts';
+import { findCommand } from '../command-line/find-command.ts';
+import type { Perform, Performance } from './performance.ts';
+
+/** Runs those that have not run yet, until one fails; its exit code. */
+export async function performBefore(
+  performance: Performance,
+  perform: Perform,
+  words: readonly string[],
+): Promise<number> {
+  if (!performance.options.prerequisites) return exitCodes.ok;
+  for (const word of words) {
+    if (performance.done.has(findCommand(performance.place.project, word)?.name ?? word)) continue;
+    const code = await perform(performance, word, []);
+    if (code !== exitCodes.ok) return code;
+  }
+  return exitCodes.ok;
+}

@@ -1,0 +1,70 @@
+import { type Command, InvalidArgumentError } from 'commander';
+import type { Terminal } from '../replay/replay-command.ts';
+
+const terminal: Terminal = {
+  print: (text) => void process.stdout.write(text),
+  complain: (text) => void process.stderr.write(text),
+  progress: process.stderr.isTTY ? (text) => void process.stderr.write(`\r\x1b[K${text}`) : null,
+};
+
+function within(least: number, most: number) {
+  return (text: string): number => {
+    const value = Number(text);
+    if (text !== '' && value >= least && value <= most) return value;
+    throw new InvalidArgumentError(`A number from ${least} to ${most}.`);
+  };
+}
+
+function whole(least: number, most: number) {
+  return (text: string): number => {
+    const value = within(least, most)(text);
+    if (Number.isInteger(value)) return value;
+    throw new InvalidArgumentError('A whole number.');
+  };
+}
+
+/** The commands `replay`, `diff` and `simulate`. */
+export function addTimeTravelCommands(command: Command): void {
+  command
+    .command('replay')
+    .description(
+      'run recorded scheduler runs again, with the recorded scheduler or another one; exit status 1 if a run fails',
+    )
+    .argument('<recording...>', 'folders or files with recordings, or a JSON file with an input')
+    .option('--scheduler <dir>', 'scheduler to use: a folder with main.lua, or a configuration folder')
+    .option('--diff', 'print the differences from the recorded schedules', false)
+    .option('--verify', 'fail unless the schedules are identical to the recorded ones', false)
+    .option('--chain', 'pass the schedule of the previous replayed run to each run, instead of the recorded one', false)
+    .option('--from <time>', 'start time: RFC 3339, ms since 1970, or a duration before the end such as 2h')
+    .option('--to <time>', 'end time, in the same format')
+    .option('--json', 'print the result as JSON', false)
+    .action(async (paths: string[], options) => {
+      const { replayCommand } = await import('../replay/replay-command.ts');
+      process.exitCode = await replayCommand(paths, options, terminal);
+    });
+  command
+    .command('diff')
+    .description('compare two schedules by role and node; exit status 1 if they differ')
+    .argument('<a>', 'file with a schedule or a recorded run, or the hash of a schedule that the agent has')
+    .argument('<b>', 'schedule to compare with')
+    .option('--url <url>', 'agent that has the schedules', 'http://127.0.0.1:8379')
+    .option('--json', 'print the differences as JSON', false)
+    .action(async (a: string, b: string, options: { url: string; json: boolean }) => {
+      const { diffCommand } = await import('./diff-command.ts');
+      process.exitCode = await diffCommand(a, b, options, terminal);
+    });
+  command
+    .command('simulate')
+    .description('run the scheduler on a simulated cluster; exit status 1 if a run fails')
+    .requiredOption('--config-dir <dir>', 'configuration folder with the scheduler and runtime metadata')
+    .option('--nodes <n>', 'number of nodes; their names are node001, node002 and so on', whole(1, 10_000), 10)
+    .option('--hours <h>', 'simulated hours', within(0, 10_000), 1)
+    .option('--plan <file>', 'YAML file with metrics, crashes, partitions and actions (docs/verwalter-time-travel.md)')
+    .option('--seed <n>', 'seed of the random numbers; the same seed gives the same result', whole(0, 2 ** 32), 1)
+    .option('--record <dir>', 'folder for recordings of the runs, for replay')
+    .option('--json', 'print the whole simulation as JSON', false)
+    .action(async (options) => {
+      const { simulateCommand } = await import('../simulate/simulate-command.ts');
+      process.exitCode = await simulateCommand(options, terminal);
+    });
+}

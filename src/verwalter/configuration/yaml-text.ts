@@ -1,0 +1,120 @@
+import { isAlias, isMap, isPair, isScalar, isSeq, type Node } from 'yaml';
+import { expandYaml } from '../../config/expand.ts';
+import { parseYamlText as parseTree, type YamlSource } from '../../config/yaml-source.ts';
+import { emptyRecord, type Json } from '../canonical.ts';
+
+/** Something wrong in a file of the config folder, at the place where it stands. */
+export interface FileProblem {
+  readonly file: string;
+  /** From 1; 0 where the file as a whole is meant. */
+  readonly line: number;
+  readonly text: string;
+}
+
+export function problemText({ file, line, text }: FileProblem): string {
+  return line === 0 ? `${file}: ${text}` : `${file}:${line}: ${text}`;
+}
+
+/** Thrown while a file is read, caught where the file is known to be one of many. */
+export class FileError extends Error {
+  readonly problem: FileProblem;
+  constructor(problem: FileProblem) {
+    super(problemText(problem));
+    this.problem = problem;
+  }
+}
+
+export interface YamlText {
+  readonly root: Node | null;
+  lineOf(node: unknown): number;
+  fail(node: unknown, text: string): never;
+}
+
+/** Nodes of one file, each as often as it is named. Aliases can multiply a small file without end. */
+const mostNodes = 200_000;
+
+/** The first document of a YAML text, with tags kept; aliases and merge keys are replaced by what they mean. Throws FileError. */
+export function parseYamlText(file: string, text: string): YamlText {
+  const source = expandYaml(parseTree(file, text, 'core'), null);
+  const [first] = source.problems;
+  if (first !== undefined) {
+    throw new FileError({
+      file,
+      line: first.line,
+      text: first.key === '' ? first.message : `${first.key}: ${first.message}`,
+    });
+  }
+  const lineOf = (node: unknown): number =>
+    (node as { range?: unknown } | null)?.range == null ? 0 : source.positionOf(node).line;
+  const fail = (node: unknown, message: string): never => {
+    throw new FileError({ file, line: lineOf(node), text: message });
+  };
+  return { root: withoutAliases(source, fail), lineOf, fail };
+}
+
+/** Puts the anchored nodes in the places of their aliases. */
+function withoutAliases(source: YamlSource, fail: YamlText['fail']): Node | null {
+  const sizes = new Map<Node, number>();
+  const open = new Set<Node>();
+  let hasAliases = false;
+  const resolve = (node: Node | null): Node | null => {
+    if (!isAlias(node)) return node;
+    hasAliases = true;
+    return source.target(node) ?? fail(node, `unknown anchor ${node.source}`);
+  };
+  /** How many nodes a reader of the tree meets below this one. */
+  const visit = (node: Node | null): number => {
+    if (!isMap(node) && !isSeq(node)) return 1;
+    const known = sizes.get(node);
+    if (known !== undefined) return known;
+    if (open.has(node)) return fail(node, 'an alias refers to a node that contains it');
+    open.add(node);
+    let size = 1;
+    if (isSeq(node)) {
+      node.items = (node.items as (Node | null)[]).map(resolve);
+      for (const item of node.items) size += visit(item as Node | null);
+    } else {
+      for (const pair of node.items as { key: Node | null; value: Node | null }[]) {
+        pair.key = resolve(pair.key);
+        pair.value = resolve(pair.value);
+        size += 1 + visit(pair.value);
+      }
+    }
+    if (hasAliases && size > mostNodes) fail(node, 'aliases make this file too large');
+    open.delete(node);
+    sizes.set(node, size);
+    return size;
+  };
+  visit(source.root);
+  return source.root;
+}
+
+/** Plain data of a node without tags: keys become strings, non-finite numbers are refused. */
+export function plainYaml(yaml: YamlText, node: unknown, path = ''): Json {
+  const at = (key: string | number): string => (path === '' ? String(key) : `${path}.${key}`);
+  if (node === null || node === undefined) return null;
+  if (isScalar(node)) {
+    const { value } = node;
+    if (typeof value === 'number' && !Number.isFinite(value)) return yaml.fail(node, `${path}: number is not finite`);
+    if (value === undefined || value === null) return null;
+    if (typeof value === 'string' || typeof value === 'boolean' || typeof value === 'number') return value;
+    return yaml.fail(node, `${path}: a ${typeof value} is not supported`);
+  }
+  if (isSeq(node)) return node.items.map((item, index) => plainYaml(yaml, item, at(index)));
+  if (isMap(node)) {
+    const result = emptyRecord<Json>();
+    for (const pair of node.items) {
+      if (!isPair(pair)) continue;
+      if (!isScalar(pair.key)) return yaml.fail(pair.key, `${path}: a key must be a scalar`);
+      if (typeof pair.key.value === 'number' && !Number.isFinite(pair.key.value)) {
+        return yaml.fail(pair.key, `${path}: a key is not finite`);
+      }
+      // As it was written: version 1.10 is not 1.1.
+      const key = typeof pair.key.value === 'string' ? pair.key.value : (pair.key.source ?? String(pair.key.value));
+      if (key in result) return yaml.fail(pair.key, `${at(key)}: the key is there twice`);
+      result[key] = plainYaml(yaml, pair.value, at(key));
+    }
+    return result;
+  }
+  return yaml.fail(node, `${path}: not supported here`);
+}

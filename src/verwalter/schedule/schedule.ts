@@ -1,0 +1,38 @@
+import { isDeeper } from '../../base/shallow-json.ts';
+import { hashJson, isObject, type JsonObject } from '../canonical.ts';
+import type { ScheduleStamp } from '../ports.ts';
+
+/** A schedule as it is sent and stored. */
+export interface Schedule extends ScheduleStamp {
+  readonly data: JsonObject;
+}
+
+/** 10 MiB: followers refuse larger bodies. */
+export const maxScheduleBytes = 10 * 1024 * 1024;
+/** The next round's input holds it two levels down, and Lua's tables may nest in 100. */
+export const maxScheduleNesting = 98;
+/** Of one that is there already. */
+const mostNesting = 200;
+
+export function stampOf({ timestamp, hash, origin }: ScheduleStamp): ScheduleStamp {
+  return { timestamp, hash, origin };
+}
+
+/** Checks a body that came from outside; `expected` is the hash that was asked for. */
+export function readSchedule(body: unknown, expected?: string): Schedule | { readonly error: string } {
+  if (!isObject(body)) return { error: 'not an object' };
+  const { timestamp, hash, origin, data } = body;
+  if (typeof timestamp !== 'number' || !Number.isSafeInteger(timestamp))
+    return { error: 'timestamp: not a whole number' };
+  if (typeof hash !== 'string' || !/^[0-9a-f]{64}$/.test(hash)) return { error: 'hash: not 64 hex digits' };
+  if (typeof origin !== 'string' || !/^[0-9a-f]{32}$/.test(origin)) return { error: 'origin: not 32 hex digits' };
+  if (!isObject(data)) return { error: 'data: not an object' };
+  if (isDeeper(data, mostNesting)) return { error: `data: nested too deeply; expected at most ${mostNesting} levels` };
+  if (expected !== undefined && hash !== expected) return { error: `hash: ${hash} where ${expected} was asked for` };
+  try {
+    if (hashJson(data) !== hash) return { error: 'data: does not have the hash it claims' };
+  } catch (error) {
+    return { error: `data: ${error instanceof Error ? error.message : String(error)}` };
+  }
+  return { timestamp, hash, origin, data };
+}

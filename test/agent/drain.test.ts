@@ -1,0 +1,49 @@
+import { expect, test } from 'vitest';
+import { drainedNodes, drainRoutes } from '../../src/agent/drain.ts';
+import type { Json } from '../../src/verwalter/canonical.ts';
+import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
+
+function cluster() {
+  const held = new Map<string, Json>();
+  const records = {
+    all: (kind: string) => new Map([...held].map(([key, value]) => [key.slice(kind.length + 1), value] as const)),
+    async set(key: string, value: Json) {
+      if (value === null) held.delete(key);
+      else held.set(key, value);
+      return [];
+    },
+  };
+  const self = { id: '1', hostname: 'web1', name: 'web1', addr: '' };
+  const peers = { self, members: () => [{ ...self, id: '2', hostname: 'web2' }] as never };
+  const route = drainRoutes({ records, peers, nowMs: () => 5 }).find(({ method }) => method === 'POST');
+  const post = async (body: Json) => route?.handle({ body, principal: 'anna' } as never);
+  return { records, post };
+}
+
+test('a drained node gets no work until it is taken back', async () => {
+  const { records, post } = cluster();
+  expect(await post({ node: 'web2', reason: 'kernel' })).toMatchObject({ status: 200, json: { node: 'web2' } });
+  expect(drainedNodes(records)).toEqual({ web2: 'kernel' });
+  expect(records.all('drained').get('2')).toEqual({ hostname: 'web2', reason: 'kernel', at: 5, by: 'anna' });
+
+  const main = `local nodes = require 'stellwerk/nodes'
+    return { scheduler = function(input) return { schedule = { hosts = nodes.hosts(nodes.alive(input)) } } end }`;
+  const hosts = async (drained: Json) => {
+    const peers = { 2: { hostname: 'web2', liveness: 'alive' }, 3: { hostname: 'web3', liveness: 'alive' } };
+    const input = { now: 1, current_id: '1', current_host: 'web1', peers, drained };
+    const run = await runScheduler({ sources: { 'main.lua': main }, input, seed: 1 });
+    return run.ok ? JSON.parse(run.text ?? '').hosts : run.message;
+  };
+  expect(await hosts(drainedNodes(records))).toEqual(['web1', 'web3']);
+  expect(await hosts(null)).toEqual(['web1', 'web2', 'web3']);
+
+  expect(await post({ node: 'web2', undo: true })).toMatchObject({ status: 200, json: { drained: false } });
+  expect(drainedNodes(records)).toEqual({});
+});
+
+test('an unknown node is refused with the names of the others', async () => {
+  expect(await cluster().post({ node: 'web9' })).toMatchObject({
+    status: 404,
+    json: { error: 'no node is called web9; there are web1, web2' },
+  });
+});

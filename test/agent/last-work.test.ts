@@ -1,0 +1,37 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import type { ContainerReport, NodeReport } from '../../src/agent/api.ts';
+import { lastWorkOf } from '../../src/agent/removal/last-work.ts';
+
+let dir = '';
+beforeEach(() => {
+  dir = mkdtempSync(join(tmpdir(), 'last-work-'));
+  mkdirSync(join(dir, 'sandboxes'));
+  writeFileSync(join(dir, 'master.yaml'), `sandboxes-dir: ${dir}/sandboxes\n`);
+  writeFileSync(
+    join(dir, 'sandboxes', 'shop.yaml'),
+    'image-dir: /srv/images\nallow-users: [1000]\nallow-groups: [1000]\nwritable-paths: { /db: /srv/shop-db }\n',
+  );
+});
+afterEach(() => rmSync(dir, { recursive: true, force: true }));
+
+const container = (name: string): ContainerReport => ({ name, sandbox: name.split('/')[0] ?? '' }) as ContainerReport;
+const schedule = { nodes: { node4: { roles: { shop: {}, cache: {} } }, node5: { roles: { other: {} } } } };
+
+test('of a lost node its last containers, its roles and the folders of its volumes are known', () => {
+  const containers = [container('shop/web.1'), container('shop/web.0'), container('gone/x.0')];
+  const report = { containers } as unknown as NodeReport;
+  const lastWork = lastWorkOf({
+    lastAnswers: new Map([['4', { report }]]),
+    scheduleData: () => schedule,
+    lithosMaster: join(dir, 'master.yaml'),
+  });
+  expect(lastWork({ id: '4', hostname: 'node4' })).toEqual({
+    containers: ['gone/x.0', 'shop/web.0', 'shop/web.1'],
+    roles: ['cache', 'shop'],
+    folders: ['/srv/shop-db'],
+  });
+  expect(lastWork({ id: '7', hostname: 'constructor' })).toEqual({ containers: null, roles: [], folders: [] });
+});

@@ -1,0 +1,144 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { newRecord, readRecords } from '../../src/agent/records/merge.ts';
+import { openRecords, type RecordStore } from '../../src/agent/records/store.ts';
+
+const key = Buffer.alloc(32, 1);
+const laterKey = Buffer.alloc(32, 2);
+let folder = '';
+let stores: RecordStore[] = [];
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'records-'));
+});
+afterEach(() => {
+  for (const store of stores) store.stop();
+  stores = [];
+  rmSync(folder, { recursive: true });
+});
+
+/** Nodes that reach each other through function calls, except for those in `away`. */
+function nodes(count: number, keys = [key]) {
+  const away = new Set<number>();
+  const names = Array.from({ length: count }, (_, index) => index);
+  const open = (own: number, ownKeys: readonly Uint8Array[] = keys) => {
+    const store = openRecords({
+      storageDir: mkFolder(own),
+      keys: ownKeys,
+      peers: {
+        members: () =>
+          names
+            .filter((name) => name !== own)
+            .map((name) => ({
+              id: `${name}`,
+              addr: `${name}`,
+              hostname: `h${name}`,
+              name: `h${name}`,
+              liveness: away.has(name) ? ('dead' as const) : ('alive' as const),
+              knownSince: 0,
+              lastReportDirect: 0,
+              schedule: null,
+              errors: 0,
+            })),
+        onChange: () => () => {},
+      },
+      http: {
+        async postJson(addr, _path, body) {
+          const other = all[Number(addr)];
+          if (other === undefined || away.has(Number(addr)) || away.has(own)) throw new Error('connection refused');
+          expect(JSON.stringify(body).length).toBeLessThan(65_536);
+          const reply = await other.route.handle({ body: JSON.parse(JSON.stringify(body)) } as never);
+          return 'json' in reply ? JSON.parse(JSON.stringify(reply.json)) : null;
+        },
+      },
+      nowMs: Date.now,
+      random: Math.random,
+      log() {},
+      compareMs: 10,
+    });
+    stores.push(store);
+    return store;
+  };
+  const all: RecordStore[] = [];
+  for (const name of names) all.push(open(name));
+  return { all, away, open };
+}
+
+function mkFolder(name: number): string {
+  const path = join(folder, `${name}`);
+  rmSync(path, { recursive: true, force: true });
+  return mkdtempSync(`${path}-`);
+}
+
+describe('shared records', () => {
+  test('a value set on one node is on all others, until another one replaces or removes it', async () => {
+    const { all } = nodes(3);
+    expect(await all[0]?.set('people/anna', { role: 'admin' })).toEqual([]);
+    expect(all.map((node) => node.get('people/anna'))).toEqual(Array(3).fill({ role: 'admin' }));
+    await all[2]?.set('people/anna', null);
+    expect(all.map((node) => [...node.all('people')])).toEqual([[], [], []]);
+  });
+
+  test('a node that was away learns changes and removals afterwards, and does not undo them', async () => {
+    const { all, away } = nodes(3);
+    await all[0]?.set('people/anna', 1);
+    away.add(2);
+    expect(await all[0]?.set('people/anna', null)).toEqual([]);
+    await all[0]?.set('people/ben', 2);
+    expect(all[2]?.get('people/anna')).toBe(1);
+    away.delete(2);
+    await vi.waitFor(() => expect([...(all[2]?.all('people') ?? [])]).toEqual([['ben', 2]]));
+    expect(all[0]?.get('people/anna')).toBe(null);
+  });
+
+  test('a node that missed hundreds of records gets them in requests of at most 64 KiB', async () => {
+    const { all, away, open } = nodes(2);
+    away.add(1);
+    for (let n = 0; n < 300; n++) await all[0]?.set(`people/p${n}`, 'x'.repeat(1000));
+    away.delete(1);
+    all[1] = open(1);
+    await vi.waitFor(() => expect(all[1]?.all('people').size).toBe(300));
+  });
+
+  test('a later change wins even if the clock was set back', () => {
+    const first = newRecord([key], new Map(), 'people/anna', 1, 2000);
+    const second = newRecord([key], new Map([[first.key, first]]), 'people/anna', 2, 1000);
+    expect(second.at).toBe(2001);
+  });
+
+  test('records that are not signed with a key of the cluster are ignored', async () => {
+    const { all } = nodes(1);
+    const foreign = newRecord([laterKey], new Map(), 'people/eve', { role: 'admin' }, Date.now());
+    const changed = { ...newRecord([key], new Map(), 'people/anna', 'view', Date.now()), value: 'admin' };
+    await all[0]?.route.handle({ body: { records: [foreign, changed, { key: 'people/x' }, null] } } as never);
+    expect([...(all[0]?.all('people') ?? [])]).toEqual([]);
+  });
+
+  test('records are signed again with the first key, so that a former key can be removed', () => {
+    const old = newRecord([key], new Map(), 'people/anna', 1, 1);
+    const [renewed] = readRecords([laterKey, key], [old]);
+    expect(readRecords([laterKey], [renewed])).toHaveLength(1);
+    expect(readRecords([laterKey], [old])).toEqual([]);
+  });
+
+  test('a restarted node has its records; a damaged file is reported and does not prevent the start', async () => {
+    const storageDir = mkFolder(7);
+    const log = vi.fn();
+    const open = () => {
+      const peers = { members: () => [], onChange: () => () => {} };
+      const http = { postJson: () => Promise.reject(new Error('nobody')) };
+      const store = openRecords({ storageDir, keys: [key], peers, http, nowMs: Date.now, random: Math.random, log });
+      stores.push(store);
+      return store;
+    };
+    await open().set('forgotten/a', { since: 5 });
+    expect(open().get('forgotten/a')).toEqual({ since: 5 });
+    expect(log).not.toHaveBeenCalled();
+    const file = join(storageDir, 'records.json');
+    writeFileSync(file, readFileSync(file, 'utf8').slice(0, 20));
+    expect(open().get('forgotten/a')).toBe(null);
+    expect(log).toHaveBeenCalledWith(expect.stringContaining('records.json'));
+  });
+});

@@ -1,0 +1,77 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { openRecords, type RecordStore } from '../../src/agent/records/store.ts';
+import { peopleOf, tokenHolders } from '../../src/agent/token-holders.ts';
+import { digestOf, readTokens } from '../../src/http/token.ts';
+
+const key = Buffer.alloc(32, 1);
+let folder = '';
+let records: RecordStore;
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'holders-'));
+  records = openRecords({
+    storageDir: folder,
+    keys: [key],
+    peers: { members: () => [], onChange: () => () => {} },
+    http: { postJson: () => Promise.reject(new Error('there are no other nodes')) },
+    nowMs: Date.now,
+    random: Math.random,
+    log() {},
+  });
+});
+afterEach(() => {
+  records.stop();
+  rmSync(folder, { recursive: true });
+});
+
+const person = { role: 'act', schedulerRoles: ['web'], digest: digestOf('annas'), at: 1 };
+
+describe('the accepted tokens', () => {
+  it('are those of the file and of the people, as they are now', async () => {
+    const file = join(folder, 'tokens');
+    writeFileSync(file, 'ci view one\n');
+    const warnings: string[] = [];
+    const people = peopleOf(records, [key]);
+    const holders = tokenHolders(file, readTokens('ci view one\n', file), people, (line) => warnings.push(line));
+    let told = 0;
+    const quiet = holders.onChange(() => {
+      told += 1;
+    });
+    const names = () => holders.now().map(({ name, role }) => `${name} ${role}`);
+
+    await records.set('people/anna', person);
+    expect(names()).toEqual(['anna act', 'ci view']);
+    expect(holders.now()[0]).toEqual({ name: 'anna', role: 'act', schedulerRoles: ['web'], digest: digestOf('annas') });
+    writeFileSync(file, 'ci act one\nops admin two\n');
+    holders.reload();
+    expect(names()).toEqual(['anna act', 'ci act', 'ops admin']);
+    writeFileSync(file, 'ci root one\n');
+    holders.reload();
+    expect(names()).toEqual(['anna act', 'ci act', 'ops admin']);
+    expect(warnings).toEqual([expect.stringContaining(`${file}:1: no such ROLE`)]);
+    await records.set('people/anna', null);
+    expect(names()).toEqual(['ci act', 'ops admin']);
+    expect(told).toBe(3);
+    quiet();
+    await records.set('people/anna', person);
+    expect(told).toBe(3);
+  });
+
+  it('do not include people of a cluster without a key, or records that make no sense', async () => {
+    await records.set('people/anna', person);
+    expect(peopleOf(records, []).now()).toEqual([]);
+    await records.set('people/cluster', person);
+    await records.set('people/ben', { ...person, role: 'root' });
+    await records.set('people/carl', { ...person, digest: 'x' });
+    await records.set('people/dora', { ...person, schedulerRoles: 'web' });
+    await records.set('people/emil', 'admin');
+    expect(
+      peopleOf(records, [key])
+        .now()
+        .map(({ name }) => name),
+    ).toEqual(['anna']);
+  });
+});

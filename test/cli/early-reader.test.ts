@@ -1,0 +1,14 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { packageRoot } from '../../src/native/load.ts';
+
+it('ends without a message if the reader of its output ends early', async () => {
+  const doctor = spawn(process.execPath, [join(packageRoot(), 'bin/stellwerk.js'), 'doctor']);
+  doctor.stdout.destroy();
+  let stderr = '';
+  doctor.stderr.on('data', (text) => (stderr += text));
+  const [status] = await once(doctor, 'close');
+  expect([status, stderr]).toEqual([0, '']);
+});

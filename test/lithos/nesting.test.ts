@@ -1,0 +1,29 @@
+import { describe, expect, it } from 'vitest';
+import { parseShallowJson } from '../../src/base/shallow-json.ts';
+import { checkRules } from '../../src/cantal/query/rule.ts';
+import { parseBody } from '../../src/http/body.ts';
+import { parseJournal } from '../../src/lithos/journal.ts';
+import { parseKnotStatus } from '../../src/lithos/knot-status.ts';
+
+const nested = (depth: number): string => '['.repeat(depth) + ']'.repeat(depth);
+
+describe('JSON that is nested without end', () => {
+  it('is refused before anything recursive sees it', () => {
+    expect(parseShallowJson(nested(200))).toBeInstanceOf(Array);
+    expect(() => parseShallowJson(nested(201))).toThrow('nested more than 200 deep');
+    const text = JSON.stringify({ 'a"[': '[{'.repeat(500), b: ['\\', '"', ...Array.from({ length: 500 }, () => [1])] });
+    expect(parseShallowJson(text)).toEqual(JSON.parse(text));
+  });
+
+  it('is a mistake of the request, and no status and no journal', () => {
+    const body = Buffer.from(`{"rules":{"a":${nested(30_000)}}}`);
+    expect(parseBody(body, 'application/json', false)).toEqual({
+      kind: 'refused',
+      status: 400,
+      error: 'the body is not JSON: nested more than 200 deep',
+    });
+    expect(parseKnotStatus(nested(30_000))).toBeNull();
+    expect(parseJournal(nested(30_000))).toBeNull();
+    expect(checkRules(JSON.parse(nested(100)))).toMatchObject({ kind: 'bad' });
+  });
+});

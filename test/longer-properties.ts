@@ -1,0 +1,28 @@
+// Setup of the unit tests in `npm run fuzz`: repeats each property with new seeds for STELLWERK_FUZZ_MS. The first seed is
+// STELLWERK_FUZZ_SEED.
+import type fc from 'fast-check';
+import { vi } from 'vitest';
+
+vi.mock('fast-check', async (importOriginal) => {
+  const original = await importOriginal<typeof import('fast-check')>();
+  const first = Number(process.env.STELLWERK_FUZZ_SEED);
+  const milliseconds = Number(process.env.STELLWERK_FUZZ_MS);
+
+  const assert = (
+    property: fc.IRawProperty<unknown, boolean>,
+    params?: fc.Parameters<unknown>,
+  ): void | Promise<void> => {
+    // The expected result belongs to that seed.
+    if (params?.seed !== undefined) return original.assert(property, params);
+    const until = Date.now() + milliseconds;
+    const round = (index: number): void | Promise<void> =>
+      original.assert(property, { ...params, seed: (first + index) | 0 });
+    if (property.isAsync()) {
+      return (async () => {
+        for (let index = 0; index === 0 || Date.now() < until; index += 1) await round(index);
+      })();
+    }
+    for (let index = 0; index === 0 || Date.now() < until; index += 1) round(index);
+  };
+  return { ...original, assert, default: { ...original.default, assert } };
+});

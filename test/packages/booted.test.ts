@@ -1,0 +1,48 @@
+import { existsSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { skipped } from '../skipped.ts';
+import { boot, cannotBoot } from './booted.ts';
+import { installedCheckout } from './installed.ts';
+
+const reason = cannotBoot();
+
+test.skipIf(skipped(reason === null, 'booted machine', reason ?? ''))(
+  'a machine boots, obeys and leaves nothing',
+  async () => {
+    const machine = await boot();
+    try {
+      expect(await machine.must('cat /proc/1/comm')).toBe('systemd\n');
+      expect(await machine.run('echo out; echo err >&2; exit 7')).toEqual({ code: 7, output: 'out\nerr\n' });
+      expect(await machine.must('cat', { input: 'text' })).toBe('text');
+      machine.copyIn(import.meta.filename, '/root/copy');
+      expect(await machine.must('systemd-run --wait --pipe --quiet head -c 6 /root/copy')).toBe('import');
+    } finally {
+      await machine.stop();
+    }
+    expect(existsSync(`/proc/${machine.pid}`)).toBe(false);
+  },
+);
+
+test.skipIf(reason !== null)(
+  'a host whose /etc is made at boot gets users, folders and an empty configuration',
+  async () => {
+    const installed = installedCheckout();
+    const machine = await boot({ layers: [installed.folder] });
+    try {
+      expect(await machine.must('stat -c "%n %U:%G %a %s" /etc/lithos/master.yaml')).toBe(
+        '/etc/lithos/master.yaml root:root 644 0\n',
+      );
+      expect(await machine.must('stat -c "%U:%G %a" /etc/lithos/processes')).toBe('root:stellwerk 775\n');
+      await machine.must('systemctl start lithos-tree stellwerk-agent');
+      expect(await machine.must('curl -sSf http://127.0.0.1:8379/v1/status')).toContain('"schedule"');
+      // A second tree must fail with one message and not be restarted.
+      await machine.run('systemd-run --unit=second --service-type=notify lithos tree');
+      expect((await machine.run('systemctl show -P ExecMainStatus second; journalctl -u second')).output).toMatch(
+        /^78\n(?:.*\n)*.*Master pid is \d+\. And there is alive process/,
+      );
+    } finally {
+      await machine.stop();
+      installed.remove();
+    }
+  },
+);

@@ -1,0 +1,55 @@
+import { execFileSync } from 'node:child_process';
+import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, readSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { debianPackage, repository } from './place.ts';
+
+let folder: string;
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), 'contents-'));
+  execFileSync('dpkg-deb', ['--extract', debianPackage(), folder]);
+});
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+const files = (): readonly string[] =>
+  readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name));
+
+function isCompiled(file: string): boolean {
+  const magic = Buffer.alloc(4);
+  const descriptor = openSync(file, 'r');
+  readSync(descriptor, magic);
+  closeSync(descriptor);
+  return magic.toString('latin1') === '\x7fELF';
+}
+
+/** Versions in Debian 12: glibc 2.36, libstdc++ of GCC 12. */
+const newest = { GLIBC: '2.36', GLIBCXX: '3.4.30', CXXABI: '1.3.13', GCC: '12.0.0' } as const;
+
+it('no compiled file needs newer libraries than Debian 12 has', () => {
+  const compiled = files().filter(isCompiled);
+  expect(compiled.length).toBeGreaterThan(8);
+  const tooNew = compiled.flatMap((file) => {
+    const text = execFileSync('readelf', ['--version-info', '--wide', file], { encoding: 'utf8', maxBuffer: 2 ** 26 });
+    const needs = text.slice(text.indexOf('Version needs section') >>> 0);
+    return [...needs.matchAll(/Name: ([A-Z]+)_([\d.]+)/g)]
+      .filter(([, family = '', version = '']) => {
+        const limit = newest[family as keyof typeof newest];
+        return limit === undefined || version.localeCompare(limit, 'en', { numeric: true }) > 0;
+      })
+      .map(([, family, version]) => `${relative(folder, file)}: ${family}_${version}`);
+  });
+  expect(tooNew).toEqual([]);
+});
+
+it('belongs to root, and only root may write', () => {
+  const lines = execFileSync('dpkg-deb', ['--contents', debianPackage()], { encoding: 'utf8' }).trim().split('\n');
+  expect(lines.filter((line) => !/^(l|[d-]rw[x-]r-[x-]r-[x-]) ?.* root\/root /.test(line))).toEqual([]);
+});
+
+it('names no folder of the machine that built it', () => {
+  const found = files().filter((file) => readFileSync(file).includes(repository));
+  expect(found.map((file) => relative(folder, file))).toEqual([]);
+});

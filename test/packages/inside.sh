@@ -1,0 +1,31 @@
+#!/bin/sh
+# inside.sh ROOT WORK [host]: runs the shell script on standard input as root of the folder ROOT, in mount and pid namespaces
+# of its own. What it writes stays in WORK/upper for the next call; ROOT stays as it is. `host`: with this host's network,
+# else with one that has only lo. Whatever the script leaves running ends with it.
+set -eu
+root=$1 work=$2 network=${3:-}
+if [ -z "${INSIDE:-}" ]; then
+  mkdir -p "$work/upper" "$work/work" "$work/root"
+  [ "$network" = host ] && net= || net=--net
+  export INSIDE=1
+  # shellcheck disable=SC2086
+  exec unshare --mount --propagation private --pid --fork --kill-child=KILL $net "$0" "$@"
+fi
+top=$work/root
+mount -t overlay -o "lowerdir=$root,upperdir=$work/upper,workdir=$work/work" inside "$top"
+mount -t proc proc "$top/proc"
+mount --rbind /sys "$top/sys"
+mount --rbind /dev "$top/dev"
+mount -t tmpfs -o mode=755,nosuid,nodev tmpfs "$top/run"
+if [ "$network" = host ]; then
+  cat /etc/resolv.conf > "$top/etc/resolv.conf"
+else
+  ip link set lo up
+fi
+mkdir -p "$top/old"
+cd "$top"
+pivot_root . old
+umount -l /old
+rmdir /old
+exec env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8 \
+  DEBIAN_FRONTEND=noninteractive sh -s

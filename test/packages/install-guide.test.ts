@@ -1,0 +1,80 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { skipped } from '../skipped.ts';
+import { type Booted, boot, cannotBoot, repository } from './booted.ts';
+import { connectMachines } from './network.ts';
+
+/**
+ * A block of docs/install.md that starts with ```sh run. With `until WORD` it is repeated until its output contains the
+ * word.
+ */
+interface Block {
+  readonly line: number;
+  readonly script: string;
+  readonly until: string | null;
+}
+
+/** The demonstration takes longest; it ends after three minutes. */
+const timeoutMs = 240_000;
+
+const page = join(repository, 'docs', 'install.md');
+const blocks: readonly Block[] = [...readFileSync(page, 'utf8').matchAll(/^```sh run(.*)\n([\s\S]*?)^```$/gm)].map(
+  ({ index, 1: mode = '', 2: script = '' }) => ({
+    line: readFileSync(page, 'utf8').slice(0, index).split('\n').length,
+    script,
+    until: /^ until (\S+)$/.exec(mode)?.[1] ?? null,
+  }),
+);
+
+/** The output folder of `npm run package`. */
+const packages = process.env.STELLWERK_PACKAGES ?? join(repository, 'dist-packages');
+const architecture = process.arch === 'x64' ? 'amd64' : process.arch;
+const deb = existsSync(packages)
+  ? readdirSync(packages).find((name) => name.startsWith('stellwerk_') && name.endsWith(`_${architecture}.deb`))
+  : undefined;
+const reason = cannotBoot() ?? (deb === undefined ? `no Debian package in ${packages} (npm run package)` : null);
+
+describe.skipIf(skipped(reason === null, 'the commands of docs/install.md', reason ?? ''))(
+  'the commands of docs/install.md, one after the other, on a fresh Debian',
+  () => {
+    let machine: Booted;
+    let network: ReturnType<typeof connectMachines>;
+    beforeAll(async () => {
+      machine = await boot();
+      network = connectMachines(`guide-${process.pid}`, [machine]);
+      machine.copyIn(join(packages, deb ?? ''), `/root/${deb}`);
+      // The machine cannot reach a mirror to install recommended packages.
+      await machine.must(`echo 'APT::Install-Recommends "false";' > /etc/apt/apt.conf.d/90test`);
+    }, 120_000);
+    afterAll(async () => {
+      await machine?.stop();
+      network?.remove();
+    }, 60_000);
+
+    it('are marked in the page', () => expect(blocks.length).toBeGreaterThan(5));
+
+    for (const { line, script, until } of blocks) {
+      it(
+        `line ${line}: ${script.split('\n').find((each) => !each.startsWith('#'))}`,
+        async () => {
+          const whole = `set -e; cd /root\n${script}`;
+          const said =
+            until === null
+              ? await machine.must(whole, { timeoutMs })
+              : await machine.until(`all=$(${whole}); echo "$all"; case $all in *${until}*) ;; *) exit 1;; esac`);
+          process.stdout.write(said);
+        },
+        timeoutMs,
+      );
+    }
+
+    it('leave neither program nor process behind', async () => {
+      expect(await machine.run('ls -d /usr/lib/stellwerk /usr/bin/stellwerk /var/lib/verwalter 2>/dev/null')).toEqual({
+        code: 2,
+        output: '',
+      });
+      expect((await machine.run('ps -eo args | grep -E "[s]tellwerk|[k]not"')).output).toBe('');
+    });
+  },
+);

@@ -1,0 +1,18 @@
+import { readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const repository = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
+
+/** Debian's name of the architecture. */
+export const architecture = process.arch === 'x64' ? 'amd64' : process.arch;
+
+const find = (what: string, matches: (name: string) => boolean): string => {
+  const folder = process.env.STELLWERK_PACKAGES ?? join(repository, 'dist-packages');
+  const name = readdirSync(folder).find(matches);
+  if (name === undefined) throw new Error(`no ${what} in ${folder}: npm run package`);
+  return join(folder, name);
+};
+
+export const debianPackage = (): string => find('Debian package', (name) => name.endsWith(`_${architecture}.deb`));
+export const archive = (): string => find('archive', (name) => name.endsWith(`-linux-${process.arch}.tar.gz`));

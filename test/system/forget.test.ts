@@ -1,0 +1,172 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { packageRoot } from '../../src/native/load.ts';
+
+/** Four real agents on loopback addresses. Nodes are removed and taken back by the command line. */
+
+const program = join(packageRoot(), 'bin', 'stellwerk.js');
+const secret = 'a-token-of-this-test';
+const numbers = [1, 2, 3, 4];
+const patienceMs = 120_000;
+const agents = new Map<number, ChildProcess>();
+let dir = '';
+let port = 0;
+
+interface Election {
+  readonly is_leader: boolean;
+  readonly leader: string | null;
+  readonly known: number;
+  readonly needed: number;
+  readonly forgotten: boolean;
+}
+
+const hostOf = (number: number): string => `127.0.0.${number}`;
+const idOf = (number: number): string => String(number).repeat(32);
+const logOf = (number: number): string => readFileSync(join(dir, `${number}.log`), 'utf8');
+
+async function get<T>(number: number, path: string): Promise<T> {
+  const headers = { authorization: `Bearer ${secret}` };
+  const reply = await fetch(`http://${hostOf(number)}:${port}${path}`, {
+    headers,
+    signal: AbortSignal.timeout(10_000),
+  });
+  if (!reply.ok) throw new Error(`${path}: ${reply.status}`);
+  return (await reply.json()) as T;
+}
+
+const election = (number: number): Promise<Election> => get(number, '/v1/election');
+
+async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
+  for (const end = performance.now() + patienceMs; ; await sleep(200)) {
+    if (await holds().catch(() => false)) return;
+    if (performance.now() > end) throw new Error(`never: ${what}\n${numbers.map(logOf).join('\n--\n')}`);
+  }
+}
+
+function start(number: number): void {
+  const own = (name: string): string => join(dir, String(number), name);
+  const words = [
+    ...[program, 'agent', '--host', hostOf(number), '--port', String(port), '--hostname', `node${number}`],
+    ...['--machine-id', idOf(number), '--cluster-key-file', join(dir, 'key'), '--token-file', join(dir, 'tokens')],
+    ...['--config-dir', join(dir, 'config'), '--carbon-dir', own('carbon'), '--storage-dir', own('storage')],
+    ...['--log-dir', own('log'), '--lithos-master', own('master.yaml')],
+    ...numbers.flatMap((other) => ['--join', `${hostOf(other)}:${port}`]),
+  ];
+  const child = spawn(process.execPath, words, { stdio: ['ignore', 'ignore', 'pipe'] });
+  child.stderr?.on('data', (chunk: Buffer) => writeFileSync(join(dir, `${number}.log`), chunk, { flag: 'a' }));
+  agents.set(number, child);
+}
+
+async function kill(number: number): Promise<void> {
+  const child = agents.get(number);
+  if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
+  const gone = once(child, 'exit');
+  child.kill('SIGKILL');
+  await gone;
+}
+
+async function forget(at: number, ...words: readonly string[]) {
+  const to = ['--to', `${hostOf(at)}:${port}`, '--token-file', join(dir, 'tokens')];
+  const child = spawn(process.execPath, [program, 'forget', ...to, ...words], { stdio: ['ignore', 'pipe', 'pipe'] });
+  const text = { out: '', err: '' };
+  child.stdout.on('data', (chunk: Buffer) => {
+    text.out += chunk;
+  });
+  child.stderr.on('data', (chunk: Buffer) => {
+    text.err += chunk;
+  });
+  const [code] = (await once(child, 'close')) as [number];
+  return { code, ...text };
+}
+
+/** These nodes follow one leader among them and know only each other. */
+const together = (group: readonly number[]) => async (): Promise<boolean> => {
+  const views = await Promise.all(group.map(election));
+  const [first] = views;
+  const isOne = views.every(({ leader, known }) => leader === first?.leader && known === group.length);
+  return isOne && group.some((number) => idOf(number) === first?.leader);
+};
+
+beforeAll(async () => {
+  dir = mkdtempSync(join(tmpdir(), 'forget-'));
+  mkdirSync(join(dir, 'config', 'scheduler', 'v1'), { recursive: true });
+  writeFileSync(join(dir, 'config/scheduler/v1/main.lua'), 'return { scheduler = function() return "{}", "" end }\n');
+  writeFileSync(join(dir, 'key'), `${'5a'.repeat(32)}\n`, { mode: 0o600 });
+  writeFileSync(join(dir, 'tokens'), `admin admin ${secret}\n`, { mode: 0o600 });
+  for (const number of numbers) writeFileSync(join(dir, `${number}.log`), '');
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  ({ port } = server.address() as { port: number });
+  server.close();
+  for (const number of numbers) start(number);
+  await until('four nodes have a leader', together(numbers));
+}, patienceMs);
+afterAll(async () => {
+  await Promise.all(numbers.map(kill));
+  rmSync(dir, { recursive: true, force: true });
+});
+
+describe('stellwerk forget', () => {
+  test('refuses a node that runs, one that does not exist, and the one that is asked', async () => {
+    const running = await forget(1, 'node4');
+    expect(running).toMatchObject({ code: 1, out: '' });
+    expect(running.err).toMatch(/node4 is running.*\nNothing was changed.*--force/s);
+    expect((await forget(1, 'node7')).err).toMatch(/there is no node node7; the others are: node2, node3, node4/);
+    expect((await forget(1, 'node1')).err).toMatch(/node1 is the node that you ask/);
+    expect((await election(1)).known).toBe(4);
+  });
+
+  test('removes a stopped node everywhere; when it returns, it is told and stays outside until it is taken back', async () => {
+    await kill(4);
+    const removed = await forget(1, 'node4');
+    expect(removed).toMatchObject({ code: 0, err: '' });
+    expect(removed.out).toMatch(/^node4 is removed. The cluster has 3 nodes; a leader needs 2\./);
+    await until('the others have a leader', together([1, 2, 3]));
+    const { nodes } = await get<{ nodes: { hostname: string }[] }>(2, '/v1/overview');
+    expect(nodes.map(({ hostname }) => hostname)).toEqual(['node1', 'node2', 'node3']);
+
+    start(4);
+    await until('it knows of its removal', async () => (await election(4)).forgotten);
+    expect(logOf(4)).toMatch(/this node was removed from the cluster on .*stellwerk forget --undo node4/);
+    await sleep(5_000);
+    expect(await election(4)).toMatchObject({ is_leader: false, leader: null });
+    expect(await together([1, 2, 3])()).toBe(true);
+
+    // On a busy machine a node may answer too late to be counted.
+    await until('it is taken back', async () => (await forget(2, '--undo', 'node4')).code === 0);
+    await until('it belongs to the cluster again', together(numbers));
+  });
+
+  test('after the loss of two of four nodes, gives the others a leader again, if that is confirmed', async () => {
+    await Promise.all([kill(3), kill(4)]);
+    await until('nobody leads', async () => (await election(1)).leader === null && (await election(2)).leader === null);
+    const refused = await forget(1, 'node4');
+    expect(refused).toMatchObject({ code: 1, out: '' });
+    expect(refused.err).toMatch(/only 2 of 4 nodes can be told .* 3 are needed.*two leaders.*--without-majority/s);
+    expect(await forget(1, '--without-majority', 'node4')).toMatchObject({ code: 0, err: '' });
+    await until('one of them leads', async () => {
+      const views = await Promise.all([1, 2].map(election));
+      return views.some(({ is_leader }) => is_leader) && views.every(({ needed }) => needed === 2);
+    });
+    expect(await forget(1, 'node3')).toMatchObject({ code: 0, err: '' });
+    await until('two nodes remain', together([1, 2]));
+  });
+
+  test('with --force removes a running node, which stops leading and says so', async () => {
+    const leading = (await election(1)).is_leader ? 1 : 2;
+    const other = 3 - leading;
+    const removed = await forget(other, '--force', `node${leading}`);
+    expect(removed).toMatchObject({ code: 0, err: '' });
+    await until('it no longer leads', async () => {
+      const { forgotten, is_leader: leads } = await election(leading);
+      return forgotten && !leads;
+    });
+    await until('the last one leads alone', async () => (await election(other)).is_leader);
+  });
+});

@@ -1,0 +1,54 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { json } from '../../src/http/route.ts';
+import { type HttpServer, startHttp } from '../../src/http/server.ts';
+import { agentClient, fetchLocally, localSecret } from '../../src/verwalter/commands/client.ts';
+
+let home: string;
+let server: HttpServer;
+let file: string;
+beforeAll(async () => {
+  home = mkdtempSync(join(tmpdir(), 'home-'));
+  mkdirSync(join(home, '.config', 'stellwerk'), { recursive: true });
+  file = join(home, '.config', 'stellwerk', 'tokens');
+  vi.stubEnv('HOME', home);
+  server = await startHttp({
+    ...{ host: '127.0.0.1', port: 0, openTo: 'nobody', tokens: ['right'] },
+    routes: [
+      { method: 'GET', path: '/v1/status', access: 'read', summary: '', handle: ({ principal }) => json(principal) },
+    ],
+  });
+});
+afterAll(async () => {
+  vi.unstubAllEnvs();
+  await server.stop();
+  rmSync(home, { recursive: true });
+});
+
+const asked = async () => {
+  const { status, value } = await agentClient(server.url, null, localSecret(server.url)).get('/v1/status');
+  const reply = await fetchLocally(`${server.url}/v1/status`);
+  expect([reply.status, await reply.json()]).toEqual([status, value]);
+  return status;
+};
+
+it('a command sends the token that its user can read to an agent of this host that wants one', async () => {
+  writeFileSync(file, 'viewer view other\nme admin right\n');
+  expect(await asked()).toBe(200);
+  writeFileSync(file, 'me admin outdated\n');
+  expect(await asked()).toBe(401);
+  writeFileSync(file, 'me nothing right\n');
+  expect(await asked()).toBe(401);
+});
+
+it('a command sends no token to other hosts by itself', () => {
+  writeFileSync(file, 'right\n');
+  expect(localSecret('http://127.0.0.1:8379')).toBe('right');
+  expect(localSecret('http://localhost:8379')).toBe('right');
+  expect(localSecret('http://[::1]:8379')).toBe('right');
+  for (const url of ['http://10.0.0.1:8379', 'http://node2:8379', 'http://127.0.0.1.example:8379']) {
+    expect(localSecret(url)).toBeNull();
+  }
+});

@@ -1,0 +1,24 @@
+import { mayWords } from './person.ts';
+import { logOut, showForm, useSession } from './session.ts';
+
+/** Who is logged in. */
+export function Account() {
+  const { person } = useSession();
+  if (person === null) {
+    return (
+      <p class="account">
+        <button type="button" class="plain" onClick={() => showForm()}>
+          Log in
+        </button>
+      </p>
+    );
+  }
+  return (
+    <p class="account" title={`${person.name} ${mayWords(person)}`}>
+      <b>{person.name}</b> <span class="muted">{person.role}</span>{' '}
+      <button type="button" class="plain" onClick={() => void logOut()}>
+        Log out
+      </button>
+    </p>
+  );
+}

@@ -1,0 +1,37 @@
+/** What GET /v1/top can compare. */
+export const resources = [
+  { use: 'memory', title: 'Memory' },
+  { use: 'cpu', title: 'CPU' },
+  { use: 'disk', title: 'Disk' },
+  { use: 'files', title: 'Open files' },
+] as const;
+export type Resource = (typeof resources)[number]['use'];
+
+export function resourceOf(text: string | null): Resource {
+  return resources.find(({ use }) => use === text)?.use ?? 'memory';
+}
+
+/** The page that shows what used a resource at a time. */
+export function momentHref(use: Resource, time: number): string {
+  return `/local/processes?use=${use}&at=${Math.round(time)}`;
+}
+
+/** The time of the URL; null: now. */
+export function momentOf(params: URLSearchParams): number | null {
+  const at = params.get('at') ?? '';
+  return /^\d{1,15}$/.test(at) ? Number(at) : null;
+}
+
+/** The time next to one in a sorted list, for buttons; null: there is none. */
+export function neighbourOf(times: readonly number[], at: number, direction: 'earlier' | 'later'): number | null {
+  const found = direction === 'earlier' ? times.findLast((time) => time < at) : times.find((time) => time > at);
+  return found ?? null;
+}
+
+/** The one that is closest; null: the list is empty. */
+export function nearestOf(times: readonly number[], at: number): number | null {
+  return times.reduce<number | null>(
+    (best, time) => (best === null || Math.abs(time - at) < Math.abs(best - at) ? time : best),
+    null,
+  );
+}

@@ -1,0 +1,97 @@
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { LogAnswer, LogLine, LogNote } from '../../../src/agent/logs/api.ts';
+import { type Connection, connecting } from '../connection.ts';
+import { holdSocket } from '../held-socket.ts';
+import { asText, member } from '../json.ts';
+
+export interface LogState {
+  readonly connection: Connection;
+  /** Null: no answer yet. */
+  readonly lines: readonly LogLine[] | null;
+  readonly notes: readonly LogNote[];
+  readonly problem: string | null;
+}
+
+export interface AskedLog {
+  readonly name: string;
+  /** Null: all hosts. */
+  readonly host: string | null;
+}
+
+const firstLines = 1_000;
+/** More make a browser slow. */
+const mostLines = 5_000;
+
+/** Holds the newest lines of the containers with this name. */
+export function useLog({ name, host }: AskedLog): LogState {
+  const empty = (): LogState => ({ connection: connecting(Date.now()), lines: null, notes: [], problem: null });
+  const [state, setState] = useState<LogState>(empty);
+  /** A new connection begins with lines that are known. */
+  const isFirst = useRef(true);
+
+  useEffect(() => {
+    setState(empty());
+    const query = new URLSearchParams({ name, lines: String(firstLines) });
+    if (host !== null) query.set('host', host);
+    return holdSocket<Partial<LogAnswer>>({
+      path: `/v1/logs?${query}`,
+      parse: parseAnswer,
+      opened() {
+        isFirst.current = true;
+      },
+      told(connection, message) {
+        const isNew = message !== null && isFirst.current;
+        if (message !== null) isFirst.current = false;
+        setState((held) => {
+          if (message === null) return { ...held, connection };
+          const error = asText(member(message, 'error'));
+          if (error !== null) return { ...held, connection, problem: error };
+          const { lines = [], notes = [] } = message;
+          return {
+            connection,
+            lines:
+              lines.length === 0 && !isNew
+                ? held.lines
+                : [...(isNew ? [] : (held.lines ?? [])), ...lines].slice(-mostLines),
+            notes: isNew ? notes : [...held.notes, ...notes].slice(-5),
+            problem: null,
+          };
+        });
+      },
+    });
+  }, [name, host]);
+
+  // A browser does not tell why a WebSocket was refused.
+  const isWaiting = state.connection.kind === 'waiting';
+  useEffect(() => {
+    if (!isWaiting) return;
+    let gone = false;
+    void refusalOf(name).then((problem) => {
+      if (!gone && problem !== null) setState((held) => ({ ...held, problem }));
+    });
+    return () => {
+      gone = true;
+    };
+  }, [isWaiting, name]);
+  return state;
+}
+
+function parseAnswer(data: unknown): Partial<LogAnswer> | null {
+  try {
+    const value: unknown = JSON.parse(String(data));
+    return typeof value === 'object' ? value : null;
+  } catch {
+    return null;
+  }
+}
+
+async function refusalOf(name: string): Promise<string | null> {
+  try {
+    const reply = await fetch(`/v1/logs/${name}?lines=0`);
+    if (reply.ok) return null;
+    const error = asText(member(await reply.json().catch(() => null), 'error'));
+    return error ?? `the agent answers ${reply.status}`;
+  } catch {
+    return 'the agent is not reachable';
+  }
+}

@@ -1,0 +1,60 @@
+import './login-page.css';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { hideForm, logIn, useSession } from './session.ts';
+
+/** Stands in the place of the page that was asked for, at its address. */
+export function LoginPage() {
+  const session = useSession();
+  const [problem, setProblem] = useState(session.form?.problem ?? null);
+  const [busy, setBusy] = useState(false);
+  const field = useRef<HTMLInputElement>(null);
+  useEffect(() => {
+    document.title = 'Log in · Stellwerk';
+    field.current?.focus();
+  }, []);
+  const send = async (event: Event) => {
+    event.preventDefault();
+    const token = field.current?.value.trim() ?? '';
+    if (busy || token === '') return;
+    setBusy(true);
+    const refusal = await logIn(token);
+    // The agent may have sent this form instead of a page that is not part of this program.
+    if (refusal === null) return location.reload();
+    setProblem(refusal);
+    setBusy(false);
+    field.current?.select();
+  };
+  return (
+    <main class="login">
+      <form onSubmit={(event) => void send(event)}>
+        <h1>Stellwerk</h1>
+        <p class="muted">{location.host}</p>
+        <label for="token">Access token</label>
+        <input
+          id="token"
+          ref={field}
+          type="password"
+          autocomplete="current-password"
+          aria-describedby="login-problem"
+          required
+        />
+        <p class="trouble" id="login-problem" role="alert">
+          {problem}
+        </p>
+        <p class="choices">
+          <button type="submit" class="action" aria-busy={busy}>
+            {busy ? 'Logging in…' : 'Log in'}
+          </button>
+          {session.mayRead === true && (
+            <button type="button" class="plain" onClick={hideForm}>
+              Only read
+            </button>
+          )}
+        </p>
+        <p class="muted hint">
+          An administrator creates tokens with <code>stellwerk allow NAME</code> or in the token file of the agent.
+        </p>
+      </form>
+    </main>
+  );
+}

@@ -1,0 +1,51 @@
+export interface Person {
+  readonly name: string;
+  readonly role: 'view' | 'act' | 'admin';
+  /** For `act`: the roles of the scheduler that the person may act on; null: all. */
+  readonly schedulerRoles: readonly string[] | null;
+}
+
+export interface Session {
+  /** Null: nobody is logged in. */
+  readonly person: Person | null;
+  /** Whether the pages can be read; null: not known yet. */
+  readonly mayRead: boolean | null;
+  /** Null: the form is not shown. */
+  readonly form: { readonly problem: string | null } | null;
+}
+
+/** What the agent says about this browser; null: it cannot be reached. */
+export type Told = { readonly person: Person | null; readonly mayRead: boolean } | null;
+
+export const ended = 'Your session has ended. Log in to continue on this page.';
+
+export function afterTold(session: Session, told: Told): Session {
+  // The pages themselves say that the agent is away.
+  if (told === null) return { ...session, mayRead: session.mayRead ?? true };
+  if (told.person !== null) return { ...told, form: null };
+  if (session.person !== null) return { ...told, form: { problem: ended } };
+  return { ...told, form: session.form ?? (told.mayRead ? null : { problem: null }) };
+}
+
+/** What a button needs: an administrator, or somebody who may act on a role of the scheduler (null: on all). */
+export type Need = 'admin' | { readonly schedulerRole: string | null };
+
+export const onlyShowing = 'Only showing: log in to act';
+
+/** Null: the person may do it. */
+export function forbidden(person: Person | null, need: Need): string | null {
+  if (person === null) return onlyShowing;
+  const { name, role, schedulerRoles } = person;
+  if (role === 'admin') return null;
+  if (need === 'admin') return `${name} ${mayWords(person)}: this needs an administrator`;
+  if (role === 'view') return `${name} ${mayWords(person)}`;
+  if (schedulerRoles === null) return null;
+  const isAllowed = need.schedulerRole !== null && schedulerRoles.includes(need.schedulerRole);
+  return isAllowed ? null : `${name} ${mayWords(person)}`;
+}
+
+export function mayWords({ role, schedulerRoles }: Person): string {
+  if (role === 'admin') return 'may do everything';
+  if (role === 'view') return 'may only read';
+  return schedulerRoles === null ? 'may read and act' : `may read, and act on ${schedulerRoles.join(', ')} only`;
+}

@@ -1,0 +1,32 @@
+import type { Overview, Problem } from './api.ts';
+import { logsHref, roleHref } from './verwalter/roles/links.ts';
+
+export interface ProblemPage {
+  readonly href: string;
+  readonly title: string;
+}
+
+/** Pages about the whole cluster, by kind of problem. */
+const pages: Readonly<Record<string, ProblemPage>> = {
+  'no-leader': { href: '/election', title: 'Election' },
+  'schedule-held': { href: '/roles', title: 'Decide' },
+  'node-gone': { href: '/local/peers', title: 'Peers' },
+  'agent-silent': { href: '/local/peers', title: 'Peers' },
+  'clock-difference': { href: '/local/peers', title: 'Peers' },
+  'machine-id-twice': { href: '/local/peers', title: 'Peers' },
+  'version-difference': { href: '/local/peers', title: 'Peers' },
+};
+
+/** Where more is to be seen; null: nowhere. */
+export function pageOf({ kind, role, host }: Problem, { self, nodes }: Overview): ProblemPage | null {
+  if (role !== null) {
+    if (kind === 'render-failed') return { href: logsHref(role), title: 'Render log' };
+    return { href: roleHref(role), title: `Role ${role}` };
+  }
+  const known = Object.hasOwn(pages, kind) ? pages[kind] : undefined;
+  if (known !== undefined) return known;
+  const node = nodes.find(({ hostname }) => hostname === host);
+  if (node === undefined || !node.reachable) return null;
+  const path = '/local/status';
+  return { href: node.id === self ? path : `http://${node.addr}${path}`, title: `Host ${node.hostname}` };
+}

@@ -1,0 +1,79 @@
+import { useState } from 'preact/hooks';
+import type { Overview, Problem } from './api.ts';
+import { formatAge } from './format.ts';
+import { Link } from './link.tsx';
+import { Mark, type Tone } from './mark.tsx';
+import { pageOf } from './problem-page.ts';
+
+/** More are shown when somebody asks for them. */
+const shownAtFirst = 5;
+const tones: Readonly<Record<Problem['severity'], Tone>> = { critical: 'bad', error: 'bad', warning: 'warn' };
+
+/** What is wrong in the cluster, as GET /v1/problems and `stellwerk status` have it. */
+export function Problems({ overview, now }: { overview: Overview; now: number }) {
+  const [all, setAll] = useState(false);
+  const { problems } = overview;
+  const shown = all ? problems : problems.slice(0, shownAtFirst);
+  return (
+    <section aria-labelledby="problems-title" class="problems">
+      <div class="bar">
+        <h2 id="problems-title">Problems</h2>
+        <p class="muted" role="status">
+          {problems.length === 0 ? (
+            <>
+              <Mark tone="good" />
+              none
+            </>
+          ) : (
+            problems.length
+          )}
+        </p>
+      </div>
+      {shown.length > 0 && (
+        <ul>
+          {shown.map((problem) => (
+            <Entry
+              key={[problem.kind, problem.host, problem.since, problem.message].join(' ')}
+              problem={problem}
+              overview={overview}
+              now={now}
+            />
+          ))}
+        </ul>
+      )}
+      {problems.length > shownAtFirst && (
+        <button type="button" class="plain more" aria-expanded={all} onClick={() => setAll(!all)}>
+          {all ? `Only the first ${shownAtFirst}` : `Show all ${problems.length}`}
+        </button>
+      )}
+    </section>
+  );
+}
+
+function Entry({ problem, overview, now }: { problem: Problem; overview: Overview; now: number }) {
+  const { severity, message, host, since, output, advice } = problem;
+  const page = pageOf(problem, overview);
+  return (
+    <li class={severity}>
+      <p>
+        <Mark tone={tones[severity]} />
+        <span class="hidden">{severity}: </span>
+        {host !== null && <b>{host} </b>}
+        {message}
+      </p>
+      {output.length > 0 && <pre title="what it printed last">{output.join('\n')}</pre>}
+      <p class="muted">
+        <time dateTime={new Date(since).toISOString()} title={new Date(since).toLocaleString('en-GB')}>
+          For {formatAge(since, now)}.
+        </time>{' '}
+        {advice}{' '}
+        {page !== null &&
+          (page.href.startsWith('http') ? (
+            <a href={page.href}>{page.title}</a>
+          ) : (
+            <Link href={page.href}>{page.title}</Link>
+          ))}
+      </p>
+    </li>
+  );
+}
