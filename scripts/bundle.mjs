@@ -70,6 +70,7 @@ export async function bundleProgram(outdir) {
     build({
       ...options(outdir),
       entryPoints: {
+        'bulk-worker': 'src/cantal/bulk/worker.ts',
         'front-worker': 'src/front/worker.ts',
         'reader-worker': 'src/front/reader.ts',
         'scheduler-worker': 'src/verwalter/scheduler/worker.ts',

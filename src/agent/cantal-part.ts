@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { version } from '../base/version.ts';
+import { bulkThread } from '../cantal/bulk/thread.ts';
 import { exportRoutes } from '../cantal/export-routes.ts';
 import { graphqlRoutes, graphqlStream } from '../cantal/graphql/routes.ts';
 import { promqlRoutes } from '../cantal/promql/routes.ts';
@@ -149,7 +150,14 @@ export async function startCantalPart(
       ? null
       : await startNode(options.cluster, { host, port, id, hostname, name, keys }, { stops, warn });
 
+  const bulk = {
+    program: threadProgram(new URL('./bulk-worker.cjs', import.meta.url)),
+    scanner: shareScanner(scanner),
+  };
+  const encoding = bulkThread({ ...bulk, limitMs: 120_000 });
+  stops.push(() => encoding.stop());
   const sinks = startSinks({
+    thread: encoding,
     folder: options.sinksDir,
     version,
     bootTimeMs: cantal.bootTimeMs,
@@ -157,7 +165,10 @@ export async function startCantalPart(
       const peers = cluster?.members() ?? [];
       return {
         source: cantal.moment(),
-        processes: cantal.processes(),
+        // Only Graphite needs the copy of this table.
+        get processes() {
+          return cantal.processes();
+        },
         cluster: clusterName,
         hostname,
         peers: { known: peers.length, stale: peers.filter(({ liveness }) => liveness !== 'alive').length },

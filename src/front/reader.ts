@@ -1,4 +1,5 @@
 import { parentPort, workerData } from 'node:worker_threads';
+import { yieldToOthers } from '../base/nice.ts';
 import { promqlRoutes } from '../cantal/promql/routes.ts';
 import { costLimit } from '../cantal/query/cost.ts';
 import { queryStream } from '../cantal/query-stream.ts';
@@ -6,7 +7,6 @@ import { cantalRoutes } from '../cantal/routes.ts';
 import { startCantal } from '../cantal/shell.ts';
 import { problem, type Route, type Stream } from '../http/route.ts';
 import { openScanner } from '../native/export.ts';
-import { yieldToOthers } from './nice.ts';
 import { owner } from './owner.ts';
 import { poster } from './poster.ts';
 import type { ToOwner } from './protocol.ts';

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { bulkJobs } from '../../src/cantal/bulk/jobs.ts';
 import { exportRoutes } from '../../src/cantal/export-routes.ts';
 import { type Cantal, startCantal } from '../../src/cantal/shell.ts';
 import { retryDelayMs } from '../../src/cantal/sinks/backoff.ts';
@@ -294,6 +295,18 @@ describe('a connection', () => {
     expect(connection.status()).toMatchObject({ queued: 0, dropped: 2000, connected: true });
   });
 
+  it.each(['sent', 'replayed'])('drops nothing of an interval that is larger than the queue: %s', async (how) => {
+    const { port, lines } = await receiver(true);
+    const interval = Array.from({ length: 25_000 }, (_, index) => `m${index} 1 1\n`);
+    const due = how === 'replayed' ? [interval] : [];
+    const connection = carbonConnection({ host: '127.0.0.1', port, more: async () => due.pop() ?? null });
+    cleanups.push(() => connection.stop(0));
+    await until(() => connection.status().connected);
+    connection.send(how === 'sent' ? interval : []);
+    await until(() => lines.length + connection.status().dropped === interval.length);
+    expect(connection.status().dropped).toBe(0);
+  });
+
   it('to a receiver that never reads is closed after the write timeout and opened again', async () => {
     const { port, sockets } = await receiver(false);
     const connection = carbonConnection({ host: '127.0.0.1', port, writeTimeoutMs: 300 });
@@ -373,7 +386,7 @@ describe('replay', () => {
       hostname: 'h',
       peers: { known: 0, stale: 0 },
     });
-    const replaying = carbonSink(sink({ port: first.port, interval: 1, replay: true }), moment);
+    const replaying = carbonSink(sink({ port: first.port, interval: 1, replay: true }), moment, () => bulkJobs(moment));
     cleanups.push(() => replaying.stop(0));
     const [status] = [() => (replaying.status() as SenderStatus).receivers[0]];
     await until(() => status()?.connected === true);

@@ -3,6 +3,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { startCantal } from '../../src/cantal/shell.ts';
+import { partEncoder } from '../../src/cantal/sinks/push/part.ts';
+import type { Protocol } from '../../src/cantal/sinks/push/protocol.ts';
 import { startPusher } from '../../src/cantal/sinks/push/pusher.ts';
 import { createScanner, SeriesKind } from '../../src/native/scanner.ts';
 import { memoryScanner } from './memory-scanner.ts';
@@ -78,17 +80,18 @@ describe.each([
     await once(server, 'listening');
     cleanups.push(() => server.close());
     scan();
+    const protocol: Protocol = {
+      headers: {},
+      encode: (series) =>
+        Buffer.from(JSON.stringify(series.flatMap(({ samples }) => samples.map(([, value]) => Number(value))))),
+      retries: () => true,
+    };
     const pusher = startPusher({
       url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/`,
       tokenFile: null,
-      protocol: {
-        headers: {},
-        encode: (series) =>
-          Buffer.from(JSON.stringify(series.flatMap(({ samples }) => samples.map(([, value]) => Number(value))))),
-        retries: () => true,
-      },
+      protocol,
       source: () => cantal.moment(),
-      chosen: { passes: () => true, processes: true },
+      part: (batch) => partEncoder(protocol, { passes: () => true, processes: true })(cantal.moment(), batch),
       longestLagMs: 60_000,
       userAgent: 'test',
     });

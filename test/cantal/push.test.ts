@@ -13,7 +13,9 @@ import { startCantal } from '../../src/cantal/shell.ts';
 import type { Moment } from '../../src/cantal/sinks/moment.ts';
 import { exportRequest, metricName, partialSuccess } from '../../src/cantal/sinks/otlp/encode.ts';
 import { type FreshSeries, newBatch, nextPart } from '../../src/cantal/sinks/push/batch.ts';
-import { type PushStatus, retryAfterMs, startPusher } from '../../src/cantal/sinks/push/pusher.ts';
+import { partEncoder } from '../../src/cantal/sinks/push/part.ts';
+import { retryAfterMs } from '../../src/cantal/sinks/push/post.ts';
+import { type PusherOptions, type PushStatus, startPusher } from '../../src/cantal/sinks/push/pusher.ts';
 import { namer, remoteWrite, writeRequest } from '../../src/cantal/sinks/remote-write/encode.ts';
 import { startSinks } from '../../src/cantal/sinks/sinks.ts';
 import { createScanner, SeriesKind } from '../../src/native/scanner.ts';
@@ -58,6 +60,11 @@ interface Decoded {
 }
 const decodeWrite = (bytes: Uint8Array): Decoded =>
   WriteRequest.toObject(WriteRequest.decode(bytes), { longs: Number, arrays: true, defaults: true }) as Decoded;
+
+function partsOf(source: PusherOptions['source']): PusherOptions['part'] {
+  const encode = partEncoder(remoteWrite([]), everything);
+  return (batch) => encode(source(), batch);
+}
 
 describe('a batch', () => {
   it('has each sample after a time once, whole series by whole series, however small the requests', () => {
@@ -250,7 +257,7 @@ describe('a pusher', () => {
       tokenFile: join(folder, 'token'),
       protocol: remoteWrite([]),
       source,
-      chosen: everything,
+      part: partsOf(source),
       longestLagMs: 60_000,
       userAgent: 'cantal/1',
       random: () => 0,
@@ -296,7 +303,7 @@ describe('a pusher', () => {
         tokenFile: null,
         protocol: remoteWrite([]),
         source,
-        chosen: everything,
+        part: partsOf(source),
         userAgent: 'c',
         random: () => 0,
         longestLagMs: replay ? null : 60_000,
@@ -321,7 +328,7 @@ describe('a pusher', () => {
     const id = scanner.series({ metric: 'm' }, integer);
     scanner.scan(1000, { [id]: 0 });
     const { url } = await receiver(() => null);
-    const options = { url, tokenFile: null, protocol: remoteWrite([]), source, chosen: everything, userAgent: 'c' };
+    const options = { url, tokenFile: null, protocol: remoteWrite([]), source, part: partsOf(source), userAgent: 'c' };
     const pusher = startPusher({ ...options, longestLagMs: null, timeoutMs: 100 });
     scanner.scan(2000, { [id]: 1 });
     pusher.poke();

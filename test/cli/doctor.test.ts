@@ -9,7 +9,7 @@ import { packageFiles } from '../../src/cli/doctor/installation.ts';
 let root: string;
 const files = [
   ...['bin/stellwerk.js', 'dist/main.js', 'dist/agent.js', 'dist/web/index.html'],
-  ...['dist/front-worker.cjs', 'dist/reader-worker.cjs', 'dist/scheduler-worker.cjs'],
+  ...['dist/bulk-worker.cjs', 'dist/front-worker.cjs', 'dist/reader-worker.cjs', 'dist/scheduler-worker.cjs'],
 ];
 const put = (path: string, text: string): void => {
   mkdirSync(dirname(join(root, path)), { recursive: true });

@@ -1,3 +1,5 @@
+import { groupBy } from '../../base/group-by.ts';
+import { familyOf } from '../openmetrics/name.ts';
 import { nameAll, sampleName } from '../openmetrics/named.ts';
 import type { LabelIndex } from '../query/label-index.ts';
 import type { NumberKind } from '../query/sample.ts';
@@ -25,10 +27,15 @@ export interface Entry {
 /** Rebuilt only after series were added or removed. */
 export function catalogs(): (source: SeriesSource) => Catalog {
   let last: { readonly index: LabelIndex; readonly revision: number; readonly catalog: Catalog } | null = null;
+  let stems = new Map<string, string>();
+  const stemOfMetric = (metric: string): string => stems.get(metric) ?? stemOf(familyOf({ metric }, false).name);
   return (source) => {
     const { index } = source;
     const revision = index.revision();
-    if (last?.index !== index || last.revision !== revision) last = { index, revision, catalog: catalogOf(source) };
+    if (last?.index !== index || last.revision !== revision) {
+      stems = new Map(Array.from(index.values('metric'), (metric) => [metric, stemOfMetric(metric)]));
+      last = { index, revision, catalog: catalogOf(source, stems) };
+    }
     return last.catalog;
   };
 }
@@ -36,13 +43,13 @@ export function catalogs(): (source: SeriesSource) => Catalog {
 /** Series keep their labels object, so their tags are computed once. */
 const tagsKnown = new WeakMap<object, Tags>();
 
-function catalogOf(source: SeriesSource): Catalog {
-  const series = source.index.ids().flatMap((id) => {
+function entriesOf(source: SeriesSource, ids: readonly number[]): readonly Entry[] {
+  const series = ids.flatMap((id) => {
     const kind: NumberKind | undefined = source.kind(id);
     const labels = source.index.labels(id);
     return kind === undefined || labels === undefined ? [] : [{ id, kind, labels }];
   });
-  const all = nameAll(series).map(({ of, family, original, type, pairs }): Entry => {
+  return nameAll(series).map(({ of, family, original, type, pairs }): Entry => {
     const known = tagsKnown.get(pairs);
     const name = sampleName(family, type);
     const fits = known !== undefined && labelValue(known, '__name__') === name;
@@ -50,22 +57,53 @@ function catalogOf(source: SeriesSource): Catalog {
     tagsKnown.set(pairs, tags);
     return { id: of.id, tags, type, original };
   });
-  const byName = new Map<string, Entry[]>();
-  for (const entry of all) {
-    const name = labelValue(entry.tags, '__name__');
-    const known = byName.get(name);
-    if (known === undefined) byName.set(name, [entry]);
-    else known.push(entry);
-  }
+}
+
+/**
+ * Names only the series that a selector can match. Alert rules read a few series every few seconds, and processes
+ * change the index about as often.
+ */
+function catalogOf(source: SeriesSource, stems: ReadonlyMap<string, string>): Catalog {
+  const { index } = source;
+  const metricsByStem = groupBy([...stems.keys()], (metric) => stems.get(metric) ?? '');
+  const byStem = new Map<string, readonly Entry[]>();
+  let entries: readonly Entry[] | null = null;
+  const all = (): readonly Entry[] => {
+    entries ??= entriesOf(source, index.ids());
+    return entries;
+  };
+  const withStem = (stem: string): readonly Entry[] => {
+    if (stemsWithoutMetric.includes(stem)) return all();
+    const metrics = metricsByStem.get(stem);
+    if (metrics === undefined) return [];
+    const found =
+      byStem.get(stem) ??
+      entriesOf(
+        source,
+        metrics.flatMap((metric) => index.withLabel('metric', metric)).sort((a, b) => a - b),
+      );
+    byStem.set(stem, found);
+    return found;
+  };
   return {
-    all,
+    get all() {
+      return all();
+    },
     find(matchers) {
       const named = matchers.find(({ label, op }) => label === '__name__' && op === '=');
-      const candidates = named?.op === '=' ? (byName.get(named.value) ?? []) : all;
+      const candidates = named?.op === '=' ? withStem(stemOf(named.value)) : all();
       return candidates.filter(({ tags }) => matchers.every((matcher) => passes(tags, matcher)));
     },
   };
 }
+
+/** A name without the suffixes that depend on its type. Only names with the same stem can conflict. */
+function stemOf(name: string): string {
+  const words = name.split('_');
+  return words.slice(0, words.findLastIndex((word) => !['total', 'value', 'gauge'].includes(word)) + 1).join('_');
+}
+
+const stemsWithoutMetric = [familyOf({}, false).name, familyOf({ state: '' }, false).name];
 
 function passes(tags: Tags, matcher: Matcher): boolean {
   const value = labelValue(tags, matcher.label);

@@ -16,6 +16,8 @@ export interface LabelIndex {
   /** All ids in ascending order. */
   ids(): number[];
   labels(id: number): Labels | undefined;
+  /** The distinct values of the label. */
+  values(label: string): Iterable<string>;
   /** Ids with this value of the label, in ascending order. */
   withLabel(label: string, value: string): readonly number[];
   /** Ids whose labels match the condition, in ascending order. */
@@ -101,6 +103,7 @@ export function labelIndex(): LabelIndex {
     nextId: () => byId.length,
     ids: () => byId.flatMap((labels, id) => (labels === undefined ? [] : [id])),
     labels: (id) => byId[id],
+    values: (label) => postings.get(label)?.keys() ?? [],
     withLabel: (label, value) => postings.get(label)?.get(value)?.ids ?? [],
     match(condition) {
       const ids: number[] = [];

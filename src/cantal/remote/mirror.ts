@@ -166,6 +166,7 @@ function sourceOf(
       nextId: () => slots.length,
       ids: () => [...ids],
       labels: (id) => slots[id]?.labels,
+      values: () => [],
       withLabel: () => [],
       match: () => [...ids],
     },

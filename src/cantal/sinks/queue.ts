@@ -7,7 +7,7 @@ export interface LineQueue {
   readonly size: number;
   /** Since the start. */
   readonly dropped: number;
-  push(lines: readonly string[]): void;
+  push(lines: readonly string[], size?: 'limited' | 'unlimited'): void;
   /** Takes the oldest lines, up to this many characters but at least one line; null: the queue is empty. */
   take(characters: number): readonly string[] | null;
   /** Confirms the first of the lines that are being sent. */
@@ -28,9 +28,9 @@ export function lineQueue(most: number): LineQueue {
     get dropped() {
       return dropped;
     },
-    push(lines) {
+    push(lines, size = 'limited') {
       const all = [...waiting, ...lines];
-      const over = Math.min(all.length, Math.max(0, all.length + onTheWay() - most));
+      const over = size === 'unlimited' ? 0 : Math.min(all.length, Math.max(0, all.length + onTheWay() - most));
       waiting = all.slice(over);
       dropped += over;
     },

@@ -9,7 +9,7 @@ export interface Sink {
   /** Nothing is enabled, so nothing is sent. */
   readonly idle: boolean;
   /** Called at each interval. */
-  push(): void;
+  push(): void | Promise<void>;
   /** The data for /v1/sinks. */
   status(): object;
   backlog(): Backlog;

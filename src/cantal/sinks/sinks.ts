@@ -1,9 +1,8 @@
+import { type BulkJobs, bulkJobs } from '../bulk/jobs.ts';
 import { carbonSink } from './carbon/sink.ts';
 import { loadSinks, type SinkConfig } from './config.ts';
 import type { Moment } from './moment.ts';
-import { otlp } from './otlp/encode.ts';
 import { pushSink } from './push/sink.ts';
-import { remoteWrite } from './remote-write/encode.ts';
 import { type Backlog, type Sink, total } from './sink.ts';
 
 export interface SinksOptions {
@@ -11,6 +10,8 @@ export interface SinksOptions {
   readonly folder: string;
   /** Called for each receiver at each of its intervals. */
   readonly moment: () => Moment;
+  /** Encodes the data of hosts with many series; default: the calling thread does. */
+  readonly thread?: BulkJobs;
   readonly version: string;
   /** Start of the machine's counters; default: unknown. */
   readonly bootTimeMs?: number;
@@ -42,43 +43,30 @@ interface Running {
 
 /** Time for sending queued data when the agent stops. */
 const graceMs = 1_000;
+/** Up to this number, encoding is too short to justify the memory of another thread. */
+const mostSeriesHere = 20_000;
 
 /** Sends metrics to all receivers configured in the folder. */
-export function startSinks({ folder, moment, version, bootTimeMs = 0, log }: SinksOptions): Sinks {
+export function startSinks({ folder, moment, thread, version, bootTimeMs = 0, log }: SinksOptions): Sinks {
   const all = new Map<string, Running>();
 
+  const here = bulkJobs(moment);
+  const jobs = (): BulkJobs =>
+    thread !== undefined && moment().source.index.nextId() > mostSeriesHere ? thread : here;
+
   const make = (config: SinkConfig): Sink => {
+    if (config.kind === 'carbon') return carbonSink(config, moment, jobs);
     const { cluster, hostname } = moment();
-    switch (config.kind) {
-      case 'carbon':
-        return carbonSink(config, moment);
-      case 'remote-write': {
-        const labels = [['instance', hostname] as const, ['job', config.job] as const];
-        const protocol = remoteWrite(cluster === null ? labels : [...labels, ['cluster', cluster]]);
-        return pushSink(config, protocol, moment, version);
-      }
-      case 'otlp': {
-        const resource = {
-          'service.name': 'cantal',
-          'service.version': version,
-          'service.instance.id': hostname,
-          'host.name': hostname,
-          ...(cluster === null ? {} : { 'cantal.cluster': cluster }),
-        };
-        return pushSink(config, otlp({ resource, version, bootTimeMs }), moment, version);
-      }
-      default:
-        return config satisfies never;
-    }
+    return pushSink({ config, cluster, hostname, version, bootTimeMs }, moment, jobs);
   };
 
   const start = (name: string, config: SinkConfig): Running => {
     const sink = make(config);
     const periodMs = config.interval * 1000;
     let period: NodeJS.Timeout | undefined;
-    const push = (): void => {
+    const push = async (): Promise<void> => {
       try {
-        sink.push();
+        await sink.push();
       } catch (error) {
         log(`${name}: ${(error as Error).message}`);
       }
@@ -86,7 +74,7 @@ export function startSinks({ folder, moment, version, bootTimeMs = 0, log }: Sin
     // Each host sends at its own time within the interval, so that a receiver does not get the data of the whole
     // cluster at once.
     const phase = setTimeout(() => {
-      push();
+      void push();
       period = setInterval(push, periodMs);
       period.unref();
     }, Math.random() * periodMs);

@@ -42,11 +42,12 @@ export interface ConnectionOptions {
   readonly random?: () => number;
   /** Default 10 s. */
   readonly writeTimeoutMs?: number;
-  /**
-   * Returns the next lines; called when the receiver is connected and no line is waiting. Null: nothing to send now.
-   */
-  readonly more?: () => readonly string[] | null;
+  /** Called when the receiver is connected and no line is waiting. */
+  readonly more?: MoreLines;
 }
+
+/** Returns the next lines; null: nothing to send now. */
+export type MoreLines = () => Promise<readonly string[] | null>;
 
 /** A connection to one receiver that is opened again whenever it ends. Meanwhile lines wait in a limited queue. */
 export function carbonConnection(options: ConnectionOptions): CarbonConnection {
@@ -56,6 +57,7 @@ export function carbonConnection(options: ConnectionOptions): CarbonConnection {
   let socket: Socket | null = null;
   let connected = false;
   let inFlight = 0;
+  let asking = false;
   let filling = true;
   let failures = 0;
   let sent = 0;
@@ -101,20 +103,29 @@ export function carbonConnection(options: ConnectionOptions): CarbonConnection {
     if (!connected || socket === null) return;
     if (inFlight < lowWater) filling = true;
     while (filling && connected) {
-      const lines = nextLines();
+      const lines = queue.take(lowWater);
       if (lines === null) break;
       write(socket, lines);
       filling = inFlight < highWater;
     }
-    if (inFlight === 0) idle?.();
+    if (inFlight > 0) return;
+    idle?.();
+    void askForMore();
   };
 
-  const nextLines = (): readonly string[] | null => {
-    const waiting = queue.take(lowWater);
-    // Reads one interval of the past at a time, because reading many would block the event loop.
-    if (waiting !== null || stopped || inFlight > 0) return waiting;
-    queue.push(options.more?.() ?? []);
-    return queue.take(lowWater);
+  /** Reads one interval of the past at a time, to limit the memory that a long outage needs. */
+  const askForMore = async (): Promise<void> => {
+    if (options.more === undefined || asking || stopped) return;
+    asking = true;
+    const lines = await options.more().catch((error: Error) => {
+      lastError = error.message;
+      return null;
+    });
+    asking = false;
+    if (lines === null || stopped) return;
+    queue.push(lines, 'unlimited');
+    // Other work runs between two intervals.
+    setImmediate(flush);
   };
 
   const write = (mine: Socket, lines: readonly string[]): void => {
@@ -140,7 +151,8 @@ export function carbonConnection(options: ConnectionOptions): CarbonConnection {
   open();
   return {
     send(lines) {
-      queue.push(lines);
+      // A receiver that keeps up gets a whole interval, however large it is.
+      if (lines.length > 0) queue.push(lines, connected && queue.size === 0 ? 'unlimited' : 'limited');
       flush();
     },
     status: () => ({

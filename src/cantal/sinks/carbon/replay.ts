@@ -1,25 +1,28 @@
-import { type Moment, momentAt } from '../moment.ts';
-import type { CarbonConfig } from './config.ts';
-import { carbonLines } from './lines.ts';
+import type { SeriesSource } from '../../query/source.ts';
+import type { MoreLines } from './connection.ts';
 
 /**
  * Returns the lines for a receiver, interval by interval since its last one. A receiver that is up to date gets the
  * newest scan. After an interruption it gets the missed ones from the history, oldest first. Null: nothing is due yet.
  */
-export function replayed(moment: () => Moment, config: CarbonConfig): () => readonly string[] | null {
-  const periodMs = config.interval * 1000;
-  const first = moment().source;
+export function replayed(
+  source: () => SeriesSource,
+  periodMs: number,
+  linesAt: (scanMs: number | null) => Promise<readonly string[]>,
+): MoreLines {
+  const first = source();
   let sentMs = first.scanTimes[0] ?? 0;
   let { movedMs } = first;
-  return () => {
+  return async () => {
     for (;;) {
-      const now = moment();
-      sentMs += now.source.movedMs - movedMs;
-      ({ movedMs } = now.source);
-      const index = nextScan(now.source.scanTimes, sentMs, periodMs);
+      const now = source();
+      sentMs += now.movedMs - movedMs;
+      ({ movedMs } = now);
+      const index = nextScan(now.scanTimes, sentMs, periodMs);
       if (index === null) return null;
-      sentMs = now.source.scanTimes[index] ?? sentMs;
-      const lines = carbonLines(momentAt(now, index), config);
+      const scanMs = now.scanTimes[index] ?? sentMs;
+      const lines = await linesAt(index === 0 ? null : scanMs);
+      sentMs = scanMs;
       if (lines.length > 0) return lines;
     }
   };

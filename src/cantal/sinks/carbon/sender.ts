@@ -1,6 +1,12 @@
 import { lookup } from 'node:dns/promises';
 import { lineQueue } from '../queue.ts';
-import { type CarbonConnection, type ConnectionStatus, carbonConnection, mostQueued } from './connection.ts';
+import {
+  type CarbonConnection,
+  type ConnectionStatus,
+  carbonConnection,
+  type MoreLines,
+  mostQueued,
+} from './connection.ts';
 
 /** How often names are resolved again, because receivers may move. */
 const lookUpEveryMs = 60_000;
@@ -24,7 +30,7 @@ export interface Sender {
 /**
  * `source` creates, for each address, a function that returns its lines, in addition to those sent to all addresses.
  */
-export function startSender(host: string, port: number, source?: () => () => readonly string[] | null): Sender {
+export function startSender(host: string, port: number, source?: () => MoreLines): Sender {
   const connections = new Map<string, CarbonConnection>();
   const early = lineQueue(mostQueued);
   let lookupError: string | null = null;

@@ -2,7 +2,7 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import protobuf from 'protobufjs/minimal.js';
 import type { FreshSeries } from '../push/batch.ts';
-import type { Protocol } from '../push/pusher.ts';
+import type { Protocol } from '../push/protocol.ts';
 import { unitOf } from './unit.ts';
 
 /** Attributes of the sender by OpenTelemetry's semantic conventions: `service.name`, `host.name` … */

@@ -58,8 +58,7 @@ export function nextPart(
   const to = indexNotAfter(times, batch.afterMs);
   const series: FreshSeries[] = [];
   let count = 0;
-  for (const id of source.index.ids()) {
-    if (id <= batch.lastId) continue;
+  for (let id = batch.lastId + 1; id < source.index.nextId(); id++) {
     const labels = source.index.labels(id);
     const kind = source.kind(id);
     if (labels === undefined || kind === undefined) continue;

@@ -1,35 +1,18 @@
-import { readTextFile } from '../../../base/text-file.ts';
 import type { SeriesSource } from '../../query/source.ts';
 import { retryDelayMs } from '../backoff.ts';
-import { type Batch, type Chosen, type FreshSeries, newBatch, nextPart, samplesOf } from './batch.ts';
+import { type Batch, newBatch } from './batch.ts';
+import type { PushPart } from './part.ts';
+import { type PostOptions, post } from './post.ts';
 
-/** A protocol that sends batches of samples by HTTP POST. */
-export interface Protocol {
-  readonly headers: Readonly<Record<string, string>>;
-  /** Encodes the body of a request. */
-  encode(series: readonly FreshSeries[]): Promise<Uint8Array> | Uint8Array;
-  /** Whether it can say that a series has ended. */
-  readonly ends?: boolean;
-  /** Whether a request refused with this status may be repeated. */
-  retries(status: number): boolean;
-  /** The samples that were refused in an accepted request, and the reason. */
-  partly?(body: Uint8Array): { readonly samples: number; readonly reason: string } | null;
-}
-
-export interface PusherOptions {
-  readonly url: string;
-  readonly tokenFile: string | null;
-  readonly protocol: Protocol;
+export interface PusherOptions extends PostOptions {
   /** Returns the current history. */
   readonly source: () => SeriesSource;
-  readonly chosen: Chosen;
+  /** Encodes the next request of a batch. */
+  readonly part: (batch: Batch) => Promise<PushPart>;
   /** Older scans are dropped; null: only those that are no longer in the history. */
   readonly longestLagMs: number | null;
-  readonly userAgent: string;
   /** Uniform in [0, 1); default Math.random. */
   readonly random?: () => number;
-  /** Default 10 s. */
-  readonly timeoutMs?: number;
 }
 
 export interface PushStatus {
@@ -59,28 +42,21 @@ export interface Pusher {
   stop(graceMs: number): Promise<void>;
 }
 
-type Outcome =
-  | { readonly kind: 'taken'; readonly refused: number; readonly reason: string | null }
-  | { readonly kind: 'refused'; readonly reason: string }
-  | { readonly kind: 'later'; readonly reason: string; readonly afterMs: number | null };
-
-const usualTimeoutMs = 10_000;
 /** The longest delay that a receiver may request. */
 const longestWaitMs = 300_000;
-const mostReplyBytes = 64 * 1024;
 
 /**
  * Sends all samples that the history has received since the last request, one request at a time. Repeats failed
  * requests.
  */
 export function startPusher(options: PusherOptions): Pusher {
-  const { protocol, random = Math.random } = options;
+  const { random = Math.random } = options;
   const first = options.source();
   let sentUntilMs = first.scanTimes[0] ?? 0;
   let { movedMs } = first;
   /** The batch that is being sent, and its request, which is repeated until it is accepted or refused. */
   let batch: Batch | null = null;
-  let request: { readonly body: Uint8Array; readonly samples: number; readonly rest: Batch | null } | null = null;
+  let request: PushPart | null = null;
   let running: Promise<void> | null = null;
   let retry: NodeJS.Timeout | undefined;
   let waiting = false;
@@ -125,10 +101,12 @@ export function startPusher(options: PusherOptions): Pusher {
       giveUpOld();
       batch = newBatch(source().scanTimes, sentUntilMs);
     }
-    const now = source();
+    // Moves the batch if the clock was set.
+    source();
     if (batch === null) return null;
-    const { series, rest } = nextPart(now, batch, options.chosen);
-    return { body: await protocol.encode(series), samples: samplesOf(series), rest };
+    const part = await options.part(batch);
+    // The clock may have been set again in the meantime.
+    return { ...part, rest: part.rest === null ? null : { ...batch, lastId: part.rest.lastId } };
   };
 
   /** Returns true if there may be more data. */
@@ -220,67 +198,4 @@ export function startPusher(options: PusherOptions): Pusher {
       clearTimeout(timer);
     },
   };
-}
-
-async function post(options: PusherOptions, body: Uint8Array, stopped: AbortSignal): Promise<Outcome> {
-  const { url, tokenFile, protocol, userAgent, timeoutMs = usualTimeoutMs } = options;
-  let authorization: Readonly<Record<string, string>> = {};
-  try {
-    if (tokenFile !== null) authorization = { authorization: `Bearer ${firstLine(tokenFile)}` };
-    const reply = await fetch(url, {
-      method: 'POST',
-      headers: { 'user-agent': userAgent, ...protocol.headers, ...authorization },
-      body,
-      // A redirect could send the token to another host.
-      redirect: 'error',
-      signal: AbortSignal.any([stopped, AbortSignal.timeout(timeoutMs)]),
-    });
-    const said = await read(reply);
-    if (reply.ok) {
-      const partly = protocol.partly?.(said) ?? null;
-      return { kind: 'taken', refused: partly?.samples ?? 0, reason: partly?.reason ?? null };
-    }
-    const reason = [reply.status, printable(said)].filter((word) => word !== '').join(': ');
-    if (!protocol.retries(reply.status)) return { kind: 'refused', reason };
-    return { kind: 'later', reason, afterMs: retryAfterMs(reply.headers.get('retry-after')) };
-  } catch (error) {
-    return { kind: 'later', reason: reasonOf(error as Error, timeoutMs), afterMs: null };
-  }
-}
-
-function firstLine(file: string): string {
-  return readTextFile(file).split('\n')[0]?.trim() ?? '';
-}
-
-/** Reads only the beginning, which is sufficient. */
-async function read(reply: Response): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  let length = 0;
-  for await (const chunk of (reply.body ?? []) as AsyncIterable<Uint8Array>) {
-    chunks.push(chunk);
-    length += chunk.length;
-    if (length > mostReplyBytes) break;
-  }
-  return Buffer.concat(chunks);
-}
-
-function printable(bytes: Uint8Array): string {
-  return Buffer.from(bytes.subarray(0, 300))
-    .toString('utf8')
-    .replace(/[^\x20-\x7e]+/g, ' ')
-    .trim();
-}
-
-/** RFC 9110, section 10.2.3: seconds, or a date. */
-export function retryAfterMs(header: string | null, nowMs = Date.now()): number | null {
-  if (header === null) return null;
-  if (/^\d{1,9}$/.test(header)) return Number(header) * 1000;
-  const at = Date.parse(header);
-  return Number.isNaN(at) ? null : Math.max(0, at - nowMs);
-}
-
-function reasonOf(error: Error, timeoutMs: number): string {
-  if (error.name === 'TimeoutError') return `the receiver did not answer within ${timeoutMs} ms`;
-  const cause = (error.cause ?? error) as NodeJS.ErrnoException;
-  return cause.code === undefined ? cause.message : `${cause.code}: ${cause.message}`;
 }

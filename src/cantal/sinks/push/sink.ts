@@ -1,13 +1,12 @@
-import { compileRegex, remembering } from '../../query/regex.ts';
+import type { BulkJobs } from '../../bulk/jobs.ts';
 import type { Moment } from '../moment.ts';
 import type { Sink } from '../sink.ts';
-import { type Protocol, startPusher } from './pusher.ts';
+import { type PushTarget, protocolOf } from './part.ts';
+import { startPusher } from './pusher.ts';
 
 export interface PushConfig {
   readonly url: string;
   readonly interval: number;
-  readonly pattern: string;
-  readonly processes: boolean;
   readonly replay: boolean;
   readonly tokenFile: string | null;
 }
@@ -16,19 +15,18 @@ export interface PushConfig {
 const lagPeriods = 3;
 const leastLagMs = 60_000;
 
-export function pushSink(config: PushConfig, protocol: Protocol, moment: () => Moment, version: string): Sink {
-  const regex = compileRegex(config.pattern);
+export function pushSink(
+  target: PushTarget & { readonly config: PushConfig },
+  moment: () => Moment,
+  jobs: () => BulkJobs,
+): Sink {
+  const { config, version } = target;
   const pusher = startPusher({
     url: config.url,
     tokenFile: config.tokenFile,
-    protocol,
+    protocol: protocolOf(target),
     source: () => moment().source,
-    // Invalid patterns were already refused when the file was read.
-    chosen: {
-      passes: regex.kind === 'bad' ? () => false : remembering(regex.test),
-      processes: config.processes,
-      ends: protocol.ends ?? false,
-    },
+    part: (batch) => jobs().pushPart({ target, batch }),
     longestLagMs: config.replay ? null : Math.max(leastLagMs, lagPeriods * config.interval * 1000),
     userAgent: `cantal/${version}`,
   });

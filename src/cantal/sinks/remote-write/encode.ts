@@ -2,7 +2,7 @@ import protobuf from 'protobufjs/minimal.js';
 import { compress } from 'snappyjs';
 import { familyOf, labelsOf } from '../../openmetrics/name.ts';
 import type { FreshSeries } from '../push/batch.ts';
-import type { Protocol } from '../push/pusher.ts';
+import type { Protocol } from '../push/protocol.ts';
 
 /** Labels added to all series, as a scraper would do. */
 export type ExternalLabels = readonly (readonly [name: string, value: string])[];

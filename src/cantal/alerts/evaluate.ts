@@ -1,0 +1,45 @@
+import { instant } from '../promql/answer.ts';
+import { catalogs } from '../promql/catalog.ts';
+import { historyStorage } from '../promql/history.ts';
+import { takeNotes } from '../promql/notes.ts';
+import { parsePromql } from '../promql/parse.ts';
+import { Unanswerable } from '../promql/vector.ts';
+import type { Labels } from '../query/dataset.ts';
+import { mostSamplesPerQuery } from '../query/extract.ts';
+import type { SeriesSource } from '../query/source.ts';
+
+/** A series that fulfils the expression of a rule. */
+export interface Match {
+  readonly labels: Labels;
+  readonly value: number;
+}
+
+export type Evaluation =
+  | { readonly kind: 'matches'; readonly matches: readonly Match[]; readonly leftOut: number }
+  | { readonly kind: 'failed'; readonly reason: string };
+
+/** Of one rule, so that it cannot displace all other problems of a host. */
+const mostMatches = 20;
+
+/** Returns a function that evaluates an expression at the time of the newest scan. */
+export function evaluator(): (expression: string, source: SeriesSource) => Evaluation {
+  const catalogOf = catalogs();
+  return (expression, source) => {
+    const ms = source.scanTimes[0] ?? 0;
+    const parsed = parsePromql(expression, { startMs: ms, endMs: ms, stepMs: 0 });
+    if (parsed.kind === 'bad') return { kind: 'failed', reason: parsed.reason };
+    const storage = historyStorage({ source, catalog: catalogOf(source), budget: { samples: mostSamplesPerQuery } });
+    try {
+      const data = instant(parsed.expr, { storage, notes: takeNotes() }, ms);
+      if (data.resultType !== 'vector') return { kind: 'failed', reason: `the result is a ${data.resultType}` };
+      const matches = data.result.slice(0, mostMatches).map(({ metric, value: [, text] }) => ({
+        labels: metric,
+        value: Number(text.replace('Inf', 'Infinity')),
+      }));
+      return { kind: 'matches', matches, leftOut: data.result.length - matches.length };
+    } catch (error) {
+      if (error instanceof Unanswerable) return { kind: 'failed', reason: error.message };
+      throw error;
+    }
+  };
+}

@@ -1,0 +1,83 @@
+import { readTextFile } from '../../../base/text-file.ts';
+import type { Protocol } from './protocol.ts';
+
+export interface PostOptions {
+  readonly url: string;
+  readonly tokenFile: string | null;
+  readonly protocol: Omit<Protocol, 'encode'>;
+  readonly userAgent: string;
+  /** Default 10 s. */
+  readonly timeoutMs?: number;
+}
+
+export type Outcome =
+  | { readonly kind: 'taken'; readonly refused: number; readonly reason: string | null }
+  | { readonly kind: 'refused'; readonly reason: string }
+  | { readonly kind: 'later'; readonly reason: string; readonly afterMs: number | null };
+
+const usualTimeoutMs = 10_000;
+const mostReplyBytes = 64 * 1024;
+
+/** Sends one request to a receiver. Never rejects. */
+export async function post(options: PostOptions, body: Uint8Array, stopped: AbortSignal): Promise<Outcome> {
+  const { url, tokenFile, protocol, userAgent, timeoutMs = usualTimeoutMs } = options;
+  let authorization: Readonly<Record<string, string>> = {};
+  try {
+    if (tokenFile !== null) authorization = { authorization: `Bearer ${firstLine(tokenFile)}` };
+    const reply = await fetch(url, {
+      method: 'POST',
+      headers: { 'user-agent': userAgent, ...protocol.headers, ...authorization },
+      body,
+      // A redirect could send the token to another host.
+      redirect: 'error',
+      signal: AbortSignal.any([stopped, AbortSignal.timeout(timeoutMs)]),
+    });
+    const said = await read(reply);
+    if (reply.ok) {
+      const partly = protocol.partly?.(said) ?? null;
+      return { kind: 'taken', refused: partly?.samples ?? 0, reason: partly?.reason ?? null };
+    }
+    const reason = [reply.status, printable(said)].filter((word) => word !== '').join(': ');
+    if (!protocol.retries(reply.status)) return { kind: 'refused', reason };
+    return { kind: 'later', reason, afterMs: retryAfterMs(reply.headers.get('retry-after')) };
+  } catch (error) {
+    return { kind: 'later', reason: reasonOf(error as Error, timeoutMs), afterMs: null };
+  }
+}
+
+function firstLine(file: string): string {
+  return readTextFile(file).split('\n')[0]?.trim() ?? '';
+}
+
+/** Reads only the beginning, which is sufficient. */
+async function read(reply: Response): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  for await (const chunk of (reply.body ?? []) as AsyncIterable<Uint8Array>) {
+    chunks.push(chunk);
+    length += chunk.length;
+    if (length > mostReplyBytes) break;
+  }
+  return Buffer.concat(chunks);
+}
+
+function printable(bytes: Uint8Array): string {
+  return Buffer.from(bytes.subarray(0, 300))
+    .toString('utf8')
+    .replace(/[^\x20-\x7e]+/g, ' ')
+    .trim();
+}
+
+/** RFC 9110, section 10.2.3: seconds, or a date. */
+export function retryAfterMs(header: string | null, nowMs = Date.now()): number | null {
+  if (header === null) return null;
+  if (/^\d{1,9}$/.test(header)) return Number(header) * 1000;
+  const at = Date.parse(header);
+  return Number.isNaN(at) ? null : Math.max(0, at - nowMs);
+}
+
+function reasonOf(error: Error, timeoutMs: number): string {
+  if (error.name === 'TimeoutError') return `the receiver did not answer within ${timeoutMs} ms`;
+  const cause = (error.cause ?? error) as NodeJS.ErrnoException;
+  return cause.code === undefined ? cause.message : `${cause.code}: ${cause.message}`;
+}
