@@ -10,6 +10,7 @@ import { buildReplay, packKeys, parseCorpus, type RecordedSeries, readCorpus } f
 import { cpuUsOf, type Memory, type Monitor, memoryOf, startNetdata, startNodeExporter } from './monitors.ts';
 import { Peers } from './peers.ts';
 import { type BenchRow, benchRow } from './row.ts';
+import { answers, WebSocketClient } from './running-agent.ts';
 
 const programs = 20;
 const countersEach = 500;
@@ -69,7 +70,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
     for (const [name, start] of Object.entries(starts)) {
       await peers.attempt(name, async () => monitors.set(name, await start()));
     }
-    await answers(`http://127.0.0.1:${agentPort}/status`);
+    await answers(agentPort, '/status');
     const page = new WebSocketClient(agentPort);
     const scrapes = setInterval(() => {
       for (const each of exports) each.write();
@@ -199,18 +200,6 @@ function agentWords(folder: string, carbonPort: number): readonly string[] {
   ];
 }
 
-async function answers(url: string): Promise<void> {
-  for (let attempt = 0; attempt < 100; attempt++) {
-    const fine = await fetch(url).then(
-      ({ ok }) => ok,
-      () => false,
-    );
-    if (fine) return;
-    await sleep(200);
-  }
-  throw new Error(`${url} does not answer`);
-}
-
 async function text(url: string): Promise<string> {
   return (await fetch(url)).text();
 }
@@ -221,25 +210,4 @@ interface AgentStatus {
 
 async function agentStatus(): Promise<AgentStatus> {
   return JSON.parse(await text(`http://127.0.0.1:${agentPort}/status`)) as AgentStatus;
-}
-
-/** Reads the page's stream in another process, so that the cost of reading does not count for the agent. */
-class WebSocketClient {
-  messages = 0;
-  readonly #child: ChildProcess;
-
-  constructor(port: number) {
-    const request = [
-      ...['GET /v1/live HTTP/1.1', `Host: 127.0.0.1:${port}`, 'Connection: Upgrade', 'Upgrade: websocket'],
-      ...['Sec-WebSocket-Version: 13', 'Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==', '', ''],
-    ].join('\r\n');
-    const program = `const s = require('node:net').connect(${port}, '127.0.0.1'); s.write(${JSON.stringify(request)}); s.on('data', () => process.stdout.write('.'));`;
-    this.#child = spawn(process.execPath, ['-e', program], { stdio: ['ignore', 'pipe', 'inherit'] });
-    this.#child.stdout?.on('data', (bytes: Buffer) => {
-      this.messages += bytes.length;
-    });
-  }
-  close(): void {
-    this.#child.kill('SIGKILL');
-  }
 }

@@ -1,5 +1,5 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { packageRoot } from '../src/native/load.ts';
 import { need } from './programs.ts';
 import { type BenchRow, benchRow, median } from './row.ts';
+import { agent, answers, ask, exporter, settled } from './running-agent.ts';
 
 const programs = 20;
 const countersEach = 500;
@@ -27,9 +28,10 @@ export async function measure(): Promise<readonly BenchRow[]> {
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-bench-'));
   const children: ChildProcess[] = [];
   try {
-    for (let index = 0; index < programs; index++) children.push(exporter(join(folder, `program${index}`)));
-    children.push(agent(folder));
-    const { http, series } = await settled();
+    for (let index = 0; index < programs; index++)
+      children.push(exporter(join(folder, `program${index}`), countersEach));
+    children.push(agent(folder, ports.agent));
+    const { http, series } = await settled(ports.agent, programs * countersEach);
     const files = await Promise.all(
       paths.map(async (path, index) => [path, await saved(folder, path, index)] as const),
     );
@@ -60,53 +62,6 @@ export async function measure(): Promise<readonly BenchRow[]> {
     await sleep(200);
     rmSync(folder, { recursive: true, force: true });
   }
-}
-
-/** A process whose environment names the files with its metrics, like any program that uses clients/. */
-function exporter(path: string): ChildProcess {
-  const lines = Array.from({ length: countersEach }, (_, n) => `counter 8: {"metric":"m${n}","group":"bench"}\n`);
-  writeFileSync(`${path}.values`, Buffer.alloc(8 * countersEach, 1));
-  writeFileSync(`${path}.meta`, lines.join(''));
-  return spawn('sleep', ['3600'], { env: { ...process.env, CANTAL_PATH: path }, stdio: 'ignore' });
-}
-
-function agent(folder: string): ChildProcess {
-  const dirs = ['storage', 'log', 'carbon'].map((name) => join(folder, name));
-  for (const dir of dirs) mkdirSync(dir);
-  const [storage = '', log = '', carbon = ''] = dirs;
-  const words = [
-    ...[join(packageRoot(), 'bin/stellwerk.js'), 'agent', '--port', String(ports.agent), '--carbon-dir', carbon],
-    ...['--config-dir', join(packageRoot(), 'examples/quickstart'), '--storage-dir', storage, '--log-dir', log],
-  ];
-  return spawn(process.execPath, words, { stdio: 'ignore' });
-}
-
-interface AgentStatus {
-  readonly health: { readonly series: number };
-  readonly http: { readonly backend: string; readonly fallback_reason: string | null };
-}
-
-async function settled(): Promise<{ readonly http: AgentStatus['http']; readonly series: number }> {
-  await answers(ports.agent, '/health');
-  for (let attempt = 0; attempt < 100; attempt++) {
-    const { health, http } = (await (await ask(ports.agent, '/status')).json()) as AgentStatus;
-    if (health.series > programs * countersEach) return { http, series: health.series };
-    await sleep(500);
-  }
-  throw new Error(`the agent does not see ${programs * countersEach} series`);
-}
-
-function ask(port: number, path: string): Promise<Response> {
-  return fetch(`http://127.0.0.1:${port}${path}`);
-}
-
-async function answers(port: number, path: string): Promise<void> {
-  for (let attempt = 0; attempt < 150; attempt++) {
-    const found = await ask(port, path).catch(() => null);
-    if (found?.ok) return;
-    await sleep(200);
-  }
-  throw new Error(`nobody answers at port ${port}`);
 }
 
 async function saved(folder: string, path: string, index: number): Promise<string> {

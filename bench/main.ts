@@ -33,6 +33,10 @@ const benches: Readonly<Record<string, Entry>> = {
     about: 'the version of a tree of 100 000 files beside sha256sum, b2sum and b3sum',
     load: () => import('./hash.ts'),
   },
+  health: {
+    about: 'latency of an agent with 100 000 series, three receivers, a page and scrapes',
+    load: () => import('./health.ts'),
+  },
   history: { about: 'bytes and time per sample of the one-hour history', load: () => import('./history.ts') },
   http: {
     about: 'requests a second of an agent with 10 000 metrics beside a plain server of the same library',

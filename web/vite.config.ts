@@ -39,6 +39,8 @@ export default defineConfig({
     target: 'es2022',
     // The page's policy is default-src 'self': no asset may become a data: address.
     assetsInlineLimit: 0,
+    // What every page loads compresses better as one file.
+    rolldownOptions: { output: { codeSplitting: { groups: [{ name: 'shell', tags: ['$initial'] }] } } },
     // The names of all chunks would be a notable part of the first load, and agents are near.
     modulePreload: { polyfill: false, resolveDependencies: () => [] },
   },

@@ -20,6 +20,7 @@ import { currentLogDirs } from '../verwalter/render/sandbox.ts';
 import { snapshotRendered, snapshotStore } from '../verwalter/schedule/snapshot-store.ts';
 import { startVerwalter } from '../verwalter/shell.ts';
 import type { AgentOptions } from './agent-options.ts';
+import { startAlerting } from './alerts/start.ts';
 import type { NodeReport } from './api.ts';
 import { startCantalPart } from './cantal-part.ts';
 import { commonOptionsOf } from './common-options.ts';
@@ -34,10 +35,9 @@ import { liveStream } from './live.ts';
 import { clusterLogs } from './logs/cluster-logs.ts';
 import { ownLogs } from './logs/own-logs.ts';
 import { containerLogRoutes, containerLogStream } from './logs/routes.ts';
-import { askReport, nodeReport } from './node-report.ts';
+import { askReport, nodeReport, reportRoute } from './node-report.ts';
 import { collectOverview, type LastAnswer } from './overview.ts';
 import { peopleRoutes } from './people.ts';
-import { watchProblems } from './problems/watch.ts';
 import { startRecords } from './records/start.ts';
 import { removalOf } from './removal/follow.ts';
 import { keepReports, lastWorkOf } from './removal/last-work.ts';
@@ -147,18 +147,20 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
 
   const audit = openAuditLog({ dir: options.logDir, keep: options.logKeep, nowMs: Date.now });
   const tree = treeOf(options.lithosMaster);
-  const problems = watchProblems({
-    hostname,
-    version,
-    cantal,
-    verwalter,
-    cluster,
-    receivers: part.receivers,
-    treeStatus: tree.status,
-    nowMs: Date.now,
-    log: warn,
-  });
-  stops.push(() => problems.stop());
+  const { problems, routes: alertRoutes } = startAlerting(
+    {
+      id,
+      hostname,
+      part,
+      records,
+      verwalter,
+      treeStatus: tree.status,
+      clusterName,
+      storageDir,
+      intervalMs: options.interval,
+    },
+    ends,
+  );
   const report = (): Promise<NodeReport> =>
     nodeReport({
       ...{ id, hostname, version, cantal, verwalter, treeStatus: tree.status, problems },
@@ -228,6 +230,8 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       passedOnRoute(scheduling),
       renderPeerRoute(() => verwalter.forceRender()),
       records.route,
+      reportRoute(report),
+      ...alertRoutes,
       ...invitationRoutes({
         records,
         keys: identity.keys,
@@ -256,7 +260,6 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       ...restartRoutes({ peers: cluster, overview, tree, http, audit: (entry) => audit.note(entry) }),
       ...agentRoutes({
         overview,
-        report,
         scheduleData: () => verwalter.schedule()?.data ?? null,
         remote,
         nowMs: Date.now,

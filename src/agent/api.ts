@@ -30,7 +30,8 @@ export interface NodeReport {
   /** By role: the sandboxes whose containers it defines. Absent: of an older agent. */
   readonly sandboxes?: Readonly<Record<string, readonly string[]>>;
   readonly errors: readonly string[];
-  readonly treeRunning: boolean;
+  /** Null: not known. */
+  readonly treeRunning: boolean | null;
   /** A schedule that the guard of this node, the leader, holds back; of an older agent it is not there. */
   readonly held?: { readonly hash: string; readonly before: number; readonly after: number } | null;
   readonly containers: readonly ContainerReport[];
@@ -38,14 +39,13 @@ export interface NodeReport {
   readonly problems?: readonly Problem[];
 }
 
-export interface OverviewNode extends Omit<NodeReport, 'version' | 'treeRunning' | 'problems'> {
+export interface OverviewNode extends Omit<NodeReport, 'version' | 'problems'> {
   readonly addr: string;
   readonly liveness: 'alive' | 'suspect' | 'dead';
   readonly leader: boolean;
   /** It answered this agent's last question; otherwise its figures are empty. */
   readonly reachable: boolean;
   readonly version: string | null;
-  readonly treeRunning: boolean | null;
 }
 
 export interface Overview {

@@ -2,15 +2,18 @@ import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { logAsAsked } from '../base/log.ts';
 import { version } from '../base/version.ts';
+import { alertConfigReader } from '../cantal/alerts/config.ts';
 import { printOnce } from '../cantal/print.ts';
 import { loadSinks } from '../cantal/sinks/config.ts';
+import { formatProblem } from '../config/problem.ts';
 import { ListenError } from '../http/listen-error.ts';
-import type { Route } from '../http/route.ts';
 import { incurable, mayPass } from '../native/service-exit.ts';
+import { startAlerting } from './alerts/start.ts';
 import type { CantalAgentOptions } from './cantal-agent-options.ts';
 import { startCantalPart } from './cantal-part.ts';
 import { exitCodes, type Running, runDaemon, type Stops } from './daemon.ts';
 import { type Identity, readIdentity } from './identity.ts';
+import { nodeReport, reportRoute } from './node-report.ts';
 import { startRecords } from './records/start.ts';
 
 /** Runs the monitoring without verwalter. Returns the exit code (daemon.ts). */
@@ -57,13 +60,16 @@ async function start(options: CantalAgentOptions, ends: Stops): Promise<Running>
     identity,
     ends,
   );
-  const { cluster, http } = part;
-  const routes: Route[] = [];
-  if (cluster !== null) {
-    // It votes, so it must know which nodes were removed.
-    routes.push(startRecords({ storageDir, keys: identity.keys, cluster, http }, ends).route);
-  }
-  await part.listen({ routes, streams: [] });
+  const { cantal, cluster, http } = part;
+  // It votes, so it must know which nodes were removed. The records also hold the silences.
+  const records = startRecords({ storageDir, keys: identity.keys, cluster, http }, ends);
+  const node = { id: identity.id, hostname: identity.hostname, verwalter: null, treeStatus: null };
+  const { problems, routes } = startAlerting(
+    { ...node, part, records, clusterName: clusterName ?? null, storageDir, intervalMs: options.interval },
+    ends,
+  );
+  const forPeers = [records.route, reportRoute(() => nodeReport({ ...node, version, cantal, problems }))];
+  await part.listen({ routes: cluster === null ? routes : [...routes, ...forPeers], streams: [] });
   return {
     greeting: `cantal-agent ${version}: ${identity.name} (${identity.id}) on ${host}:${port}`,
     onScan: (listener) => void part.cantal.onScan(listener),
@@ -117,7 +123,9 @@ function checkConfig(options: CantalAgentOptions): number {
   for (const warning of folderWarnings(options)) say(`warning: ${warning}`);
   const { sinks, warnings, broken } = loadSinks(options.configDir);
   for (const warning of warnings) say(warning);
-  if (bad || broken) return exitCodes.badStart;
+  const { problems } = alertConfigReader(options.configDir)();
+  for (const problem of problems) say(formatProblem(problem));
+  if (bad || broken || problems.length > 0) return exitCodes.badStart;
   const names = [...sinks.keys()];
   process.stdout.write(`fine; receivers: ${names.length === 0 ? 'none' : names.join(', ')}\n`);
   return exitCodes.stopped;

@@ -1,6 +1,8 @@
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { version } from '../base/version.ts';
+import { evaluator } from '../cantal/alerts/evaluate.ts';
+import { type RuleRunner, startRules } from '../cantal/alerts/runner.ts';
 import { bulkThread } from '../cantal/bulk/thread.ts';
 import { exportRoutes } from '../cantal/export-routes.ts';
 import { graphqlRoutes, graphqlStream } from '../cantal/graphql/routes.ts';
@@ -102,7 +104,8 @@ export interface CantalPart {
   /** For streams to other agents; undefined: without TLS. */
   readonly connector: PeerConnector | undefined;
   receivers(): readonly SinkStatus[];
-  /** Reads the receivers' files and the token file again. */
+  readonly rules: RuleRunner;
+  /** Reads the files of receivers and rules and the token file again. */
   reload(): void;
   /** Last of all, when every route is known. */
   listen(more: MoreToServe): Promise<HttpServer>;
@@ -178,6 +181,17 @@ export async function startCantalPart(
   });
   stops.push(() => sinks.stop());
 
+  // An operator's expression may take any time. It must delay neither the control loop nor the receivers.
+  const evaluating = bulkThread({ ...bulk, limitMs: 20_000 });
+  const evaluate = evaluator();
+  const rules = startRules({
+    folder: options.sinksDir,
+    periodMs: Math.min(10_000, 5 * interval),
+    evaluate: async ({ expr, file }) => (file === null ? evaluate(expr, cantal.moment()) : evaluating.evaluate(expr)),
+    log: warn,
+  });
+  stops.push(evaluating.stop, rules.stop);
+
   const storageDir = options.cluster?.storageDir ?? null;
   const link = peerLink({ mode: options.peerTls, keys, cluster, storageDir, log: warn });
   const { http } = link;
@@ -214,7 +228,9 @@ export async function startCantalPart(
     http,
     connector: link.connector,
     receivers: () => sinks.status(),
+    rules,
     reload() {
+      rules.reload();
       sinks.reload();
       rereadTokens();
     },

@@ -105,7 +105,7 @@ export function agentCommand(): Command {
     .option('--config-dir <dir>', 'folder of the scheduler, templates and runtime metadata', '/etc/verwalter')
     .option(
       '--carbon-dir <dir>',
-      'folder of the metric receivers: NAME.carbon.yaml, NAME.remote-write.yaml, NAME.otlp.yaml; SIGHUP reloads them',
+      'folder of the metric receivers: NAME.carbon.yaml, NAME.remote-write.yaml, NAME.otlp.yaml; also of alert rules and receivers; SIGHUP reloads them',
       '/etc/cantal',
     )
     .option('--storage-dir <dir>', 'folder of the state that survives a restart', '/var/lib/verwalter')

@@ -1,6 +1,7 @@
 import type { Cantal } from '../cantal/shell.ts';
 import { formatProblem } from '../config/problem.ts';
 import type { PeerClient } from '../http/peer-http.ts';
+import { json, type Route } from '../http/route.ts';
 import type { TreeStatus } from '../lithos/status.ts';
 import type { Verwalter } from '../verwalter/verwalter.ts';
 import type { ContainerReport, NodeReport } from './api.ts';
@@ -10,15 +11,17 @@ import { type ProblemWatch, treeFacts } from './problems/watch.ts';
 export const reportPath = '/v1/peer/node';
 /** Some hundred containers. */
 const mostReportBytes = 1024 * 1024;
+const unscheduled = { stamp: null, renderedHash: null, failedRoles: [], roles: [], errors: {}, held: null };
 
 export interface ReportSources {
   readonly id: string;
   readonly hostname: string;
   readonly version: string;
   readonly cantal: Pick<Cantal, 'status' | 'machineUsage' | 'usageOfContainers'>;
-  readonly verwalter: Pick<Verwalter, 'status'>;
+  /** Null, like `treeStatus`: the agent only monitors. */
+  readonly verwalter: Pick<Verwalter, 'status'> | null;
   /** Rejects where no tree answers. */
-  readonly treeStatus: () => Promise<TreeStatus>;
+  readonly treeStatus: (() => Promise<TreeStatus>) | null;
   /** What a node that was removed from the cluster says of that; null: it was not. */
   readonly removed?: () => string | null;
   readonly problems: Pick<ProblemWatch, 'ofNode'>;
@@ -29,7 +32,7 @@ export async function nodeReport(sources: ReportSources): Promise<NodeReport> {
   const { cantal, verwalter } = sources;
   const facts = await treeFacts(sources.treeStatus);
   const tree = facts.status;
-  const status = verwalter.status();
+  const status = verwalter?.status() ?? unscheduled;
   const usage = cantal.machineUsage();
   const removed = sources.removed?.() ?? null;
   const problems = (tree?.problems ?? []).map((problem) => `lithos: ${formatProblem(problem)}`);
@@ -49,7 +52,7 @@ export async function nodeReport(sources: ReportSources): Promise<NodeReport> {
       ...Object.entries(status.errors).map(([kind, text]) => `${kind}: ${text}`),
       ...problems,
     ],
-    treeRunning: tree !== null,
+    treeRunning: sources.treeStatus === null ? null : tree !== null,
     held: status.held,
     containers: tree === null ? [] : containersOf(tree, cantal),
     problems: sources.problems.ofNode(facts),
@@ -63,6 +66,16 @@ function containersOf({ containers }: TreeStatus, cantal: ReportSources['cantal'
     cpuShare: used.get(container.name)?.cpuShare ?? null,
     memoryBytes: used.get(container.name)?.memoryBytes ?? null,
   }));
+}
+
+export function reportRoute(report: () => Promise<NodeReport>): Route {
+  return {
+    method: 'GET',
+    path: reportPath,
+    access: 'cluster',
+    summary: 'this node’s report, for other agents',
+    handle: async () => json(await report()),
+  };
 }
 
 /** Asks the agent at this address for its report. */

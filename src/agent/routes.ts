@@ -2,13 +2,11 @@ import type { Remote } from '../cantal/remote/remote.ts';
 import { json, problem, type Route } from '../http/route.ts';
 import type { JsonObject } from '../verwalter/canonical.ts';
 import { readPlots } from '../verwalter/schedule/plots.ts';
-import type { NodeReport, Overview } from './api.ts';
-import { reportPath } from './node-report.ts';
+import type { Overview } from './api.ts';
 import { assemblePlots, longestPlotMs, plotRules } from './plots.ts';
 
 export interface AgentRoutesOptions {
   readonly overview: () => Promise<Overview>;
-  readonly report: () => Promise<NodeReport>;
   /** Of the newest schedule; null: there is none. */
   readonly scheduleData: () => JsonObject | null;
   readonly remote: Remote;
@@ -18,7 +16,7 @@ export interface AgentRoutesOptions {
 /** Hosts that have not answered by then are missing in the sums. */
 const plotDeadlineMs = 2_000;
 
-export function agentRoutes({ overview, report, scheduleData, remote, nowMs }: AgentRoutesOptions): readonly Route[] {
+export function agentRoutes({ overview, scheduleData, remote, nowMs }: AgentRoutesOptions): readonly Route[] {
   return [
     {
       method: 'GET',
@@ -53,13 +51,6 @@ export function agentRoutes({ overview, report, scheduleData, remote, nowMs }: A
         const { byHost } = await remote.queryByHost(plotRules(plots, Math.ceil(now - from)), plotDeadlineMs);
         return json(assemblePlots(plots, byHost, from, now));
       },
-    },
-    {
-      method: 'GET',
-      path: reportPath,
-      access: 'cluster',
-      summary: 'this node’s report, for other agents',
-      handle: async () => json(await report()),
     },
   ];
 }

@@ -143,6 +143,13 @@ export function cantalRoutes(
         return json({ timestamp: cantal.status().scan_time, anomalies: all.slice(0, mostMetrics) });
       },
     },
+    {
+      method: 'GET',
+      path: '/v1/metric_names',
+      access: 'read',
+      summary: 'The names of all metrics in the history, sorted',
+      handle: () => json({ names: [...cantal.moment().index.values('metric')].sort() }),
+    },
     nodeExporterRoute(cantal, node?.hostname ?? hostname()),
     ...topRoutes({ moments: cantal.consumers, processes: cantal.processes }),
     {

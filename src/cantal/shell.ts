@@ -16,6 +16,7 @@ import { type SelfReport, selfReporter } from './self-report.ts';
 import { restoreHistory, type Storage, type StorageStatus, startStorage } from './storage.ts';
 import { type ThreadsReport, threadsReporter } from './threads-report.ts';
 import type { TimedMoment } from './top/answer.ts';
+import { trafficReader } from './top/network.ts';
 import { usageRecord } from './top/record.ts';
 import { recordedEveryMs } from './top/routes.ts';
 import { type Unreadable, unreadable } from './unreadable.ts';
@@ -173,9 +174,11 @@ export function startCantal({
     everyScans: Math.max(1, Math.round(recordedEveryMs / intervalMs)),
     mostMoments: recordedMs / recordedEveryMs,
   });
+  const trafficOf = trafficReader(procRoot);
   const observe = () => ({
     uptimeMs: performance.now(),
     rows: processes().rows,
+    traffic: trafficOf(processes().rows),
     machine: machineUsage(source.now()),
   });
 

@@ -70,6 +70,10 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('./doctor/command.ts')).doctorCommand();
     case 'status':
       return (await import('./operate/status.ts')).statusCommand();
+    case 'alerts':
+      return (await import('./operate/alerts.ts')).alertsCommand();
+    case 'silence':
+      return (await import('./operate/alerts.ts')).silenceCommand();
     case 'completion':
       return (await import('./completion/command.ts')).completionCommand();
     default:

@@ -19,6 +19,8 @@ export const summaries = {
   restore: 'restore a backup, on the same or another host',
   doctor: 'check this host and the installation',
   status: 'nodes, leader and problems of the cluster',
+  alerts: 'list alerts, silences and receivers',
+  silence: 'suppress notifications for a limited time',
   completion: 'print the completion script of a shell',
 } as const;
 

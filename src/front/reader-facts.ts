@@ -13,7 +13,7 @@ export interface ReaderFacts {
 /** Paths whose answers depend only on the scanner's store. */
 export const readerPaths: ReadonlySet<string> = new Set([
   ...['/all_processes', '/all_sockets', '/v1/pss', '/all_metrics', '/v1/metrics', '/v1/anomalies', '/query'],
-  ...['/v1/stream', '/metrics/node'],
+  ...['/v1/stream', '/metrics/node', '/v1/metric_names'],
   ...['/api/v1/query', '/api/v1/query_range', '/api/v1/series', '/api/v1/labels', '/api/v1/label/:name/values'],
   '/api/v1/metadata',
 ]);

@@ -66,7 +66,7 @@ describe('the record of consumers', () => {
     const [moment] = record.moments();
     expect(moment?.processes).toHaveLength(16);
     expect(moment?.programs).toEqual([
-      { name: 'php', processes: 50, used: { memory: 1275, cpu: 0, disk: null, files: 1275 } },
+      { name: 'php', processes: 50, used: { memory: 1275, cpu: 0, disk: null, network: null, files: 1275 } },
     ]);
     expect(moment?.cgroups).toEqual([]);
   });
@@ -116,7 +116,7 @@ describe('GET /v1/top', () => {
   it('names what is wrong with a request, and what the record has', async () => {
     expect(await get('/v1/top?by=heat')).toMatchObject({
       status: 400,
-      json: { error: 'by: one of memory, cpu, disk, files' },
+      json: { error: 'by: one of memory, cpu, disk, network, files' },
     });
     expect(await get('/v1/top?limit=0')).toMatchObject({ status: 400 });
     expect(await get('/v1/top?from=30000&to=20000')).toMatchObject({ status: 400 });
@@ -170,6 +170,7 @@ describe('cantal top', () => {
       rss: 2.5 * gib,
       cpu_percent: 99.6,
       disk_bps: null,
+      network_bps: null,
       num_fds: 4,
     };
     const answer = {
@@ -181,11 +182,11 @@ describe('cantal top', () => {
     expect(topText(answer, null).split('\n')).toEqual([
       '00:30:05, memory 3.0 GiB of 23 GiB, CPU 45 % of all cores',
       '',
-      ' MEMORY    CPU  DISK  FILES  PID  USER  SEEN                  CGROUP  COMMAND',
-      '2.5 GiB  100 %     -      4    7  1000  00:30:05 to 00:30:45  shop    python3  [2Jhog.py',
+      ' MEMORY    CPU  DISK  NET  FILES  PID  USER  SEEN                  CGROUP  COMMAND',
+      '2.5 GiB  100 %     -    -      4    7  1000  00:30:05 to 00:30:45  shop    python3  [2Jhog.py',
       '',
     ]);
-    expect(topText(answer, 40).split('\n')[3]).toBe('2.5 GiB  100 %     -      4    7  1000 …');
+    expect(topText(answer, 40).split('\n')[3]).toBe('2.5 GiB  100 %     -    -      4    7  …');
     expect(topText({ ...answer, processes: [] }, null)).toContain('no process used this resource');
   });
 });

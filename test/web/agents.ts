@@ -15,6 +15,7 @@ export interface TestAgent {
   readonly origin: string;
   readonly hostname: string;
   get(path: string): Promise<unknown>;
+  reload(): void;
   /** Kills the agent, like a power failure. */
   kill(): Promise<void>;
 }
@@ -135,6 +136,7 @@ function agentOf(
       const headers: Record<string, string> = secret === null ? {} : { authorization: `Bearer ${secret}` };
       return (await fetch(origin + path, { headers, signal: AbortSignal.timeout(5_000) })).json();
     },
+    reload: () => void child.kill('SIGHUP'),
     kill: () => ended(child),
   };
 }

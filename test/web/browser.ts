@@ -94,12 +94,47 @@ export async function photograph({ page }: Watched, name: string): Promise<void>
   await painted();
   await shot('dark');
   await page.emulateMedia({ colorScheme: 'light' });
+  await checkLayout(page, name);
   await page.setViewportSize({ width: 375, height: 800 });
   await painted();
   const beyondPhone = await beyond();
   await shot('phone');
   expect(beyondPhone, `${name} is wider than a phone`).toBe(0);
   await page.setViewportSize({ width: 1440, height: 1000 });
+}
+
+/** Runs in the page. Lists text that leaves its card, and words that are broken across lines. */
+const layoutFaults = `(() => {
+  const faults = [];
+  const range = document.createRange();
+  const texts = document.createTreeWalker(document.querySelector('main'), NodeFilter.SHOW_TEXT);
+  for (let text = texts.nextNode(); text !== null; text = texts.nextNode()) {
+    const card = text.parentElement.closest('main > *');
+    if (card === null || !text.parentElement.checkVisibility()) continue;
+    let isClipped = false;
+    for (let at = text.parentElement; at !== card.parentElement; at = at.parentElement) {
+      isClipped ||= getComputedStyle(at).overflowX !== 'visible';
+    }
+    // Paths and hashes may be longer than any line, so only words between blanks count.
+    for (const { 0: word, index } of text.data.matchAll(/\\S+/g)) {
+      range.setStart(text, index);
+      range.setEnd(text, index + word.length);
+      const lines = new Set([...range.getClientRects()].map(({ top }) => top));
+      if (lines.size > 1 && /^\\w{2,14}[,.:]?$/.test(word) && !text.parentElement.closest('thead')) faults.push('broken: ' + word);
+      if (!isClipped && range.getBoundingClientRect().right > card.getBoundingClientRect().right + 1) faults.push('outside: ' + word);
+    }
+  }
+  return faults;
+})()`;
+
+/** Checks the page at the widths of a laptop and of a phone. */
+export async function checkLayout(page: Page, name: string): Promise<void> {
+  for (const width of [1280, 390]) {
+    await page.setViewportSize({ width, height: 900 });
+    await expect
+      .poll(() => page.evaluate(layoutFaults), { message: `${name} at ${width} pixels`, timeout: 5_000 })
+      .toEqual([]);
+  }
 }
 
 interface Focused {

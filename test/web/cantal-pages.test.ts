@@ -79,8 +79,8 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await menu.getByRole('link', { name: 'All hosts' }).click();
       await page.getByRole('heading', { name: 'Hosts', exact: true }).waitFor();
       expect(await page.evaluate('document.activeElement.id')).toBe('content');
-      expect(await menu.getByRole('link', { name: 'Containers' }).isVisible()).toBe(true);
-      expect(await menu.getByRole('link', { name: /^Processes/ }).count()).toBe(0);
+      expect(await page.getByRole('link', { name: 'Containers' }).isVisible()).toBe(true);
+      expect(await page.getByRole('link', { name: 'Pressure' }).count()).toBe(0);
       await page.goBack();
       await page.getByRole('heading', { name: 'Status' }).waitFor();
       expect(await page.title()).toBe('Status · Stellwerk');
@@ -290,7 +290,8 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await page.waitForURL(/port=passive-/);
       await ports.getByText(`tcp 127.0.0.1:${port} ↔`).first().waitFor();
       await page.locator('.u-wrap').nth(1).waitFor();
-      await walkByKeyboard(watched, 6).then((names) => expect(names).toContain('5 min'));
+      // The links of the users come first, and other tests run programs as further users.
+      await walkByKeyboard(watched, 40).then((names) => expect(names).toContain('5 min'));
       await photograph(watched, 'network');
       await page.getByRole('region', { name: 'Users' }).getByRole('link').first().press('Enter');
       await page.waitForURL(/uid=\d+/);

@@ -569,6 +569,7 @@ describe('groups of cgroups', () => {
     expect([...openOf(groups, 500, null, '')]).toEqual(['system']);
     expect([...openOf(groups, 500, null, 'web')]).toEqual(groups);
     expect([...openOf(groups, 5, 'lithos,gone', '')]).toEqual(['lithos']);
+    expect([...openOf(['docker', 'lithos'], 500, null, '')]).toEqual(['docker']);
     expect([...openOf(groups, 5, 'none', '')]).toEqual([]);
   });
 });

@@ -4,13 +4,16 @@ import { SideBar } from './cantal/side-bar.tsx';
 import { StatusContext, useStatusPoll } from './cantal/status.ts';
 import { lazyPage } from './lazy-page.tsx';
 import { Link } from './link.tsx';
-import { isScheduling, titleOf } from './menu.tsx';
+import { Tabs } from './menu.tsx';
 import { type Place, replace, usePlace } from './place.ts';
+import { isScheduling, titleOf } from './sections.ts';
+import { SelectedTime } from './selected-time.tsx';
 import { ServedContext, useInCluster, useScheduler, useServedPoll } from './served.ts';
 import { useSession } from './session.ts';
 
 const pages: Readonly<Record<string, ReturnType<typeof lazyPage>>> = {
   '/': lazyPage(async () => (await import('./cluster-page.tsx')).ClusterPage),
+  '/alerts': lazyPage(async () => (await import('./alerts/alerts-page.tsx')).AlertsPage),
   '/roles': lazyPage(async () => (await import('./verwalter/roles/roles-page.tsx')).RolesPage),
   '/role': lazyPage(async () => (await import('./verwalter/roles/role-page.tsx')).RolePage),
   '/services': lazyPage(async () => (await import('./verwalter/roles/services-page.tsx')).ServicesPage),
@@ -91,8 +94,12 @@ function Pages() {
         Skip the menu
       </a>
       <SideBar path={place.path} />
-      <div class="page" id="content" tabIndex={-1} ref={content}>
-        <Content place={place} />
+      <div>
+        <Tabs path={place.path} />
+        <SelectedTime place={place} />
+        <div class="page" id="content" tabIndex={-1} ref={content}>
+          <Content place={place} />
+        </div>
       </div>
     </>
   );

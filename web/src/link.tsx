@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact';
+import { withMoment } from './cantal/moment.ts';
 import { go } from './place.ts';
 
 interface Props {
@@ -14,13 +15,13 @@ interface Props {
 export function Link({ href, current, chosen, class: style, children }: Props) {
   return (
     <a
-      href={href}
+      href={withMoment(href)}
       class={style}
       aria-current={current ? 'page' : chosen ? 'true' : undefined}
       onClick={(event) => {
         if (event.defaultPrevented || event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey) return;
         event.preventDefault();
-        go(href);
+        go(withMoment(href));
       }}
     >
       {children}

@@ -26,6 +26,8 @@ export interface PlotProps {
     /** Steps of it are powers of two. */
     readonly binary?: boolean;
   };
+  /** The selected time, which is marked. */
+  readonly at?: number | null;
   readonly tall?: boolean;
   /** Told of the stretch that was drawn with the pointer. */
   readonly onZoom?: (range: { readonly from: number; readonly to: number }) => void;
@@ -93,7 +95,10 @@ export function drawPlot(place: HTMLElement, props: () => PlotProps, onCursor: (
       })),
     ],
     hooks: {
-      draw: [(plot) => drawThreshold(plot, props().threshold, colour('--limit'))],
+      draw: [
+        (plot) => drawThreshold(plot, props().threshold, colour('--limit')),
+        (plot) => drawMoment(plot, props().at ?? null, colour('--text')),
+      ],
       setCursor: [(plot) => onCursor(plot.cursor.idx ?? null)],
       setSelect: [(plot) => zoom(plot, props().onZoom)],
     },
@@ -126,6 +131,17 @@ function isFine(stamps: readonly number[]): boolean {
 function clock(stamp: number, seconds: boolean): string {
   const minutes = { hour: '2-digit', minute: '2-digit' } as const;
   return new Date(stamp).toLocaleTimeString('en-GB', seconds ? { ...minutes, second: '2-digit' } : minutes);
+}
+
+function drawMoment(plot: uPlot, at: number | null, colour: string): void {
+  if (at === null) return;
+  const { ctx, bbox } = plot;
+  const x = Math.round(plot.valToPos(at, 'x', true));
+  if (x < bbox.left || x > bbox.left + bbox.width) return;
+  ctx.save();
+  ctx.fillStyle = colour;
+  ctx.fillRect(x, bbox.top, devicePixelRatio, bbox.height);
+  ctx.restore();
 }
 
 function drawThreshold(plot: uPlot, threshold: number | null, colour: string): void {

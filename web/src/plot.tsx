@@ -1,11 +1,12 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type uPlot from 'uplot';
+import { indexAt } from './cantal/bands.ts';
 import { formatCount } from './format.ts';
 import { aligned, type Column, lastKnown } from './plot-data.ts';
 import type { PlotProps } from './plot-draw.ts';
 
 export function Plot(props: PlotProps) {
-  const { title, timestamps, lines, threshold, format } = props;
+  const { title, timestamps, lines, threshold, format, at: selected = null } = props;
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
   // uPlot's hooks outlive a render: they read the newest properties here.
@@ -44,10 +45,11 @@ export function Plot(props: PlotProps) {
 
   useEffect(() => {
     plot.current?.setData(aligned(props));
-  }, [timestamps, props.range.from, props.range.to, threshold]);
+  }, [timestamps, props.range.from, props.range.to, threshold, selected]);
 
-  const at = cursor === null ? undefined : timestamps[cursor];
-  const figure = (column: Column) => format(at === undefined ? lastKnown(column) : (column[cursor ?? 0] ?? null));
+  const at = cursor === null ? (selected ?? undefined) : timestamps[cursor];
+  const figure = (column: Column) =>
+    format(at === undefined ? lastKnown(column) : (column[indexAt(timestamps, at)] ?? null));
   return (
     <figure class={props.tall ? 'plot tall' : 'plot'}>
       <figcaption>

@@ -60,6 +60,7 @@ function Entry({ problem, overview, now }: { problem: Problem; overview: Overvie
         <span class="hidden">{severity}: </span>
         {host !== null && <b>{host} </b>}
         {message}
+        {problem.silencedUntil !== undefined && <span class="badge">silenced</span>}
       </p>
       {output.length > 0 && <pre title="what it printed last">{output.join('\n')}</pre>}
       <p class="muted">

@@ -2,6 +2,7 @@ import { clockFindings, goneFindings, leaderFindings, noteFindings, twinFindings
 import type { ClusterFacts, NodeFacts } from './facts.ts';
 import type { Finding } from './problem.ts';
 import { receiverFindings } from './receivers.ts';
+import { alertFindings } from './rules.ts';
 import { errorFindings, heldFindings, renderFindings } from './scheduling.ts';
 import { spaceFindings } from './space.ts';
 import { treeFindings } from './tree.ts';
@@ -17,6 +18,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   errorFindings,
   spaceFindings,
   receiverFindings,
+  alertFindings,
 ];
 
 /** What each node knows about the cluster. */

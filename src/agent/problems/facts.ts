@@ -1,3 +1,4 @@
+import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { ContainerStatus } from '../../lithos/status.ts';
@@ -12,6 +13,12 @@ export interface NodeFacts {
   readonly verwalter: Pick<VerwalterStatus, 'errors' | 'roles' | 'held'>;
   readonly spaces: readonly Space[];
   readonly receivers: readonly SinkStatus[];
+  readonly alerts: {
+    readonly results: readonly RuleResult[];
+    readonly mistakes: readonly ConfigProblem[];
+    /** By file of the receiver. */
+    readonly failures: ReadonlyMap<string, string>;
+  };
 }
 
 export type TreeFacts =

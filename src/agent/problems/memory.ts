@@ -11,6 +11,14 @@ interface Seen {
 
 export type Memory = ReadonlyMap<string, Seen>;
 
+/** A finding that is a problem, or becomes one if it lasts. */
+export interface Observation {
+  readonly key: string;
+  readonly problem: Problem;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly isDue: boolean;
+}
+
 /** A fault that returns within this time is the same one. */
 const forgottenMs = 600_000;
 /** Longer than the interval of the checks: a check that does not find it ends a spell. */
@@ -21,9 +29,9 @@ export function remember(
   memory: Memory,
   findings: readonly Finding[],
   { hostname, nowMs }: { readonly hostname: string; readonly nowMs: number },
-): { readonly memory: Memory; readonly problems: readonly Problem[] } {
+): { readonly memory: Memory; readonly problems: readonly Problem[]; readonly observations: readonly Observation[] } {
   const next = new Map([...memory].filter(([, { lastMs }]) => nowMs - lastMs < forgottenMs));
-  const problems = findings.flatMap((finding): readonly Problem[] => {
+  const observations = findings.map((finding): Observation => {
     const host = finding.host === undefined ? hostname : finding.host;
     const key = [finding.kind, host, finding.subject].join('\0');
     const before = next.get(key);
@@ -35,9 +43,11 @@ export function remember(
       lastMs: nowMs,
     };
     next.set(key, seen);
-    if (nowMs - seen.spellMs < (finding.afterMs ?? 0)) return [];
-    return [
-      {
+    return {
+      key,
+      labels: finding.labels ?? {},
+      isDue: nowMs - seen.spellMs >= (finding.afterMs ?? 0),
+      problem: {
         kind: finding.kind,
         severity: finding.severity,
         message: finding.message,
@@ -50,7 +60,8 @@ export function remember(
         output: finding.output ?? [],
         advice: finding.advice,
       },
-    ];
+    };
   });
-  return { memory: next, problems };
+  const problems = observations.filter(({ isDue }) => isDue).map(({ problem }) => problem);
+  return { memory: next, problems, observations };
 }

@@ -1,6 +1,8 @@
+import { type Severity, severities } from '../../base/severity.ts';
+
 /** Something in the cluster that needs attention, as GET /v1/problems shows it. */
 export interface Problem {
-  /** Stable, for programs: docs/verwalter-api.md lists all. */
+  /** Stable, for programs: docs/verwalter-api.md lists all, except for the names of alert rules. */
   readonly kind: string;
   readonly severity: Severity;
   /** What is wrong, in one sentence. */
@@ -18,11 +20,9 @@ export interface Problem {
   readonly output: readonly string[];
   /** What to do. */
   readonly advice: string;
+  /** Absent: its notifications are not silenced. */
+  readonly silencedUntil?: number;
 }
-
-/** critical: no scheduling, or a node is gone. error: something does not work. warning: it works, but not for long. */
-export const severities = ['critical', 'error', 'warning'] as const;
-export type Severity = (typeof severities)[number];
 
 /** What a check finds. Left out: null, or nothing. */
 export interface Finding
@@ -32,6 +32,8 @@ export interface Finding
   readonly host?: string | null;
   /** Tells apart findings of one kind and host: a process, a receiver. The message may change, this does not. */
   readonly subject?: string;
+  /** Of the series that matched a rule. */
+  readonly labels?: Readonly<Record<string, string>>;
   /** Since when, if this is known. Default: since it was first found. */
   readonly sinceMs?: number;
   /** It is a problem only if it lasts for longer. */

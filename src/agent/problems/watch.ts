@@ -1,8 +1,13 @@
+import { severities } from '../../base/severity.ts';
+import type { RuleRunner } from '../../cantal/alerts/runner.ts';
 import type { Cantal } from '../../cantal/shell.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { TreeStatus } from '../../lithos/status.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
+import { type Alert, alertOf } from '../alerts/alert.ts';
+import type { NodeAlerts } from '../alerts/decide.ts';
+import { type Silence, silencedUntil } from '../alerts/silence.ts';
 import { NoMaster } from '../tree.ts';
 import { clusterFindings, nodeFindings } from './checks.ts';
 import type { TreeFacts } from './facts.ts';
@@ -12,13 +17,21 @@ import { type AskedNode, reportFindings } from './reports.ts';
 import { readSpaces } from './space.ts';
 
 export interface WatchOptions {
+  /** Machine id. */
+  readonly id: string;
   readonly hostname: string;
   readonly version: string;
   readonly cantal: Pick<Cantal, 'moment'>;
-  readonly verwalter: Pick<Verwalter, 'status' | 'schedule'>;
-  readonly cluster: Pick<Cluster, 'peerViews' | 'electionView'>;
+  /** Null, like `treeStatus`: the agent only monitors. */
+  readonly verwalter: Pick<Verwalter, 'status' | 'schedule'> | null;
+  readonly cluster: Pick<Cluster, 'peerViews' | 'electionView'> | null;
   readonly receivers: () => readonly SinkStatus[];
-  readonly treeStatus: () => Promise<TreeStatus>;
+  readonly treeStatus: (() => Promise<TreeStatus>) | null;
+  readonly rules: Pick<RuleRunner, 'config' | 'results'>;
+  readonly alertFailures: () => ReadonlyMap<string, string>;
+  readonly silences: () => readonly Silence[];
+  /** How often the checks run, even if nobody asks. */
+  readonly periodMs: number;
   readonly nowMs: () => number;
   readonly log: (line: string) => void;
 }
@@ -28,66 +41,89 @@ export interface ProblemWatch {
   ofNode(tree: TreeFacts): readonly Problem[];
   /** Of all nodes together, most serious first. */
   ofAll(nodes: readonly AskedNode[]): readonly Problem[];
+  /** The result of the last periodic check. */
+  alerts(): Pick<NodeAlerts, 'firing' | 'active' | 'complete'>;
   stop(): void;
 }
 
-/** Often enough to know since when something is wrong, even if nobody asks. */
-const lookMs = 5_000;
 /** Of one node: a report has a limited size. */
 const mostOfNode = 100;
 
 /** Collects the facts for the checks (checks.ts), and remembers what they found. */
 export function watchProblems(options: WatchOptions): ProblemWatch {
-  const { hostname, version, cantal, verwalter, cluster, nowMs } = options;
+  const { hostname, version, cantal, verwalter, cluster, rules, nowMs, log } = options;
   let memory: Memory = new Map();
+  let alerts: ReturnType<ProblemWatch['alerts']> = { firing: [], active: [], complete: false };
+  let stopped = false;
 
-  const known = (findings: readonly Finding[]): readonly Problem[] => {
+  const known = (findings: readonly Finding[]): ReturnType<typeof remember> => {
     const remembered = remember(memory, findings, { hostname, nowMs: nowMs() });
     memory = remembered.memory;
-    return remembered.problems;
+    return remembered;
   };
 
-  const ofNode = (tree: TreeFacts): readonly Problem[] => {
-    const facts = {
+  const ofNode = (tree: TreeFacts): readonly Finding[] =>
+    nodeFindings({
       nowMs: nowMs(),
       version,
       tree,
-      verwalter: verwalter.status(),
+      verwalter: verwalter?.status() ?? { errors: {}, roles: [], held: null },
       spaces: readSpaces(cantal.moment()),
       receivers: options.receivers(),
-    };
-    return sortProblems(known(nodeFindings(facts))).slice(0, mostOfNode);
-  };
+      alerts: { results: rules.results(), mistakes: rules.config().problems, failures: options.alertFailures() },
+    });
 
-  const ofCluster = (): readonly Finding[] =>
-    clusterFindings({
+  const ofCluster = (): readonly Finding[] => {
+    if (cluster === null) return [];
+    const election = cluster.electionView();
+    const notes = verwalter?.schedule()?.data ?? null;
+    const findings = clusterFindings({
       nowMs: nowMs(),
       hostname,
       version,
       members: cluster.peerViews(),
-      election: cluster.electionView(),
-      notes: verwalter.schedule()?.data ?? null,
+      election,
+      notes,
     });
-
-  let stopped = false;
-  const look = async (): Promise<void> => {
-    try {
-      known(ofCluster());
-      const tree = await treeFacts(options.treeStatus);
-      if (!stopped) ofNode(tree);
-    } catch (error) {
-      options.log(`problems: ${error instanceof Error ? error.stack : String(error)}`);
-    }
+    // A cluster that only monitors never has a leader.
+    const needsLeader = verwalter !== null || election.last_stable_timestamp !== null;
+    return findings.filter(({ kind }) => needsLeader || kind !== 'no-leader');
   };
-  const timer = setInterval(() => void look(), lookMs);
+
+  const observe = (findings: readonly Finding[], origin: string | null) =>
+    known(findings).observations.map(({ key, problem, labels, isDue }) => ({
+      alert: alertOf(key, problem, labels, origin),
+      isDue,
+    }));
+
+  const look = async (): Promise<void> => {
+    const tree = await treeFacts(options.treeStatus);
+    if (stopped) return;
+    const all = [...observe(ofCluster(), null), ...observe(ofNode(tree), options.id)];
+    const firing = all
+      .flatMap(({ alert, isDue }) => (isDue ? [alert] : []))
+      .sort((a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity))
+      .slice(0, mostOfNode);
+    for (const { kind, message } of ownWithout(firing, alerts.firing)) log(`problem ${kind}: ${message}`);
+    for (const { kind, message } of ownWithout(alerts.firing, firing)) log(`resolved ${kind}: ${message}`);
+    const complete = rules.results().length === rules.config().rules.length;
+    alerts = { firing, active: all.map(({ alert }) => alert.id), complete };
+  };
+  const timer = setInterval(() => look().catch((error: Error) => log(`problems: ${error.stack}`)), options.periodMs);
   timer.unref();
 
   return {
-    ofNode,
+    ofNode: (tree) => sortProblems(known(ofNode(tree)).problems).slice(0, mostOfNode),
     ofAll(nodes) {
       const told = nodes.flatMap(({ report }) => readProblems(report?.problems));
-      return sortProblems([...told, ...known([...ofCluster(), ...reportFindings(nodes, nowMs())])]);
+      const { problems } = known([...ofCluster(), ...reportFindings(nodes, nowMs())]);
+      const silences = options.silences();
+      return sortProblems([...told, ...problems]).map((problem) => {
+        const until = silencedUntil(silences, problem, nowMs());
+        return until === null ? problem : { ...problem, silencedUntil: until };
+      });
     },
+    alerts: () => alerts,
     stop() {
       stopped = true;
       clearInterval(timer);
@@ -95,10 +131,16 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
   };
 }
 
+/** The alerts about this node that the other list lacks. */
+function ownWithout(alerts: readonly Alert[], others: readonly Alert[]): readonly Alert[] {
+  return alerts.filter(({ id, origin }) => origin !== null && !others.some((other) => other.id === id));
+}
+
 /** Never rejects. */
 export async function treeFacts(
-  ask: () => Promise<TreeStatus>,
+  ask: (() => Promise<TreeStatus>) | null,
 ): Promise<TreeFacts & { readonly status: TreeStatus | null }> {
+  if (ask === null) return { kind: 'absent', status: null };
   try {
     const status = await ask();
     const { version, containers, problems } = status;

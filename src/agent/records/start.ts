@@ -4,13 +4,15 @@ import { followRemovals } from '../removal/follow.ts';
 import { openRecords, type RecordStore, type RecordStoreOptions } from './store.ts';
 
 export interface RecordsPart extends Pick<RecordStoreOptions, 'storageDir' | 'keys' | 'http'> {
-  readonly cluster: Cluster;
+  /** Null: the agent is in no cluster. */
+  readonly cluster: Cluster | null;
 }
 
 /** Opens the shared records of an agent, which follows the removals of nodes in them. */
 export function startRecords({ cluster, ...options }: RecordsPart, { stops, warn }: Stops): RecordStore {
-  const records = openRecords({ ...options, peers: cluster, nowMs: Date.now, random: Math.random, log: warn });
+  const peers = cluster ?? { members: () => [], onChange: () => () => {} };
+  const records = openRecords({ ...options, peers, nowMs: Date.now, random: Math.random, log: warn });
   stops.push(() => records.stop());
-  followRemovals({ records, cluster, nowMs: () => performance.now(), warn });
+  if (cluster !== null) followRemovals({ records, cluster, nowMs: () => performance.now(), warn });
   return records;
 }

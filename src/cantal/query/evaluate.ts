@@ -5,7 +5,7 @@ import { fold } from './fold.ts';
 import { extractRates } from './rates.ts';
 import { ratio } from './ratio.ts';
 import type { Fold, Rule } from './rule.ts';
-import type { SeriesSource } from './source.ts';
+import { type SeriesSource, sourceAt } from './source.ts';
 import { extractSums, type Summed } from './sums.ts';
 
 export type Evaluated =
@@ -15,6 +15,9 @@ export type Evaluated =
 export type Results =
   | { readonly kind: 'results'; readonly results: ReadonlyMap<string, Result> }
   | Extract<Evaluated, { readonly kind: 'tooMuch' }>;
+
+/** This many skipped samples count as one that is read. */
+const skippedPerSample = 10;
 
 /** Answers all rules with data of the same moment. Samples read are taken from the budget. */
 export function evaluate(rules: ReadonlyMap<string, Rule>, source: SeriesSource, budget?: Budget): Evaluated {
@@ -60,7 +63,16 @@ export function resultsOf(
 }
 
 /** Reads the series of the rule, and applies as many of its first functions as possible while reading. */
-function begin(rule: Rule, source: SeriesSource, budget: Budget): Summed {
+function begin(rule: Rule, now: SeriesSource, budget: Budget): Summed {
+  const { at } = rule;
+  const skipped = at === undefined ? 0 : now.scanTimes.findIndex((time) => time <= at);
+  if (skipped < 0) return { result: { kind: 'series', series: [] }, functions: rule.functions.length };
+  if (skipped > 0) {
+    // Later samples are decoded too, but nothing is computed from them.
+    budget.samples -= Math.ceil(skipped / skippedPerSample) * now.index.match(rule.condition).length;
+    if (budget.samples < 0) throw new TooMuch('too many series for a time in the past: narrow the condition');
+  }
+  const source = skipped === 0 ? now : sourceAt(now, skipped);
   const sums = extractSums(rule, source, budget);
   if (sums !== null) return sums;
   const rates = extractRates(rule, source, budget);

@@ -27,8 +27,9 @@ export type Following =
 const momentary: ReadonlySet<Fold['kind']> = new Set(['derivative', 'across', 'sumBy', 'quantile']);
 
 /** Whether older results stay valid when new samples arrive. */
-export function appendable({ source, extract, functions }: Rule): boolean {
+export function appendable({ source, extract, functions, at }: Rule): boolean {
   return (
+    at === undefined &&
     source === 'Fine' &&
     (extract.kind === 'byNum' || extract.kind === 'byTime') &&
     functions.every(({ kind }) => momentary.has(kind))

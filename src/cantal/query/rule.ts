@@ -6,6 +6,8 @@ export interface Rule {
   readonly condition: Condition;
   readonly extract: Extract;
   readonly functions: readonly Fold[];
+  /** Ignores scans after this time, in milliseconds since the epoch. */
+  readonly at?: number;
 }
 
 export type Condition =
@@ -127,7 +129,10 @@ function checkRatios(rules: ReadonlyMap<string, Rule>, path: string): void {
 }
 
 function ruleOf(value: unknown, path: string): Rule {
-  const rule = record(value, path, ['series', 'extract', 'functions']);
+  const rule = record(value, path, ['series', 'extract', 'functions', 'at']);
+  const { at } = rule;
+  if (at !== undefined && !Number.isSafeInteger(at))
+    fail(`${path}.at`, `milliseconds since the epoch, not ${shown(at)}`);
   const series = record(rule.series, `${path}.series`, ['source', 'condition']);
   const source = series.source;
   if (source !== 'Fine' && source !== 'Tip') fail(`${path}.series.source`, `"Fine" or "Tip", not ${shown(source)}`);
@@ -135,6 +140,7 @@ function ruleOf(value: unknown, path: string): Rule {
   const functions = list(rule.functions ?? [], `${path}.functions`);
   if (functions.length > mostFunctions) fail(`${path}.functions`, `more than ${mostFunctions} functions`);
   return {
+    ...(typeof at === 'number' && { at }),
     source,
     condition: conditionOf(series.condition, `${path}.series.condition`, left, 1),
     // The source Tip ignores `extract`, so it may be missing.

@@ -25,3 +25,17 @@ export interface SeriesSource {
   floats(id: number, samples: number): Float64Array | null;
   states(): readonly StateValue[];
 }
+
+/** The data as it was at the scan `scanTimes[index]`. States have no history. */
+export function sourceAt(now: SeriesSource, index: number): SeriesSource {
+  return {
+    index: now.index,
+    scanTimes: now.scanTimes.slice(index),
+    movedMs: now.movedMs,
+    kind: (id) => now.kind(id),
+    tip: (id) => now.history(id, index + 1)[index] ?? null,
+    history: (id, samples) => now.history(id, samples + index).slice(index),
+    floats: (id, samples) => now.floats(id, samples + index)?.subarray(index) ?? null,
+    states: () => [],
+  };
+}

@@ -2,6 +2,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
+import { alertSuffixes } from '../alerts/config.ts';
 import { type CarbonConfig, carbonSchema } from './carbon/config.ts';
 import { type OtlpConfig, otlpSchema } from './otlp/config.ts';
 import { type RemoteWriteConfig, remoteWriteSchema } from './remote-write/config.ts';
@@ -45,10 +46,13 @@ export function loadSinks(folder: string): SinkFiles {
   const warnings: string[] = [];
   let broken = false;
   for (const name of files) {
+    if (alertSuffixes.some((suffix) => name.endsWith(suffix))) continue;
     const file = join(folder, name);
     const kind = names.find((each) => name.endsWith(`.${each}.yaml`));
     if (kind === undefined) {
-      warnings.push(`${file}: not used: the name of a receiver ends in ${suffixes.join(', ')}`);
+      warnings.push(
+        `${file}: not used: the name of a receiver ends in ${suffixes.join(', ')}; for alerts in ${alertSuffixes.join(', ')}`,
+      );
       continue;
     }
     const loaded = loadConfig<object>(file, schemas[kind]);

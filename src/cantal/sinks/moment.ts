@@ -1,5 +1,5 @@
 import type { ProcessRow } from '../../native/scanner.ts';
-import type { SeriesSource } from '../query/source.ts';
+import { type SeriesSource, sourceAt } from '../query/source.ts';
 
 /** The data to send at one moment. */
 export interface Moment {
@@ -17,17 +17,7 @@ export type GroupedProcess = Pick<ProcessRow, 'pid' | 'cgroup' | 'vsize' | 'rss'
 /** The same at the scan `scanTimes[index]`, as far as the history contains it. Data about peers has no history. */
 export function momentAt(moment: Moment, index: number): Moment {
   if (index === 0) return moment;
-  const { source: now } = moment;
-  const source: SeriesSource = {
-    index: now.index,
-    scanTimes: now.scanTimes.slice(index),
-    movedMs: now.movedMs,
-    kind: (id) => now.kind(id),
-    tip: (id) => now.history(id, index + 1)[index] ?? null,
-    history: (id, samples) => now.history(id, samples + index).slice(index),
-    floats: (id, samples) => now.floats(id, samples + index)?.subarray(index) ?? null,
-    states: () => [],
-  };
+  const source = sourceAt(moment.source, index);
   return { ...moment, source, processes: pastProcesses(source) };
 }
 

@@ -79,9 +79,14 @@ function keyOf({ pid, startTime }: RecordedProcess): string {
 }
 
 function highest(a: Used, b: Used): Used {
-  const of = (resource: 'cpu' | 'disk' | 'files') =>
-    a[resource] === null ? b[resource] : Math.max(a[resource], b[resource] ?? 0);
-  return { memory: Math.max(a.memory, b.memory), cpu: of('cpu'), disk: of('disk'), files: of('files') };
+  const of = (resource: Resource) => (a[resource] === null ? b[resource] : Math.max(a[resource], b[resource] ?? 0));
+  return {
+    memory: Math.max(a.memory, b.memory),
+    cpu: of('cpu'),
+    disk: of('disk'),
+    network: of('network'),
+    files: of('files'),
+  };
 }
 
 function seenTimes(

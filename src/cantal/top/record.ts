@@ -1,7 +1,8 @@
 import type { ProcessRow } from '../../native/scanner.ts';
 import type { MachineUsage } from '../usage.ts';
+import type { Traffic } from './network.ts';
 
-export const resources = ['memory', 'cpu', 'disk', 'files'] as const;
+export const resources = ['memory', 'cpu', 'disk', 'network', 'files'] as const;
 export type Resource = (typeof resources)[number];
 
 export interface Used {
@@ -11,6 +12,8 @@ export interface Used {
   readonly cpu: number | null;
   /** Bytes per second, read and written; null: not known. */
   readonly disk: number | null;
+  /** Bytes per second, received and sent, of the process's own network namespace; null: not known. */
+  readonly network: number | null;
   /** Open files; null: not known. */
   readonly files: number | null;
 }
@@ -54,6 +57,8 @@ export interface Observed {
   /** Of a clock that nobody sets. */
   readonly uptimeMs: number;
   readonly rows: readonly ProcessRow[];
+  /** By pid. */
+  readonly traffic?: ReadonlyMap<number, Traffic>;
   readonly machine: MachineUsage;
 }
 
@@ -81,6 +86,7 @@ interface Counted {
   readonly process: RecordedProcess;
   readonly ticks: number;
   readonly bytes: number | null;
+  readonly traffic: Traffic | undefined;
 }
 
 /** A moment refers to its scan, not to a time, so that it stays correct when the clock is set. */
@@ -92,13 +98,13 @@ export function usageRecord({ everyScans, mostMoments }: RecordOptions): UsageRe
     scanned(scan, observe) {
       const last = moments.at(-1);
       if (last !== undefined && scan - last.scan < everyScans) return;
-      const { uptimeMs, rows, machine } = observe();
+      const { uptimeMs, rows, machine, traffic } = observe();
       const elapsedMs = before === null ? null : uptimeMs - before.uptimeMs;
       const counted = new Map<number, Counted>();
       const all = rows.map((row): ProcessUse => {
         const seen = before?.counted.get(row.pid);
         const old = seen?.process.startTime === row.startTime ? seen : undefined;
-        const now = countedOf(row, old);
+        const now = countedOf(row, old, traffic?.get(row.pid));
         counted.set(row.pid, now);
         return { process: now.process, used: usedOf(row, now, old, elapsedMs) };
       });
@@ -117,7 +123,7 @@ export function usageRecord({ everyScans, mostMoments }: RecordOptions): UsageRe
 }
 
 /** Uses the former description again while it holds, because most processes are in many moments. */
-function countedOf(row: ProcessRow, old: Counted | undefined): Counted {
+function countedOf(row: ProcessRow, old: Counted | undefined, traffic: Traffic | undefined): Counted {
   const command = row.cmdline.slice(0, mostCommandLength).replaceAll('\0', ' ').trim();
   const isSame =
     old !== undefined &&
@@ -128,6 +134,7 @@ function countedOf(row: ProcessRow, old: Counted | undefined): Counted {
   const { pid, startTime, startTimestamp, name, uid, cgroup, container, runtime } = row;
   return {
     process: isSame ? old.process : { pid, startTime, startTimestamp, name, command, uid, cgroup, container, runtime },
+    traffic,
     ticks: row.userTime + row.systemTime,
     bytes: row.readBytes === null || row.writeBytes === null ? null : row.readBytes + row.writeBytes,
   };
@@ -141,10 +148,14 @@ function usedOf(row: ProcessRow, now: Counted, old: Counted | undefined, elapsed
       : Math.max(0, value - former) / elapsedMs;
   const ticks = perMs(now.ticks, old?.ticks ?? 0);
   const bytes = perMs(now.bytes, old === undefined ? 0 : old.bytes);
+  // A namespace may be older than the process, so its counters need two readings.
+  const isSameNetwork = now.traffic?.namespace === old?.traffic?.namespace;
+  const traffic = isSameNetwork ? perMs(now.traffic?.bytes ?? null, old?.traffic?.bytes ?? null) : null;
   return {
     memory: row.rss,
     cpu: ticks === null ? null : ticks * msPerTick,
     disk: bytes === null ? null : bytes * 1000,
+    network: traffic === null ? null : traffic * 1000,
     files: row.fds,
   };
 }
@@ -162,6 +173,7 @@ function sums(all: readonly ProcessUse[], nameOf: (process: RecordedProcess) => 
         memory: (held?.used.memory ?? 0) + used.memory,
         cpu: plus(held?.used.cpu ?? null, used.cpu),
         disk: plus(held?.used.disk ?? null, used.disk),
+        network: plus(held?.used.network ?? null, used.network),
         files: plus(held?.used.files ?? null, used.files),
       },
     });

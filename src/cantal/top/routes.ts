@@ -40,6 +40,7 @@ export interface TopProcess {
   /** Of one core. */
   readonly cpu_percent: number | null;
   readonly disk_bps: number | null;
+  readonly network_bps: number | null;
   readonly num_fds: number | null;
 }
 
@@ -55,7 +56,7 @@ export function topRoutes({ moments, processes }: TopSource): readonly Route[] {
       path: '/v1/top',
       access: 'read',
       summary:
-        'Largest consumers, ended processes too: ?by=memory|cpu|disk|files&from=MS&to=MS&limit=N; without times, now',
+        'Largest consumers, ended processes too: ?by=memory|cpu|disk|network|files&from=MS&to=MS&limit=N; without times, now',
       handle({ query }) {
         const by = oneOf(resources, query.get('by') ?? 'memory');
         if (by === null) return problem(400, `by: one of ${resources.join(', ')}`);
@@ -75,7 +76,8 @@ export function topRoutes({ moments, processes }: TopSource): readonly Route[] {
       method: 'GET',
       path: '/v1/top/history',
       access: 'read',
-      summary: 'Usage of the largest programs or cgroups over time: ?by=memory|cpu|disk|files&group=program|cgroup',
+      summary:
+        'Usage of the largest programs or cgroups over time: ?by=memory|cpu|disk|network|files&group=program|cgroup',
       handle({ query }) {
         const by = oneOf(resources, query.get('by') ?? 'memory');
         if (by === null) return problem(400, `by: one of ${resources.join(', ')}`);
@@ -138,6 +140,7 @@ function processOf(
     rss: used.memory,
     cpu_percent: percentOf(used.cpu),
     disk_bps: rounded(used.disk),
+    network_bps: rounded(used.network),
     num_fds: used.files,
   };
 }

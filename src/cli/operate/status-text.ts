@@ -45,24 +45,28 @@ function nodeText({ hostname, liveness, reachable }: Overview['nodes'][number]):
 
 const indent = ' '.repeat(10);
 
-function problemLines({ severity, message, host, since, output, advice }: Problem, now: number): readonly string[] {
+function problemLines(
+  { severity, message, host, since, output, advice, silencedUntil }: Problem,
+  now: number,
+): readonly string[] {
   const [first = '', ...more] = message.split('\n');
   return [
     `${severity.padEnd(indent.length)}${host === null ? '' : `${host}: `}${first}`,
     ...more.map((line) => indent + line),
     `${indent}since ${timeText(since)} (${durationText(now - since)})`,
+    ...(silencedUntil === undefined ? [] : [`${indent}silenced until ${timeText(silencedUntil)}`]),
     ...output.map((line) => `${indent}| ${line}`),
     ...(advice === '' ? [] : [`${indent}${advice}`]),
   ].map(plain);
 }
 
 /** A terminal would obey control characters. */
-function plain(line: string): string {
+export function plain(line: string): string {
   return line.replace(/\p{Cc}/gu, ' ');
 }
 
 /** Local time without fractions: 2026-11-30 17:05:09. */
-function timeText(ms: number): string {
+export function timeText(ms: number): string {
   return Number.isNaN(new Date(ms).getTime()) ? 'an unknown time' : new Date(ms).toLocaleString('sv-SE');
 }
 

@@ -13,6 +13,7 @@ const columns: readonly Column[] = [
   { title: 'MEMORY', text: ({ rss }) => formatBytes(rss) },
   { title: 'CPU', text: ({ cpu_percent: cpu }) => (cpu === null ? unknown : `${cpu.toFixed(cpu < 10 ? 1 : 0)} %`) },
   { title: 'DISK', text: ({ disk_bps: disk }) => (disk === null ? unknown : `${formatBytes(disk)}/s`) },
+  { title: 'NET', text: ({ network_bps: net }) => (net === null ? unknown : `${formatBytes(net)}/s`) },
   { title: 'FILES', text: ({ num_fds: files }) => (files === null ? unknown : `${files}`) },
   { title: 'PID', text: ({ pid }) => `${pid}` },
   { title: 'USER', isLeft: true, text: ({ user, uid }) => user ?? `${uid}` },

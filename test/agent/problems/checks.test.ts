@@ -17,6 +17,7 @@ const node: NodeFacts = {
   verwalter: { errors: {}, roles: [], held: null },
   spaces: [],
   receivers: [],
+  alerts: { results: [], mistakes: [], failures: new Map() },
 };
 const cluster: ClusterFacts = {
   nowMs,

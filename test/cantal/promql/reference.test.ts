@@ -1,10 +1,10 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { skipped } from '../../skipped.ts';
 import { runTestFile } from './reference.ts';
 
-const folder = process.env.STELLWERK_PROMQL_TESTS ?? resolve(import.meta.dirname, '../../../../shared/promql');
+const folder = process.env.STELLWERK_PROMQL_TESTS ?? '';
 const missing = skipped(
   existsSync(folder),
   'test files of Prometheus',

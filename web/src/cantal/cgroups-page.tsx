@@ -23,6 +23,7 @@ const overview = {
   usage: rateOf(equal('metric', 'cgroup.cpu.usage'), rateSamples),
   ticks: rateOf(like('metric', '^processes\\.(user|system)_time$'), rateSamples, sumBy('cgroup')),
   memory: tipOf(equal('metric', 'cgroup.memory.current')),
+  rss: tipOf(equal('metric', 'processes.rss')),
   limit: tipOf(equal('metric', 'cgroup.memory.max')),
   kills: tipOf(equal('metric', 'cgroup.memory.events.oom_kill')),
 };
@@ -87,6 +88,7 @@ interface GroupsProps {
 function Groups({ answers, byCgroup, filter, opened, known }: GroupsProps) {
   const by = (id: string) => new Map(tipsIn(answers, id).map(({ labels, value }) => [labels.cgroup ?? '', value]));
   const [usage, ticks, memory, limit, kills] = [by('usage'), by('ticks'), by('memory'), by('limit'), by('kills')];
+  const rss = by('rss');
   const names = [...new Set([...memory.keys(), ...usage.keys(), ...byCgroup.keys()])]
     .filter((name) => name.includes(filter) || shownName(name).includes(filter))
     .sort();
@@ -101,8 +103,7 @@ function Groups({ answers, byCgroup, filter, opened, known }: GroupsProps) {
     if (!next.delete(group)) next.add(group);
     setParams({ open: next.size === 0 ? 'none' : [...next].join(',') });
   };
-  const memoryOf = (name: string) =>
-    memory.get(name) ?? byCgroup.get(name)?.reduce((sum, { rss }) => sum + rss, 0) ?? null;
+  const memoryOf = (name: string) => memory.get(name) ?? rss.get(name) ?? null;
   const cpuOf = (name: string) => {
     const micros = usage.get(name) ?? null;
     return micros === null ? (ticks.get(name) ?? null) : micros / 10_000;
@@ -159,6 +160,9 @@ function Groups({ answers, byCgroup, filter, opened, known }: GroupsProps) {
                     {shownName(group)}
                   </button>{' '}
                   <span class="muted">{members.length}</span>
+                  <span class="group-sums">
+                    {percent.format(sumOver(members, cpuOf))} CPU, {formatBytes(sumOver(members, memoryOf))}
+                  </span>
                 </th>
               </tr>
               {open.has(group) &&
@@ -193,6 +197,14 @@ function Groups({ answers, byCgroup, filter, opened, known }: GroupsProps) {
       )}
     </section>
   );
+}
+
+/** A cgroup's figures include those below it, so only the topmost ones count. */
+function sumOver(names: readonly string[], figureOf: (name: string) => number | null): number {
+  const all = new Set(names);
+  const hasParent = (name: string): boolean =>
+    [...name.matchAll(/\./g)].some(({ index }) => all.has(name.slice(0, index)));
+  return names.reduce((sum, name) => (hasParent(name) ? sum : sum + (figureOf(name) ?? 0)), 0);
 }
 
 /** Of v1, where no limit is the largest multiple of a page. */

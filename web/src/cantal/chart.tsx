@@ -1,5 +1,6 @@
 import { Plot } from '../plot.tsx';
 import type { Column } from '../plot-data.ts';
+import { useMoment } from './moment.ts';
 import type { Range } from './range.ts';
 import type { Unit } from './units.ts';
 import { zoomTo } from './zoom.tsx';
@@ -30,6 +31,7 @@ export function Chart({ title, times, lines, range, unit, tall }: Props) {
       title={title}
       timestamps={times}
       range={range}
+      at={useMoment()}
       threshold={null}
       lines={lines.map((line, index) => ({
         ...line,

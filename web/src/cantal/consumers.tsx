@@ -40,12 +40,19 @@ interface Consumer {
   readonly rss: number;
   readonly cpu_percent: number | null;
   readonly disk_bps: number | null;
+  readonly network_bps: number | null;
   readonly num_fds: number | null;
 }
 
 /** How often the agent records them. */
 const everyMs = 10_000;
-const units: Readonly<Record<Resource, Unit>> = { memory: bytes, cpu: percent, disk: bytesPerSecond, files: plain };
+const units: Readonly<Record<Resource, Unit>> = {
+  memory: bytes,
+  cpu: percent,
+  disk: bytesPerSecond,
+  network: bytesPerSecond,
+  files: plain,
+};
 const groups = [
   { group: 'program', title: 'by program' },
   { group: 'cgroup', title: 'by cgroup' },
@@ -115,6 +122,11 @@ export function Consumers({ params }: { params: URLSearchParams }) {
           </li>
         ))}
       </ul>
+      {use === 'network' && (
+        <p class="muted note">
+          The kernel counts traffic only for containers with their own network. It is listed with their oldest process.
+        </p>
+      )}
       {at === null ? (
         <p class="muted note">Click a time to see its processes, ended ones too.</p>
       ) : (
@@ -155,7 +167,7 @@ function Moment({ at, use }: { at: number; use: Resource }) {
             CPU
           </th>
           <th scope="col" class="number">
-            Disk
+            {use === 'network' ? 'Network' : 'Disk'}
           </th>
           <th scope="col" class="number">
             Files
@@ -168,14 +180,14 @@ function Moment({ at, use }: { at: number; use: Resource }) {
       </thead>
       <tbody>
         {value.processes.map((process) => (
-          <ConsumerRow key={`${process.pid} ${process.first_seen}`} process={process} />
+          <ConsumerRow key={`${process.pid} ${process.first_seen}`} process={process} use={use} />
         ))}
       </tbody>
     </table>
   );
 }
 
-function ConsumerRow({ process }: { process: Consumer }) {
+function ConsumerRow({ process, use }: { process: Consumer; use: Resource }) {
   const { pid, name, cgroup } = process;
   const command = process.cmdline || `[${name}]`;
   return (
@@ -190,8 +202,8 @@ function ConsumerRow({ process }: { process: Consumer }) {
       <td class="number" data-label="CPU">
         {percent.format(process.cpu_percent)}
       </td>
-      <td class="number" data-label="Disk">
-        {bytesPerSecond.format(process.disk_bps)}
+      <td class="number" data-label={use === 'network' ? 'Network' : 'Disk'}>
+        {bytesPerSecond.format(use === 'network' ? process.network_bps : process.disk_bps)}
       </td>
       <td class="number" data-label="Files">
         {formatCount(process.num_fds)}

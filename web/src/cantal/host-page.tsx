@@ -109,6 +109,7 @@ export function HostPage({ place }: PageProps) {
       times: table('net').times,
       lines: named(byMetric(table('net'), /^net\.interface\.|\.bytes$/g), { rx: 'received', tx: 'sent' }),
       href: '/local/network',
+      onPick: pick('network'),
     },
     {
       title: 'Disk bytes',
@@ -146,7 +147,7 @@ export function HostPage({ place }: PageProps) {
           <h2 id="strips-title">History</h2>
           <Zoom params={place.params} span={span} />
         </div>
-        <p class="muted note">Click a time in memory, CPU or disk bytes to see which processes used them.</p>
+        <p class="muted note">Click a time in memory, CPU, network or disk bytes to see which processes used them.</p>
         <Strips groups={groups} range={range} />
       </section>
       <FileSystems answers={answers} />

@@ -1,8 +1,11 @@
+import { usePlace } from '../place.ts';
+
 /** What GET /v1/top can compare. */
 export const resources = [
   { use: 'memory', title: 'Memory' },
   { use: 'cpu', title: 'CPU' },
   { use: 'disk', title: 'Disk' },
+  { use: 'network', title: 'Network' },
   { use: 'files', title: 'Open files' },
 ] as const;
 export type Resource = (typeof resources)[number]['use'];
@@ -20,6 +23,16 @@ export function momentHref(use: Resource, time: number): string {
 export function momentOf(params: URLSearchParams): number | null {
   const at = params.get('at') ?? '';
   return /^\d{1,15}$/.test(at) ? Number(at) : null;
+}
+
+export function useMoment(): number | null {
+  return momentOf(usePlace().params);
+}
+
+/** The address with the selected time, so that the time stays selected on the next page. */
+export function withMoment(href: string): string {
+  const at = momentOf(new URLSearchParams(location.search));
+  return at === null || /[?&]at=|#/.test(href) ? href : `${href}${href.includes('?') ? '&' : '?'}at=${at}`;
 }
 
 /** The time next to one in a sorted list, for buttons; null: there is none. */

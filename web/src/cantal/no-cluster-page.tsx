@@ -1,6 +1,6 @@
 import type { PageProps } from '../lazy-page.tsx';
 import { Link } from '../link.tsx';
-import { titleOf } from '../menu.tsx';
+import { titleOf } from '../sections.ts';
 import { Frame } from './frame.tsx';
 
 /** What stands in place of the pages of all hosts where this agent knows of no other. */

@@ -1,7 +1,7 @@
-/** So many are open at once without being asked; of more only `system`, as the first page of a large host. */
+/** Up to this many cgroups, all groups are open. */
 const fewEnough = 30;
 
-/** What was asked; while somebody searches all; else all where they are few, or `system`. */
+/** The open groups: those in the URL; all if they are few or filtered; otherwise `system`, or the first one without it. */
 export function openOf(
   groups: readonly string[],
   names: number,
@@ -10,5 +10,5 @@ export function openOf(
 ): ReadonlySet<string> {
   if (opened !== null) return new Set(opened.split(',').filter((group) => groups.includes(group)));
   if (filter !== '' || names <= fewEnough) return new Set(groups);
-  return new Set(groups.filter((group) => group === 'system'));
+  return new Set(groups.includes('system') ? ['system'] : groups.slice(0, 1));
 }

@@ -19,12 +19,13 @@ const requestTimeoutMs = 10_000;
 /** What could not be had is asked for again sooner than what only gets older. */
 const retryMs = 3_000;
 
-/** Asks once more `everyMs` after each answer. A `body` makes it a POST. */
-export function usePoll<T>(path: string, everyMs: number, body?: unknown): Polled<T> {
+/** Asks once more `everyMs` after each answer. A `body` makes it a POST. `path` null: asks nothing. */
+export function usePoll<T>(path: string | null, everyMs: number, body?: unknown): Polled<T> {
   const [polled, setPolled] = useState<Polled<T>>(nothingPolled);
   const sent = body === undefined ? null : JSON.stringify(body);
 
   useEffect(() => {
+    if (path === null) return;
     let timer: ReturnType<typeof setTimeout> | undefined;
     let gone = false;
     const poll = async () => {

@@ -8,6 +8,7 @@ import { ClusterTotal } from './cluster-total.tsx';
 import { Donut } from './donut.tsx';
 import { Frame } from './frame.tsx';
 import { type ListColumn, LongList } from './long-list.tsx';
+import { withMoment } from './moment.ts';
 import { provenanceWords, toneOf } from './provenance.ts';
 import { type Range, rangeOf } from './range.ts';
 import { lackWords, type RemoteHost, useRemote } from './remote.ts';
@@ -128,7 +129,7 @@ function HostRow({ index, row, range }: { index: number; row: Row; range: Range 
     <tr aria-rowindex={index + 2} class={provenance.kind === 'mirror' ? 'old' : undefined}>
       <th scope="row" class="cut" title={`${host.hostname}: ${said}`}>
         <Mark tone={toneOf(provenance)} />
-        <a href={`${host.origin}/local/status`}>{host.hostname}</a>
+        <a href={withMoment(`${host.origin}/local/status`)}>{host.hostname}</a>
         {provenance.kind === 'mirror' && (
           <span class="warned">
             {' '}

@@ -1,8 +1,10 @@
 import { type Answers, type Dataset, readDataset } from './answer.ts';
 import { sortByDomain } from './domain.ts';
+import { useMoment } from './moment.ts';
 import { peerFacts } from './peer-facts.ts';
 import { type Polled, usePoll } from './poll.ts';
 import { type Provenance, provenanceOf, type Source } from './provenance.ts';
+import { rulesAt } from './rules.ts';
 import { useStatus } from './status.ts';
 import type { Rules } from './stream.ts';
 
@@ -34,7 +36,9 @@ export const remoteEveryMs = 6_000;
 
 /** Asks every host the same through the own agent. */
 export function useRemote(rules: Rules, everyMs = remoteEveryMs): RemoteAnswer {
-  const { value, problem }: Polled<ByHost> = usePoll('/v1/query_by_host', everyMs, { rules });
+  const { value, problem }: Polled<ByHost> = usePoll('/v1/query_by_host', everyMs, {
+    rules: rulesAt(rules, useMoment()),
+  });
   const { value: peers } = usePoll<unknown>('/all_peers', remoteEveryMs);
   const { value: status } = useStatus();
   const known = new Map(peerFacts(peers, null, 0).map((peer) => [peer.id, peer]));

@@ -61,6 +61,19 @@ export function growthOf(condition: Condition, samples: number, ...functions: re
   return rule(condition, ['DiffToAtMost', samples], functions);
 }
 
+/** Moves the rules for single values to a time. Plots keep their hour, and states have no history. */
+export function rulesAt(
+  rules: Readonly<Record<string, unknown>>,
+  at: number | null,
+): Readonly<Record<string, unknown>> {
+  if (at === null) return rules;
+  const moved = Object.entries(rules as Readonly<Record<string, ReturnType<typeof rule>>>).map(([id, each]) => {
+    const stays = each.series.source !== 'Fine' || each.extract[0] === 'HistoryByTime';
+    return [id, stays ? each : { ...each, at }];
+  });
+  return Object.fromEntries(moved);
+}
+
 /** Loopback and virtual neighbours say little about the host. */
 export const realInterface = not(like('interface', '^(lo|tun.*|vboxnet.*)$'));
 /** Whole disks: partitions would count twice. */

@@ -5,6 +5,7 @@ import { Link } from '../link.tsx';
 import { Mark } from '../mark.tsx';
 import { Menu } from '../menu.tsx';
 import { lastKnown } from '../plot-data.ts';
+import { Search } from '../search/search.tsx';
 import { hourMs, tableIn, tipsIn } from './answer.ts';
 import { Donut } from './donut.tsx';
 import {
@@ -19,7 +20,7 @@ import {
   whichCpus,
 } from './rules.ts';
 import { type Status, useStatus } from './status.ts';
-import { useStream } from './stream.ts';
+import { usePresentStream } from './stream.ts';
 import { Strip } from './strip.tsx';
 import { percent } from './units.ts';
 
@@ -36,7 +37,7 @@ const uiVersion = import.meta.env.STELLWERK_VERSION as string;
 /** What stands beside every page: where to go, whose figures these are, how this host is, what it costs to know it. */
 export function SideBar({ path }: { path: string }) {
   const { value: status, problem, latencyMs } = useStatus();
-  const { answers, timestamp } = useStream(rules);
+  const { answers, timestamp } = usePresentStream(rules);
   const [open, setOpen] = useState(() => !matchMedia(narrow).matches);
   useEffect(() => {
     const query = matchMedia(narrow);
@@ -57,6 +58,7 @@ export function SideBar({ path }: { path: string }) {
           Stellwerk
         </Link>
         <Account />
+        <Search />
         <Menu path={path} />
         <details class="facts" open={open} onToggle={(event) => setOpen(event.currentTarget.open)}>
           <summary>

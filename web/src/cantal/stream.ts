@@ -2,6 +2,8 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { type Connection, connecting } from '../connection.ts';
 import { holdSocket } from '../held-socket.ts';
 import { type Answers, type StreamMessage, take } from './answer.ts';
+import { useMoment } from './moment.ts';
+import { rulesAt } from './rules.ts';
 
 export interface Streamed {
   readonly connection: Connection;
@@ -14,8 +16,13 @@ export interface Streamed {
 
 export type Rules = Readonly<Record<string, unknown>>;
 
-/** Asks the rules over /v1/stream for as long as the page shows them; new rules go over the same connection. */
+/** Single values are those of the selected time, if there is one. */
 export function useStream(rules: Rules): Streamed {
+  return usePresentStream(rulesAt(rules, useMoment()));
+}
+
+/** Asks the rules over /v1/stream for as long as the page shows them; new rules go over the same connection. */
+export function usePresentStream(rules: Rules): Streamed {
   const [streamed, setStreamed] = useState<Streamed>(() => ({
     connection: connecting(Date.now()),
     answers: {},

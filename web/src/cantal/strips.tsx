@@ -3,6 +3,7 @@ import { Link } from '../link.tsx';
 import { type Column, lastKnown } from '../plot-data.ts';
 import { indexAt } from './bands.ts';
 import type { ChartLine } from './chart.tsx';
+import { useMoment } from './moment.ts';
 import type { Range } from './range.ts';
 import { Strip } from './strip.tsx';
 import type { Unit } from './units.ts';
@@ -25,7 +26,9 @@ export interface StripGroup {
 
 /** Rows under each other with one time axis: what happened at one moment stands in one column. */
 export function Strips({ groups, range }: { groups: readonly StripGroup[]; range: Range }) {
-  const [at, setAt] = useState<number | null>(null);
+  const [pointed, setPointed] = useState<number | null>(null);
+  const selected = useMoment();
+  const at = pointed ?? selected;
   return (
     <div class="strips">
       <div class="strip-row strip-head" aria-hidden="true">
@@ -53,7 +56,7 @@ export function Strips({ groups, range }: { groups: readonly StripGroup[]; range
                   values={column}
                   range={range}
                   edges={group.edges}
-                  onPoint={setAt}
+                  onPoint={setPointed}
                   onZoom={zoomTo}
                   onPick={group.onPick}
                   at={at}

@@ -24,7 +24,7 @@ export function useBlocked(request: Request, needsLeader = true): string | null 
 }
 
 function needOf({ path, body }: Request): Need {
-  if (path.startsWith('/v1/restart/')) return { schedulerRole: null };
+  if (path.startsWith('/v1/restart/') || path === '/v1/silence') return { schedulerRole: null };
   if (path !== '/v1/wait_action') return 'admin';
   return { schedulerRole: asText(member(member(body, 'button'), 'role')) };
 }

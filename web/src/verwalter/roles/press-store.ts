@@ -24,6 +24,7 @@ export interface Request {
   readonly title: string;
   readonly path:
     | '/v1/wait_action'
+    | '/v1/silence'
     | '/v1/guard'
     | '/v1/force_render_all'
     | '/v1/force_render_all?nodes=all'

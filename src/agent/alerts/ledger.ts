@@ -1,0 +1,69 @@
+import { readFileSync } from 'node:fs';
+import pLimit from 'p-limit';
+import { writeDurably } from '../../base/durable-file.ts';
+import { type Alert, isAlert } from './alert.ts';
+
+/** The last notification about one alert that one receiver has accepted. */
+export interface Delivery {
+  readonly receiver: string;
+  readonly id: string;
+  /** Null: resolved. */
+  readonly alert: Alert | null;
+  /** Milliseconds since the epoch; greater than that of the delivery it replaces, whatever the clock says. */
+  readonly at: number;
+}
+
+/** What receivers know. Nodes exchange it, so that a new sender repeats nothing. */
+export interface Ledger {
+  all(): readonly Delivery[];
+  /** Takes the valid entries that are newer than its own. Never rejects. */
+  merge(given: unknown): Promise<void>;
+}
+
+/** A node that was away for longer may cause a second "resolved". */
+const keepResolvedMs = 3_600_000;
+
+/** `file` null: the ledger is not stored. */
+export function openLedger(file: string | null, nowMs: () => number, log: (line: string) => void): Ledger {
+  const entries = new Map<string, Delivery>();
+  const inTurn = pLimit(1);
+  const all = (): readonly Delivery[] => [...entries.values()];
+  const isExpired = ({ alert, at }: Delivery): boolean => alert === null && nowMs() - at > keepResolvedMs;
+
+  const take = (given: unknown): boolean => {
+    let changed = false;
+    for (const entry of Array.isArray(given) ? given.filter(isDelivery) : []) {
+      const key = `${entry.receiver} ${entry.id}`;
+      const old = entries.get(key);
+      if (old === undefined ? isExpired(entry) : old.at >= entry.at) continue;
+      entries.set(key, entry);
+      changed = true;
+    }
+    for (const [key, entry] of entries) if (isExpired(entry)) entries.delete(key);
+    return changed;
+  };
+
+  try {
+    if (file !== null) take(JSON.parse(readFileSync(file, 'utf8')).deliveries);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code !== 'ENOENT') log(`${file}: ${message}; alerts may be sent again`);
+  }
+
+  return {
+    all,
+    async merge(given) {
+      if (!take(given) || file === null) return;
+      await inTurn(() => writeDurably(file, `${JSON.stringify({ version: 1, deliveries: all() })}\n`)).catch(
+        (error: Error) => log(`${file} cannot be written: ${error.message}`),
+      );
+    },
+  };
+}
+
+function isDelivery(value: unknown): value is Delivery {
+  const { receiver, id, alert, at } = (value ?? {}) as Partial<Delivery>;
+  return (
+    typeof receiver === 'string' && typeof id === 'string' && Number.isFinite(at) && (alert === null || isAlert(alert))
+  );
+}

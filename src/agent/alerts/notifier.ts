@@ -1,0 +1,134 @@
+import type { AlertReceiver } from '../../cantal/alerts/config.ts';
+import type { Member } from '../../verwalter/ports.ts';
+import { shortId } from './alert.ts';
+import { type ClusterAlerts, deliveriesAfter, dueNotifications, type NodeAlerts, type Notification } from './decide.ts';
+import type { Delivery, Ledger } from './ledger.ts';
+import type { Silence } from './silence.ts';
+
+/** What agents ask each other. */
+export interface PeerAlerts extends NodeAlerts {
+  /** Ids of the receivers that it offers to serve. */
+  readonly receivers: readonly string[];
+  readonly deliveries: readonly Delivery[];
+}
+
+export interface NotifierOptions {
+  readonly id: string;
+  readonly own: () => Pick<NodeAlerts, 'firing' | 'active' | 'complete'>;
+  readonly members: () => readonly Pick<Member, 'id' | 'addr' | 'liveness'>[];
+  readonly receivers: () => readonly AlertReceiver[];
+  readonly silences: () => readonly Silence[];
+  readonly ledger: Ledger;
+  /** Null: no answer. */
+  readonly ask: (addr: string) => Promise<PeerAlerts | null>;
+  /** Passes new deliveries to another node. Never rejects. */
+  readonly share: (addr: string, deliveries: readonly Delivery[]) => Promise<void>;
+  /** Returns the error; null: accepted. */
+  readonly send: (receiver: AlertReceiver, notifications: readonly Notification[]) => Promise<string | null>;
+  readonly nowMs: () => number;
+}
+
+export interface Notifier {
+  /** Runs one round. Rounds may overlap, so that a slow receiver does not delay the others. */
+  round(): Promise<void>;
+  /** This node's answer to `ask`. */
+  state(): PeerAlerts;
+  gather(): Promise<ClusterAlerts>;
+  /** By file: why the last request of this node to a receiver failed. */
+  failures(): ReadonlyMap<string, string>;
+}
+
+const rounds = {
+  /** An agent that keeps crashing at its start must not displace a sender that works. */
+  beforeOffer: 2,
+  /** By then this node knows its peers, and the former sender has seen its offer and finished its last request. */
+  beforeSending: 5,
+  /** A sender that misses a question may only be busy. */
+  beforeTakeover: 4,
+} as const;
+/** Per request. Their deliveries must fit into one request to a peer. */
+const mostNotifications = 20;
+
+/**
+ * Sends each alert once per cluster. Of the nodes that have a receiver, the one with the lowest machine id serves it.
+ * This needs no leader and no majority, because their loss is worth an alert.
+ */
+export function notifier(options: NotifierOptions): Notifier {
+  const { id, ledger, nowMs } = options;
+  /** By receiver: the node with a lower id that offered to serve it, and when. */
+  const offers = new Map<string, { readonly node: string; readonly round: number }>();
+  const sending = new Set<string>();
+  const failures = new Map<string, string>();
+  let round = 0;
+
+  const living = () => options.members().filter(({ liveness }) => liveness !== 'dead');
+  const state = (): PeerAlerts => ({
+    id,
+    ...options.own(),
+    away: options.members().flatMap((member) => (member.liveness === 'alive' ? [] : [member.id])),
+    receivers: round < rounds.beforeOffer ? [] : options.receivers().map(idOf),
+    deliveries: ledger.all(),
+  });
+  const ask = async (addr: string): Promise<readonly PeerAlerts[]> => {
+    const answer = await options.ask(addr);
+    if (answer === null) return [];
+    if (answer.id < id) for (const receiver of answer.receivers) offers.set(receiver, { node: answer.id, round });
+    void ledger.merge(answer.deliveries);
+    return [answer];
+  };
+  const gather = async (): Promise<ClusterAlerts> => {
+    const others = (await Promise.all(living().map(({ addr }) => ask(addr)))).flat();
+    return { own: state(), others, members: options.members().map((member) => member.id) };
+  };
+  /** The address of the node that serves the receiver; undefined: this node does. */
+  const otherSender = (receiver: AlertReceiver): string | undefined => {
+    const offer = offers.get(idOf(receiver));
+    if (offer === undefined || round - offer.round >= rounds.beforeTakeover) return undefined;
+    return living().find((member) => member.id === offer.node)?.addr;
+  };
+
+  const serve = async (receiver: AlertReceiver, cluster: ClusterAlerts): Promise<void> => {
+    const key = idOf(receiver);
+    if (sending.has(key)) return;
+    const deliveries = ledger.all().filter((each) => each.receiver === key);
+    const due = dueNotifications({ cluster, receiver, deliveries, silences: options.silences(), nowMs: nowMs() });
+    sending.add(key);
+    try {
+      for (let at = 0; at < due.length && otherSender(receiver) === undefined; at += mostNotifications) {
+        const part = due.slice(at, at + mostNotifications);
+        const error = await options.send(receiver, part);
+        if (error !== null) return void failures.set(receiver.file, error);
+        const done = deliveriesAfter(key, part, deliveries, nowMs());
+        // A disk that hangs must not stop the alert about it.
+        void ledger.merge(done);
+        await Promise.all(living().map(({ addr }) => options.share(addr, done)));
+      }
+      failures.delete(receiver.file);
+    } finally {
+      sending.delete(key);
+    }
+  };
+
+  return {
+    async round() {
+      round += 1;
+      const own = () => options.receivers().filter((receiver) => otherSender(receiver) === undefined);
+      for (const file of failures.keys()) if (!own().some((each) => each.file === file)) failures.delete(file);
+      if (own().length === 0) {
+        // Only senders ask all nodes, so that the traffic grows linearly with the cluster.
+        await Promise.all([...new Set(options.receivers().flatMap((each) => otherSender(each) ?? []))].map(ask));
+        return;
+      }
+      const cluster = await gather();
+      if (round >= rounds.beforeSending) await Promise.all(own().map((receiver) => serve(receiver, cluster)));
+    },
+    state,
+    gather,
+    failures: () => failures,
+  };
+}
+
+/** A hash, because the URL of a webhook is often its secret. */
+function idOf({ kind, url }: AlertReceiver): string {
+  return shortId(kind, url);
+}

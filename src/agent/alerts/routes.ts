@@ -1,0 +1,95 @@
+import { alertNamePattern } from '../../cantal/alerts/config.ts';
+import type { RuleRunner } from '../../cantal/alerts/runner.ts';
+import { parseHumanDuration } from '../../config/duration.ts';
+import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import { isObject } from '../../verwalter/canonical.ts';
+import type { RecordStore } from '../records/store.ts';
+import type { AlertsAnswer } from './api.ts';
+import { firingIn } from './decide.ts';
+import type { Notifier } from './notifier.ts';
+import { activeSilences, silencedUntil, silenceKey } from './silence.ts';
+
+export interface AlertRoutesOptions {
+  readonly rules: Pick<RuleRunner, 'config' | 'results'>;
+  readonly notifier: Pick<Notifier, 'gather' | 'failures'>;
+  readonly records: Pick<RecordStore, 'all' | 'set'>;
+  readonly hostnames: () => readonly string[];
+  readonly nowMs: () => number;
+}
+
+/** A silence that nobody remembers must end by itself. */
+const longestSilenceDays = 30;
+const longestReason = 500;
+
+export function alertRoutes(options: AlertRoutesOptions): readonly Route[] {
+  return [
+    {
+      method: 'GET',
+      path: '/v1/alerts',
+      access: 'read',
+      summary: 'Alerts and silences of the cluster; rules and alert receivers of this node',
+      handle: async () => json(await alertsAnswer(options)),
+    },
+    {
+      method: 'POST',
+      path: '/v1/silence',
+      access: 'act',
+      summary:
+        '{"kind"?, "host"?, "for": "2h", "reason"?} → suppresses notifications; {"kind"?, "host"?, "undo": true} → ends that',
+      handle: (request) => changeSilence(options, request),
+    },
+  ];
+}
+
+async function alertsAnswer({ rules, notifier, records, nowMs }: AlertRoutesOptions): Promise<AlertsAnswer> {
+  const firing = firingIn(await notifier.gather());
+  const now = nowMs();
+  const silences = activeSilences(records, now);
+  const results = new Map(rules.results().map((result) => [result.rule.name, result]));
+  return {
+    now,
+    alerts: firing.map((alert) => ({ ...alert, silencedUntil: silencedUntil(silences, alert, now) })),
+    silences,
+    rules: rules.config().rules.map((rule) => {
+      const { matches = [], leftOut = 0, error = null } = results.get(rule.name) ?? {};
+      return { ...rule, matches: matches.length + leftOut, error };
+    }),
+    receivers: rules.config().receivers.map(({ kind, file, url }) => ({
+      kind,
+      file,
+      origin: new URL(url).origin,
+      error: notifier.failures().get(file) ?? null,
+    })),
+  };
+}
+
+async function changeSilence(
+  { records, hostnames, nowMs }: AlertRoutesOptions,
+  { body, principal }: HttpRequest,
+): Promise<HttpReply> {
+  const { kind = null, host = null, for: length, reason = '', undo } = isObject(body) ? body : {};
+  if (kind !== null && (typeof kind !== 'string' || !alertNamePattern.test(kind))) {
+    return problem(400, 'kind: expected the name of a rule or a kind of problem, such as disk-full');
+  }
+  if (host !== null && typeof host !== 'string') return problem(400, 'host: expected a host name');
+  if (kind === null && host === null) return problem(400, 'name a kind, a host, or both');
+  const key = silenceKey(kind, host);
+  if (undo === true) {
+    const exists = activeSilences(records, nowMs()).some((each) => each.kind === kind && each.host === host);
+    if (!exists) return problem(404, 'there is no such silence; "stellwerk alerts" lists them');
+    return json({ silence: null, untold: await records.set(key, null) });
+  }
+  if (host !== null && !hostnames().includes(host)) {
+    return problem(404, `no node is called ${host}; there are ${hostnames().join(', ')}`);
+  }
+  if (typeof reason !== 'string' || reason.length > longestReason) {
+    return problem(400, `reason: expected a text of at most ${longestReason} characters`);
+  }
+  const duration = parseHumanDuration(typeof length === 'string' ? length : '');
+  if ('problem' in duration) return problem(400, `for: ${duration.problem}`);
+  if (duration.ms < 1_000 || duration.ms > longestSilenceDays * 86_400_000) {
+    return problem(400, `for: a silence lasts from 1 second to ${longestSilenceDays} days`);
+  }
+  const silence = { kind, host, until: nowMs() + duration.ms, reason, by: principal };
+  return json({ silence, untold: await records.set(key, silence) });
+}

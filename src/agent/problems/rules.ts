@@ -1,0 +1,57 @@
+import { expand } from '../../cantal/alerts/rule.ts';
+import type { RuleResult } from '../../cantal/alerts/runner.ts';
+import { formatProblem } from '../../config/problem.ts';
+import type { NodeFacts } from './facts.ts';
+import type { Finding } from './problem.ts';
+
+/** Receivers are restarted too; meanwhile notifications wait. */
+const patienceMs = 15_000;
+
+/** Alert rules that match, and faults of the alerting itself. */
+export function alertFindings({ alerts }: Pick<NodeFacts, 'alerts'>): readonly Finding[] {
+  return [
+    ...alerts.results.flatMap(ruleFindings),
+    ...alerts.mistakes.map(
+      (mistake): Finding => ({
+        kind: 'alert-config-error',
+        severity: 'error',
+        subject: `${mistake.file} ${mistake.key}`,
+        message: formatProblem(mistake),
+        file: mistake.file,
+        advice: 'Correct the file, then reload the agent (SIGHUP).',
+      }),
+    ),
+    ...[...alerts.failures].map(
+      ([file, error]): Finding => ({
+        kind: 'alert-receiver-failing',
+        severity: 'error',
+        subject: file,
+        message: `The receiver in ${file} does not accept alerts: ${error}`,
+        file,
+        afterMs: patienceMs,
+        advice: 'Check the receiver and its file. The agent tries again by itself.',
+      }),
+    ),
+  ];
+}
+
+function ruleFindings({ rule, matches, leftOut, error }: RuleResult): readonly Finding[] {
+  const { name, severity, file } = rule;
+  const more = leftOut === 0 ? '' : ` (${matches.length} of ${matches.length + leftOut} matching series are listed)`;
+  const findings = matches.map(
+    (match): Finding => ({
+      kind: name,
+      severity,
+      subject: JSON.stringify(match.labels),
+      labels: match.labels,
+      message: expand(rule.message, match) + more,
+      advice: expand(rule.advice, match),
+      file,
+      afterMs: rule.forMs,
+    }),
+  );
+  if (error === null) return findings;
+  const message = `The alert rule ${name} cannot be evaluated: ${error}`;
+  const advice = 'Correct its expression, then reload the agent (SIGHUP).';
+  return [...findings, { kind: 'alert-config-error', severity: 'error', subject: name, message, file, advice }];
+}

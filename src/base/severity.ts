@@ -1,0 +1,3 @@
+/** critical: no scheduling, or a node is gone. error: something does not work. warning: it works, but not for long. */
+export const severities = ['critical', 'error', 'warning'] as const;
+export type Severity = (typeof severities)[number];

@@ -1,0 +1,94 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Browser } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { sections } from '../../web/src/sections.ts';
+import { startAgents, type TestAgents, token, until } from './agents.ts';
+import { launch, noBrowser, openPage, pageTestMs, photograph } from './browser.ts';
+
+describe.skipIf(noBrowser('navigation in a browser'))('navigation', { timeout: pageTestMs }, () => {
+  let browser: Browser;
+  let agents: TestAgents;
+  const open = (path: string) => openPage(browser, agents.all[0]!.origin + path);
+
+  beforeAll(async () => {
+    [browser, agents] = await Promise.all([launch(), startAgents(['first', 'second'])]);
+  });
+  afterAll(async () => {
+    await browser?.close();
+    await agents?.stop();
+  });
+
+  it('reaches each page from a short menu', async () => {
+    const { page } = await open('/');
+    const menu = page.getByRole('navigation', { name: 'Pages' });
+    for (const { title, pages } of sections) {
+      await menu.getByRole('link', { name: title }).click();
+      for (const each of pages.slice(1)) {
+        await page.getByRole('navigation', { name: 'Section' }).getByRole('link', { name: each.title }).click();
+        await page.waitForURL((url) => url.pathname === each.path);
+      }
+    }
+    expect(await menu.getByRole('link').count()).toBe(8);
+    await page.close();
+  });
+
+  it('finds pages, metrics, processes and hosts with the key /', async () => {
+    const { page } = await open('/local/status');
+    await page.getByRole('combobox').waitFor();
+    const find = async (text: string, name: RegExp, url: RegExp) => {
+      await page.locator('main section').first().waitFor();
+      await until('the field has the focus', async () => {
+        await page.keyboard.press('/');
+        return (await page.locator('.finder input:focus').count()) === 1;
+      });
+      await page.keyboard.type(text);
+      await page.getByRole('option', { name, selected: true }).waitFor();
+      await page.keyboard.press('Enter');
+      await page.waitForURL(url);
+    };
+    await find('pressure', /^page/, /local\/pressure/);
+    await find('memory.memfree', /^metric/, /metrics\?q=metric%3Dmemory\.MemFree/);
+    await find(`${agents.programPid} exporting.mjs`, /^process/, new RegExp(`pid=${agents.programPid}`));
+    await find('second', /^host/, /127\.0\.0\.2:/);
+    await page.close();
+  });
+
+  it('keeps the selected time on other pages and shows the values of that time', async () => {
+    const { metrics } = (await agents.all[0]!.get('/v1/metrics?pattern=^uptime$')) as {
+      metrics: { value: number; timestamp: number }[];
+    };
+    const { value, timestamp } = metrics[0]!;
+    const { page, messages } = await open(`/local/status?at=${timestamp}`);
+    await page.getByRole('link', { name: /^Metrics/ }).click();
+    await page.getByRole('searchbox').fill('^uptime$');
+    await until('the past value', async () =>
+      JSON.stringify(messages).includes(`{"metric":"uptime"},["Float",${value}]`),
+    );
+    expect(page.url()).toContain(`at=${timestamp}`);
+    await page.getByRole('button', { name: 'Back to the present' }).click();
+    expect(page.url()).not.toContain('at=');
+    await page.close();
+  });
+
+  it('shows the alert of another host and silences it', async () => {
+    writeFileSync(
+      join(agents.folder, '2/carbon/my.alerts.yaml'),
+      'rules: {queue: {expr: vector(1), message: Orders wait}}',
+    );
+    agents.all[1]?.reload();
+    const watched = await open('/alerts');
+    const { page } = watched;
+    await page.getByRole('button', { name: 'Log in' }).click();
+    await page.locator('input[type=password]').fill(token);
+    await page.keyboard.press('Enter');
+    const row = page.getByRole('listitem').filter({ hasText: 'Orders wait' });
+    await row.getByRole('button', { name: 'Silence 1 hour' }).click();
+    await row.getByText('silenced').waitFor();
+    await photograph(watched, 'alerts');
+    await page.getByRole('button', { name: 'End silence' }).click();
+    await page.getByText('Nothing is silenced.').waitFor();
+    expect(watched.complaints).toEqual([]);
+    await page.close();
+  });
+});

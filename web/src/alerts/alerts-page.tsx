@@ -1,0 +1,109 @@
+import './alerts.css';
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import type { AlertsAnswer } from '../../../src/agent/alerts/api.ts';
+import { Frame } from '../cantal/frame.tsx';
+import { usePoll } from '../cantal/poll.ts';
+import { formatAge, formatDuration } from '../format.ts';
+import { Mark } from '../mark.tsx';
+import { PressButton, PressedList } from '../verwalter/roles/press-button.tsx';
+
+const everyMs = 5_000;
+const silenceLengths = ['1 hour', '1 day'];
+
+export function AlertsPage() {
+  // Another URL makes the poll ask at once.
+  const [changes, setChanges] = useState(0);
+  const { value, problem } = usePoll<AlertsAnswer>(`/v1/alerts?change=${changes}`, everyMs);
+  const button = (title: string, body: object, done: string) => (
+    <PressButton
+      key={title}
+      title={title}
+      needsLeader={false}
+      request={{ path: '/v1/silence', body, title, key: JSON.stringify(body), done }}
+      onDone={() => setChanges(Date.now())}
+    />
+  );
+  return (
+    <Frame title="Alerts" problem={problem}>
+      {value !== null && (
+        <>
+          <List title="Firing" none="No alert fires.">
+            {value.alerts.map(({ id, kind, host, severity, message, advice, since, silencedUntil }) => (
+              <li key={id}>
+                <div>
+                  <p>
+                    <Mark tone={severity === 'warning' ? 'warn' : 'bad'} />
+                    <b>{host}</b> {message} {silencedUntil !== null && <span class="badge">silenced</span>}
+                  </p>
+                  <p class="muted">
+                    {kind}, {severity}, for {formatAge(since, value.now)}. {advice}
+                  </p>
+                </div>
+                {silencedUntil === null && (
+                  <div class="presses">
+                    {silenceLengths.map((length) =>
+                      button(`Silence ${length}`, { kind, host, for: length }, 'silenced'),
+                    )}
+                  </div>
+                )}
+              </li>
+            ))}
+          </List>
+          <List title="Silences" none="Nothing is silenced.">
+            {value.silences.map(({ kind, host, until, by, reason }) => (
+              <li key={`${kind} ${host}`}>
+                <p>
+                  <b>{kind ?? 'All alerts'}</b> on {host ?? 'all hosts'} for another {formatDuration(until - value.now)}
+                  , by {by}
+                  {reason !== '' && `: ${reason}`}
+                </p>
+                {button('End silence', { kind, host, undo: true }, 'ended')}
+              </li>
+            ))}
+          </List>
+          <Configuration {...value} />
+        </>
+      )}
+      <PressedList />
+    </Frame>
+  );
+}
+
+function Configuration({ receivers, rules }: AlertsAnswer) {
+  return (
+    <>
+      <List title="Receivers of this host" none="None. Add NAME.webhook.yaml or NAME.alertmanager.yaml to /etc/cantal.">
+        {receivers.map(({ kind, file, origin, error }) => (
+          <li key={file}>
+            <p>
+              <b>{kind}</b> {origin} <span class="trouble">{error}</span>
+              <code>{file}</code>
+            </p>
+          </li>
+        ))}
+      </List>
+      <List title="Rules of this host" none="All rules are disabled.">
+        {rules.map(({ name, expr, forMs, severity, file, matches, error }) => (
+          <li key={name}>
+            <p>
+              <Mark tone={error !== null ? 'bad' : matches > 0 ? 'warn' : 'good'} />
+              <b>{name}</b> {severity} after {formatDuration(forMs)}, {file?.split('/').at(-1) ?? 'built in'}
+              {matches > 0 && `, ${matches} matching`} <span class="trouble">{error}</span>
+              <code>{expr}</code>
+            </p>
+          </li>
+        ))}
+      </List>
+    </>
+  );
+}
+
+function List({ title, none, children }: { title: string; none: string; children: readonly ComponentChildren[] }) {
+  return (
+    <section aria-label={title}>
+      <h2>{title}</h2>
+      {children.length === 0 ? <p class="muted">{none}</p> : <ul class="alerting">{children}</ul>}
+    </section>
+  );
+}

@@ -1,0 +1,89 @@
+import './results.css';
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import type { Overview } from '../api.ts';
+import { withMoment } from '../cantal/moment.ts';
+import { peerFacts } from '../cantal/peer-facts.ts';
+import { usePoll } from '../cantal/poll.ts';
+import type { ProcessTable } from '../cantal/process-tree.ts';
+import { useStatus } from '../cantal/status.ts';
+import { go } from '../place.ts';
+import { useInCluster, useScheduler } from '../served.ts';
+import { bestMatches, type Target, targetsOf } from './targets.ts';
+
+/** The list should not move while somebody chooses. */
+const everyMs = 60_000;
+
+function useTargets(): { readonly targets: readonly Target[]; readonly otherwise: string } {
+  const hasScheduler = useScheduler() === true;
+  const hostname = useStatus().value?.hostname ?? location.host;
+  const overview = usePoll<Overview>(hasScheduler ? '/v1/overview' : null, everyMs).value;
+  const peers = usePoll<unknown>(useInCluster() === true ? '/all_peers' : null, everyMs).value;
+  const { value: table, problem } = usePoll<ProcessTable>('/all_processes', everyMs);
+  const metrics = usePoll<{ readonly names: readonly string[] }>('/v1/metric_names', everyMs).value;
+  const targets = useMemo(() => {
+    const others = peerFacts(peers, null, 0).map((peer) => ({
+      hostname: peer.hostname,
+      origin: `http://${peer.addr}`,
+    }));
+    const hosts = [{ hostname, origin: '' }, ...others];
+    return targetsOf({ hasScheduler, hosts, overview, processes: table?.all ?? [], metrics: metrics?.names ?? [] });
+  }, [hasScheduler, hostname, overview, peers, table, metrics]);
+  const isLoading = table === null || metrics === null;
+  return {
+    targets,
+    otherwise: problem ?? (isLoading ? 'Searching…' : 'No page, host, service, process or metric matches.'),
+  };
+}
+
+/** The list below the search field. The focus stays in the field, whose keys choose a result. */
+export function Results({ text, field }: { text: string; field: HTMLInputElement }) {
+  const { targets, otherwise } = useTargets();
+  const found = useMemo(() => bestMatches(targets, text), [targets, text]);
+  const [moved, setMoved] = useState({ text, index: 0 });
+  const chosen = moved.text === text ? Math.min(moved.index, found.length - 1) : 0;
+  const open = (target: Target | undefined): void => {
+    if (target === undefined) return;
+    field.blur();
+    if (target.href.startsWith('/')) go(withMoment(target.href));
+    else location.assign(withMoment(target.href));
+  };
+  useLayoutEffect(() => {
+    const move = (by: number) => setMoved({ text, index: (chosen + by + found.length) % found.length || 0 });
+    const keys: Readonly<Record<string, () => void>> = {
+      ArrowDown: () => move(1),
+      ArrowUp: () => move(-1),
+      Enter: () => open(found[chosen]),
+      Escape: () => field.blur(),
+    };
+    const press = (event: KeyboardEvent): void => {
+      if (event.key in keys) event.preventDefault();
+      keys[event.key]?.();
+    };
+    field.addEventListener('keydown', press);
+    field.setAttribute('aria-activedescendant', `found-${chosen}`);
+    document.getElementById(`found-${chosen}`)?.scrollIntoView({ block: 'nearest' });
+    return () => {
+      field.removeEventListener('keydown', press);
+      field.removeAttribute('aria-activedescendant');
+    };
+  }, [found, chosen]);
+  return (
+    // Without preventDefault the field would lose the focus, and the list would close before the click.
+    <div id="found" role="listbox" aria-label="Results" onMouseDown={(event) => event.preventDefault()}>
+      {found.map((target, index) => (
+        <button
+          key={target.kind + target.href}
+          id={`found-${index}`}
+          type="button"
+          role="option"
+          tabIndex={-1}
+          aria-selected={index === chosen}
+          onClick={() => open(target)}
+        >
+          <small>{target.kind}</small> <b>{target.title}</b> {target.detail}
+        </button>
+      ))}
+      {found.length === 0 && <p role="status">{otherwise}</p>}
+    </div>
+  );
+}

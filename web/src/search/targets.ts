@@ -1,0 +1,81 @@
+import type { Overview } from '../api.ts';
+import { commandOf, type Process } from '../cantal/process-tree.ts';
+import { containerLogHref } from '../container-log/address.ts';
+import { asRecord } from '../json.ts';
+import { sections } from '../sections.ts';
+import { roleHref } from '../verwalter/roles/links.ts';
+
+/** Something that the search finds. */
+export interface Target {
+  readonly kind: 'page' | 'host' | 'service' | 'container' | 'cgroup' | 'process' | 'metric';
+  readonly title: string;
+  readonly detail?: string;
+  readonly href: string;
+}
+
+export interface Searchable {
+  readonly hasScheduler: boolean;
+  readonly hosts: readonly { readonly hostname: string; readonly origin: string }[];
+  readonly overview: Overview | null;
+  readonly processes: readonly Process[];
+  readonly metrics: readonly string[];
+}
+
+/** So that thousands of metrics do not hide a host. */
+const mostOfKind = 6;
+
+export function targetsOf({ hasScheduler, hosts, overview, processes, metrics }: Searchable): readonly Target[] {
+  const cgroups = new Set(processes.flatMap(({ cgroup }) => cgroup ?? []));
+  return [
+    ...sections
+      .filter(({ scope }) => hasScheduler || scope !== 'scheduler')
+      .flatMap(({ pages, title: detail }) =>
+        pages.map(({ path, title }): Target => ({ kind: 'page', title, detail, href: path })),
+      ),
+    ...hosts.map(({ hostname, origin }): Target => ({ kind: 'host', title: hostname, href: `${origin}/local/status` })),
+    ...Object.keys(asRecord(asRecord(overview?.schedule?.data).roles)).map(
+      (title): Target => ({ kind: 'service', title, href: roleHref(title) }),
+    ),
+    ...(overview?.nodes ?? []).flatMap(({ hostname, containers }) =>
+      containers.map(
+        ({ name }): Target => ({
+          kind: 'container',
+          title: name,
+          detail: hostname,
+          href: containerLogHref(name, hostname),
+        }),
+      ),
+    ),
+    ...[...cgroups].map(
+      (title): Target => ({ kind: 'cgroup', title, href: `/local/cgroups?name=${encodeURIComponent(title)}` }),
+    ),
+    ...processes.map(
+      (process): Target => ({
+        kind: 'process',
+        title: process.name,
+        detail: `${process.pid} ${commandOf(process)}`,
+        href: `/local/process_metrics?pid=${process.pid}`,
+      }),
+    ),
+    ...metrics.map(
+      (title): Target => ({ kind: 'metric', title, href: `/local/metrics?q=${encodeURIComponent(`metric=${title}`)}` }),
+    ),
+  ];
+}
+
+/** Targets that contain all words: equal titles first, then those that begin with the text, then those that contain it. */
+export function bestMatches(targets: readonly Target[], text: string): readonly Target[] {
+  const wanted = text.trim().toLowerCase();
+  const words = wanted.split(/\s+/);
+  const rank = (target: Target): number => {
+    const title = target.title.toLowerCase();
+    return [title === wanted, title.startsWith(wanted), title.includes(wanted), true].indexOf(true);
+  };
+  const byRank = (a: Target, b: Target): number => rank(a) - rank(b);
+  const found = targets.filter(({ title, detail = '' }) =>
+    words.every((word) => `${title} ${detail}`.toLowerCase().includes(word)),
+  );
+  return [...Map.groupBy(found, ({ kind }) => kind).values()]
+    .flatMap((all) => all.sort(byRank).slice(0, mostOfKind))
+    .sort(byRank);
+}
