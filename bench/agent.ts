@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -39,10 +40,21 @@ interface Cost {
  * interval of a second.
  */
 export async function measure(): Promise<readonly BenchRow[]> {
+  return [...(await measureAs('not leading')), ...(await measureAs('leader'))];
+}
+
+/** Only the leader has the thread that runs Lua. */
+type Role = 'leader' | 'not leading';
+
+async function measureAs(role: Role): Promise<readonly BenchRow[]> {
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-bench-'));
   const children: ChildProcess[] = [];
   const monitors = new Map<string, Monitor>();
-  const sink = createServer((socket) => void socket.resume().on('error', () => {})).listen(0, '127.0.0.1');
+  let carbonBytes = 0;
+  const count = ({ length }: Buffer): void => {
+    carbonBytes += length;
+  };
+  const sink = createServer((socket) => void socket.on('data', count).on('error', () => {})).listen(0, '127.0.0.1');
   const launch = (command: string, words: readonly string[], env: NodeJS.ProcessEnv = process.env): ChildProcess => {
     const child = spawn(command, words, { env, stdio: 'ignore' });
     children.push(child);
@@ -57,9 +69,10 @@ export async function measure(): Promise<readonly BenchRow[]> {
       launch('/bin/sleep', ['1000'], { CANTAL_PATH: path, CANTAL_APPNAME: `app${index}` });
     });
     for (const each of exports) each.write();
+    await once(sink, 'listening');
     const address = sink.address();
     const carbonPort = typeof address === 'object' && address !== null ? address.port : 0;
-    const words = agentWords(folder, carbonPort);
+    const words = agentWords(folder, carbonPort, role);
     await fillHour(folder);
     const agent = launch(process.execPath, words);
     const peers = new Peers<Cost>();
@@ -100,7 +113,8 @@ export async function measure(): Promise<readonly BenchRow[]> {
         }));
       }
       if (page.messages < measuredMs / periodMs / 2) throw new Error(`the page got ${page.messages} messages only`);
-      return rows(own, status, peers);
+      if (carbonBytes === 0) throw new Error('carbon got nothing');
+      return rows(own, status, peers).map((row) => ({ ...row, figure: `${role}: ${row.figure}` }));
     } finally {
       clearInterval(scrapes);
       for (const each of exports) each.close();
@@ -186,7 +200,7 @@ async function fillHour(folder: string): Promise<void> {
   buildReplay(folder)(keys, join(history, 'current.history'), String(Date.now()));
 }
 
-function agentWords(folder: string, carbonPort: number): readonly string[] {
+function agentWords(folder: string, carbonPort: number, role: Role): readonly string[] {
   const carbon = join(folder, 'carbon');
   for (const name of ['carbon', 'config', 'storage', 'log']) mkdirSync(join(folder, name));
   writeFileSync(
@@ -196,7 +210,7 @@ function agentWords(folder: string, carbonPort: number): readonly string[] {
   return [
     ...[join(packageRoot(), 'bin/stellwerk.js'), 'agent', '--port', String(agentPort), '--carbon-dir', carbon],
     ...['--config-dir', join(packageRoot(), 'examples/quickstart'), '--storage-dir', join(folder, 'storage')],
-    ...['--log-dir', join(folder, 'log')],
+    ...['--log-dir', join(folder, 'log'), ...(role === 'leader' ? [] : ['--never-leader'])],
   ];
 }
 

@@ -37,6 +37,24 @@ function modules(outdir) {
  */
 const daemons = { agent: 'src/agent/agent.ts', 'cantal-agent': 'src/agent/cantal-agent.ts' };
 
+/**
+ * V8 keeps the source text in memory, and one comment outside Latin-1 doubles its size. Names stay, for stack traces.
+ */
+const resident = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 };
+
+/** An ES import of a module of Node.js evaluates all its exports, which loads megabytes of unused code. */
+const lazyBuiltins = {
+  name: 'lazy-builtins',
+  setup(build) {
+    build.onResolve({ filter: /^node:/ }, ({ path, kind }) =>
+      kind === 'import-statement' ? { path, namespace: 'builtin' } : undefined,
+    );
+    build.onLoad({ filter: /.*/, namespace: 'builtin' }, ({ path }) => ({
+      contents: `module.exports = require('${path}');`,
+    }));
+  },
+};
+
 const daemonsApart = {
   name: 'daemons-apart',
   setup(build) {
@@ -65,10 +83,11 @@ export async function bundleProgram(outdir) {
       },
       plugins: [daemonsApart],
     }),
-    build({ ...modules(outdir), splitting: false, entryPoints: daemons }),
+    build({ ...modules(outdir), ...resident, splitting: false, entryPoints: daemons, plugins: [lazyBuiltins] }),
     // Programs of the agent's threads, which it reads at its start (src/native/thread-program.ts).
     build({
       ...options(outdir),
+      ...resident,
       entryPoints: {
         'bulk-worker': 'src/cantal/bulk/worker.ts',
         'front-worker': 'src/front/worker.ts',

@@ -35,12 +35,24 @@ void keepMallocSmall() {
   mallopt(M_TRIM_THRESHOLD, 2 * kLargeBytes);
 }
 
+void freeBuffer(const Napi::CallbackInfo& info) {
+  if (!info[0].IsBuffer()) {
+    return;
+  }
+  const auto bytes = info[0].As<Napi::Uint8Array>();
+  // Small buffers share their memory with others.
+  if (bytes.ByteLength() == bytes.ArrayBuffer().ByteLength()) {
+    bytes.ArrayBuffer().Detach();
+  }
+}
+
 Napi::Object init(Napi::Env env, Napi::Object exports) {
   keepMallocSmall();
   auto* data = new AddonData{Napi::Persistent(ScannerObject::define(env)), Napi::Persistent(StallWatchObject::define(env))};
   env.SetInstanceData(data); // deleted with the environment
   exports.Set("createScanner", Napi::Function::New(env, createScanner));
   exports.Set("watchEventLoop", Napi::Function::New(env, watchEventLoop));
+  exports.Set("freeBuffer", Napi::Function::New(env, freeBuffer));
   exports.Set("readSockets", Napi::Function::New(env, readSockets));
   exports.Set("readPss", Napi::Function::New(env, readPss));
   return exports;

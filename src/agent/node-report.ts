@@ -17,7 +17,7 @@ export interface ReportSources {
   readonly id: string;
   readonly hostname: string;
   readonly version: string;
-  readonly cantal: Pick<Cantal, 'status' | 'machineUsage' | 'usageOfContainers'>;
+  readonly cantal: Pick<Cantal, 'scanMs' | 'machineUsage' | 'usageOfContainers'>;
   /** Null, like `treeStatus`: the agent only monitors. */
   readonly verwalter: Pick<Verwalter, 'status'> | null;
   /** Rejects where no tree answers. */
@@ -40,7 +40,7 @@ export async function nodeReport(sources: ReportSources): Promise<NodeReport> {
     id: sources.id,
     hostname: sources.hostname,
     version: sources.version,
-    scanMs: cantal.status().scan_duration,
+    scanMs: cantal.scanMs(),
     ...usage,
     scheduleHash: status.stamp?.hash ?? null,
     renderedHash: status.renderedHash,

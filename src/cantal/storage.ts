@@ -2,7 +2,7 @@ import { readFileSync, renameSync, statSync, truncateSync } from 'node:fs';
 import { link, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeDurably } from '../base/durable-file.ts';
-import type { Scanner } from '../native/scanner.ts';
+import { freeBuffer, type Scanner } from '../native/scanner.ts';
 import { journalFiles, startJournal } from './journal.ts';
 
 /** The last snapshot on disk. */
@@ -97,6 +97,7 @@ function restoreSnapshot({ scanner, folder, log }: StorageOptions, nowMs: number
   const bytes = read(path, log, 'the history starts empty');
   if (bytes === null) return;
   const { problem, movedMs } = scanner.restoreHistory(bytes, nowMs);
+  freeBuffer(bytes);
   if (movedMs !== 0) {
     const way = movedMs > 0 ? 'forward' : 'back';
     log(`${path}: the clock was set ${way} by ${Math.abs(movedMs)} ms since: the history moves with it`);
@@ -161,6 +162,8 @@ export function startStorage(options: StorageOptions): Storage {
       await journal.behind();
     } catch (error) {
       fails('write', `${path} cannot be written, the former one stays: ${(error as Error).message}`);
+    } finally {
+      freeBuffer(bytes);
     }
   };
 

@@ -368,3 +368,8 @@ export function typedScanner(native: NativeScanner): Scanner {
       ),
   });
 }
+
+/** Frees a large buffer now; the garbage collector may take minutes. The buffer is empty afterwards. */
+export function freeBuffer(bytes: Buffer): void {
+  (loadAddon('scanner') as { freeBuffer(bytes: Buffer): void }).freeBuffer(bytes);
+}

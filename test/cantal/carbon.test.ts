@@ -405,9 +405,9 @@ describe('replay', () => {
     await until(() => ofGroup(second.lines).length === 15);
     expect(ofGroup(second.lines)).toEqual(
       [4, 5, 6, 7, 8].flatMap((at) => [
+        `cantal.no-cluster.h.cgroups.box.groups.g.jobs ${at ** 2 - (at - 1) ** 2} ${at}`,
         `cantal.no-cluster.h.cgroups.box.rss ${at * 100} ${at}`,
         `cantal.no-cluster.h.cgroups.box.num_processes 1 ${at}`,
-        `cantal.no-cluster.h.cgroups.box.groups.g.jobs ${at ** 2 - (at - 1) ** 2} ${at}`,
       ]),
     );
   });

@@ -2,7 +2,7 @@ import { instant } from '../promql/answer.ts';
 import { catalogs } from '../promql/catalog.ts';
 import { historyStorage } from '../promql/history.ts';
 import { takeNotes } from '../promql/notes.ts';
-import { parsePromql } from '../promql/parse.ts';
+import { type Parsed, parsePromql } from '../promql/parse.ts';
 import { Unanswerable } from '../promql/vector.ts';
 import type { Labels } from '../query/dataset.ts';
 import { mostSamplesPerQuery } from '../query/extract.ts';
@@ -24,9 +24,12 @@ const mostMatches = 20;
 /** Returns a function that evaluates an expression at the time of the newest scan. */
 export function evaluator(): (expression: string, source: SeriesSource) => Evaluation {
   const catalogOf = catalogs();
+  const known = new Map<string, Parsed>();
   return (expression, source) => {
     const ms = source.scanTimes[0] ?? 0;
-    const parsed = parsePromql(expression, { startMs: ms, endMs: ms, stepMs: 0 });
+    const parsed = known.get(expression) ?? parsePromql(expression, { startMs: ms, endMs: ms, stepMs: 0 });
+    // The parser replaces start() and end() by the time.
+    if (!/\b(start|end)\b/i.test(expression)) known.set(expression, parsed);
     if (parsed.kind === 'bad') return { kind: 'failed', reason: parsed.reason };
     const storage = historyStorage({ source, catalog: catalogOf(source), budget: { samples: mostSamplesPerQuery } });
     try {

@@ -83,7 +83,8 @@ export function meanGrowth(values: readonly Sample[], timestamps: readonly numbe
   let ms = 0;
   let newer: number | bigint | null = null;
   let newerTime = 0;
-  for (const [index, value] of values.entries()) {
+  for (let index = 0; index < values.length; index++) {
+    const value = values[index] ?? null;
     if (value === null) continue;
     const time = timestamps[index] ?? 0;
     if (newer !== null && newer >= value) {

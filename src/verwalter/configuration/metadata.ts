@@ -22,7 +22,7 @@ const keySuffix = /\.(yaml|yml|json|txt|d)$/;
 const fileSuffix = /\.(yaml|yml|json|txt)$/;
 
 /** Values of the files as they last were when they could be read, by path. */
-export type GoodValues = Map<string, Json>;
+export type GoodValues = Map<string, { readonly text: string; readonly value: Json }>;
 
 /**
  * Reads a tree of metadata; a folder that is not there is an empty tree. A file that is there but cannot be read counts
@@ -79,15 +79,15 @@ export function readMetadata(root: string, good: GoodValues = new Map()): Metada
         else merge(result, key, walk(path, depth + 1), path);
       } else if (stat.isFile() && fileSuffix.test(name)) {
         seen.add(path);
-        let value: Json | undefined;
         try {
           if (stat.size > maxFileBytes) throw new Error(`larger than ${maxFileBytes} bytes`);
-          value = parse(path, name, textOf(path, name, readFileSync(path)));
-          good.set(path, value);
+          const text = textOf(path, name, readFileSync(path));
+          // The folder is read every few seconds, and rarely changes.
+          if (good.get(path)?.text !== text) good.set(path, { text, value: parse(path, name, text) });
         } catch (error) {
           report(path, error);
-          value = good.get(path);
         }
+        const value = good.get(path)?.value;
         if (value !== undefined) merge(result, key, value, path);
       }
     }

@@ -19,7 +19,9 @@ export function containmentOf({ container, runtime }: Labels): Containment {
 /** The name as a person reads it; the one that the agent knows is its title. */
 export function CgroupName({ name }: { name: string }) {
   const shown = shownName(name);
-  return shown === name ? name : <span title={name}>{shown}</span>;
+  // Browsers do not break lines at these characters, so they would break inside a word.
+  const parts = shown.split(/(?<=[.:])/).flatMap((part, index) => [part, <wbr key={index} />]);
+  return <span title={shown === name ? undefined : name}>{parts}</span>;
 }
 
 export function ContainerWords({ container, runtime }: Containment) {

@@ -4,6 +4,7 @@ import type { SeriesSource } from '../../query/source.ts';
 import type { GroupedProcess, Moment } from '../moment.ts';
 import type { CarbonConfig } from './config.ts';
 import { cleaned, level, line } from './path.ts';
+import { pathTable } from './path-table.ts';
 
 /**
  * Metrics of single processes that are sent as summed rates per group. USER_HZ is 100, so ticks per second are percent.
@@ -23,24 +24,27 @@ export function carbonLines(moment: Moment, sink: CarbonConfig): readonly string
   const seconds = Math.floor(newest / 1000);
   const host = sink.flatHostname ? level(moment.hostname) : cleaned(moment.hostname);
   const root = `cantal.${cleaned(moment.cluster ?? 'no-cluster')}.${host}`;
-  const sums = new Map<string, number>();
-  const add = (path: string, value: number): void => void sums.set(path, (sums.get(path) ?? 0) + value);
-
+  const table = pathTable(source.index, JSON.stringify([root, sink]), (labels) => pathsOf(labels, sink, root));
+  const others = new Map<number, number>();
+  const add = (path: string, value: number): void => {
+    const slot = table.slotOf(path);
+    others.set(slot, (others.get(slot) ?? 0) + value);
+  };
   if (sink.enableCgroupStats) addProcesses(moment.processes, `${root}.cgroups`, add);
-  const read = reader(source, sink.interval * 1000);
-  for (const id of source.index.ids()) {
-    const labels = source.index.labels(id);
-    if (labels === undefined) continue;
-    for (const path of pathsOf(labels, sink, root)) {
-      const value = read(id);
-      if (value !== null) add(path, value);
-    }
-  }
   if (sink.enableApplicationMetrics) {
     add(`${root}.apps.cantal.groups.gossip.num_peers`, moment.peers.known);
     add(`${root}.apps.cantal.groups.gossip.num_stale`, moment.peers.stale);
   }
-  return [...sums].flatMap(([path, value]) => line(path, value, seconds) ?? []);
+
+  const sums = new Float64Array(table.paths.length).fill(Number.NaN);
+  for (const [slot, value] of others) sums[slot] = value;
+  const read = reader(source, sink.interval * 1000);
+  table.ids.forEach((id, at) => {
+    const value = read(id);
+    const slot = table.slots[at] ?? 0;
+    if (value !== null) sums[slot] = (sums[slot] || 0) + value;
+  });
+  return table.paths.map((path, slot) => line(path, sums[slot] ?? Number.NaN, seconds)).filter((text) => text !== null);
 }
 
 function addProcesses(rows: readonly GroupedProcess[], root: string, add: (path: string, value: number) => void): void {

@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
  * letters than those of ASCII gets a suffix, because names of the same length would become equal otherwise.
  */
 export function cleaned(part: string): string {
+  if (/^[\w:-]+(\.[\w:-]+)*$/.test(part)) return part;
   const plain = part.replace(/[^\w.:@#%+=~-]/gu, '_').replace(/\.{2,}/g, '.');
   const named = plain.replace(/^\.+|\.+$/g, '') || '_';
   return /[^\p{ASCII}]/u.test(part) && /\p{L}/u.test(part.replace(/\p{ASCII}/gu, ''))
