@@ -110,11 +110,13 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
   const socketPath = join(master.runtimeDir, 'tree.sock');
   let server: Server | null = null;
   try {
-    tree.start();
+    // Listens first: `lithos switch` assumes that a tree without a socket has yet to read the configs. Requests wait
+    // until the start is complete, because the event loop does not poll in between.
     server = await serveSocket(socketPath, master.controlUsers, {
       ...socketHandlers(tree, again),
       exec: programs.open,
     });
+    tree.start();
     for (const signal of ['SIGHUP', 'SIGQUIT'] as const) process.on(signal, again);
     process.on('SIGUSR1', () => tree.reopenLogs());
     process.on('SIGUSR2', () => finish('left'));
