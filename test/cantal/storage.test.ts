@@ -257,9 +257,11 @@ describe('an agent that is killed', () => {
   it('limits the size of the journal', async () => {
     const scanner = createScanner();
     const journal = startJournal({ scanner, folder, log, mostBytes: 50_000 });
-    for (let scan = 0; scan < 300; scan++) {
+    // The size of a scan depends on the host. Further scans show that the limit is logged only once.
+    for (let scan = 0, beyond = 0; beyond < 10 && scan < 5_000; scan++) {
       scanner.scanOnce();
-      journal.write();
+      await journal.write();
+      beyond += said.length;
     }
     await journal.stop(false);
     expect(statSync(join(folder, 'current.journal')).size).toBeLessThanOrEqual(50_000);

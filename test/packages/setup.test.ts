@@ -117,8 +117,10 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
         expect(await two().must(files)).toBe(before);
         return output;
       };
+      // The last character is part of the checksum, so each other one is wrong.
+      const mistyped = invitation.trim().replace(/.$/, (last) => (last === 'z' ? 'y' : 'z'));
       expect(await refused(joinCommand, '')).toContain('stellwerk invite');
-      expect(await refused(joinCommand, invitation.replace(/^./, 'z'))).toContain('not a complete invitation');
+      expect(await refused(joinCommand, mistyped)).toContain('not a complete invitation');
       expect(await refused('stellwerk setup --join 10.78.0.9', invitation)).toContain('no answer');
       expect(await refused('stellwerk setup --join 10.78.0.2', invitation)).toMatch(/this host|nothing listens/);
       expect(await refused('stellwerk setup --join nowhere.invalid', invitation)).toContain('use its IP address');

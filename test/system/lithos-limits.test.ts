@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { parseMeta, readValues } from '../../src/cantal/values-file.ts';
@@ -38,6 +38,17 @@ function limit(file: string): string {
   return path === '' ? 'not there' : readFileSync(path, 'utf8').trim();
 }
 
+/** What this kernel reads back after a soft limit of v1 was written. Recent kernels accept the value and ignore it. */
+function storedSoftLimit(bytes: number): string {
+  const probe = mkdtempSync('/sys/fs/cgroup/memory/soft-limit-');
+  try {
+    writeFileSync(join(probe, 'memory.soft_limit_in_bytes'), `${bytes}`);
+    return readFileSync(join(probe, 'memory.soft_limit_in_bytes'), 'utf8').trim();
+  } finally {
+    rmdirSync(probe);
+  }
+}
+
 const sleeper = 'executable: /usr/bin/sleep\narguments: ["100000"]\n';
 const allLimits = `${sleeper}memory-limit: 64Mi
 memory-high: 48Mi
@@ -74,7 +85,7 @@ describe.skipIf(skipped(isRoot && (isUnified || hasV1), 'limits', 'needs root an
         expect(limit('cpu.max')).toBe('50000 100000');
       } else {
         expect(limit('memory.limit_in_bytes')).toBe(`${64 * 1024 ** 2}`);
-        expect(limit('memory.soft_limit_in_bytes')).toBe(`${48 * 1024 ** 2}`);
+        expect(limit('memory.soft_limit_in_bytes')).toBe(storedSoftLimit(48 * 1024 ** 2));
         expect(limit('cpu.shares')).toBe('512');
         expect(limit('cpu.cfs_quota_us')).toBe('50000');
       }
