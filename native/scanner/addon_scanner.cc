@@ -19,6 +19,8 @@ Napi::Function ScannerObject::define(Napi::Env env) {
   return DefineClass(env, "Scanner",
                      {InstanceMethod<&Self::start>("start"), InstanceMethod<&Self::stop>("stop"),
                       InstanceMethod<&Self::scanOnce>("scanOnce"), InstanceMethod<&Self::snapshot>("snapshot"),
+                      InstanceMethod<&Self::key>("key"),
+                      InstanceMethod<&Self::keyVersions>("keyVersions"),
                       InstanceMethod<&Self::keysSince>("keysSince"),
                       InstanceMethod<&Self::keyGeneration>("keyGeneration"),
                       InstanceMethod<&Self::history>("history"), InstanceMethod<&Self::floats>("floats"),
@@ -141,6 +143,8 @@ Napi::Value ScannerObject::scanAgeMs(const Napi::CallbackInfo& info) {
 }
 
 Napi::Value ScannerObject::snapshot(const Napi::CallbackInfo& info) { return snapshots_.newest(info.Env(), *scan_); }
+Napi::Value ScannerObject::key(const Napi::CallbackInfo& info) { return readKey(info, *scan_); }
+Napi::Value ScannerObject::keyVersions(const Napi::CallbackInfo& info) { return listKeyVersions(info.Env(), *scan_); }
 Napi::Value ScannerObject::keysSince(const Napi::CallbackInfo& info) { return listKeys(info, *scan_); }
 Napi::Value ScannerObject::history(const Napi::CallbackInfo& info) { return reader_.samples(info, *scan_); }
 Napi::Value ScannerObject::floats(const Napi::CallbackInfo& info) { return readFloatsInto(info, *scan_); }

@@ -36,6 +36,8 @@ private:
 
   // Calls of other files.
   Napi::Value snapshot(const Napi::CallbackInfo& info);
+  Napi::Value key(const Napi::CallbackInfo& info);
+  Napi::Value keyVersions(const Napi::CallbackInfo& info);
   Napi::Value keysSince(const Napi::CallbackInfo& info);
   Napi::Value history(const Napi::CallbackInfo& info);
   Napi::Value floats(const Napi::CallbackInfo& info);

@@ -54,6 +54,7 @@ SeriesRef SeriesTable::intern(std::string_view key, Kind kind) {
   if (free_.empty()) {
     id = size();
     keys_.emplace_back();
+    keyVersions_.push_back(0);
     kinds_.push_back(kind);
     values_.push_back(0);
     fresh_.push_back(0);
@@ -63,8 +64,9 @@ SeriesRef SeriesTable::intern(std::string_view key, Kind kind) {
     free_.pop_back();
     kinds_[id] = kind;
     values_[id] = 0;
-    ++keyGeneration_; // readers that have seen this id under its old key must check it again
   }
+  keyGeneration_ = std::max(keyGeneration_ + 1, 1u); // skips 0 when it wraps
+  keyVersions_[id] = keyGeneration_;
   keys_[id] = HeldKey(key);
   ids_.insert(id, keyOf());
   return {id, generations_[id]};
@@ -90,6 +92,7 @@ void SeriesTable::expire(std::uint32_t id) {
   std::lock_guard lock(mutex_);
   unlist(id);
   keys_[id] = HeldKey();
+  keyVersions_[id] = 0;
   ++generations_[id];
   ++room_;
   ++keyGeneration_;

@@ -98,6 +98,8 @@ public:
   std::mutex& keysMutex() const noexcept { return mutex_; }
   // Any thread may call these while it holds keysMutex():
   std::uint32_t keyGeneration() const noexcept { return keyGeneration_; }
+  // By id: the generation in which it got its key, or 0 if it has none.
+  const std::vector<std::uint32_t>& keyVersions() const noexcept { return keyVersions_; }
   std::uint32_t keyCount() const noexcept { return static_cast<std::uint32_t>(keys_.size()); }
   std::optional<std::string_view> key(std::uint32_t id) const noexcept {
     return keys_[id].held() ? std::optional(keys_[id].text()) : std::nullopt;
@@ -113,6 +115,7 @@ private:
   std::uint32_t maxSeries_;
   KeyIndex ids_;
   std::vector<HeldKey> keys_;
+  std::vector<std::uint32_t> keyVersions_;
   std::vector<Kind> kinds_;
   std::vector<std::uint64_t> values_;
   std::vector<std::uint8_t> fresh_;

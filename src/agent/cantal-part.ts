@@ -6,6 +6,7 @@ import { type RuleRunner, startRules } from '../cantal/alerts/runner.ts';
 import { bulkThread } from '../cantal/bulk/thread.ts';
 import { exportRoutes } from '../cantal/export-routes.ts';
 import { graphqlRoutes, graphqlStream } from '../cantal/graphql/routes.ts';
+import { fewSeries } from '../cantal/key-follower.ts';
 import { promqlRoutes } from '../cantal/promql/routes.ts';
 import { costLimit } from '../cantal/query/cost.ts';
 import { queryStream } from '../cantal/query-stream.ts';
@@ -143,6 +144,7 @@ export async function startCantalPart(
           },
         }),
     recordsConsumers: true,
+    onControlLoop: true,
     log: warn,
   });
   stops.push(() => cantal.stop());
@@ -160,7 +162,8 @@ export async function startCantalPart(
   const encoding = bulkThread({ ...bulk, limitMs: 120_000 });
   stops.push(() => encoding.stop());
   const sinks = startSinks({
-    thread: encoding,
+    // With few series, encoding is too short to justify the memory of another thread.
+    thread: () => (scanner.snapshot().seriesCount > fewSeries ? encoding : null),
     folder: options.sinksDir,
     version,
     bootTimeMs: cantal.bootTimeMs,

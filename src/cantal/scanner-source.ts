@@ -1,35 +1,20 @@
 import { type Scanner, SeriesKind, type Snapshot } from '../native/scanner.ts';
-import { labelIndex } from './query/label-index.ts';
+import { type KeyTable, keyFollower } from './key-follower.ts';
 import { type NumberKind, type Sample, small } from './query/sample.ts';
 import type { SeriesSource } from './query/source.ts';
 
 /** Indexed by SeriesKind. States have no history. */
 const kindNames: readonly (NumberKind | undefined)[] = ['Counter', 'Integer', 'Float', undefined];
 
-type Narrow = Pick<Scanner, 'snapshot' | 'scanTimes' | 'keysSince' | 'keyGeneration' | 'history' | 'floats' | 'states'>;
+type Narrow = KeyTable & Pick<Scanner, 'snapshot' | 'scanTimes' | 'history' | 'floats' | 'states'>;
 
 /**
- * Makes the scanner's data available to queries. The index grows with the scanner's table of keys, and is rebuilt after
- * ids were reused. Call `now()` for each query, and do not keep the result.
+ * Makes the scanner's data available to queries. Call `now()` for each query, and do not keep the result. `inSlices`:
+ * see keyFollower().
  */
-export function scannerSource(scanner: Narrow): { now(): SeriesSource } {
-  const index = labelIndex();
-  const kinds: number[] = [];
-  let keyGeneration = -1;
+export function scannerSource(scanner: Narrow, inSlices = false): { now(): SeriesSource } {
+  const { index, kinds, follow } = keyFollower(scanner, inSlices);
   let times: { readonly generation: number; readonly scanTimes: readonly number[] } | null = null;
-
-  const follow = (): void => {
-    const generation = scanner.keyGeneration();
-    if (generation !== keyGeneration) {
-      index.clear();
-      kinds.length = 0;
-      keyGeneration = generation;
-    }
-    for (const { id, kind, labels } of scanner.keysSince(index.nextId())) {
-      index.add({ id, labels });
-      kinds[id] = kind;
-    }
-  };
 
   const scanTimes = (snapshot: Snapshot): readonly number[] => {
     if (times?.generation === snapshot.generation) return times.scanTimes;

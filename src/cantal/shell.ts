@@ -42,6 +42,8 @@ export interface CantalOptions {
   readonly store?: { readonly folder: string; readonly keepHistoryMs: number; readonly ended?: (error: Error) => void };
   /** Whether consumers() has a record; default: no. */
   readonly recordsConsumers?: boolean;
+  /** A burst of new series may take a moment to appear, but does not block this thread; default: no. */
+  readonly onControlLoop?: boolean;
   /** Logs each refused file once; default: no log. */
   readonly log?: (message: string) => void;
 }
@@ -147,9 +149,10 @@ export function startCantal({
   procRoot = '/proc',
   store,
   recordsConsumers = false,
+  onControlLoop = false,
   log = () => {},
 }: CantalOptions): Cantal {
-  const source = scannerSource(scanner);
+  const source = scannerSource(scanner, onControlLoop);
   const listeners = new Set<(generation: number) => void>();
   const startupTime = Date.now();
   const bootTime = bootTimeMs(procRoot);
@@ -169,6 +172,8 @@ export function startCantal({
   };
 
   const storage = store === undefined ? null : openStorage(scanner, store, log);
+  // Indexes the restored series before the node joins its cluster.
+  if (onControlLoop) source.now();
 
   const consumers = usageRecord({
     everyScans: Math.max(1, Math.round(recordedEveryMs / intervalMs)),

@@ -202,12 +202,14 @@ export interface Scanner {
   /** Runs one scan on the calling thread, for `--once`, tests and benchmarks. Returns its duration in ms. */
   scanOnce(): number;
   snapshot(): Snapshot;
-  /**
-   * The keys of the series with id >= from, to follow the growing table. The id of an expired series may be reused;
-   * `keyGeneration` then increases.
-   */
+  /** The keys of the series with id >= from. */
   keysSince(from: number): readonly SeriesKey[];
+  /** Null: no series has this id. */
+  key(id: number): SeriesKey | null;
+  /** Changes when a series is added or expires. */
   keyGeneration(): number;
+  /** By id: changes when the id is reused for another series; 0: it is unused. */
+  keyVersions(): Uint32Array;
   /** The last `samples` scans of a series (at most those kept); null if the id is unknown. */
   history(id: number, samples: number): SeriesHistory | null;
   /**

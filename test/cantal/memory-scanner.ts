@@ -34,6 +34,7 @@ export interface MemoryScanner extends Scanner {
 export function memoryScanner(): MemoryScanner {
   const kept: Kept[] = [];
   const times: number[] = [];
+  const versions = new Map<number, number>();
   let keyGeneration = 0;
   let movedMs = 0;
   let states: readonly StateValue[] = [];
@@ -66,6 +67,7 @@ export function memoryScanner(): MemoryScanner {
     reuse(id, labels) {
       kept[id] = { key: { id, kind: kept[id]?.key.kind ?? 0, labels }, values: times.map(() => null) };
       keyGeneration += 1;
+      versions.set(id, keyGeneration + 1);
     },
     setStates: (next) => {
       states = next;
@@ -95,7 +97,9 @@ export function memoryScanner(): MemoryScanner {
       };
     },
     keysSince: (from) => kept.filter(({ key }) => key.id >= from).map(({ key }) => key),
-    keyGeneration: () => keyGeneration,
+    keyGeneration: () => keyGeneration + kept.length,
+    key: (id) => kept[id]?.key ?? null,
+    keyVersions: () => Uint32Array.from(kept, (_, id) => versions.get(id) ?? 1),
     history(id, samples): SeriesHistory | null {
       scanner.beforeHistory?.();
       const series = kept[id];

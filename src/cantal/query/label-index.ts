@@ -8,7 +8,7 @@ export interface IndexedKey {
 
 export interface LabelIndex {
   add(key: IndexedKey): void;
-  clear(): void;
+  remove(ids: readonly number[]): void;
   /** Changes with each change of the index. */
   revision(): number;
   /** The smallest id above all ids added so far. */
@@ -27,7 +27,9 @@ export interface LabelIndex {
 /** The value is stored once, because ten thousand series of a host share a few hundred texts. */
 interface Posting {
   readonly value: string;
-  readonly ids: number[];
+  ids: number[];
+  /** False after a reused id was appended. */
+  isSorted: boolean;
 }
 
 /**
@@ -87,24 +89,42 @@ export function labelIndex(): LabelIndex {
       for (const [label, value] of Object.entries(labels)) {
         const values = postings.get(label) ?? new Map<string, Posting>();
         postings.set(label, values);
-        const posting = values.get(value) ?? { value, ids: [] };
+        const posting = values.get(value) ?? { value, ids: [], isSorted: true };
         values.set(posting.value, posting);
+        if (id < (posting.ids.at(-1) ?? 0)) posting.isSorted = false;
         posting.ids.push(id);
         kept[label] = posting.value;
       }
       byId[id] = kept;
     },
-    clear() {
-      revision += 1;
-      byId.length = 0;
-      postings.clear();
+    remove(ids) {
+      const touched = new Map<Posting, string>();
+      for (const id of ids) {
+        revision += 1;
+        for (const [label, value] of Object.entries(byId[id] ?? {})) {
+          const posting = postings.get(label)?.get(value);
+          if (posting !== undefined) touched.set(posting, label);
+        }
+        byId[id] = undefined;
+      }
+      for (const [posting, label] of touched) {
+        posting.ids = posting.ids.filter((id) => byId[id] !== undefined);
+        if (posting.ids.length === 0) postings.get(label)?.delete(posting.value);
+        if (postings.get(label)?.size === 0) postings.delete(label);
+      }
     },
     revision: () => revision,
     nextId: () => byId.length,
     ids: () => byId.flatMap((labels, id) => (labels === undefined ? [] : [id])),
     labels: (id) => byId[id],
     values: (label) => postings.get(label)?.keys() ?? [],
-    withLabel: (label, value) => postings.get(label)?.get(value)?.ids ?? [],
+    withLabel(label, value) {
+      const posting = postings.get(label)?.get(value);
+      if (posting === undefined) return [];
+      if (!posting.isSorted) posting.ids.sort((a, b) => a - b);
+      posting.isSorted = true;
+      return posting.ids;
+    },
     match(condition) {
       const ids: number[] = [];
       const mask = marks(condition);

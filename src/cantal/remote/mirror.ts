@@ -161,7 +161,7 @@ function sourceOf(
     // The filter has already selected the series.
     index: {
       add() {},
-      clear() {},
+      remove() {},
       revision: () => slots.length,
       nextId: () => slots.length,
       ids: () => [...ids],

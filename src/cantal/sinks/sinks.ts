@@ -10,8 +10,8 @@ export interface SinksOptions {
   readonly folder: string;
   /** Called for each receiver at each of its intervals. */
   readonly moment: () => Moment;
-  /** Encodes the data of hosts with many series; default: the calling thread does. */
-  readonly thread?: BulkJobs;
+  /** The thread that encodes the next data; null or absent: the calling one. */
+  readonly thread?: () => BulkJobs | null;
   readonly version: string;
   /** Start of the machine's counters; default: unknown. */
   readonly bootTimeMs?: number;
@@ -43,16 +43,13 @@ interface Running {
 
 /** Time for sending queued data when the agent stops. */
 const graceMs = 1_000;
-/** Up to this number, encoding is too short to justify the memory of another thread. */
-const mostSeriesHere = 20_000;
 
 /** Sends metrics to all receivers configured in the folder. */
 export function startSinks({ folder, moment, thread, version, bootTimeMs = 0, log }: SinksOptions): Sinks {
   const all = new Map<string, Running>();
 
   const here = bulkJobs(moment);
-  const jobs = (): BulkJobs =>
-    thread !== undefined && moment().source.index.nextId() > mostSeriesHere ? thread : here;
+  const jobs = (): BulkJobs => thread?.() ?? here;
 
   const make = (config: SinkConfig): Sink => {
     if (config.kind === 'carbon') return carbonSink(config, moment, jobs);

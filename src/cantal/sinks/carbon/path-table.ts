@@ -11,11 +11,12 @@ export interface PathTable {
 }
 
 interface GrowingTable extends PathTable {
-  readonly ids: number[];
-  readonly slots: number[];
-  nextId: number;
-  /** The labels of the last series. Another object there shows that the index was rebuilt. */
-  last: Labels | undefined;
+  ids: number[];
+  slots: number[];
+  /** By id: the labels from which its paths were computed. */
+  readonly labels: (Labels | undefined)[];
+  /** Number of series that have expired. Their paths stay until the table is rebuilt. */
+  expired: number;
 }
 
 const tables = new WeakMap<LabelIndex, Map<string, GrowingTable>>();
@@ -23,13 +24,21 @@ const tables = new WeakMap<LabelIndex, Map<string, GrowingTable>>();
 /** Computes the paths of each series only once, because that costs more than reading it. `key` identifies `pathsOf`. */
 export function pathTable(index: LabelIndex, key: string, pathsOf: (labels: Labels) => readonly string[]): PathTable {
   const ofIndex = tables.get(index) ?? new Map<string, GrowingTable>();
-  for (const [each, { nextId, last }] of ofIndex) if (index.labels(nextId - 1) !== last) ofIndex.delete(each);
-  const table = ofIndex.get(key) ?? emptyTable();
+  const old = ofIndex.get(key);
+  const table = old === undefined || old.expired > index.nextId() ? emptyTable() : old;
   tables.set(index, ofIndex.set(key, table));
-  for (; table.nextId < index.nextId(); table.nextId++) {
-    table.last = index.labels(table.nextId);
-    for (const path of table.last === undefined ? [] : pathsOf(table.last)) {
-      table.ids.push(table.nextId);
+  const isCurrent = (id = -1): boolean => index.labels(id) === table.labels[id];
+  if (!table.ids.every(isCurrent)) {
+    table.slots = table.slots.filter((_, at) => isCurrent(table.ids[at]));
+    table.ids = table.ids.filter(isCurrent);
+  }
+  for (let id = 0; id < index.nextId(); id++) {
+    if (isCurrent(id)) continue;
+    if (table.labels[id] !== undefined) table.expired += 1;
+    const labels = index.labels(id);
+    table.labels[id] = labels;
+    for (const path of labels === undefined ? [] : pathsOf(labels)) {
+      table.ids.push(id);
       table.slots.push(table.slotOf(path));
     }
   }
@@ -47,5 +56,5 @@ function emptyTable(): GrowingTable {
     known.set(flat, paths.length);
     return paths.push(flat) - 1;
   };
-  return { paths, ids: [], slots: [], slotOf, nextId: 0, last: undefined };
+  return { paths, ids: [], slots: [], slotOf, labels: [], expired: 0 };
 }
