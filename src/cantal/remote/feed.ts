@@ -82,13 +82,16 @@ function seriesFeed(filter: string, rule: Rule): Feed {
   /** Gives new slots to series whose slot has become invalid. Returns the keys of the new slots. */
   const follow = (source: SeriesSource): SeriesKey[] => {
     const keys: SeriesKey[] = [];
-    for (const id of source.index.match(rule.condition)) {
-      const slot = slots[byId.get(id) ?? -1];
+    // The new series of a reused id may be outside the filter, so all slots are checked.
+    for (const [id, at] of byId) {
+      const slot = slots[at];
       const labels = source.index.labels(id);
-      if (slot !== undefined && labels !== undefined && sameLabels(slot.labels, labels)) continue;
-      if (slot !== undefined) slot.id = null;
+      if (slot === undefined || (labels !== undefined && sameLabels(slot.labels, labels))) continue;
+      slot.id = null;
       byId.delete(id);
-      if (source.tip(id) === null) continue;
+    }
+    for (const id of source.index.match(rule.condition)) {
+      if (byId.has(id) || source.tip(id) === null) continue;
       const made = addSlot(source, id);
       if (made !== null) keys.push({ kind: made.kind, labels: made.labels });
     }

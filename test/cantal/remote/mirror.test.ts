@@ -195,6 +195,21 @@ describe('the data of feeds and mirrors', () => {
     expect(mirrored(first.mirror).history(0, 15)).toEqual(source.now().history(0, 15));
   });
 
+  test('has no values of a series outside the filter that reuses an id', () => {
+    const scanner = memoryScanner();
+    const id = scanner.series({ metric: 'wanted' }, SeriesKind.integer);
+    const source = scannerSource(scanner);
+    const feed = createFeed(filter, ruleOf(['Tip'], 'Fine', ['Eq', 'metric', 'wanted']));
+    const { mirror, catchUp } = subscriber(feed, 2);
+    for (const value of [1, 2]) {
+      if (value === 2) scanner.reuse(id, { metric: 'other' });
+      scanner.scan(start + value * interval, { [id]: value });
+      feed.advance(source.now());
+      catchUp(source.now());
+    }
+    expect(mirrored(mirror).history(0, 2)).toEqual([null, 1]);
+  });
+
   test('states are sent when they change', () => {
     const scanner = memoryScanner();
     scanner.series({ metric: 'm' }, SeriesKind.counter);
