@@ -15,7 +15,7 @@ export function bundledPackages() {
   const dist = join(root, 'dist');
   for (const file of readdirSync(dist)) {
     // A bundle lists its sources in its source map, and in comments unless it is minified.
-    if (!/\.(js|cjs|map)$/.test(file)) continue;
+    if (!/\.(js|cjs|map)$/.test(file) || existsSync(join(dist, `${file}.map`))) continue;
     const text = readFileSync(join(dist, file), 'utf8');
     for (const [, path] of text.matchAll(/(?:^\/\/ |"[./]*)node_modules\/([^"\n]+)/gm)) found.add(packageOf(path));
   }
