@@ -112,7 +112,7 @@ async function measureAs(role: Role): Promise<readonly BenchRow[]> {
           metrics: await monitor.metrics(),
         }));
       }
-      if (page.messages < measuredMs / periodMs / 2) throw new Error(`the page got ${page.messages} messages only`);
+      if (page.messages < measuredMs / periodMs) throw new Error(`the page got ${page.messages} messages only`);
       if (carbonBytes === 0) throw new Error('carbon got nothing');
       return rows(own, status, peers).map((row) => ({ ...row, figure: `${role}: ${row.figure}` }));
     } finally {

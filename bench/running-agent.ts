@@ -64,12 +64,12 @@ export class WebSocketClient {
   readonly #child: ChildProcess;
 
   constructor(port: number) {
-    const request = [
-      ...['GET /v1/live HTTP/1.1', `Host: 127.0.0.1:${port}`, 'Connection: Upgrade', 'Upgrade: websocket'],
-      ...['Sec-WebSocket-Version: 13', 'Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==', '', ''],
-    ].join('\r\n');
-    const program = `const s = require('node:net').connect(${port}, '127.0.0.1'); s.write(${JSON.stringify(request)}); s.on('data', () => process.stdout.write('.'));`;
-    this.#child = spawn(process.execPath, ['-e', program], { stdio: ['ignore', 'pipe', 'inherit'] });
+    // The library answers pings; the agent closes a connection that does not.
+    const program = `new (require('ws'))('ws://127.0.0.1:${port}/v1/live').on('message', () => process.stdout.write('.'));`;
+    this.#child = spawn(process.execPath, ['-e', program], {
+      cwd: packageRoot(),
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
     this.#child.stdout?.on('data', (bytes: Buffer) => {
       this.messages += bytes.length;
     });
