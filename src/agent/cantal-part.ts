@@ -162,8 +162,8 @@ export async function startCantalPart(
   const encoding = bulkThread({ ...bulk, limitMs: 120_000 });
   stops.push(() => encoding.stop());
   const sinks = startSinks({
-    // With few series, encoding is too short to justify the memory of another thread.
-    thread: () => (scanner.snapshot().seriesCount > fewSeries ? encoding : null),
+    // With few series, encoding the newest scans is too short to justify the memory of another thread.
+    thread: (isReplay) => (isReplay || scanner.snapshot().seriesCount > fewSeries ? encoding : null),
     folder: options.sinksDir,
     version,
     bootTimeMs: cantal.bootTimeMs,

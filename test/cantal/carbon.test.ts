@@ -8,6 +8,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { bulkJobs } from '../../src/cantal/bulk/jobs.ts';
 import { exportRoutes } from '../../src/cantal/export-routes.ts';
+import { scannerSource } from '../../src/cantal/scanner-source.ts';
 import { type Cantal, startCantal } from '../../src/cantal/shell.ts';
 import { retryDelayMs } from '../../src/cantal/sinks/backoff.ts';
 import { bridgeLines } from '../../src/cantal/sinks/carbon/bridge-lines.ts';
@@ -15,7 +16,7 @@ import type { CarbonConfig } from '../../src/cantal/sinks/carbon/config.ts';
 import { carbonConnection } from '../../src/cantal/sinks/carbon/connection.ts';
 import { carbonLines } from '../../src/cantal/sinks/carbon/lines.ts';
 import { cleaned } from '../../src/cantal/sinks/carbon/path.ts';
-import { nextScan } from '../../src/cantal/sinks/carbon/replay.ts';
+import { nextScan, replayed } from '../../src/cantal/sinks/carbon/replay.ts';
 import type { SenderStatus } from '../../src/cantal/sinks/carbon/sender.ts';
 import { carbonSink } from '../../src/cantal/sinks/carbon/sink.ts';
 import { loadSinks } from '../../src/cantal/sinks/config.ts';
@@ -322,6 +323,13 @@ describe('a connection', () => {
 });
 
 describe('replay', () => {
+  it('does not send a restored history that appears with the first scan', async () => {
+    const scanner = memoryScanner();
+    const more = replayed(scannerSource(scanner).now, 10_000, async (scanMs) => [`${scanMs ?? 'newest'}`]);
+    for (const seconds of [-300, -200, -100, 7]) scanner.scan(Date.now() + seconds * 1000, {});
+    expect([await more(), await more()]).toEqual([['newest'], null]);
+  });
+
   it('sends the newest scan to a receiver that is up to date, otherwise the missed ones interval by interval', () => {
     const times = [
       60_000, 58_000, 40_000, 38_000, 36_000, 34_000, 32_000, 30_000, 28_000, 26_000, 24_000, 22_000, 20_000,

@@ -23,12 +23,15 @@ export interface BulkThread extends BulkJobs {
 
 /** Enough for a million series. Beyond it the job fails, but not the agent. */
 const mostHeapMb = 1_024;
+/** A thread that was needed only for a replay returns its memory after this time. */
+const idleMs = 150_000;
 
 /** Runs one job at a time on a thread that starts with the first job, and again after a failure. */
 export function bulkThread({ program, scanner, limitMs }: BulkThreadOptions): BulkThread {
   const inTurn = pLimit(1);
   let worker: Worker | null = null;
   let running: AbortController | null = null;
+  let idle: NodeJS.Timeout | undefined;
   let stopped = false;
 
   const start = (): Worker => {
@@ -43,6 +46,7 @@ export function bulkThread({ program, scanner, limitMs }: BulkThreadOptions): Bu
   };
   const run = async <Result>(message: JobMessage): Promise<Result> => {
     if (stopped) throw new Error('the agent stops');
+    clearTimeout(idle);
     const job = new AbortController();
     running = job;
     const timer = setTimeout(() => job.abort(new Error(`not finished within ${limitMs / 1000} s`)), limitMs);
@@ -55,6 +59,7 @@ export function bulkThread({ program, scanner, limitMs }: BulkThreadOptions): Bu
       throw job.signal.reason ?? error;
     } finally {
       clearTimeout(timer);
+      idle = setTimeout(end, idleMs).unref();
     }
   };
 

@@ -28,13 +28,18 @@ export interface SeriesSource {
 
 /** The data as it was at the scan `scanTimes[index]`. States have no history. */
 export function sourceAt(now: SeriesSource, index: number): SeriesSource {
+  const history = (id: number, samples: number): readonly Sample[] => {
+    const floats = now.floats(id, samples + index);
+    if (floats === null) return now.history(id, samples + index).slice(index);
+    return Array.from(floats.subarray(index), (value) => (Number.isNaN(value) ? null : value));
+  };
   return {
     index: now.index,
     scanTimes: now.scanTimes.slice(index),
     movedMs: now.movedMs,
     kind: (id) => now.kind(id),
-    tip: (id) => now.history(id, index + 1)[index] ?? null,
-    history: (id, samples) => now.history(id, samples + index).slice(index),
+    tip: (id) => history(id, 1)[0] ?? null,
+    history,
     floats: (id, samples) => now.floats(id, samples + index)?.subarray(index) ?? null,
     states: () => [],
   };

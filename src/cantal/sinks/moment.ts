@@ -14,6 +14,11 @@ export interface Moment {
 /** The values of a process that are summed for its group. */
 export type GroupedProcess = Pick<ProcessRow, 'pid' | 'cgroup' | 'vsize' | 'rss' | 'swap' | 'threads'>;
 
+/** A new receiver gets the scans after this time. Before the first scan, that excludes the restored history. */
+export function startOf({ scanTimes }: SeriesSource, nowMs = Date.now()): number {
+  return scanTimes[0] ?? nowMs;
+}
+
 /** The same at the scan `scanTimes[index]`, as far as the history contains it. Data about peers has no history. */
 export function momentAt(moment: Moment, index: number): Moment {
   if (index === 0) return moment;

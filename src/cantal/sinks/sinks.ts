@@ -11,7 +11,7 @@ export interface SinksOptions {
   /** Called for each receiver at each of its intervals. */
   readonly moment: () => Moment;
   /** The thread that encodes the next data; null or absent: the calling one. */
-  readonly thread?: () => BulkJobs | null;
+  readonly thread?: (isReplay: boolean) => BulkJobs | null;
   readonly version: string;
   /** Start of the machine's counters; default: unknown. */
   readonly bootTimeMs?: number;
@@ -49,7 +49,7 @@ export function startSinks({ folder, moment, thread, version, bootTimeMs = 0, lo
   const all = new Map<string, Running>();
 
   const here = bulkJobs(moment);
-  const jobs = (): BulkJobs => thread?.() ?? here;
+  const jobs = (isReplay = false): BulkJobs => thread?.(isReplay) ?? here;
 
   const make = (config: SinkConfig): Sink => {
     if (config.kind === 'carbon') return carbonSink(config, moment, jobs);

@@ -1,4 +1,5 @@
 import type { SeriesSource } from '../../query/source.ts';
+import { startOf } from '../moment.ts';
 import type { MoreLines } from './connection.ts';
 
 /**
@@ -11,7 +12,7 @@ export function replayed(
   linesAt: (scanMs: number | null) => Promise<readonly string[]>,
 ): MoreLines {
   const first = source();
-  let sentMs = first.scanTimes[0] ?? 0;
+  let sentMs = startOf(first);
   let { movedMs } = first;
   return async () => {
     for (;;) {

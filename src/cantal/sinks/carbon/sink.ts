@@ -6,11 +6,11 @@ import { replayed } from './replay.ts';
 import { startSender } from './sender.ts';
 
 /** Opens one connection for each address of a receiver, with its own queue or its own position in the history. */
-export function carbonSink(config: CarbonConfig, moment: () => Moment, jobs: () => BulkJobs): Sink {
+export function carbonSink(config: CarbonConfig, moment: () => Moment, jobs: (isReplay: boolean) => BulkJobs): Sink {
   const { host, port, replay } = config;
   const linesAt = (scanMs: number | null): Promise<readonly string[]> => {
     const { cluster, hostname, peers } = moment();
-    return jobs().carbonLines({ config, scanMs, cluster, hostname, peers });
+    return jobs(scanMs !== null).carbonLines({ config, scanMs, cluster, hostname, peers });
   };
   let isEncoding = false;
   const sender = startSender(

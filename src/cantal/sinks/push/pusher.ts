@@ -1,5 +1,6 @@
 import type { SeriesSource } from '../../query/source.ts';
 import { retryDelayMs } from '../backoff.ts';
+import { startOf } from '../moment.ts';
 import { type Batch, newBatch } from './batch.ts';
 import type { PushPart } from './part.ts';
 import { type PostOptions, post } from './post.ts';
@@ -52,7 +53,7 @@ const longestWaitMs = 300_000;
 export function startPusher(options: PusherOptions): Pusher {
   const { random = Math.random } = options;
   const first = options.source();
-  let sentUntilMs = first.scanTimes[0] ?? 0;
+  let sentUntilMs = startOf(first);
   let { movedMs } = first;
   /** The batch that is being sent, and its request, which is repeated until it is accepted or refused. */
   let batch: Batch | null = null;
