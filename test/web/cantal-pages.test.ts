@@ -179,9 +179,10 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const hog = spawn('/usr/bin/env', ['python3', '-c', 'x = bytearray(700_000_000); input()'], {
         stdio: ['pipe', 'ignore', 'inherit'],
       });
-      const top = async (): Promise<readonly { readonly pid: number; readonly highest_at: number }[]> =>
+      const top = async (): Promise<readonly { pid: number; rss: number; highest_at: number }[]> =>
         ((await ask('/v1/top?limit=5&from=0&to=9999999999999')) as { processes: [] }).processes;
-      await until('it is recorded', async () => (await top()).some(({ pid }) => pid === hog.pid));
+      // The first record may be taken while it still allocates.
+      await until('it is recorded', async () => (await top()).some(({ pid, rss }) => pid === hog.pid && rss >= 700e6));
       hog.kill('SIGKILL');
       await once(hog, 'exit');
       const at = (await top()).find(({ pid }) => pid === hog.pid)?.highest_at ?? 0;
