@@ -1,4 +1,4 @@
-import { severities } from '../../base/severity.ts';
+import { bySeverity, severities } from '../../base/severity.ts';
 import type { AlertReceiver } from '../../cantal/alerts/config.ts';
 import type { Alert } from './alert.ts';
 import type { Delivery } from './ledger.ts';
@@ -45,7 +45,7 @@ export const repeatMs = 60_000;
 /** Most serious first. Alerts about the cluster are those of this node, as in the list of problems. */
 export function firingIn({ own, others }: ClusterAlerts): readonly Alert[] {
   return [...own.firing, ...others.flatMap(({ firing }) => firing.filter(({ origin }) => origin !== null))].sort(
-    (a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity) || a.since - b.since,
+    (a, b) => bySeverity(a, b) || a.since - b.since,
   );
 }
 

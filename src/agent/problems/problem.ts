@@ -1,4 +1,4 @@
-import { type Severity, severities } from '../../base/severity.ts';
+import { bySeverity, type Severity, severities } from '../../base/severity.ts';
 
 /** Something in the cluster that needs attention, as GET /v1/problems shows it. */
 export interface Problem {
@@ -42,11 +42,10 @@ export interface Finding
 
 /** Most serious first, then by kind, oldest first. The order is the same on all nodes. */
 export function sortProblems(problems: readonly Problem[]): readonly Problem[] {
-  const rank = ({ severity }: Problem): number => severities.indexOf(severity);
   const place = ({ host, sandbox, instance, role, file, message }: Problem): string =>
     [host, sandbox, instance, role, file, message].join(' ');
   return [...problems].sort(
-    (a, b) => rank(a) - rank(b) || compare(a.kind, b.kind) || a.since - b.since || compare(place(a), place(b)),
+    (a, b) => bySeverity(a, b) || compare(a.kind, b.kind) || a.since - b.since || compare(place(a), place(b)),
   );
 }
 

@@ -1,4 +1,4 @@
-import { severities } from '../../base/severity.ts';
+import { bySeverity } from '../../base/severity.ts';
 import type { RuleRunner } from '../../cantal/alerts/runner.ts';
 import type { Cantal } from '../../cantal/shell.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
@@ -102,7 +102,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
     const all = [...observe(ofCluster(), null), ...observe(ofNode(tree), options.id)];
     const firing = all
       .flatMap(({ alert, isDue }) => (isDue ? [alert] : []))
-      .sort((a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity))
+      .sort(bySeverity)
       .slice(0, mostOfNode);
     for (const { kind, message } of ownWithout(firing, alerts.firing)) log(`problem ${kind}: ${message}`);
     for (const { kind, message } of ownWithout(alerts.firing, firing)) log(`resolved ${kind}: ${message}`);

@@ -1,5 +1,6 @@
 import { formatBytes } from '../../base/quantities.ts';
 import type { TopAnswer, TopProcess } from '../../cantal/top/routes.ts';
+import { plain } from '../operate/status-text.ts';
 
 const unknown = '-';
 
@@ -55,11 +56,6 @@ function seen({ running, first_seen: first, last_seen: last }: TopProcess): stri
 
 function clock(ms: number): string {
   return new Date(ms).toLocaleTimeString('en-GB');
-}
-
-/** Command lines may contain anything. A terminal would obey control characters. */
-function plain(line: string): string {
-  return line.replace(/\p{Cc}/gu, ' ');
 }
 
 function cut(line: string, width: number | null): string {

@@ -1,4 +1,6 @@
 import { useState } from 'preact/hooks';
+import type { UsageHistory } from '../../../src/cantal/top/answer.ts';
+import type { TopAnswer, TopProcess } from '../../../src/cantal/top/routes.ts';
 import { formatBytes, formatCount } from '../format.ts';
 import { Link } from '../link.tsx';
 import { setParams } from '../place.ts';
@@ -11,38 +13,6 @@ import { rangeOf } from './range.ts';
 import { mostAreas, Stack } from './stack.tsx';
 import { clockOf, TimeAxis } from './strips.tsx';
 import { bytes, bytesPerSecond, percent, plain, type Unit } from './units.ts';
-
-/** GET /v1/top/history */
-interface History {
-  readonly times: readonly number[];
-  readonly lines: readonly { readonly name: string; readonly values: readonly (number | null)[] }[];
-}
-
-/** GET /v1/top */
-interface Top {
-  readonly from: number;
-  readonly machine: { readonly memory_used: number | null; readonly cpu_percent: number | null };
-  readonly processes: readonly Consumer[];
-}
-
-interface Consumer {
-  readonly pid: number;
-  readonly name: string;
-  readonly cmdline: string;
-  readonly uid: number;
-  readonly user: string | null;
-  readonly cgroup: string | null;
-  readonly container: string | null;
-  readonly runtime: string | null;
-  readonly running: boolean;
-  readonly first_seen: number;
-  readonly last_seen: number;
-  readonly rss: number;
-  readonly cpu_percent: number | null;
-  readonly disk_bps: number | null;
-  readonly network_bps: number | null;
-  readonly num_fds: number | null;
-}
 
 /** How often the agent records them. */
 const everyMs = 10_000;
@@ -63,7 +33,7 @@ export function Consumers({ params }: { params: URLSearchParams }) {
   const [pointed, setPointed] = useState<number | null>(null);
   const use = resourceOf(params.get('use'));
   const group = groups.find((each) => each.group === params.get('group'))?.group ?? 'program';
-  const history = usePoll<History>(`/v1/top/history?by=${use}&group=${group}`, everyMs);
+  const history = usePoll<UsageHistory>(`/v1/top/history?by=${use}&group=${group}`, everyMs);
   const at = momentOf(params);
   const { times, lines } = history.value ?? { times: [], lines: [] };
   if (history.missing || (times.length === 0 && at === null)) return null;
@@ -152,7 +122,7 @@ function Step({ title, words, to, go }: StepProps) {
 }
 
 function Moment({ at, use }: { at: number; use: Resource }) {
-  const { value, problem } = usePoll<Top>(`/v1/top?by=${use}&from=${at}&to=${at}`, 60_000);
+  const { value, problem } = usePoll<TopAnswer>(`/v1/top?by=${use}&from=${at}&to=${at}`, 60_000);
   if (problem !== null) return <p class="trouble">{problem}</p>;
   if (value === null) return null;
   return (
@@ -187,7 +157,7 @@ function Moment({ at, use }: { at: number; use: Resource }) {
   );
 }
 
-function ConsumerRow({ process, use }: { process: Consumer; use: Resource }) {
+function ConsumerRow({ process, use }: { process: TopProcess; use: Resource }) {
   const { pid, name, cgroup } = process;
   const command = process.cmdline || `[${name}]`;
   return (
