@@ -1,11 +1,11 @@
 #!/usr/bin/env node
-// Without static imports: an old Node.js must get as far as the message.
+// No static imports, so that an old Node.js can still print the message.
 const [major, minor] = process.versions.node.split('.').map(Number);
 if (major < 20 || (major === 20 && minor < 19)) {
   process.stderr.write(`stellwerk: Node.js ${process.versions.node} is too old; 20.19 or newer is needed\n`);
   process.exit(1);
 }
-// The shell script bin/stellwerk was started by a link of a name that is not its own.
+// Set if the shell script bin/stellwerk was started through a link with an unknown name.
 const calledAs = process.env.STELLWERK_CALLED_AS;
 if (calledAs !== undefined) {
   delete process.env.STELLWERK_CALLED_AS;

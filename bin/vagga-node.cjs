@@ -1,5 +1,5 @@
-// The Node program of vagga, for whoever waits at a prompt: one file, and what V8 has compiled of it before
-// (scripts/vagga-program.mjs makes both). V8 refuses what another version of it compiled; it is compiled anew then.
+// Loads vagga's Node program from a single bundle with a V8 code cache, for a fast start. scripts/vagga-program.mjs
+// creates both. V8 rejects a cache from another V8 version; the bundle is then compiled again.
 const { readFileSync, renameSync, writeFileSync } = require('node:fs');
 const { join } = require('node:path');
 const { Script } = require('node:vm');

@@ -1,4 +1,4 @@
-# The fast path of `vagga COMMAND`: static, so that it starts at once.
+# The fast path of `vagga COMMAND`. Linked statically for a fast start.
 add_library(vagga_core STATIC accounts.cc caller.cc environment.cc job.cc plan.cc plan_file.cc proof.cc)
 target_compile_options(vagga_core PRIVATE -fno-rtti)
 target_link_libraries(vagga_core PUBLIC container_core)

@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::string_view kFormat = "stellwerk vagga plan 2";
 
-// What is the same for every command (plainSpec and runAtTerminal of src/vagga/run/process.ts).
+// The values common to all commands (plainSpec and runAtTerminal in src/vagga/run/process.ts).
 Plan initialPlan() {
   Plan plan;
   plan.spec.noNewPrivileges = false;
@@ -80,7 +80,7 @@ bool readEnvironment(std::string_view key, WordReader& reader, std::vector<Envir
   return true;
 }
 
-// The keys that only these plans have; false: another key.
+// Reads a key specific to vagga's plans. Returns false for any other key.
 bool readOwnWord(std::string_view key, WordReader& reader, Plan& plan) {
   if (key == "package") {
     plan.package = reader.absolute();
@@ -115,7 +115,7 @@ bool readOwnWord(std::string_view key, WordReader& reader, Plan& plan) {
   return true;
 }
 
-// What a readable plan lacks; empty: nothing.
+// Names a required part that the decoded plan lacks; empty if the plan is complete.
 const char* missing(const Plan& plan) {
   const Spec& spec = plan.spec;
   if (plan.package.empty() || plan.project.empty() || plan.command.empty() || plan.uidMap.empty() || plan.gidMap.empty()) {

@@ -1,7 +1,7 @@
-// What a command of vagga comes to, as the Node program has found it out: the container to start and all that this
-// depends on. src/vagga/fast-path writes it. It comes from outside: nothing in it is trusted.
+// The plan of a command: the container to start and all inputs that it depends on. The Node program writes it
+// (src/vagga/fast-path). The decoder treats it as untrusted input.
 //
-// Words, each ended by NUL: the format, keys with their values as in container/spec_words.hpp, and `end`.
+// A plan is a sequence of NUL-terminated words: the format, keys and values as in container/spec_words.hpp, and `end`.
 #pragma once
 
 #include "container/spec.hpp"

@@ -36,7 +36,7 @@ export async function vagga(args: readonly string[]): Promise<void> {
   process.exitCode = await main(args, null);
 }
 
-/** A link that `_update_symlinks` made, by its name: all words are for the command behind it. */
+/** The entry point for a link created by `_update_symlinks`. All arguments go to the link's command. */
 export async function vaggaBySymlink(name: string, args: readonly string[]): Promise<void> {
   process.exitCode = await main(args, name);
 }
@@ -62,7 +62,7 @@ async function main(args: readonly string[], symlink: string | null): Promise<nu
     complain('vagga: Recursive vagga: in a capsule only `vagga _capsule` works\n');
     return exitCodes.nothing;
   }
-  // Each of them brings much that a plain command does without: they are loaded when one is named.
+  // Built-ins import much code that plain commands do not need, so they are loaded on demand.
   const named = words[0]?.startsWith('_') === true ? await import('./built-ins/built-ins.ts') : null;
   const anywhere = named?.projectlessOf(words[0] ?? '');
   if (named && anywhere) return named.runProjectless(anywhere, print, words.slice(1), complain);
@@ -130,7 +130,7 @@ function workplaceOf(project: Project, settings: Settings): Workplace {
   };
 }
 
-/** Commands of vagga.yaml; with `--run-multi` each word is one. Throws a Refusal. */
+/** Runs commands of vagga.yaml. With `--run-multi`, each word is a command. Throws a Refusal. */
 async function runCommands(
   place: Workplace,
   options: GlobalOptions,
@@ -157,7 +157,9 @@ async function runCommands(
   return exitCodes.ok;
 }
 
-/** The project around a folder with the settings that hold for it; or the exit code, with all that is wrong told. */
+/**
+ * Loads the project that contains a folder, and its settings. On failure, prints all errors and returns the exit code.
+ */
 function load(from: string): { readonly project: Project; readonly settings: Settings } | number {
   const found = findProject(from);
   const { root } = found;
@@ -224,7 +226,7 @@ async function refusable(run: () => Promise<number>): Promise<number> {
   }
 }
 
-/** Files that a build makes belong to who runs vagga: somebody else's project is a mistake, for root a bad one. */
+/** Build files belong to the caller, so running in another user's project is a mistake, especially for root. */
 function ownerProblem(root: string, ignore: boolean): number | null {
   const uid = process.geteuid?.() ?? 0;
   const owner = statSync(root).uid;

@@ -1,4 +1,4 @@
 import { vagga } from './commands.ts';
 
-// What bin/vagga starts where the fast path does not do (see bin/vagga-node.cjs).
+// The entry point that bin/vagga uses when the fast path does not apply (see bin/vagga-node.cjs).
 void vagga(process.argv.slice(2));

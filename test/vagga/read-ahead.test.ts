@@ -8,7 +8,7 @@ describe('a download from a server that closes its connections', () => {
     const body = Buffer.alloc(1024 ** 2, 'a');
     const server = createServer((socket) => {
       socket.on('error', () => {});
-      // Head and body come apart, as from servers of files.
+      // Send head and body separately, as file servers do.
       socket.once('data', () => {
         socket.write(`HTTP/1.1 200 OK\r\nContent-Length: ${body.length}\r\nConnection: close\r\n\r\n`);
         socket.write(body);

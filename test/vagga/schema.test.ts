@@ -176,7 +176,7 @@ describe('the JSON Schema of vagga.yaml', () => {
       fc.property(fc.integer({ min: -5, max: 5000 }), suffix, (number, unit) => {
         const yaml = `containers: { a: { volumes: { /a: !Tmpfs { size: ${number}${unit} } } } }`;
         const takes = isTaken(yaml);
-        // A number with a unit is a text to an editor: its bounds are not looked at.
+        // Editors treat a number with a unit as a string and do not check its bounds.
         if (takes) expect(problems(yaml)).toEqual([]);
         if (unit === '' && !takes) expect(problems(yaml)).not.toEqual([]);
       }),

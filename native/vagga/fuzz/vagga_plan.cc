@@ -1,4 +1,4 @@
-// The plan of a command of vagga: vagga/plan.hpp.
+// Fuzzes the decoder of command plans (vagga/plan.hpp).
 #include "vagga/plan.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const char* bytes, std::size_t size) {

@@ -1,9 +1,9 @@
-/** $VAGGA_LOG: how much vagga says on stderr beside what goes wrong. */
+/** $VAGGA_LOG: how much vagga prints to stderr in addition to errors. */
 export type LogLevel = 'error' | 'warn' | 'debug';
 
 const levels: Readonly<Record<string, LogLevel>> = { error: 'error', warn: 'warn', info: 'warn', debug: 'debug' };
 
-/** Lines of these begin so. */
+/** The prefix of warning lines. */
 const warning = 'WARNING: ';
 
 export function logLevel(variable: string | undefined): { readonly level: LogLevel; readonly problem: string | null } {
@@ -13,7 +13,7 @@ export function logLevel(variable: string | undefined): { readonly level: LogLev
   return { level: 'warn', problem: `VAGGA_LOG=${variable}: not one of ${Object.keys(levels).join(', ')}; taking warn` };
 }
 
-/** Whether a line for stderr is to be seen. */
+/** Whether a stderr line is printed at this level. */
 export function isTold(level: LogLevel, line: string): boolean {
   return level !== 'error' || !line.startsWith(warning);
 }

@@ -1,30 +1,30 @@
 import { lstatSync, statSync } from 'node:fs';
 
-/** How an input is looked at: what of it counts. */
+/** Which properties of an input are checked. */
 export type Look =
-  /** All, of what a path leads to; also that there is nothing. */
+  /** The full state or the absence of the file, following symbolic links. */
   | 'file'
-  /** All, of the path itself, be it a symbolic link; also that there is nothing. */
+  /** The full state or the absence of the entry, without following a symbolic link. */
   | 'entry'
-  /** Which folder it is, not what is in it. */
+  /** The identity of the folder, but not its content. */
   | 'folder'
-  /** Whether it is there. */
+  /** Only its existence. */
   | 'exists';
 
 export interface Input {
   readonly look: Look;
   /** Absolute. */
   readonly path: string;
-  /** Whether it was there when it was about to be read: that something is gone has no time by which it could be told. */
+  /** Whether it existed just before it was read. A removed file has no timestamp that would reveal the change. */
   readonly existed: boolean;
 }
 
-/** More take as long to look at as Node takes to start. */
+/** Checking more inputs takes as long as starting Node. */
 const mostInputs = 20_000;
 
 /**
- * What the outcome of this process depends on. Like the log of a process it is one for all: whatever reads a file says so
- * at the place where it reads, and nothing in between has to pass it on or can forget to.
+ * The inputs on which the result of this process depends. The map is global, like a log: code records a file where it
+ * reads it, so callers cannot forget to pass it on.
  */
 const inputs = new Map<string, Input>();
 const obstacles: string[] = [];
@@ -36,7 +36,7 @@ export function noteInput(look: Look, path: string, existed = isThere(look, path
 
 const tooMany = `more than ${mostInputs} files go into it`;
 
-/** Why the outcome of this process says nothing of the next. */
+/** Records a reason why the next run cannot reuse the result of this one. */
 export function noteObstacle(why: string): void {
   obstacles.push(why);
 }

@@ -1,10 +1,10 @@
 import type { exitCodes } from './exit-codes.ts';
 
-/** Ends what a command line asked for: the message is told, the code is the process's. */
+/** Aborts the command. vagga prints the message and exits with the code. */
 export class Refusal extends Error {
   readonly code: keyof typeof exitCodes;
 
-  /** The message begins with file and line: nothing is to stand before them. */
+  /** The message starts with a file and line, so it gets no prefix. */
   readonly hasPlace: boolean;
 
   constructor(code: keyof typeof exitCodes, message: string, hasPlace = false) {

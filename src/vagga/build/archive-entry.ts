@@ -3,17 +3,17 @@ import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { ensureFolder, pathInRoot } from './root-path.ts';
 
-// How an entry of an archive, tar or zip, gets into a root: owners are not kept, modes are.
+// Extracts tar and zip entries into a root. Modes are preserved, owners are not.
 
 export interface Target {
   readonly root: string;
   /** Folder inside the root. */
   readonly path: string;
-  /** Only what is below it in the archive; empty: all. */
+  /** Only entries below this archive folder are extracted; empty: all entries. */
   readonly subdir: string;
 }
 
-/** The path below `subdir` of an entry's name, empty for the folder itself; null: not of it. */
+/** The entry's path relative to `subdir`; empty for `subdir` itself, null if the entry is outside it. */
 export function entryPath(name: string, subdir: string): string | null {
   const clean = (text: string): readonly string[] => text.split('/').filter((part) => part !== '' && part !== '.');
   const parts = clean(name);
@@ -56,9 +56,9 @@ export function putHardLink(target: Target, relative: string, to: string): void 
   linkSync(source, freePlace(target, relative));
 }
 
-/** The host's path for an entry that is no folder; what was there is gone. */
+/** Returns the host path for an entry other than a folder, after removing anything at that path. */
 function freePlace(target: Target, relative: string): string {
-  // An archive's one file, named by `subdir`, goes to `path` itself.
+  // If `subdir` names a single file, that file is extracted to `path` itself.
   const path = relative === '' ? target.path : join(target.path, relative);
   const place = join(ensureFolder(target.root, dirname(path)), basename(path));
   rmSync(place, { recursive: true, force: true });

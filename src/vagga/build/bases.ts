@@ -5,7 +5,7 @@ import type { Step } from '../config/steps.ts';
 import { loadSubConfig } from '../version/sub-config.ts';
 
 interface Bases {
-  /** Of the project. */
+  /** The project folder. */
   readonly root: string;
   readonly containers: ReadonlyMap<string, Container>;
   readonly allReady: (names: readonly string[]) => Promise<void>;
@@ -13,7 +13,7 @@ interface Bases {
   readonly folders: ReadonlyMap<string, string>;
 }
 
-/** Makes all containers ready that a setup stands on, also through the setups of files that !SubConfig names. */
+/** Prepares all containers that a setup depends on, including those used in !SubConfig files. */
 export async function makeBasesReady(setup: readonly Step[], bases: Bases): Promise<void> {
   const { root, containers, allReady, folders } = bases;
   const seen = new Set<string>();
@@ -21,7 +21,7 @@ export async function makeBasesReady(setup: readonly Step[], bases: Bases): Prom
   const standOn = async (steps: readonly Step[], others: ReadonlyMap<string, Container>): Promise<void> => {
     const names = steps.flatMap((step) => containerOfStep(step) ?? []);
     await allReady(names.filter((name) => containers.has(name)));
-    // A container of such a file is no build of its own: its steps are done where they are named.
+    // A container from such a file is not built separately. Its steps run inline.
     for (const name of names) {
       if (!containers.has(name)) await goInto(name, others.get(name), others);
     }

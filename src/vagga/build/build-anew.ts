@@ -21,12 +21,12 @@ interface Builds extends Pick<Containers, 'mapsOf' | 'version'> {
   readonly lock: Lock;
 }
 
-/** Returns the folder of the build. `hash`: of its version; null: it is not known before. Throws a Refusal. */
+/** Returns the build folder. `hash` is the version, or null if it is unknown before the build. Throws a Refusal. */
 export type BuildOne = (name: string, container: Container, hash: string | null) => Promise<string>;
 
 const mostChanges = 10;
 
-/** Builds containers that have no build of their version. All that run at a time share a screen. */
+/** Builds containers whose current version is not built yet. Concurrent builds share a screen. */
 export function buildAnew({ place, how, folders, mapsOf, version, lock }: Builds): BuildOne {
   const { project, settings, store } = place;
   const screen = buildScreen({ stream: process.stderr, now: () => performance.now() });
@@ -71,7 +71,7 @@ export function buildAnew({ place, how, folders, mapsOf, version, lock }: Builds
     const { kind, folder } = outcome;
     if (kind === 'built' && hash !== null) {
       const after = await version(name, false);
-      // What was changed while the build read it is told, and nothing of it is kept for others.
+      // If inputs changed during the build, its layers do not match their keys and must not be reused.
       if (after.kind !== 'known' || after.hash !== hash) {
         screen.tell(`WARNING: files that ${name} depends on have changed while it was built`);
         await forgetLayers(store, folder);
@@ -83,7 +83,7 @@ export function buildAnew({ place, how, folders, mapsOf, version, lock }: Builds
   };
 }
 
-/** Why there is a new version: what differs from the last build. */
+/** Prints the differences from the last build, to explain the new version. */
 function tellChanges(name: string, last: string | null, fields: readonly Field[], { tell }: BuildScreen): void {
   const old = last === null ? null : fieldsOfBuild(last);
   const changes = old === null ? [] : explainDifference(old, fields);

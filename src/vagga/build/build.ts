@@ -1,14 +1,14 @@
 /**
- * Building a container.
+ * Builds a container.
  *
- * The command line does, for each container that is needed, those that its steps name first:
+ * The caller runs this for each required container, dependencies first:
  *
  *     const maps = containerIdMaps(container.uids, container.gids);      // problem: exit code 121
  *     const outcome = await buildContainer({ name, container, hash, maps, built, … });
  *
- * `hash` is the version (hex, of any length from 8 on), made by src/vagga/version; `built` has the folder of each container
- * that the steps of this one name (!Container, !Build). An outcome `failed` is exit code 121; its message was not told yet,
- * what the steps wrote is on stderr. The unfinished folder is left for a look and is wiped by the next attempt.
+ * `hash` is the version from src/vagga/version (at least 8 hex digits). `built` holds the folder of each container that
+ * the steps refer to (!Container, !Build). The outcome `failed` means exit code 121. The caller prints its message; the
+ * output of the steps is already on stderr. The unfinished folder remains for inspection until the next attempt.
  */
 
 import { closeSync, existsSync, mkdirSync, openSync, unlinkSync, writeFileSync } from 'node:fs';
@@ -30,19 +30,18 @@ import type { BuildRequest } from './request.ts';
 import { watched } from './watched.ts';
 
 export type BuildOutcome =
-  /** `replaced`: there was a build of the same version. */
   | { readonly kind: 'built'; readonly folder: string }
   | { readonly kind: 'current'; readonly folder: string }
   | { readonly kind: 'failed'; readonly problem: string };
 
-/** Builds it, unless there is a build of that version already. */
+/** Builds the container, unless this version is already built. */
 export async function buildContainer(request: BuildRequest): Promise<BuildOutcome> {
   const { store, name, hash, maps, force, tell } = request;
   const lock = await lockFile(buildLock(store, name, hash), request.waitForLock, tell);
   if (lock.kind === 'busy') return failed('Other process is doing build, aborting');
   if (lock.kind === 'failed') return failed(lock.problem);
   try {
-    // Whoever held the lock may have built it.
+    // The previous holder of the lock may have built it.
     const kept = hash === null ? null : keptBuild(store, name, hash, maps);
     if (hash !== null && kept?.kind === 'current' && !force) {
       return { kind: 'current', folder: useBuild(store, name, hash) };
@@ -87,7 +86,7 @@ async function buildLocked(request: BuildRequest): Promise<BuildOutcome> {
   return { kind: 'built', folder };
 }
 
-/** Exit code of the builder, or what kept it from starting. */
+/** Returns the builder's exit code, or the reason why it could not start. */
 async function runBuilder(request: BuildRequest, unfinished: string): Promise<number | string> {
   const { env } = process;
   const job: BuildJob = {
@@ -118,7 +117,7 @@ async function runBuilder(request: BuildRequest, unfinished: string): Promise<nu
       cwd: request.project,
       namespaces: { user: true, mount: true, pid: true, ipc: true, uts: false, cgroup: false, net: false },
       ...request.maps,
-      // Of its own pid namespace: the starts inside look for their children there.
+      // The builder needs the /proc of its own pid namespace to find the children that it starts.
       mounts: [{ kind: 'proc', target: '/proc', unmasked: true }],
     });
     const end = await watched(request.screen.begin(request.name), join(unfinished, logFile), ({ output, events }) =>
@@ -130,15 +129,15 @@ async function runBuilder(request: BuildRequest, unfinished: string): Promise<nu
   }
 }
 
-/** The builder itself downloads and clones too. */
+/** The builder needs the CA bundle for its own downloads and clones. */
 function ofBundle(bundle: string | null): Readonly<Record<string, string>> {
   return bundle === null ? {} : { NODE_EXTRA_CA_CERTS: bundle, GIT_SSL_CAINFO: bundle };
 }
 
-/** What the programs of the build printed, beside its root. */
+/** The output of the build's programs, stored next to the root. */
 const logFile = 'build.log';
 
-/** A file without a name that holds the bytes. */
+/** Returns the descriptor of an unlinked file with these bytes. */
 function asStdin(folder: string, bytes: Uint8Array): number {
   const path = join(folder, `.tmp.job.${process.pid}`);
   writeFileSync(path, bytes, { mode: 0o600 });

@@ -1,7 +1,7 @@
 /**
- * The builder: a process of its own that is root of the container's user namespace, with the host's files in sight. It
- * fills the root of the job (v8.serialize of a BuildJob on stdin) and ends with 0, or with 1 and what went wrong on stderr.
- * Its descriptor 3 takes events.
+ * The builder is a separate process. It runs as root of the container's user namespace and sees the host's files. It
+ * reads a BuildJob (v8.serialize) from stdin, fills the root, and writes events to descriptor 3. On failure it prints
+ * the error to stderr and exits with 1.
  */
 import { readFileSync } from 'node:fs';
 import { deserialize } from 'node:v8';

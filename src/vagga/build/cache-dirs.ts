@@ -3,7 +3,7 @@ import { emptyFolder } from './files.ts';
 import type { BuildJob, BuildState } from './job.ts';
 import { ensureFolder } from './root-path.ts';
 
-/** Folders of the cache, mounted for the rest of the build; in the image they are empty. */
+/** Mounts cache folders for the rest of the build. They are empty in the image. */
 export function cacheDirs(job: BuildJob, state: BuildState, dirs: ReadonlyMap<string, string>): BuildState {
   const binds = new Map(state.binds);
   for (const [path, name] of dirs) {

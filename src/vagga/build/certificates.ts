@@ -3,7 +3,7 @@ import type { Filling, Mount } from '../../native/container.ts';
 /** Emptied at the end of every build, whatever the steps do. */
 const inside = '/tmp/.host-ca-certificates.crt';
 
-/** By which OpenSSL, Python, Node, curl, git and what stands on them find the authorities that they trust. */
+/** The variables through which OpenSSL, Python, Node, curl, git and tools based on them find trusted CAs. */
 const names = [
   'SSL_CERT_FILE',
   'CURL_CA_BUNDLE',
@@ -14,7 +14,7 @@ const names = [
   'GIT_SSL_CAINFO',
 ] as const;
 
-/** Setting `ca-certificates`: the programs of a build trust the bundle of the host, which the image does not keep. */
+/** Setting `ca-certificates`: build programs trust the host's CA bundle. The bundle is not stored in the image. */
 export function certificatesOf(bundle: string | null): {
   readonly environment: Readonly<Record<string, string>>;
   readonly mounts: readonly (Mount | Filling)[];

@@ -13,13 +13,13 @@ import type { BuildJob } from './job.ts';
 import { asStored, readingAhead, storedHeaders } from './read-ahead.ts';
 import { report } from './report.ts';
 
-/** What of a job leads to files. */
+/** The parts of a job that are needed to locate files. */
 export type SourcePlaces = Pick<BuildJob, 'project' | 'cache' | 'externalVolumes' | 'environment'> &
   Partial<Pick<BuildJob, 'lock'>>;
 
 /**
- * The host's path of what a step's `url` names: a file of the project, of an external volume, or a download. `refresh`:
- * a download is made again although the cache has it.
+ * Returns the host path for a step's `url`: a project file, a file in an external volume, or a download. `refresh`
+ * downloads the file even if it is cached.
  */
 export async function sourceFile(
   job: SourcePlaces,
@@ -34,7 +34,7 @@ export async function sourceFile(
   return path;
 }
 
-/** SHA-256 of the file behind a `url`; null: it is not there, or was not downloaded yet. Nothing is fetched. */
+/** The SHA-256 of the file for `url`; null if it is missing or not downloaded yet. Fetches nothing. */
 export async function contentOf(job: SourcePlaces, url: string, sha256: string | null): Promise<string | null> {
   const file = isFetched(url) ? cachedFile(job.cache, url, sha256) : hereFile(job, url);
   return existsSync(file) ? sumOf(file) : null;
@@ -44,18 +44,18 @@ function isFetched(url: string): boolean {
   return /^https?:\/\//.test(url);
 }
 
-/** Of a `url` that nothing has to be fetched for. */
+/** The path for a `url` that needs no download. */
 function hereFile(job: SourcePlaces, url: string): string {
   return url.startsWith('file://') ? decodeURIComponent(new URL(url).pathname) : localFile(job, url);
 }
 
-/** Where a download is kept. */
+/** The path of a download in the cache. */
 export function cachedFile(cache: string, url: string, sha256: string | null): string {
   const key = (sha256 ?? createHash('sha256').update(url).digest('hex')).slice(0, 8);
   return join(cacheFolder(cache, 'downloads'), `${key}-${basename(new URL(url).pathname) || 'index'}`);
 }
 
-/** A file or folder of the project, or of an external volume; it need not be there. */
+/** The path of a file or folder in the project or an external volume. It need not exist. */
 export function localFile(job: SourcePlaces, url: string): string {
   if (url.startsWith('.')) return join(job.project, url);
   const path = url.startsWith('/') ? hostPath(url, job) : null;
@@ -64,7 +64,7 @@ export function localFile(job: SourcePlaces, url: string): string {
   return path;
 }
 
-/** What was downloaded once stays in the cache; its name has the sum that was asked for, or that of the address. */
+/** Downloads are cached. The file name contains the expected checksum, or else a hash of the URL. */
 async function download(job: SourcePlaces, url: string, sha256: string | null, refresh: boolean): Promise<string> {
   const file = cachedFile(job.cache, url, sha256);
   const hint = sha256 !== null && job.lock?.downloads.get(url)?.sha256 === sha256 ? updateHint : '';
@@ -89,12 +89,12 @@ async function download(job: SourcePlaces, url: string, sha256: string | null, r
 }
 
 export async function fetchTo(url: string, file: string, environment: ReadonlyMap<string, string>): Promise<void> {
-  // What a killed vagga has left may be somebody else's.
+  // A file left by a killed vagga may belong to another user.
   rmSync(file, { force: true });
   await readUrl(url, environment, (body) => pipeline(body, createWriteStream(file, { mode: 0o644, flush: true })));
 }
 
-/** Fetches, through the proxies that the environment names; throws with the address and what went wrong. */
+/** Fetches a URL through the proxies of the environment. Errors include the URL and the cause. */
 export async function readUrl(
   url: string,
   environment: ReadonlyMap<string, string>,
@@ -109,7 +109,7 @@ export async function readUrl(
     const counter = counted(url, total);
     const used = use(counter);
     await Promise.allSettled([pipeline(Readable.fromWeb(answer.body), counter), used]);
-    // What broke the connection has broken the counter too.
+    // A connection error also destroys the counter, so it surfaces here.
     await used;
   } catch (error) {
     throw new Error(`Error downloading ${url}: ${reasonOf(error)}`);
@@ -118,7 +118,7 @@ export async function readUrl(
   }
 }
 
-/** Passes bytes on, and says from time to time how many there were. */
+/** A pass-through stream that periodically reports the byte count. */
 function counted(url: string, total: number | null): Transform {
   let bytes = 0;
   let toldMs = 0;

@@ -21,7 +21,7 @@ import { subConfig } from './sub-config.ts';
 import { unpackTar } from './tar.ts';
 import { unpackZip } from './zip.ts';
 
-/** Does a step; what it leaves for later ones is in the state. Throws with what went wrong. */
+/** Runs a step and returns the state for later steps. Throws on failure. */
 export async function executeStep(job: BuildJob, state: BuildState, given: Step): Promise<BuildState> {
   if (isDistributionStep(given)) return executeDistributionStep(job, state, given);
   if (isLanguageStep(given)) return executeLanguageStep(job, state, given);
@@ -56,7 +56,7 @@ export async function executeStep(job: BuildJob, state: BuildState, given: Step)
       await (step.tag === 'Tar' ? unpackTar : unpackZip)(file, { root, path, subdir });
       if (path === '/') {
         hostFiles(root, job.container);
-        // Every user of the container writes there, whatever mode the archive gives it.
+        // /tmp must be writable for all users, regardless of its mode in the archive.
         chmodSync(ensureFolder(root, '/tmp'), 0o1777);
       }
       return state;
@@ -98,7 +98,7 @@ export async function executeStep(job: BuildJob, state: BuildState, given: Step)
     case 'CacheDirs':
       return cacheDirs(job, state, step.value);
     case 'Container': {
-      // A container of the file that a !SubConfig names is no build of its own.
+      // A container from a !SubConfig file is not built separately.
       const steps = job.built.has(step.value) ? undefined : job.containers.get(step.value)?.setup;
       if (steps !== undefined) return executeSteps(job, state, steps);
       if (job.standsOn !== step.value) await takeRoot(job, step.value);
@@ -123,7 +123,7 @@ export async function executeStep(job: BuildJob, state: BuildState, given: Step)
   }
 }
 
-/** The steps of another setup, which stand in the place of one of this. */
+/** Runs the steps of another setup in place of the current step. */
 async function executeSteps(job: BuildJob, state: BuildState, steps: readonly Step[]): Promise<BuildState> {
   let now = state;
   for (const step of steps) now = await executeStep(job, now, step);
@@ -158,7 +158,7 @@ async function tarInstall(job: BuildJob, state: BuildState, step: StepOf<'TarIns
   });
 }
 
-/** The one visible folder of an archive. */
+/** The only top-level folder of an archive, ignoring hidden entries. */
 function onlyFolder(folder: string, url: string): string {
   const names = readdirSync(folder).filter((name) => !name.startsWith('.'));
   const folders = names.filter((name) => lstatSync(join(folder, name)).isDirectory());
@@ -168,7 +168,7 @@ function onlyFolder(folder: string, url: string): string {
   throw new Error(`${url}: ${found} in the archive; expected one, or the key subdir`);
 }
 
-/** `use` gets its path inside and on the host. */
+/** `use` receives the folder's path in the container and on the host. */
 async function inTemporaryFolder(root: string, use: (inside: string, place: string) => Promise<void>): Promise<void> {
   const place = mkdtempSync(join(ensureFolder(root, '/tmp'), 'vagga-'));
   chmodSync(place, 0o755);

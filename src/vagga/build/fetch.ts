@@ -4,15 +4,15 @@ import { pipeline } from 'node:stream/promises';
 import { EnvHttpProxyAgent, fetch } from 'undici';
 import { asStored, readingAhead, storedHeaders } from './read-ahead.ts';
 
-/** Downloads through the proxies of the environment, if it names some; to be closed. */
+/** Downloads through the proxies of the environment, if any. The caller must close it. */
 export interface Fetcher {
-  /** The whole answer; null: there is none (status 404). Throws otherwise. */
+  /** Returns the whole response body, or null for status 404. Throws on other errors. */
   bytes(url: string): Promise<Buffer | null>;
   toFile(url: string, file: string): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Of transient failures: a busy mirror, a connection that broke. */
+/** Transient failures, such as a busy mirror or a broken connection, are retried. */
 const attempts = 3;
 
 export function openFetcher(environment: ReadonlyMap<string, string>): Fetcher {
@@ -65,13 +65,13 @@ class StatusError extends Error {
   }
 }
 
-/** What fetch hides behind "fetch failed". */
+/** The underlying cause of a "fetch failed" error. */
 export function reasonOf(error: unknown): string {
   const { cause, message } = error as Error;
   return cause instanceof Error && cause.message !== '' ? cause.message : message;
 }
 
-/** Proxies of a build's environment, or of this process. */
+/** Uses the proxies of the build's environment, or else those of this process. */
 export function proxyAgent(environment: ReadonlyMap<string, string>): EnvHttpProxyAgent {
   const value = (name: string): string | undefined => environment.get(name) ?? process.env[name];
   const all = value('all_proxy');
@@ -79,7 +79,7 @@ export function proxyAgent(environment: ReadonlyMap<string, string>): EnvHttpPro
   const httpsProxy = value('https_proxy') ?? all;
   const noProxy = value('no_proxy');
   return new EnvHttpProxyAgent({
-    // Proxies of http often tunnel to the port of https only.
+    // HTTP proxies often allow tunnels only to the HTTPS port.
     proxyTunnel: false,
     ...(httpProxy ? { httpProxy } : {}),
     ...(httpsProxy ? { httpsProxy } : {}),

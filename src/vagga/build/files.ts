@@ -36,19 +36,19 @@ export function writeTexts(root: string, texts: ReadonlyMap<string, string>): vo
   }
 }
 
-/** File, folder or link; what is not there is no error. */
+/** Removes a file, folder or link. A missing path is not an error. */
 export function removePath(root: string, path: string): void {
   rmSync(pathInRoot(root, path, false), { recursive: true, force: true });
 }
 
-/** Removes what the folder holds; its mode stays. */
+/** Removes the folder's content and keeps its mode. */
 export function emptyFolder(root: string, path: string): void {
   const folder = pathInRoot(root, path);
   if (lstatSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return;
   for (const name of readdirSync(folder)) rmSync(join(folder, name), { recursive: true, force: true });
 }
 
-/** Whom, with which modes and times, the copy belongs to. */
+/** The owner, modes and times of a copy. */
 export interface CopyAttributes {
   readonly ownerUid: number | null;
   readonly ownerGid: number | null;
@@ -69,7 +69,7 @@ export function copyStep(job: BuildJob, state: BuildState, step: StepOf<'Copy'>)
   return copySelected(source, job.root, step.path, compileSelection(step), step);
 }
 
-/** `source` is a file, a link or a folder of the host; `path` is where it, or what it holds, is to be in the root. */
+/** Copies `source` from the host to `path` in the root. `source` is a file, a link, or a folder with its content. */
 export async function copySelected(
   source: string,
   root: string,
@@ -122,7 +122,7 @@ function copyEntry(from: string, stat: Stats, to: string, attributes: CopyAttrib
     setAttributes(to, stat, attributes);
     setTimes(to, stat, attributes);
   }
-  // Sockets, pipes and devices are no content.
+  // Sockets, pipes and devices are not copied.
 }
 
 const reflinkWhereItCan = 2; // fs.constants.COPYFILE_FICLONE
@@ -137,7 +137,7 @@ function own(path: string, stat: Stats, { ownerUid, ownerGid }: CopyAttributes, 
   try {
     change(path, ownerUid ?? stat.uid, ownerGid ?? stat.gid);
   } catch (error) {
-    // An id that the container has not: the file stays root's, unless it was asked for.
+    // If the id is not mapped, root remains the owner. That is an error only if the step specified an owner.
     if (ownerUid !== null || ownerGid !== null || !isIdProblem(error)) throw error;
   }
 }
@@ -156,7 +156,7 @@ function timesOf(stat: Stats, { preserveTimes }: CopyAttributes): { readonly ati
   return preserveTimes ? { atime: stat.atimeMs / 1000, mtime: stat.mtimeMs / 1000 } : { atime: 1, mtime: 1 };
 }
 
-/** An empty file in place of whatever has that name; nothing where its folder is missing. */
+/** Replaces the path with an empty file. Does nothing if the parent folder is missing. */
 export function emptyFile(root: string, path: string): void {
   const place = join(pathInRoot(root, dirname(path)), path.slice(path.lastIndexOf('/') + 1));
   if (lstatSync(dirname(place), { throwIfNoEntry: false })?.isDirectory() !== true) return;

@@ -14,13 +14,13 @@ export const systemFolders = [
   ['tmp', 0o1777],
 ] as const;
 
-/** What every root has before its first step. */
+/** Prepares a root for its first step. */
 export function makeRoot(root: string): void {
   mkdirSync(root, { mode: 0o755 });
   systemFoldersOf(root);
 }
 
-/** Those that it has not yet. */
+/** Creates the missing system folders. */
 export function systemFoldersOf(root: string): void {
   for (const [name, mode] of systemFolders) {
     if (lstatSync(join(root, name), { throwIfNoEntry: false }) !== undefined) continue;

@@ -13,7 +13,7 @@ export interface GitSource {
   readonly branch: string | null;
 }
 
-/** Fills `folder` of the host with the files of the revision, or of the newest of the branch; without .git. */
+/** Checks out the revision, or the head of the branch, into the host's `folder`, without .git. */
 export function checkOut(job: BuildJob, source: GitSource, folder: string): Promise<void> {
   return withClone(job, source, async (clone, tree) => {
     const index = join(clone, `vagga-index.${process.pid}`);
@@ -28,7 +28,7 @@ export function checkOut(job: BuildJob, source: GitSource, folder: string): Prom
   });
 }
 
-/** The tree that `checkOut` would take, in hex: the repository is asked. */
+/** Queries the repository for the hex id of the tree that `checkOut` would use. */
 export async function treeOf(job: BuildJob, source: GitSource): Promise<string> {
   let found = '';
   await withClone(job, source, async (clone, tree) => {
@@ -37,7 +37,7 @@ export async function treeOf(job: BuildJob, source: GitSource): Promise<string> 
   return found.trim();
 }
 
-/** Calls `use` with a clone of the repository as it is now, and what names the wanted revision in it. */
+/** Calls `use` with an up-to-date clone and the name of the requested revision in it. */
 async function withClone(
   job: BuildJob,
   source: GitSource,
@@ -78,14 +78,14 @@ async function withClone(
   }
 }
 
-/** A clone keeps the default branch that it began with, which may have another name by now. */
+/** A clone keeps its initial default branch, but the remote may have renamed it. */
 async function followDefaultBranch(job: BuildJob, clone: string): Promise<void> {
   const answer = await gitOutput(job, ['--git-dir', clone, 'ls-remote', '--symref', 'origin', 'HEAD']);
   const branch = /^ref: (refs\/heads\/\S+)\tHEAD$/m.exec(answer)?.[1];
   if (branch !== undefined) await git(job, ['--git-dir', clone, 'symbolic-ref', 'HEAD', branch]);
 }
 
-/** Whether the revision is what the lock says. */
+/** Whether the revision comes from the lock file. */
 function isLocked({ lock }: BuildJob, { url, revision }: GitSource): boolean {
   return [...lock.git].some(([key, { commit }]) => commit === revision && key.startsWith(`${url} `));
 }
@@ -121,7 +121,7 @@ function gitOutput(
       env: {
         ...process.env,
         ...Object.fromEntries(job.environment),
-        // The namespace's root reads repositories of the host, whose owners it does not know.
+        // git runs as the namespace's root and reads host repositories whose owners are not mapped.
         GIT_CONFIG_COUNT: '1',
         GIT_CONFIG_KEY_0: 'safe.directory',
         GIT_CONFIG_VALUE_0: '*',

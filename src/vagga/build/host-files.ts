@@ -3,7 +3,10 @@ import { dirname } from 'node:path';
 import type { Container } from '../config/container.ts';
 import { pathInRoot } from './root-path.ts';
 
-/** While a root is built it has the host's name service; the image has it empty, and gets it anew whenever it runs. */
+/**
+ * Gives the root the host's name resolution files for the build. They are empty in the image, and each run gets current
+ * ones.
+ */
 export function hostFiles(root: string, container: Container): void {
   for (const [source, path] of [
     ['/etc/resolv.conf', container.resolvConfPath],
@@ -12,7 +15,7 @@ export function hostFiles(root: string, container: Container): void {
     if (path === null || !existsSync(source)) continue;
     const place = pathInRoot(root, path, false);
     if (!existsSync(dirname(place))) continue;
-    // A link leads to where the image's own service would write it.
+    // A link would point to a file that the image's own resolver service writes.
     if (lstatSync(place, { throwIfNoEntry: false }) !== undefined) rmSync(place, { force: true });
     writeFileSync(place, readFileSync(source), { mode: 0o644 });
   }

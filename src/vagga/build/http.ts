@@ -2,14 +2,14 @@ import { fetch, type RequestInit, type Response } from 'undici';
 import { proxyAgent, reasonOf } from './fetch.ts';
 import { readingAhead } from './read-ahead.ts';
 
-/** Requests through the proxies that the environment names; each is a connection of its own kind of error. */
+/** Sends requests through the proxies of the environment. */
 export interface HttpClient {
-  /** Follows redirects. Throws with the address and what was wrong; statuses are the caller's to judge. */
+  /** Follows redirects. Errors include the URL and the cause. The caller must check the status. */
   get(url: string, headers?: Readonly<Record<string, string>>): Promise<Response>;
   close(): Promise<void>;
 }
 
-/** `environment` comes before that of this process. */
+/** `environment` overrides the environment of this process. */
 export function httpClient(environment: ReadonlyMap<string, string>): HttpClient {
   const dispatcher = proxyAgent(environment);
   const reader = readingAhead(dispatcher);

@@ -9,7 +9,7 @@ import { withSettings } from './languages/steps.ts';
 import { imageVariables, withImageVariables } from './oci/image-environment.ts';
 import { subConfig } from './sub-config.ts';
 
-/** Copies the built root of another container, with owners, modes, times and hard links; blocks shared where they can be. */
+/** Copies the root of another container with owners, modes, times and hard links. Uses reflinks if possible. */
 export async function takeRoot(job: BuildJob, name: string): Promise<void> {
   const built = job.built.get(name);
   if (built === undefined) throw new Error(`container ${name} is not built`);
@@ -23,11 +23,11 @@ export async function takeRoot(job: BuildJob, name: string): Promise<void> {
   });
 }
 
-/** What the steps of that container, and of those that it stands on, set for later steps and for the end. */
+/** Inherits the settings and final actions from the steps of that container and its bases. */
 export function inherit(job: BuildJob, state: BuildState, name: string): BuildState {
   const container = job.containers.get(name);
   if (container === undefined) throw new Error(`there is no container ${name}`);
-  // Of whichever of its steps is an image.
+  // Inherit the variables of any image among its steps.
   const built = job.built.get(name);
   const begun = built === undefined ? state : withImageVariables(job, state, imageVariables(built));
   return inheritSteps(job, begun, container.setup);

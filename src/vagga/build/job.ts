@@ -5,7 +5,7 @@ import type { Distribution } from './distro/distribution.ts';
 import { initialLanguages, type LanguageState } from './languages/settings.ts';
 import type { LayerPlan } from './layers/plan.ts';
 
-/** All that the builder is told: plain data, it crosses a process border. Paths are the host's. */
+/** The builder's input. It must be plain data, because it is sent to another process. All paths are host paths. */
 export interface BuildJob {
   readonly name: string;
   /** The root that is filled. */
@@ -14,7 +14,7 @@ export interface BuildJob {
   readonly cache: string;
   readonly externalVolumes: ReadonlyMap<string, string>;
   readonly container: Container;
-  /** All of the project, by name. */
+  /** All containers of the project, by name. */
   readonly containers: ReadonlyMap<string, Container>;
   /** Folder of the build of each container that the steps name. */
   readonly built: ReadonlyMap<string, string>;
@@ -22,33 +22,33 @@ export interface BuildJob {
   readonly environment: ReadonlyMap<string, string>;
   readonly unmaskedProc: boolean;
   readonly lock: Lock;
-  /** Setting `ca-certificates`: a bundle of the host. */
+  /** Setting `ca-certificates`: the path of a CA bundle on the host. */
   readonly caCertificates: string | null;
   readonly mirrors: Mirrors;
-  /** Null: the root is built in one go, no step's work is kept. */
+  /** Null: builds the root without caching its steps as layers. */
   readonly layers: LayerPlan | null;
-  /** The container whose root the root already is, so that !Container has nothing to copy. */
+  /** The container whose layers already form the root, so that !Container has nothing to copy. */
   readonly standsOn?: string;
 }
 
-/** Where distributions come from: settings; null: the default. */
+/** The mirror settings. Null selects the default. */
 export interface Mirrors {
   readonly ubuntu: string | null;
   readonly debian: string | null;
   readonly alpine: string | null;
-  /** Setting `ubuntu-skip-locking`: builds that share a cache of apt do not take turns. */
+  /** Setting `ubuntu-skip-locking`: builds do not lock the shared apt cache. */
   readonly skipAptLocking: boolean;
 }
 
-/** What an earlier step leaves for later ones. */
+/** The state passed from each step to the next. */
 export interface BuildState {
-  /** Of !Env. */
+  /** Variables set by !Env. */
   readonly env: ReadonlyMap<string, string>;
   /** Mounted for program steps: path inside → folder of the host. */
   readonly binds: ReadonlyMap<string, { readonly source: string; readonly readonly: boolean }>;
-  /** Done again when the build ends, in this order. */
+  /** Actions to repeat when the build ends, in this order. */
   readonly atEnd: readonly AtEnd[];
-  /** That a step selected; null: none did, the root may have one yet. */
+  /** The distribution that a step selected. If null, the root may still contain one. */
   readonly distro: Distribution | null;
   readonly languages: LanguageState;
 }

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Field } from '../version/field.ts';
 
-// What went into a build, beside its root: what a later version is compared with.
+// Stores the version fields of a build next to its root, for comparison with later versions.
 
 const fieldsFile = 'version.json';
 
@@ -10,7 +10,7 @@ export function keepFields(folder: string, fields: readonly Field[]): void {
   writeFileSync(join(folder, fieldsFile), JSON.stringify(fields));
 }
 
-/** Null: an earlier vagga built it. */
+/** Returns null if an older vagga made the build. */
 export function fieldsOfBuild(folder: string): readonly Field[] | null {
   try {
     return JSON.parse(readFileSync(join(folder, fieldsFile), 'utf8')) as readonly Field[];

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 
 /**
- * The name of a file until it is whole. Not by the process id: builders at work at once are each the same number in a pid
- * namespace of their own.
+ * The temporary name of an incomplete file. It cannot use the pid, because concurrent builders have the same pid in
+ * separate namespaces.
  */
 export function partName(file: string): string {
   return `${file}.${randomUUID()}.part`;

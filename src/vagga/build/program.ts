@@ -22,7 +22,7 @@ export function buildEnvironment(job: BuildJob, state: BuildState): Readonly<Rec
   ]);
 }
 
-/** A program inside the root that is built; throws where it does not end with 0. stdout goes to stderr. */
+/** Runs a program in the root, with stdout redirected to stderr. Throws unless it exits with 0. */
 export async function runInRoot(
   job: BuildJob,
   state: BuildState,
@@ -58,7 +58,7 @@ export async function runInRoot(
   if (end.exitCode !== 0) throw new Error(`${words.join(' ')}: ended with exit code ${end.exitCode}`);
 }
 
-/** What such a program says on stdout; its stderr is ours. */
+/** Runs a program in the root and returns its stdout. It inherits stderr. */
 export async function captureInRoot(job: BuildJob, state: BuildState, words: readonly string[]): Promise<string> {
   const { output, problem } = await withOutput(job, (fd) => runInRoot(job, state, words, { stdio: [-1, fd, 2] }));
   if (problem !== null) throw problem;
@@ -66,8 +66,8 @@ export async function captureInRoot(job: BuildJob, state: BuildState, words: rea
 }
 
 /**
- * A talkative program inside: what it says comes to stderr only where it fails. `watch` gets all that it has said so far,
- * every second.
+ * Runs a verbose program in the root, and prints its output to stderr only if it fails. Calls `watch` every second with
+ * all output so far.
  */
 export async function runSilently(
   job: BuildJob,
@@ -130,7 +130,7 @@ export async function runAs(job: BuildJob, state: BuildState, step: StepOf<'RunA
   });
 }
 
-/** A user namespace in ours, whose `inside` is our `outside`; groups are the same. */
+/** A nested user namespace that maps its uid `inside` to our uid `outside`. Groups are unchanged. */
 function nested(inside: number, outside: number, namespaces: ContainerSpec['namespaces']): Partial<ContainerSpec> {
   const uidMap: readonly IdMapping[] = [{ inside, outside, count: 1 }];
   const gidMap = identityMap(readFileSync('/proc/self/gid_map', 'utf8'));

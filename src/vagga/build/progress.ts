@@ -1,28 +1,28 @@
 /** Where the builder writes its events. */
 export const eventsFd = 3;
 
-/** What the builder tells of itself while it works: a line of JSON each. */
+/** A progress event of the builder, sent as one line of JSON. */
 export type BuildEvent =
   | { readonly kind: 'step'; readonly number: number; readonly of: number; readonly title: string }
-  /** `total`: null where the server does not say. */
+  /** `total` is null if the server sends no length. */
   | { readonly kind: 'download'; readonly url: string; readonly bytes: number; readonly total: number | null }
-  /** Of a distribution: `done` are installed. */
+  /** `done` is the number of distribution packages installed so far. */
   | { readonly kind: 'packages'; readonly done: number; readonly total: number };
 
 type Amount = Extract<BuildEvent, { kind: 'download' | 'packages' }>;
 
-/** A build that is going on, as it is shown. Times are milliseconds of any one clock. */
+/** The displayed state of a running build. Times are milliseconds on a common clock. */
 export interface RunningBuild {
   readonly name: string;
   readonly step: Extract<BuildEvent, { kind: 'step' }> | null;
-  /** How far the step is, where it tells. */
+  /** The progress of the step, if it reports any. */
   readonly amount: Amount | null;
   readonly sinceMs: number;
-  /** When that was last told of where there is no terminal. */
+  /** When progress was last printed, for output without a terminal. */
   readonly toldMs: number;
 }
 
-/** Between two lines about one step: a log is read later, by somebody who wants to see that it moved. */
+/** The interval between progress lines of a step. A log only needs to show that the step advanced. */
 const tellEveryMs = 5_000;
 
 export function begun(name: string, nowMs: number): RunningBuild {
@@ -35,7 +35,7 @@ export function begun(name: string, nowMs: number): RunningBuild {
   };
 }
 
-/** The build after the event, and the line of it for what is no terminal; null: none is due. */
+/** Applies an event. Also returns the line for output without a terminal, or null if no line is due. */
 export function afterEvent(
   build: RunningBuild,
   event: BuildEvent,
@@ -60,7 +60,7 @@ export function afterEvent(
   }
 }
 
-/** The one line of a terminal that is always there while it runs. */
+/** The line that a terminal shows for the duration of the build. */
 export function statusLine({ name, step, amount, sinceMs }: RunningBuild, nowMs: number, columns: number): string {
   const place = step === null ? 'begins' : `${step.number}/${step.of} ${step.title}`;
   const seconds = `${Math.round((nowMs - sinceMs) / 1000)} s`;

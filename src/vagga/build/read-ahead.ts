@@ -1,12 +1,12 @@
 import type { Dispatcher } from 'undici';
 
-/** How far a download may be ahead of whoever reads it. */
+/** How far a download may be ahead of its reader. */
 const mostBytesAhead = 256 * 1024 ** 2;
 
 /**
- * A dispatcher whose responses are read on while their reader is behind, up to a bound. undici before 8 ends the whole
- * process where a server closes the connection while a response is held back (nodejs/undici issue 5360), and 8 needs
- * Node 22. Servers of HTTP/1.0, as Python's, always close.
+ * A dispatcher that buffers responses for slow readers, up to a limit. Before version 8, undici crashes the process if
+ * a server closes the connection while a response is paused (nodejs/undici issue 5360). Version 8 needs Node 22.
+ * HTTP/1.0 servers, such as Python's, always close the connection.
  */
 export function readingAhead(dispatcher: Dispatcher): Dispatcher {
   return dispatcher.compose((dispatch) => (options, handler) => {
@@ -41,15 +41,15 @@ export function readingAhead(dispatcher: Dispatcher): Dispatcher {
         if (isBehind && ahead >= mostBytesAhead) controller.pause();
       },
       onResponseEnd: (controller, trailers) => handler.onResponseEnd?.(lenient(controller), trailers),
-      // Without a connection there is no controller either, whatever the types say.
+      // Despite the types, there is no controller if the connection failed.
       onResponseError: (controller, error) => handler.onResponseError?.(controller, error),
     });
   });
 }
 
 /**
- * A dispatcher for files, whose bytes come as they are stored. Servers call an archive `Content-Encoding: x-gzip` by its
- * name; fetch would unpack it, and its sum would be another.
+ * A dispatcher that returns files exactly as stored. Some servers send `Content-Encoding: x-gzip` based on an archive's
+ * name. fetch would decompress it, which changes the checksum.
  */
 export function asStored(dispatcher: Dispatcher): Dispatcher {
   return dispatcher.compose(
@@ -68,5 +68,5 @@ export function asStored(dispatcher: Dispatcher): Dispatcher {
   );
 }
 
-/** What a request for a file says, so that no server packs it on the way. */
+/** Request headers that prevent compression in transit. */
 export const storedHeaders = { 'accept-encoding': 'identity' } as const;

@@ -15,7 +15,7 @@ import { makeBasesReady } from './bases.ts';
 import type { BuildOne } from './build-anew.ts';
 import type { Containers, Readiness, Workplace } from './workplace.ts';
 
-/** Builds at once: they wait for the network and the disk more than they compute. */
+/** The lower bound of the concurrency limit. Builds mostly wait for the network and the disk. */
 const fewestBuilds = 4;
 
 export function containersOf(place: Workplace, how: Readiness): Containers {
@@ -25,7 +25,7 @@ export function containersOf(place: Workplace, how: Readiness): Containers {
   const maps = new Map<string, IdMaps>();
   const turn = pLimit(Math.max(availableParallelism(), fewestBuilds));
   let build: Promise<BuildOne> | null = null;
-  // Not before it is wanted: a command that builds nothing does not stumble over it.
+  // Loaded lazily, so that an invalid lock file does not break commands that do not need it.
   let read: Lock | null = null;
   const lock = (): Lock => {
     read ??= loadLock(project.root);
@@ -51,7 +51,7 @@ export function containersOf(place: Workplace, how: Readiness): Containers {
       builtRoot: (other) => (folders.has(other) ? join(folders.get(other) ?? '', 'root') : null),
       subConfig: loadSubConfig,
       lock: lock(),
-      // Owners count as the container sees them: the same files have one version for all users.
+      // Owners are hashed as container ids, so the same files give the same version for all users.
       ...mapsOf(name),
       warn: (message) => tell(`WARNING: ${message}`),
     });
@@ -63,7 +63,7 @@ export function containersOf(place: Workplace, how: Readiness): Containers {
   };
   const makeReady = async (name: string): Promise<string> => {
     const container = containerOf(name);
-    // The option wants what is there; the setting only spares the check where something is.
+    // The option requires an existing build. The setting skips the check only if a build exists.
     const last = how.versionCheck && settings.versionCheck ? null : lastBuild(store, name);
     if (last !== null) touchLastUse(last);
     const folder = last ?? (how.versionCheck ? await current(name, container) : null);
@@ -72,7 +72,7 @@ export function containersOf(place: Workplace, how: Readiness): Containers {
     await allReady(containersOfVolumes(container.volumes.values()));
     return folder;
   };
-  // What runs goes on where another fails: it is work that the next attempt need not do.
+  // If one build fails, the running ones continue, so that the next attempt can reuse them.
   const allReady = async (names: readonly string[]): Promise<void> => {
     const ends = await Promise.allSettled(names.map(ready));
     const failure = ends.find((end) => end.status === 'rejected');
@@ -91,7 +91,7 @@ export function containersOf(place: Workplace, how: Readiness): Containers {
       const why = found.kind === 'known' ? `version ${found.short}` : found.reason;
       throw new Refusal('notReady', `container ${name} must be built first (${why})`);
     }
-    // All that builds is loaded for the first build: most commands find what they need.
+    // The build code is loaded on demand, because most commands need no build.
     build ??= import('./build-anew.ts').then(({ buildAnew }) =>
       buildAnew({ place, how, folders, mapsOf, version, lock: lock() }),
     );

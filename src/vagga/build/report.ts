@@ -3,12 +3,12 @@ import type { BuildEvent } from './progress.ts';
 
 let eventsFd: number | null = null;
 
-/** By the builder, whose starter reads there; in any other process nobody does. */
+/** Called by the builder, whose parent reads this descriptor. Without this call, events are dropped. */
 export function reportTo(fd: number): void {
   eventsFd = fd;
 }
 
-/** Tells whoever started the builder how far it is. */
+/** Reports progress to the builder's parent. */
 export function report(event: BuildEvent): void {
   if (eventsFd !== null) writeSync(eventsFd, `${JSON.stringify(event)}\n`);
 }

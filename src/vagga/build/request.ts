@@ -13,16 +13,16 @@ export interface BuildRequest {
   readonly store: Store;
   readonly name: string;
   readonly container: Container;
-  /** All of the project. */
+  /** All containers of the project. */
   readonly containers: ReadonlyMap<string, Container>;
-  /** Its version; null: it is known once it is built, and `versionAfter` then tells it. */
+  /** The version; null if it is known only after the build, from `versionAfter`. */
   readonly hash: string | null;
   readonly versionAfter: () => Promise<string>;
   readonly maps: IdMaps;
   readonly built: ReadonlyMap<string, string>;
   /** Setting `external-volumes`. */
   readonly externalVolumes: ReadonlyMap<string, string>;
-  /** Builds although there is one. */
+  /** Builds even if this version exists. */
   readonly force: boolean;
   /** Setting `build-lock-wait`. */
   readonly waitForLock: boolean;
@@ -31,22 +31,22 @@ export interface BuildRequest {
   readonly mirrors: Mirrors;
   /** Setting `ca-certificates`. */
   readonly caCertificates: string | null;
-  /** Whether `image-cache-url` is asked first; default: no. */
+  /** Whether to try `image-cache-url` first; default: no. */
   readonly imageDownload?: boolean;
-  /** Whether the build that was the newest so far is removed once this one is there; default: no. */
+  /** Whether to remove the previous build after this one succeeds; default: no. */
   readonly autoClean?: boolean;
-  /** What each step makes is kept; null: it is not. */
+  /** Caches the result of each step; null disables this. */
   readonly layers: LayerRequest | null;
   readonly indexing: Indexing;
   readonly lock: Lock;
-  /** A line for stderr. */
+  /** Prints a line to stderr. */
   readonly tell: (message: string) => void;
   readonly screen: BuildScreen;
 }
 
 export interface LayerRequest {
-  /** What goes into the version, file by file. */
+  /** The fields of the version, with one field for each file. */
   readonly fields: readonly Field[];
-  /** What is removed after a build. */
+  /** Selects the layers to remove after a build. */
   readonly collect: CollectPolicy;
 }

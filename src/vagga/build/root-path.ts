@@ -1,16 +1,16 @@
 import { lstatSync, mkdirSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 
-// A path as a process inside the root would see it: symbolic links in an image may not lead out of it.
+// Resolves paths as a process inside the root would, so that symbolic links in an image cannot escape it.
 
-/** What is at a path of the host. */
+/** Inspects a host path. */
 export type LookUp = (path: string) => { readonly kind: 'link'; readonly to: string } | { readonly kind: 'other' };
 
 const mostLinks = 40; // as the kernel
 
 /**
- * The host's path of `path` inside `root`. Links on the way are followed inside the root, the last part's too if
- * `followLast`; what is not there stays as it is written. Throws on a loop of links.
+ * Returns the host path of `path` inside `root`. Resolves links within the root, in the last component only if
+ * `followLast` is set. Missing components stay as written. Throws on a loop of links.
  */
 export function pathInRoot(root: string, path: string, followLast = true, lookUp: LookUp = onDisk): string {
   const pending = path.split('/').filter((part) => part !== '' && part !== '.');
@@ -34,7 +34,7 @@ export function pathInRoot(root: string, path: string, followLast = true, lookUp
   return join(root, ...done);
 }
 
-/** Makes a folder inside with those above it, 0755; returns the host's path. */
+/** Creates a folder and its parents in the root with mode 0755. Returns the host path. */
 export function ensureFolder(root: string, path: string): string {
   const parts = path.split('/').filter((part) => part !== '' && part !== '.');
   let at = '';

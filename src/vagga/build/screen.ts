@@ -2,15 +2,15 @@ import { StringDecoder } from 'node:string_decoder';
 import { createLogUpdate } from 'log-update';
 import { afterEvent, type BuildEvent, begun, type RunningBuild, statusLine } from './progress.ts';
 
-/** Where builds are watched: several at once, each with a line of its own at the bottom of a terminal. */
+/** Displays concurrent builds, each with a status line at the bottom of the terminal. */
 export interface BuildScreen {
   begin(name: string): BuildView;
-  /** A line above what is shown of the builds. */
+  /** Prints a line above the status lines. */
   tell(message: string): void;
 }
 
 export interface BuildView {
-  /** What its programs print. */
+  /** Shows output of the build's programs. */
   output(bytes: Buffer): void;
   event(event: BuildEvent): void;
   end(): void;
@@ -23,7 +23,7 @@ export interface ScreenOptions {
 
 const redrawEveryMs = 200;
 
-/** On a terminal the state of each build stands below the output; elsewhere all is plain lines. */
+/** On a terminal, shows the status of each build below the output. Otherwise prints plain lines. */
 export function buildScreen({ stream, now }: ScreenOptions): BuildScreen {
   const running = new Map<BuildView, RunningBuild>();
   // A terminal without a size cannot be drawn on.

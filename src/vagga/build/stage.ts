@@ -2,15 +2,15 @@ import { makeRoot } from './finish.ts';
 import { hostFiles } from './host-files.ts';
 import { type BuildJob, type BuildState, initialState } from './job.ts';
 
-/** Where a root is built: in one folder, or layer upon layer. */
+/** Builds a root, either in one folder or in layers. */
 export interface Stage {
-  /** So many steps need not be run: an earlier build has kept what they made. */
+  /** The number of leading steps that are cached and need not run. */
   readonly done: number;
-  /** What those have left. */
+  /** The state after those steps. */
   readonly state: BuildState;
-  /** `run` does the step on the root of the job that it is given. */
+  /** `run` executes the step in the root of the job that it receives. */
   step(index: number, state: BuildState, run: (job: BuildJob) => Promise<BuildState>): Promise<BuildState>;
-  /** The last of a build; `run` does it on the root of the job. */
+  /** Finishes the build. `run` applies the final actions to the job's root. */
   finish(state: BuildState, run: () => Promise<void>): Promise<void>;
   close(): void;
 }

@@ -1,7 +1,7 @@
 import type { Step } from '../config/steps.ts';
 
 const mostLetters = 70;
-/** Of a step's keys, those that name it best. */
+/** The keys that best identify a step. */
 const tellingKeys = ['container', 'source', 'url', 'codename', 'image', 'path', 'file', 'script', 'outputFile'];
 
 /** A step as one line: `!Sh make`, `!Tar ./root.tar.gz`. */

@@ -3,7 +3,7 @@ import type { Step, StepOf } from '../config/steps.ts';
 import { loadSubConfig } from '../version/sub-config.ts';
 import type { BuildJob } from './job.ts';
 
-/** The steps that stand in a file of the project or of a container that is built, and the containers that they know. */
+/** Loads the steps and containers of a !SubConfig file from the project or a built container. */
 export function subConfig(job: BuildJob, step: StepOf<'SubConfig'>): { job: BuildJob; setup: readonly Step[] } {
   const { source, path, container } = step;
   if (source.tag === 'Git') throw new Error('a source of !Git is not supported');

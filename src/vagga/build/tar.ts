@@ -17,7 +17,7 @@ const magics: readonly (readonly [Compression, readonly number[]])[] = [
   ['zstd', [0x28, 0xb5, 0x2f, 0xfd]],
 ];
 
-/** By the first bytes of a file, whatever its name says. */
+/** Detects the compression from the first bytes, regardless of the file name. */
 export function compressionOf(start: Uint8Array): Compression {
   return magics.find(([, magic]) => magic.every((byte, index) => start[index] === byte))?.[0] ?? 'none';
 }
@@ -68,11 +68,11 @@ export async function unpackTar(file: string, target: Target): Promise<void> {
 
 export interface Decompressed {
   readonly stream: Readable;
-  /** Rejects where the program that decompresses fails. */
+  /** Rejects if the decompression program fails. */
   readonly ended: Promise<void>;
 }
 
-/** What is compressed in a file, or in the `part` of it that begins at a byte. */
+/** Decompresses a file, or only the byte range `part`. */
 export async function decompressed(
   file: string,
   part: () => Readable = () => createReadStream(file),

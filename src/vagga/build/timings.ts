@@ -1,7 +1,7 @@
 import { appendFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** Beside the root: a line for each step, with seconds since the build began, seconds that it took, and what it is. */
+/** Stored next to the root. Each step has a line: seconds since the build began, duration in seconds, and title. */
 export const timingsFile = 'timings.log';
 
 /** Times are in ms. */
@@ -10,7 +10,7 @@ export function timingLine(sinceMs: number, tookMs: number, what: string): strin
   return `${seconds(sinceMs)} ${seconds(tookMs)} ${what}\n`;
 }
 
-/** `mark` ends what came since the mark before. */
+/** `mark` records the time since the previous mark. */
 export function timings(root: string, now: () => number = () => performance.now()): { mark(what: string): void } {
   const file = join(dirname(root), timingsFile);
   const begun = now();

@@ -4,15 +4,15 @@ import { containerAddon, isFailure, type NativeFailure } from '../../native/cont
 import type { BuildEvent } from './progress.ts';
 import type { BuildView } from './screen.ts';
 
-/** The ends that the builder gets: for its output, and for its events. */
+/** The write ends of the pipes for the builder's output and events. */
 export interface WatchedEnds {
   readonly output: number;
   readonly events: number;
 }
 
 /**
- * Runs `start` with pipes whose other ends are watched: output goes to the view and to the file `log`, events to the
- * view. Resolves when it has ended and all was read.
+ * Runs `start` with two pipes. Output goes to the view and the file `log`, events go to the view. Resolves when the
+ * process has ended and both pipes are drained.
  */
 export async function watched<T>(
   view: BuildView,
@@ -33,7 +33,7 @@ export async function watched<T>(
       drained(events.read, eachEvent(view)),
     ];
     const running = start({ output: output.write, events: events.write });
-    // It has its own copies now; ours would keep the pipes open beyond its end.
+    // The child has its own copies now. Ours would keep the pipes open after it exits.
     addon.closeFd(output.write);
     addon.closeFd(events.write);
     const end = await running;

@@ -8,32 +8,32 @@ export interface Workplace {
   readonly project: Project;
   readonly settings: Settings;
   readonly store: Store;
-  /** A line for stderr. */
+  /** Prints a line to stderr. */
   readonly tell: (message: string) => void;
-  /** A line for stderr where VAGGA_LOG asks for it. */
+  /** Prints a line to stderr if VAGGA_LOG enables debug output. */
   readonly debug?: (message: () => string) => void;
 }
 
 export interface Readiness {
-  /** Builds although there is a build of this version. */
+  /** Builds even if this version exists. */
   readonly force: boolean;
-  /** `--no-build`: refuses where a build is needed. */
+  /** False with `--no-build`: fails if a build is needed. */
   readonly build: boolean;
-  /** `--no-version-check`: takes what was built last, whatever has changed. */
+  /** False with `--no-version-check`: uses the last build even if it is outdated. */
   readonly versionCheck: boolean;
   /** False: `--no-image-download`. */
   readonly imageDownload?: boolean;
 }
 
-/** Containers that are built and current, each looked at once. */
+/** Provides up-to-date builds of containers. Checks each container only once. */
 export interface Containers {
-  /** The folder of a container's build, `.roots/NAME.HASH8`; built where need be. Throws a Refusal. */
+  /** Returns the build folder, `.roots/NAME.HASH8`. Builds the container if necessary. Throws a Refusal. */
   ready(name: string): Promise<string>;
-  /** The same of several, at once. */
+  /** Like `ready`, for several containers in parallel. */
   allReady(names: readonly string[]): Promise<void>;
   mapsOf(name: string): IdMaps;
-  /** `root/` of all that are ready. */
+  /** The `root/` folders of all ready containers. */
   roots(): ReadonlyMap<string, string>;
-  /** `details`: each file as a field of its own. */
+  /** `details` gives each file its own field. */
   version(name: string, details: boolean): Promise<Version>;
 }

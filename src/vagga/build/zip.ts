@@ -7,7 +7,7 @@ const typeMask = 0o170000;
 const linkType = 0o120000;
 const madeByUnix = 3; // APPNOTE.TXT 4.4.2: the upper byte of "version made by"
 
-/** Unpacks the archive at `file` of the host; Unix modes where it has them, else 0644 and 0755. */
+/** Unpacks the archive at the host path `file`. Uses its Unix modes if present, otherwise 0644 and 0755. */
 export async function unpackZip(file: string, target: Target): Promise<void> {
   const zip = await opened(file);
   let entries = 0;

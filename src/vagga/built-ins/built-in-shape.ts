@@ -1,7 +1,7 @@
 import type { Command, Option } from 'commander';
 import type { BuiltIn, BuiltInContext } from './built-in.ts';
 
-/** What completion and help know of a built-in command: it is read from the command itself. */
+/** Describes a built-in command for completion and help. Derived from the command's definition. */
 export interface BuiltInShape {
   readonly name: string;
   readonly about: string;
@@ -9,7 +9,7 @@ export interface BuiltInShape {
   readonly arguments: readonly ArgumentShape[];
 }
 
-/** Names of one option exclude each other once one is there. */
+/** Once one name of an option is used, its other names are not offered. */
 export interface OptionShape {
   readonly names: readonly string[];
   readonly about: string;
@@ -19,7 +19,7 @@ export interface OptionShape {
 }
 
 export interface ArgumentShape {
-  /** `container`, `command`, or whatever else. */
+  /** For example `container` or `command`. */
   readonly name: string;
   readonly choices: readonly string[];
 }

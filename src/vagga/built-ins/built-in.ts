@@ -3,7 +3,6 @@ import type { Workplace } from '../build/workplace.ts';
 import type { GlobalOptions } from '../command-line/global-options.ts';
 import type { Project } from '../config/project.ts';
 
-/** What a built-in command works with. */
 export interface BuiltInContext {
   readonly project: Project;
   /** The caller's folder, relative to the project's; empty at its root. */
@@ -13,7 +12,7 @@ export interface BuiltInContext {
   readonly options: GlobalOptions;
   /** The caller's folder. */
   readonly cwd: string;
-  /** Sets the exit code; without it a command that ends well exits 0. */
+  /** Sets the exit code. The default for a successful command is 0. */
   readonly end: (code: number) => void;
 }
 

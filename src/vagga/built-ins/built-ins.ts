@@ -86,7 +86,7 @@ export const builtIns: Readonly<Record<string, BuiltIn>> = {
         .action((_: readonly string[], __: unknown, command: Command) => {
           const described = command.args[0] === '--describe';
           const words = command.args.slice(described ? 1 : 0);
-          // The current word may be `--` too; a single word is left where commander took the `--` before it.
+          // The current word may itself be `--`. If commander consumed the preceding `--`, only one word is left.
           const at = words.at(-2) === '--' ? words.length - 2 : words.length === 1 ? -1 : words.lastIndexOf('--');
           const before = at === -1 ? words.slice(0, -1) : words.slice(0, at);
           const current = at === -1 ? (words.at(-1) ?? '') : (words[at + 1] ?? '');
@@ -123,7 +123,7 @@ export function builtInNames(): readonly string[] {
   return Object.keys(builtIns);
 }
 
-/** Runs one; the exit code. */
+/** Runs a built-in command and returns its exit code. */
 export async function runBuiltIn(
   builtIn: BuiltIn,
   given: Omit<BuiltInContext, 'end'>,
@@ -148,7 +148,7 @@ export function projectlessOf(word: string): ProjectlessBuiltIn | undefined {
   return Object.hasOwn(projectlessBuiltIns, word) ? projectlessBuiltIns[word] : undefined;
 }
 
-/** One that needs no project; the exit code. */
+/** Runs a built-in command that needs no project and returns its exit code. */
 export async function runProjectless(
   { command, summary }: ProjectlessBuiltIn,
   print: (text: string) => void,
@@ -158,7 +158,7 @@ export async function runProjectless(
   return (await parseBuiltIn(command({ print }), summary, print, args, complain)) ?? exitCodes.ok;
 }
 
-/** Null: it has run. */
+/** Returns null if the command has run. */
 async function parseBuiltIn(
   command: Command,
   summary: string,

@@ -110,7 +110,7 @@ function inNewCapsule({ place, options, cwd }: BuiltInContext, words: readonly s
   });
 }
 
-/** Where the file is: in the cache, or in the project. Throws a Refusal. */
+/** Returns the file's path in the cache or the project. Throws a Refusal. */
 async function fetched({ place }: BuiltInContext, url: string, { sha256, refresh }: Fetched): Promise<string> {
   if (sha256 !== undefined && !/^[0-9a-f]{64}$/.test(sha256)) {
     throw new Refusal('arguments', `--sha256 ${sha256}: expected 64 hexadecimal digits`);
@@ -135,7 +135,7 @@ async function fetched({ place }: BuiltInContext, url: string, { sha256, refresh
   }
 }
 
-/** In a pid namespace of its own, so that nothing of it is left; its first line says by what it is run. */
+/** Runs a script in its own pid namespace, so that no process outlives it. Its first line selects the interpreter. */
 async function runScript({ place, cwd }: BuiltInContext, file: string, args: readonly string[]): Promise<number> {
   const words = [...interpreter(file), ...args];
   const [program = ''] = words;
@@ -156,7 +156,7 @@ async function runScript({ place, cwd }: BuiltInContext, file: string, args: rea
   throw new Refusal('container', `${file}: it cannot be run`);
 }
 
-/** The words that run a file: its `#!` line, the file itself where it is a program, otherwise the shell. */
+/** The command that runs a file: its `#!` line, the file itself if it is a binary, otherwise the shell. */
 function interpreter(file: string): readonly string[] {
   const head = Buffer.alloc(256); // the kernel reads no more of the first line either (BINPRM_BUF_SIZE)
   const fd = openSync(file, 'r');

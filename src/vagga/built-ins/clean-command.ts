@@ -113,7 +113,7 @@ async function clean({ place, print, options }: BuiltInContext, flags: CleanFlag
       print(`Would remove ${JSON.stringify(path)}\n`);
       continue;
     }
-    // All of one project goes, or nothing of it.
+    // Remove a project's data either completely or not at all.
     const building = everything ? buildUnderWay(global ? path : place.store.storage) : null;
     if (building !== null) {
       tell(`${path} is left alone: ${building} is being built there`);
@@ -135,20 +135,20 @@ async function clean({ place, print, options }: BuiltInContext, flags: CleanFlag
   return code;
 }
 
-/** Where all of a store is to go: the name of a build whose lock is held; null: there is none. */
+/** The name of a build whose lock is held, or null. Checked before a whole store is removed. */
 function buildUnderWay(storage: string): string | null {
   const roots = join(storage, '.roots');
   if (!existsSync(roots)) return null;
   for (const name of readdirSync(roots).filter((each) => each.endsWith('.lock'))) {
     const lock = containerAddon().tryLock(join(roots, name));
-    // One that cannot be opened may be held.
+    // A lock that cannot be opened may be held.
     if (lock === null || isFailure(lock)) return name.replace(/^\.tmp\.|\.lock$/g, '');
     containerAddon().closeFd(lock);
   }
   return null;
 }
 
-/** Of containers whose version is known without a build. */
+/** Covers only containers whose version is known without a build. */
 async function currentVersions(
   place: Workplace,
   { build, versionCheck }: BuiltInContext['options'],

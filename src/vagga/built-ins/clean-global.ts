@@ -6,7 +6,7 @@ import { projectStore, type Store } from '../store/layout.ts';
 
 // Finds what `_clean` removes beyond the builds of one project, with --everything and --global.
 
-/** The store of each project in storage-dir. Links are of the projects: none of them is looked at. */
+/** The store of each project in storage-dir. Ignores container links, which are in the project folders. */
 export function storesIn(storageDir: string, cache: string | null): readonly Store[] {
   return readdirSync(storageDir)
     .sort()
@@ -15,7 +15,7 @@ export function storesIn(storageDir: string, cache: string | null): readonly Sto
     .map((storage) => ({ ...projectStore(storage), storage, links: join(storage, '.links'), cache: cache ?? storage }));
 }
 
-/** All that vagga made of a project; what the user wrote into `.vagga` stays. */
+/** All files that vagga created for a project. Excludes the user's own files in `.vagga`. */
 export function everythingOf({ storage, links }: Store): readonly string[] {
   const written = new Set(
     [...mainFiles, ...localFiles, ...projectSettingsFiles]

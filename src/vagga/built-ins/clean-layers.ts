@@ -16,7 +16,7 @@ export interface LayerFlags {
   dryRun?: true;
 }
 
-/** What is wrong; null: all is well, and told. */
+/** Prints the result and returns null, or returns an error message. */
 export async function cleanLayers(
   { place, print }: Pick<BuiltInContext, 'place' | 'print'>,
   flags: LayerFlags,
@@ -43,7 +43,7 @@ function policyOf({ layersOver, atLeast }: LayerFlags): CollectPolicy {
   return { ...everyLayer, unusedForMs: atLeast ?? 0 };
 }
 
-/** `500M`, `2Gi`: as sizes stand in vagga.yaml. */
+/** Parses a size in the syntax of vagga.yaml, such as `500M` or `2Gi`. */
 export function bytesOfText(text: string): number {
   const bytes = parseInteger(text);
   if (bytes !== null && bytes >= 0n && bytes <= BigInt(Number.MAX_SAFE_INTEGER)) return Number(bytes);

@@ -9,7 +9,7 @@ import { completeCapsule } from './capsule-completion.ts';
 
 export interface Candidate {
   readonly word: string;
-  /** One line; empty: the word says it. */
+  /** A one-line description; empty if the word needs none. */
   readonly about: string;
 }
 
@@ -52,13 +52,13 @@ const buildingOptions: readonly OptionShape[] = [
 
 const helpOption = option(['-h', '--help'], 'tell of the command');
 
-/** Where completion looks. */
+/** The sources of candidates. */
 export interface Completing {
   readonly project: Project;
   readonly builtIns: ReadonlyMap<string, BuiltInShape>;
 }
 
-/** What `current` may become after the words `before`: each candidate begins with `current`. */
+/** The completions of `current` after the words `before`. Each candidate starts with `current`. */
 export function complete(where: Completing, before: readonly string[], current: string): readonly Candidate[] {
   const seen = new Set<string>();
   return candidates(where, before, current).filter(({ word }) => {
@@ -76,7 +76,7 @@ function candidates(where: Completing, before: readonly string[], current: strin
     if (!word.startsWith('-')) break;
     const found = globalOptions.find(({ names }) => names.includes(word.split('=', 1)[0] ?? word));
     if (found?.value === true && !word.includes('=')) {
-      // Its value comes next: nobody knows which.
+      // The option's value comes next and cannot be completed.
       if (index === before.length - 1) return [];
       index++;
     }
@@ -98,7 +98,7 @@ function candidates(where: Completing, before: readonly string[], current: strin
   return found === null ? [] : ofCommand(found.command, rest);
 }
 
-/** Hidden ones only once their first letter is there. */
+/** Offers hidden commands only after their first character is typed. */
 function commandNames(project: Project, current: string): readonly Candidate[] {
   return [...project.commands]
     .flatMap(([name, { value }]) => [name, ...value.aliases].map((word) => ({ word, about: firstLine(value) })))
@@ -109,7 +109,7 @@ function firstLine({ description }: Command['value']): string {
   return (description ?? '').trim().split('\n', 1)[0] ?? '';
 }
 
-/** Those that were not said yet, or may be said again. */
+/** The options that are unused or repeatable. */
 function optionWords(options: readonly OptionShape[], used: readonly string[]): readonly Candidate[] {
   const words = new Set(used.map((word) => (word.startsWith('--') ? (word.split('=', 1)[0] ?? word) : word)));
   return options
@@ -128,7 +128,7 @@ function ofBuiltIn(
   if (takesValue(rest.at(-1))) return [];
   const given = rest.filter((word, index) => !word.startsWith('-') && !takesValue(rest[index - 1])).length;
   const argument = shape.arguments[given];
-  // What follows a program's name is the program's.
+  // Arguments after a program's name belong to that program.
   const options =
     shape.arguments[given - 1]?.name === 'program' ? [] : optionWords([...shape.options, helpOption], rest);
   switch (argument?.name) {

@@ -25,7 +25,7 @@ function pickReadiness({ build, versionCheck, imageDownload }: BuiltInContext['o
   };
 }
 
-/** The version, with what it stands on built. */
+/** Computes the version, after building the containers that it depends on. */
 async function knownVersion(
   context: BuiltInContext,
   name: string,

@@ -5,7 +5,7 @@ import { globalCommand } from '../command-line/global-options.ts';
 import type { BuiltInContext } from './built-in.ts';
 import { builtIns } from './built-ins.ts';
 
-/** Only what a built-in command does reads its context; its definition does not. */
+/** A built-in command reads its context only when it runs, not when it is defined. */
 const noContext = {} as BuiltInContext;
 
 /** vagga's whole command line, for manual pages. Nothing in it can be run. */

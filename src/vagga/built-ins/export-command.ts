@@ -29,7 +29,7 @@ export const exportBuiltIn: BuiltIn = {
       .action((name: string, flags: ExportFlags) => exportImage(context, name, flags)),
 };
 
-/** A folder half full is of no use to anybody. */
+/** Clean up on these signals, because a partial export is useless. */
 const stopping = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 async function exportImage(context: BuiltInContext, name: string, flags: ExportFlags): Promise<void> {

@@ -63,7 +63,7 @@ async function packImage(context: BuiltInContext, name: string, flags: PackFlags
   await pack(containers, name, join(built, 'root'), chosen[0] ?? 'none', to);
 }
 
-/** `file` is there once it is whole; null: stdout. */
+/** `file` appears only when it is complete. Null selects stdout. */
 async function pack(
   containers: Containers,
   name: string,
@@ -125,7 +125,7 @@ async function pushImage(context: BuiltInContext, name: string): Promise<void> {
   }
 }
 
-/** On the host, as the user wrote it in their own settings. */
+/** Runs on the host, because the script comes from the user's own settings. */
 function runScript(script: string, variables: Readonly<Record<string, string>>): Promise<number> {
   return new Promise((done, reject) => {
     const child = spawn('/bin/sh', ['-exc', script], { stdio: 'inherit', env: { ...process.env, ...variables } });

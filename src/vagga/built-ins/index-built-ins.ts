@@ -76,7 +76,7 @@ async function hardLink(context: BuiltInContext, global: boolean): Promise<numbe
     return noStorage;
   }
   const roots = global && storageDir !== null ? rootsIn(storageDir) : [rootsFolder(place.store)];
-  // Containers with other ids share no files: each kind for itself.
+  // Containers with different id maps cannot share files, so link each group separately.
   const kinds = new Map<string, IdMaps>();
   const ofContainer = mapsOf(context);
   for (const name of project.containers.keys()) {

@@ -77,7 +77,7 @@ async function check(context: BuiltInContext, names: readonly string[], offline:
           ? sumOfAddress(placesOf(context), lockable.url)
           : resolveEntry(placesOf(context), lockable, true),
       );
-  // With names given, what other containers fetch is not looked at.
+  // If containers are named, ignore the entries of the others.
   const problems = lockProblems(lock, wanted.values(), answers).filter(
     ({ kind }) => kind !== 'gone' || names.length === 0,
   );

@@ -31,7 +31,7 @@ function setUpCommand(name: string): Command {
     .option('--no-iptables', 'for compatibility: no rules of a firewall are made in any case');
 }
 
-/** Prints each command, and runs it. Throws a Refusal where one fails. */
+/** Prints and runs each command. Throws a Refusal if one fails. */
 function runAll({ print, end }: BuiltInContext, commands: readonly Words[], dryRun: boolean): void {
   for (const words of commands) {
     print(`${words.join(' ')}\n`);
@@ -50,7 +50,7 @@ function isRoot(): boolean {
   return process.geteuid?.() === 0;
 }
 
-/** Of a process, or of the bridge of the test network that runs. Throws a Refusal. */
+/** The network of process `pid`, or else the bridge of the running test network. Throws a Refusal. */
 function networkToEnter({ place }: BuiltInContext, pid: number | undefined): SharedNetwork {
   const keepers = pid === undefined ? runningKeepers(place.store.storage) : [pid];
   const [at] = keepers;

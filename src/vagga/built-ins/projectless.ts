@@ -3,7 +3,7 @@ import { type CompletingShell, completingShells, completionScript } from '../com
 import { customTags, settingsJsonSchema, vaggaJsonSchema } from '../schema/json-schemas.ts';
 import type { BuiltInContext } from './built-in.ts';
 
-/** A built-in command that works where there is no vagga.yaml too. */
+/** A built-in command that also works without a vagga.yaml. */
 export interface ProjectlessBuiltIn {
   readonly summary: string;
   readonly command: (context: Pick<BuiltInContext, 'print'>) => Command;

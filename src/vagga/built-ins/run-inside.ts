@@ -5,7 +5,7 @@ import { defaultPath } from '../run/environment.ts';
 import type { SharedNetwork } from '../run/shared-network.ts';
 import type { BuiltInContext } from './built-in.ts';
 
-/** Any words in a container, as `_run` does it; the exit code. Throws a Refusal. */
+/** Runs a command line in a container, like `_run`, and returns its exit code. Throws a Refusal. */
 export async function runInside(
   { place, options, cwd }: BuiltInContext,
   containers: Containers,

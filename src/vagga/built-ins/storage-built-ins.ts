@@ -40,7 +40,7 @@ export const storageBuiltIns: Readonly<Record<string, BuiltIn>> = {
   },
 };
 
-/** Mounts one over folders of the store: whether the file system below can be written to is what differs. */
+/** Tries an overlay on folders in the store, because write support depends on the underlying file system. */
 async function checkOverlay({ place, print }: BuiltInContext): Promise<number> {
   const maps = maximumIdMaps();
   if ('problem' in maps) throw new Refusal('launcher', maps.problem);
@@ -53,7 +53,7 @@ async function checkOverlay({ place, print }: BuiltInContext): Promise<number> {
     place.tell(`vagga: ${(error as Error).message}`);
     return ioTrouble;
   }
-  // The folder's own name may hold a comma or a colon, which the options of mount(8) would take for their own.
+  // The folder's path may contain a comma or colon, which are separators in mount(8) options.
   const script =
     'cd "$1" && mount -t overlay -o userxattr,lowerdir=lower,upperdir=upper,workdir=work overlay merged && : > merged/file';
   const end = await runAsNamespaceRoot(maps.value, ['sh', '-c', `{ ${script}; } 2>/dev/null`, 'sh', folder]);

@@ -8,7 +8,7 @@ import type { BuiltInContext } from './built-in.ts';
 
 // Links by which commands can be called as separate programs (key symlink-name).
 
-/** The command that is started by a link of this name; null: none is. */
+/** The command that a link with this name starts, or null. */
 export function commandOfSymlink({ commands }: Project, name: string): string | null {
   return [...commands].find(([, { value }]) => value.symlinkName === name)?.[0] ?? null;
 }
@@ -19,7 +19,7 @@ function symlinkNames({ commands }: Project): ReadonlySet<string> {
   );
 }
 
-/** Links each name to this very program; the exit code. */
+/** Links each name to this program and returns the exit code. */
 export function updateSymlinks(
   { project, place, print }: BuiltInContext,
   { localOnly = false, userOnly = false }: { localOnly?: boolean; userOnly?: boolean },
@@ -44,14 +44,14 @@ export function updateSymlinks(
       place.tell(`WARNING: ${join(folder, name)} is no symbolic link: left as it is`);
       code = exitCodes.failed;
     }
-    // In the home folder are those of other projects too.
+    // The folder in the user's home also contains links of other projects.
     if (isOwn) removeOthers(folder, names);
     print(`${names.size} ${names.size === 1 ? 'link' : 'links'} in ${folder}\n`);
   }
   return code;
 }
 
-/** False: something else has the name. */
+/** Returns false if another file has this name. */
 function link(path: string, program: string): boolean {
   const there = lstatSync(path, { throwIfNoEntry: false });
   if (there !== undefined && !there.isSymbolicLink()) return false;

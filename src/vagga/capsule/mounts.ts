@@ -2,26 +2,26 @@ import { dirname, join } from 'node:path';
 import type { Filling, Mount } from '../../native/container.ts';
 import { baseMounts } from '../run/mounts.ts';
 
-// What a capsule sees: the host's programs, read-only, and of everything else only what belongs to the project.
+// The mounts of a capsule. It sees the host's programs read-only, and otherwise only the project's files.
 
-/** Folders of the host whose programs and libraries a capsule has, where the host has them. */
+/** Host folders with programs and libraries. A capsule mounts those that exist. */
 const hostFolders = ['bin', 'etc', 'gnu', 'lib', 'lib32', 'lib64', 'libx32', 'nix', 'opt', 'sbin', 'usr'];
-/** They would speak of ids of the host: in a capsule all ids that there are may be used. */
+/** These files list host ids. In a capsule, all mapped ids are available. */
 const hiddenFiles = ['/etc/subuid', '/etc/subgid'];
 const runTmpfsBytes = 100 * 1024 ** 2;
 
 export const capsulePath = '/vagga/bin:/bin';
 
 export interface CapsulePlaces {
-  /** What is /work. */
+  /** Mounted at /work. */
   readonly project: string;
   readonly storage: string;
   readonly cache: string;
   /** `.vagga` of the project. */
   readonly base: string;
-  /** What is /volumes/NAME. */
+  /** Mounted at /volumes/NAME. */
   readonly externalVolumes: ReadonlyMap<string, string>;
-  /** Node itself, and the folder of this package: what `vagga` is inside. */
+  /** The paths of Node and of this package, which provide `vagga` in the capsule. */
   readonly node: string;
   readonly program: string;
 }
@@ -33,11 +33,11 @@ export interface CapsuleHost {
   readonly text: (path: string) => string;
 }
 
-/** A folder of mount points, and what is mounted on them. Paths of `folders` and `files` are those inside. */
+/** The mount points and mounts of a capsule. `folders` and `files` are paths inside it. */
 export interface CapsulePlan {
   readonly folders: readonly string[];
   readonly files: ReadonlyMap<string, { readonly text: string; readonly mode: number }>;
-  /** `skeleton`: where the host has the folder of mount points. */
+  /** `skeleton` is the host folder that contains the mount points. */
   readonly mounts: (skeleton: string) => readonly (Mount | Filling)[];
 }
 
@@ -52,7 +52,7 @@ export function planCapsule(places: CapsulePlaces, host: CapsuleHost): CapsulePl
   const programs = hostFolders.filter((name) => host.exists(`/${name}`));
   const hidden = hiddenFiles.filter((file) => host.exists(file));
   const isInProject = (path: string): boolean => path === places.project || path.startsWith(`${places.project}/`);
-  // Links in the project lead to them by these very paths.
+  // Links in the project refer to these exact paths.
   const outside = [...new Set([places.storage, places.cache])].filter((path) => !isInProject(path));
   const ours: readonly (readonly [string, string])[] = [
     [places.base, '/vagga/base'],
@@ -79,7 +79,7 @@ export function planCapsule(places: CapsulePlaces, host: CapsuleHost): CapsulePl
     mounts: (skeleton) => [
       ...programs.map((name) => bind(host.real(`/${name}`), `/${name}`, true)),
       ...hidden.map((file) => bind(join(skeleton, empty), file, true)),
-      // All of /proc: containers are built and run within, and the kernel lets nobody mount one that shows more.
+      // Unmasked, because nested containers mount /proc, and the kernel refuses a mount that would reveal more.
       ...baseMounts(places.project, true),
       { kind: 'tmpfs', target: '/tmp', sizeBytes: runTmpfsBytes, mode: 0o1777 },
       { kind: 'tmpfs', target: '/run', sizeBytes: runTmpfsBytes, mode: 0o755 },
@@ -92,7 +92,7 @@ export function planCapsule(places: CapsulePlaces, host: CapsuleHost): CapsulePl
   };
 }
 
-/** A path in a folder that is empty inside has no mount point there yet. */
+/** Creates the mount point for a path below a folder that is empty in the capsule. */
 function emptyFoldersTo(path: string): readonly Filling[] {
   const top = ['/tmp', '/run'].find((folder) => path.startsWith(`${folder}/`));
   if (top === undefined) return [];
@@ -101,7 +101,7 @@ function emptyFoldersTo(path: string): readonly Filling[] {
   return folders.map((target) => ({ kind: 'folder', target, mode: 0o755 }));
 }
 
-/** Where /etc/resolv.conf is a link into /run, which is empty inside, its text is put there. */
+/** /run is empty in the capsule. If /etc/resolv.conf links into it, recreates the target there. */
 function resolver(host: CapsuleHost): readonly Filling[] {
   const file = '/etc/resolv.conf';
   if (!host.exists(file)) return [];

@@ -108,7 +108,7 @@ export async function runInCapsule(
   }
 }
 
-/** Others may start a capsule at the same time: what is there already stays, a file changes at one stroke. */
+/** Other capsules may start concurrently, so existing entries are kept and files are replaced atomically. */
 function makeSkeleton(skeleton: string, { folders, files }: CapsulePlan): void {
   for (const folder of folders) mkdirSync(join(skeleton, folder), { recursive: true });
   for (const [path, { text, mode }] of files) {

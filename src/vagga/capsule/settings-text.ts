@@ -1,9 +1,9 @@
 import type { Settings } from '../config/settings.ts';
 
 /**
- * Settings for a vagga inside, as a text of VAGGA_SETTINGS: the home folder with its files is not there. External volumes
- * have other paths inside; what only a project's own file may set is read again from that; the name of the project's
- * part of storage-dir is settled.
+ * Serializes the settings as VAGGA_SETTINGS for a vagga in the capsule, which cannot see the home folder. External
+ * volumes get their paths in the capsule. Project-only settings are omitted and read again from the project's file. The
+ * project's folder in storage-dir is already chosen.
  */
 export function settingsText({
   sharedCache: _,

@@ -2,11 +2,11 @@ import { exitCodes } from '../base/exit-codes.ts';
 import { Refusal } from '../base/refusal.ts';
 import { optionsText, parseOptions } from './command-options.ts';
 
-/** What a command line says to a command. */
+/** The parsed arguments of a command. */
 export interface CommandLine {
   /** VAGGAOPT_ and VAGGACLI_ of a command that describes its options. */
   readonly variables: ReadonlyMap<string, string>;
-  /** For a command that describes none. */
+  /** The arguments of a command that does not describe its options. */
   readonly args: readonly string[];
 }
 
@@ -19,7 +19,7 @@ interface Described {
 
 const noVariables: ReadonlyMap<string, string> = new Map();
 
-/** A number: the exit code, everything is told. Throws a Refusal. */
+/** A numeric result is an exit code; all output is already printed. Throws a Refusal. */
 export function readCommandLine(
   name: string,
   { options, description, run, acceptsArguments }: Described,
@@ -36,7 +36,7 @@ export function readCommandLine(
   return exitCodes.ok;
 }
 
-/** By a docopt text. A number: the exit code, everything is told. Throws a Refusal. */
+/** Parses with a docopt text. A numeric result is an exit code; all output is already printed. Throws a Refusal. */
 export function optionVariables(
   name: string,
   text: string,

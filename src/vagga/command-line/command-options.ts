@@ -9,7 +9,7 @@ export type ParsedOptions =
 
 type Value = string | number | boolean | null | readonly string[];
 
-/** Built-in options stand after what the user wrote; a usage needs `[options]` for them to work. */
+/** Appends the built-in options to the user's text. They work only if the usage contains `[options]`. */
 export function optionsText(
   command: { readonly name: string; readonly description: string | null; readonly options: string },
   supervise: boolean,
@@ -31,8 +31,8 @@ export function optionsText(
 const optionsWord = '[options]';
 
 /**
- * `-v, --verbose ...` in a description says that the option may be repeated. The library learns that from a usage only:
- * there it stands beside `[options]`, and `added` is what was put.
+ * `-v, --verbose ...` in a description marks a repeatable option. The library recognizes this only in a usage pattern,
+ * so this function inserts the option next to `[options]`. `added` is the inserted text.
  */
 function withRepeated(doc: string): { readonly doc: string; readonly added: string } {
   const [usage = ''] = /^usage:.*(?:\n(?!\s*\n).*)*/im.exec(doc) ?? [];
@@ -50,7 +50,7 @@ function withRepeated(doc: string): { readonly doc: string; readonly added: stri
   return { doc: described.replace(usage, () => usage.replaceAll(optionsWord, optionsWord + added)), added };
 }
 
-/** Reads `args` by the docopt text of a command called `name`. */
+/** Parses `args` with the docopt text of the command `name`. */
 export function parseOptions(name: string, doc: string, args: readonly string[]): ParsedOptions {
   const end = args.indexOf('--');
   const before = end === -1 ? args : args.slice(0, end);
@@ -58,7 +58,7 @@ export function parseOptions(name: string, doc: string, args: readonly string[])
   let values: Readonly<Record<string, Value>>;
   const repeatable = withRepeated(doc);
   try {
-    // The usage says `vagga NAME`: of docopt's words, `vagga` is the program and NAME a command of it.
+    // In the usage `vagga NAME`, docopt treats `vagga` as the program and NAME as its subcommand.
     values = docopt(repeatable.doc, { argv: [name, ...args], help: false, exit: false }) as Readonly<
       Record<string, Value>
     >;
@@ -81,13 +81,13 @@ export function parseOptions(name: string, doc: string, args: readonly string[])
   return { kind: 'options', environ };
 }
 
-/** For programs: `true` or nothing, a count, a value, values with blanks between. */
+/** Formats a value for programs: `true` or empty, a count, a value, or values separated by spaces. */
 function raw(value: Value): string {
   if (value === null || value === false || value === 0) return '';
   return Array.isArray(value) ? value.join(' ') : String(value);
 }
 
-/** As it would be written on a command line again. */
+/** Formats a value as command-line arguments. */
 function again(key: string, value: Value): string {
   const isFlag = key.startsWith('-');
   if (value === null || value === false || value === 0) return '';
@@ -101,7 +101,7 @@ function again(key: string, value: Value): string {
   return [...(isFlag ? [key] : []), ...words.map(shellQuoted)].join(' ');
 }
 
-/** A word that any POSIX shell reads as it is. */
+/** Quotes a word for any POSIX shell. */
 export function shellQuoted(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

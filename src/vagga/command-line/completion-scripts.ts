@@ -1,11 +1,11 @@
-// What a shell sources. All candidates come from `PROGRAM _compgen`; where it has none, the shell offers file names.
+// Shell completion scripts. Candidates come from `PROGRAM _compgen`. If it prints none, the shell offers file names.
 
 export const completingShells = ['bash', 'zsh', 'fish'] as const;
 export type CompletingShell = (typeof completingShells)[number];
 
 /**
- * bash splits words at `=` and `:` (COMP_WORDBREAKS). The loop joins again what touches in the line, and the last lines
- * cut from each candidate what bash leaves in the line.
+ * bash splits words at `=` and `:` (COMP_WORDBREAKS). The loop rejoins adjacent parts. The last lines strip from each
+ * candidate the prefix that bash does not replace.
  */
 function bash(id: string, programs: string, source: string): string {
   return `# Completion for bash.  source <(${source} bash)
@@ -94,7 +94,7 @@ export function completionScript(
   programs: readonly [string, ...string[]] = ['vagga'],
   source = 'vagga _completion',
 ): string {
-  // zsh loads the function from a file of its name; functions of bash and fish have names without a dash everywhere.
+  // zsh loads the function from a file of the same name. For bash and fish, only names without a dash are portable.
   const id = shell === 'zsh' ? programs[0] : programs[0].replaceAll('-', '_');
   return scripts[shell](id, programs.join(' '), source);
 }

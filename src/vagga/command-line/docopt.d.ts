@@ -1,5 +1,5 @@
 declare module 'docopt' {
-  /** Throws an Error whose message is the usage where the words do not fit, or the text cannot be understood. */
+  /** Throws an Error with the usage as its message if the arguments do not match or the text is invalid. */
   export function docopt(
     doc: string,
     options: { readonly argv: readonly string[]; readonly help: boolean; readonly exit: boolean },

@@ -1,7 +1,7 @@
 import type { Command } from '../config/command.ts';
 import type { Project } from '../config/project.ts';
 
-/** A command by its name or an alias; a real name wins, then the first that has the alias. */
+/** Finds a command by name, or else the first command with this alias. */
 export function findCommand(
   project: Project,
   word: string,

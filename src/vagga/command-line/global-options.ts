@@ -4,7 +4,7 @@ import { Command, type CommanderError, Option } from 'commander';
 export interface GlobalOptions {
   /** -E: a value, or null to unset. */
   readonly environ: ReadonlyMap<string, string | null>;
-  /** -e: variables that come through from outside. */
+  /** -e: variables inherited from the caller. */
   readonly useEnv: readonly string[];
   readonly ignoreOwnerCheck: boolean;
   readonly prerequisites: boolean;
@@ -19,7 +19,7 @@ export interface GlobalOptions {
   readonly help: boolean;
 }
 
-/** Of a command line without any. */
+/** The defaults. */
 export const noOptions: GlobalOptions = {
   environ: new Map(),
   useEnv: [],
@@ -86,9 +86,9 @@ export function globalCommand(): Command {
     .configureOutput({ writeErr: () => {}, writeOut: () => {} });
 }
 
-/** Reads options up to the first word that is none. */
+/** Parses options up to the first non-option argument. */
 export function parseGlobal(args: readonly string[]): ParsedGlobal {
-  // A person waits for it: Commander takes as long to load as half of what is left to do.
+  // Skip Commander if possible. Loading it takes half as long as the rest of the start.
   if (args[0]?.startsWith('-') !== true) return { kind: 'parsed', words: args, options: noOptions };
   const command = globalCommand();
   try {

@@ -2,11 +2,11 @@ import type { Command } from '../config/command.ts';
 import type { Project } from '../config/project.ts';
 
 export interface ListingOptions {
-  /** Names that begin with `_` too. */
+  /** Includes names that start with `_`. */
   readonly hidden: boolean;
   readonly aliases: boolean;
   readonly containers: boolean;
-  /** Where each command comes from. */
+  /** Shows the file that defines each command. */
   readonly verbose: boolean;
 }
 
@@ -42,7 +42,7 @@ export function overview({ commands, mistakes }: Project): string {
     .filter((entry) => entry.startsWith('commands.'))
     .map((entry) => entry.slice('commands.'.length))
     .filter((name) => !commands.has(name));
-  // They would seem to be gone.
+  // Mention invalid commands, which would otherwise seem to be missing.
   if (broken.length > 0)
     groups.set(
       'With mistakes (run one to see them)',
@@ -71,7 +71,7 @@ export function list(project: Project, options: ListingOptions): string {
   return text(lines);
 }
 
-/** `name:first line` of all that is not hidden, for zsh's _describe. */
+/** `name:first line` for each visible command, for zsh's _describe. */
 export function listForZsh({ commands }: Project): string {
   const shown = sorted(commands).filter(([name]) => !isHidden(name));
   return text(shown.map(([name, { value }]) => `${name}:${(value.description ?? '').split('\n', 1)[0] ?? ''}`));

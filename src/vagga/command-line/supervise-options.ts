@@ -25,7 +25,7 @@ interface Described {
   readonly children: ReadonlyMap<string, { readonly value: { readonly tags: readonly string[] } }>;
 }
 
-/** A number: the exit code, everything is told. Throws a Refusal. */
+/** A numeric result is an exit code; all output is already printed. Throws a Refusal. */
 export function readSuperviseLine(
   name: string,
   described: Described,
@@ -44,7 +44,7 @@ export function readSuperviseLine(
   return { ...all, variables: new Map([...variables].filter(([key]) => !ofSelection.has(key))), selection };
 }
 
-/** Docopt sees the options in its text, but never in the words. */
+/** These options are in docopt's text, but are removed from the arguments before it parses them. */
 const ofSelection = new Set(['ONLY', 'EXCLUDE'].flatMap((key) => [`VAGGAOPT_${key}`, `VAGGACLI_${key}`]));
 
 function plainLine(
@@ -85,8 +85,8 @@ function plainLine(
 }
 
 /**
- * Takes `--only NAME…` and `--exclude NAME…` out of the words: docopt has no option with several values. One word is
- * taken as it is, more as long as they are names that are known: what follows may be for the command itself.
+ * Extracts `--only NAME…` and `--exclude NAME…`, because docopt has no options with several values. The first value is
+ * always consumed. Further ones are consumed only if they are known names, as they may be arguments of the command.
  */
 export function splitSelection(
   args: readonly string[],
@@ -118,7 +118,7 @@ export function namesOf(children: Described['children']): ReadonlySet<string> {
   return new Set([...children].flatMap(([name, { value }]) => [name, ...value.tags]));
 }
 
-/** Those that run, in the order of the file: `only` wins over `exclude`. */
+/** The children to run, in file order. `only` takes precedence over `exclude`. */
 export function selectChildren<Child extends { readonly value: { readonly tags: readonly string[] } }>(
   children: ReadonlyMap<string, Child>,
   { only, exclude }: Selection,

@@ -23,7 +23,7 @@ const portName = scalar('a port from 1 to 65535', (value) =>
   /^\d{1,5}$/.test(value) && Number(value) >= 1 && Number(value) <= 65_535 ? value : null,
 );
 
-/** Where a socket listens before the program starts; `host` is an address or a name. */
+/** The address of a socket that is opened before the program starts. `host` is an IP address or a name. */
 export interface SocketAddress {
   readonly host: string;
   readonly port: number;

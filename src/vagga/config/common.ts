@@ -14,7 +14,7 @@ export const environment = mapping(matching(/^[^=\0]+$/, 'the name of an environ
 
 export const noEnvironment: ReadonlyMap<string, string> = new Map();
 
-/** Below some folder: relative, without `..`. */
+/** A relative path without `..`. */
 export const pathBelow: Schema<string> = checked(path, (value) =>
   value.startsWith('/') || value.split('/').includes('..')
     ? { problem: `${value}: expected a relative path without ..` }

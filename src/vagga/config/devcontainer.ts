@@ -14,23 +14,23 @@ export type Devcontainer =
       readonly containerEnv: ReadonlyMap<string, string>;
       readonly warnings: readonly string[];
     }
-  /** It may be there later. */
+  /** The file may be created later. */
   | { readonly kind: 'absent'; readonly reason: string }
   | { readonly kind: 'refused'; readonly reason: string };
 
 const usualPlaces = ['.devcontainer/devcontainer.json', '.devcontainer.json'] as const;
 
-/** Keys without which a container made of the image alone would be another one than was meant. */
+/** Unsupported keys. Ignoring them would produce a different container than intended. */
 const notHere: Readonly<Record<string, string>> = {
   build: 'a Dockerfile is not built here; expected an image',
   dockerFile: 'a Dockerfile is not built here; expected an image',
   dockerComposeFile: 'a composition is not built here; expected an image',
   features: 'features are not installed here; put what they install into steps behind !Devcontainer',
 };
-/** Keys that editors act on when the container is there: told, since somebody may wait for them. */
+/** Hooks that editors run in the container. They are reported, because users may expect them to run. */
 const ofEditors = ['onCreateCommand', 'updateContentCommand', 'postCreateCommand', 'mounts', 'runArgs', 'remoteEnv'];
 
-/** `path` in the project; null: where editors look for it. */
+/** `path` is relative to the project. Null searches the default locations of editors. */
 export function readDevcontainer(project: string, path: string | null): Devcontainer {
   const file = path === null ? usualPlaces.find((each) => existsSync(join(project, each))) : projectPath(path);
   if (file === null) return { kind: 'refused', reason: `${path} lies outside of the project` };
@@ -43,7 +43,7 @@ export function parseDevcontainer(file: string, text: string): Devcontainer {
   const refused = (reason: string): Devcontainer => ({ kind: 'refused', reason: `${file}: ${reason}` });
   let value: unknown;
   try {
-    // Comments become blanks: places stay what they are in the file.
+    // Comments are replaced by spaces, so error positions stay correct.
     value = JSON.parse(stripJsonComments(text, { trailingCommas: true }));
   } catch (error) {
     return { kind: 'refused', reason: `${file}:${placeIn(text, (error as Error).message)}` };
@@ -73,7 +73,7 @@ export function parseDevcontainer(file: string, text: string): Devcontainer {
   return { kind: 'read', file, image, containerEnv: variables, warnings };
 }
 
-/** V8 tells how many characters stand before; people count lines. */
+/** Converts the character offset in V8's message to a line-based position. */
 function placeIn(text: string, message: string): string {
   const [, what = message, at] = /^(.*?)(?: in JSON)? at position (\d+)/s.exec(message) ?? [];
   if (at === undefined) return ` ${what}`;

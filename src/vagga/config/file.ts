@@ -27,10 +27,10 @@ export type VaggaFile = ValueOf<typeof fileSchema>;
 export type ReadVaggaFile =
   | (LoadedConfig<VaggaFile> & { readonly files: readonly string[] })
   | RefusedConfig
-  /** It needs a later vagga. Told before anything else that is wrong: a later one may know those tags. */
+  /** The file needs a newer vagga. Reported before other errors, because that version may support the unknown tags. */
   | { readonly kind: 'too-old'; readonly file: string; readonly needs: string };
 
-/** Reads one file with all that it includes. `isEnough` tells whether this program is as new as the file wants. */
+/** Reads a file with its includes. `isEnough` checks whether this program meets the file's minimum version. */
 export function readVaggaFile(file: string, read: ReadFile, isEnough: (version: string) => boolean): ReadVaggaFile {
   const bytes = read(file);
   if (typeof bytes === 'string') {
@@ -53,7 +53,7 @@ function minimumOf(root: unknown): string | null {
   return null;
 }
 
-/** A problem of a file that was loaded, at a key of it. */
+/** Creates a problem located at a key of a loaded file. */
 export function problemIn(from: ReadVaggaFile, key: string, message: string): ConfigProblem {
   return from.kind === 'loaded' ? from.problemAt(key, message) : makeProblem(from.file, null, key, message);
 }

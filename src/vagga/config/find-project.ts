@@ -5,9 +5,9 @@ import { localFiles, mainFiles } from './project.ts';
 export interface FoundProject {
   /** Absolute folder; null: there is no project. */
   readonly root: string | null;
-  /** Of `mainFiles` and `localFiles`, those that are there. */
+  /** The entries of `mainFiles` and `localFiles` that exist. */
   readonly files: readonly string[];
-  /** Files on the way that look like a mistake in the name. */
+  /** Files found during the search whose names look misspelled. */
   readonly typos: readonly string[];
 }
 

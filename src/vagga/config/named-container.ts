@@ -3,7 +3,7 @@ import { Refusal } from '../base/refusal.ts';
 import type { Container } from './container.ts';
 import type { Project } from './project.ts';
 
-/** A container that is to be used. Throws a Refusal with all that is wrong with it. */
+/** Looks up a container for use. Throws a Refusal that lists all its errors. */
 export function namedContainer({ containers, mistakes }: Project, name: string): Container {
   refuseMistakes(mistakes.get(`containers.${name}`));
   const container = containers.get(name);

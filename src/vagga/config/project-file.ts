@@ -6,8 +6,8 @@ import { noteInput } from '../base/noted-inputs.ts';
 export const workFolder = '/work';
 
 /**
- * A path of a step relative to the project's root, without `.`, `..` and repeated slashes; empty for the root itself,
- * null where it lies outside. Relative paths are below the project's root.
+ * Normalizes a step's path to be relative to the project root, without `.`, `..` or repeated slashes. Relative paths
+ * start at the project root. Returns an empty string for the root itself, and null for a path outside it.
  */
 export function projectPath(path: string): string | null {
   const absolute = posix.normalize(posix.isAbsolute(path) ? path : posix.join(workFolder, path)).replace(/\/$/, '');
@@ -34,12 +34,12 @@ export function readProjectFile(root: string, path: string): ProjectFile {
   }
 }
 
-/** As Rust compares texts: by their bytes. */
+/** Compares strings bytewise, as Rust does. */
 export function byBytes(a: string, b: string): number {
   return Buffer.compare(Buffer.from(a), Buffer.from(b));
 }
 
-/** As Rust compares paths: part by part, each by its bytes. */
+/** Compares paths component by component and bytewise, as Rust does. */
 export function byParts(a: string, b: string): number {
   return byBytes(a.replaceAll('/', '\0'), b.replaceAll('/', '\0'));
 }

@@ -11,15 +11,15 @@ import { compatibleVersion, isAtLeast } from './vagga-version.ts';
 export interface Project {
   /** Absolute folder. */
   readonly root: string;
-  /** The main file, relative to `root`; where there is none, the local mixin that marks the project. */
+  /** The main file, relative to `root`. If there is none, the local mixin that marks the project. */
   readonly file: string;
   readonly containers: ReadonlyMap<string, Container>;
   readonly commands: ReadonlyMap<string, Command>;
   /** Which file, relative to `root`, each command comes from. */
   readonly commandFiles: ReadonlyMap<string, string>;
   /**
-   * What is wrong with a container (`containers.NAME`) or a command (`commands.NAME`). It is told when one of them is used:
-   * the others do their work.
+   * The errors of each container (`containers.NAME`) and command (`commands.NAME`). They are reported only when that
+   * entry is used, so the other entries still work.
    */
   readonly mistakes: ReadonlyMap<string, readonly string[]>;
   /** Mixins that were left out, and why. */
@@ -31,9 +31,9 @@ export type LoadedProject =
   | { readonly kind: 'refused'; readonly problems: readonly ConfigProblem[]; readonly warnings: readonly string[] }
   | { readonly kind: 'too-old'; readonly needs: string };
 
-/** Main files, the first that is there counts. */
+/** Candidates for the main file. The first that exists is used. */
 export const mainFiles = ['.vagga/vagga.yaml', 'vagga.yaml'] as const;
-/** Mixins of one's own, not to be committed; of two that have a name, the later in this list wins. */
+/** Personal mixins that should not be committed. If two define the same name, the later one wins. */
 export const localFiles = ['vagga.local.yaml', '.vagga.local.yaml', '.vagga/local.yaml'] as const;
 
 const deepestMixin = 16;
@@ -46,8 +46,8 @@ interface Collected {
 }
 
 /**
- * Reads a project. `files` are those of `mainFiles` and `localFiles` that are there; `read` takes paths relative to
- * `root`. A mixin that is missing or has a mistake is left out with a warning; the main file must be without fault.
+ * Reads a project. `files` lists the entries of `mainFiles` and `localFiles` that exist. `read` takes paths relative to
+ * `root`. A missing or invalid mixin is skipped with a warning. The main file must be valid.
  */
 export function loadProject(root: string, files: readonly string[], read: ReadFile): LoadedProject {
   const isEnough = (needs: string): boolean => isAtLeast(compatibleVersion, needs);
@@ -57,7 +57,7 @@ export function loadProject(root: string, files: readonly string[], read: ReadFi
   if (main?.kind === 'too-old') return { kind: 'too-old', needs: main.needs };
   if (main?.kind === 'refused') return { kind: 'refused', problems: main.problems, warnings: [] };
 
-  // The weakest first.
+  // Lowest precedence first.
   if (main !== null) addMixins(collected, main, read, isEnough, [main.file]);
   const locals = localFiles.filter((file) => files.includes(file));
   for (const file of locals) addMixin(collected, file, read, isEnough, []);
@@ -65,7 +65,7 @@ export function loadProject(root: string, files: readonly string[], read: ReadFi
 
   for (const { entry, isCircle, problem } of referenceProblems(collected)) {
     collected.mistakes.set(entry, [...(collected.mistakes.get(entry) ?? []), problem]);
-    // Who follows containers to their bases must come to an end.
+    // Break the cycle, so that code that follows base containers terminates.
     if (isCircle) collected.containers.delete(entry.slice('containers.'.length));
   }
   const { warnings } = collected;
@@ -100,7 +100,7 @@ function addMixin(to: Collected, file: string, read: ReadFile, isEnough: IsEnoug
   if (why !== null) to.warnings.push(`mixin ${file} is left out: ${why}`);
 }
 
-/** Null: it was added. */
+/** Returns null if the mixin was added. */
 function tryMixin(
   to: Collected,
   file: string,
@@ -138,7 +138,7 @@ function addEntries<T>(
   from: Loaded,
 ): void {
   for (const [name, entry] of entries) {
-    // Deleted first, so that what the main file says comes in the main file's order.
+    // Delete first, so that the main file's entries keep their order.
     to.delete(name);
     mistakes.delete(`${kind}.${name}`);
     if (entry.kind === 'sound') to.set(name, { value: entry.value, from });

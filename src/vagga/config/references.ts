@@ -10,7 +10,7 @@ interface Placed<T> {
   readonly from: ReadVaggaFile;
 }
 
-/** The container that a step stands on, if it stands on one. */
+/** The container that a step depends on, if any. */
 export function containerOfStep(step: Step): string | null {
   switch (step.tag) {
     case 'Container':
@@ -31,7 +31,7 @@ interface Entries {
 }
 
 export interface ReferenceProblem {
-  /** `containers.NAME` or `commands.NAME`: what cannot be used. */
+  /** The unusable entry: `containers.NAME` or `commands.NAME`. */
   readonly entry: string;
   readonly isCircle: boolean;
   readonly problem: ConfigProblem;
@@ -42,7 +42,7 @@ export function referenceProblems({ containers, commands, mistakes }: Entries): 
   const known = [...containers.keys()];
   const problems: ReferenceProblem[] = [];
   const check = (entry: string, from: ReadVaggaFile, key: string, name: string): void => {
-    // What is wrong with one that is there is told when it is used.
+    // Errors in an existing container are reported when it is used.
     if (containers.has(name) || mistakes.has(`containers.${name}`)) return;
     const message = `there is no container ${JSON.stringify(name)}${suggestion(name, known)}`;
     problems.push({ entry, isCircle: false, problem: problemIn(from, key, message) });
@@ -107,7 +107,7 @@ export function containersOfVolumes(volumes: Iterable<Parameters<typeof containe
   return [...volumes].flatMap((volume) => containerOfVolume(volume) ?? []);
 }
 
-/** Every container that stands on itself, directly or by others. */
+/** Finds the containers that depend on themselves, directly or indirectly. */
 function circles(containers: ReadonlyMap<string, Placed<Container>>): readonly ReferenceProblem[] {
   const basesOf = (name: string): readonly string[] =>
     containers.get(name)?.value.setup.flatMap((step) => containerOfStep(step) ?? []) ?? [];

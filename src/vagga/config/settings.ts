@@ -14,7 +14,7 @@ function maybe<T>(schema: Schema<T>) {
   return optional(nullable(schema), null);
 }
 
-/** May stand in a project's own file: nothing in them lets a foreign project reach out of itself. */
+/** Settings allowed in a project's own file. None of them gives an untrusted project access outside its folder. */
 const everywhere = {
   'version-check': maybe(boolean),
   'run-symlinks-as-commands': maybe(boolean),
@@ -56,7 +56,7 @@ const siteSchema = record('settings of one project', userFields);
 const noSites: ReadonlyMap<string, Site> = new Map();
 type Site = ValueOf<typeof siteSchema>;
 
-/** Of a user; a project's own file takes a part of it. */
+/** The user's settings. A project's own file accepts a subset. */
 export const userSettingsSchema = record('settings', {
   ...userFields,
   'site-settings': optional(mapping(path, siteSchema), noSites),
@@ -69,7 +69,7 @@ export interface Settings {
   readonly storageSubdirFromEnvVar: string | null;
   readonly externalVolumes: ReadonlyMap<string, string>;
   readonly pushImageScript: string | null;
-  /** A PEM file of the host's authorities, for hosts whose way out has one of its own. */
+  /** A PEM file with the host's CAs, for hosts behind a proxy with its own CA. */
   readonly caCertificates: string | null;
   readonly propagateEnviron: readonly string[];
   readonly proxyEnvVars: boolean;
@@ -77,13 +77,13 @@ export interface Settings {
   readonly indexAllImages: boolean;
   readonly hardLinkIdenticalFiles: boolean;
   readonly hardLinkBetweenProjects: boolean;
-  /** Of what steps have made, in ms and bytes; null: the default. */
+  /** Limits of the layer cache, in ms and bytes; null: the default. */
   readonly layersMaxAge: number | null;
   readonly layersMaxSize: number | null;
   readonly versionCheck: boolean;
   readonly runSymlinksAsCommands: boolean;
   readonly buildLockWait: boolean;
-  /** What each step has made is kept for later builds. */
+  /** Whether to cache the result of each step for later builds. */
   readonly buildLayers: boolean;
   readonly ubuntuMirror: string | null;
   readonly debianMirror: string | null;
@@ -131,7 +131,7 @@ export interface SettingsSources {
   readonly home: string | null;
   /** $VAGGA_SETTINGS: YAML, if it is set. */
   readonly variable: string | null;
-  /** Bytes of an absolute path; null where there is no such file. */
+  /** Reads an absolute path; null if the file does not exist. */
   readonly read: (file: string) => ReturnType<ReadFile> | null;
 }
 
@@ -139,7 +139,7 @@ export type ReadSettings =
   | { readonly kind: 'settings'; readonly settings: Settings }
   | { readonly kind: 'refused'; readonly problems: readonly ConfigProblem[] };
 
-/** Settings that a project brings along, relative to its folder; the later wins. */
+/** A project's settings files, relative to its folder. The later one wins. */
 export const projectSettingsFiles = ['.vagga.settings.yaml', '.vagga/settings.yaml'] as const;
 
 /** Reads all settings files. Later files override earlier ones. */
@@ -174,7 +174,7 @@ export function readSettings({ root, home, variable, read }: SettingsSources): R
   }
   if (variable !== null) ofUser('$VAGGA_SETTINGS', Buffer.from(variable));
   for (const file of projectSettingsFiles.map((name) => join(root, name))) {
-    // A home folder that is a project: it has been read, as the user's.
+    // If the project is the home folder, this file was already read as user settings.
     if (home !== null && ofHome.some((name) => join(home, name) === file)) continue;
     const bytes = bytesOf(file);
     const value = bytes === null ? null : take(readConfig(file, bytes, projectSchema));
@@ -183,7 +183,7 @@ export function readSettings({ root, home, variable, read }: SettingsSources): R
   return problems.length > 0 ? { kind: 'refused', problems: sortProblems(problems) } : { kind: 'settings', settings };
 }
 
-/** What is set wins; `environ` and `external-volumes` are joined key by key. */
+/** Values that are set override earlier ones. `environ` and `external-volumes` are merged by key. */
 function overlaid(
   below: Settings,
   above: Partial<{ readonly [K in keyof Settings]: Settings[K] | null }>,

@@ -33,7 +33,7 @@ const sha256 = checked(text, (value) =>
   /^[0-9a-fA-F]{64}$/.test(value) ? { value: value.toLowerCase() } : { problem: 'expected a SHA-256 of 64 hex digits' },
 );
 
-/** One scalar stands for a record whose other keys have their defaults. */
+/** Accepts a scalar as shorthand for a record with defaults for all other keys. */
 function oneKey<T extends object, K extends keyof T & string>(
   full: Schema<T>,
   key: K,
@@ -150,7 +150,7 @@ const gitDescribe = record('!GitDescribe', {
 const repoName = scalar('REPO or BRANCH/REPO', (value) => (value.split('/').length <= 2 ? value : null));
 
 const distributionSteps = {
-  // Checked when it is built, as the original does: exit code 121.
+  // Validated at build time, as in the original: exit code 121.
   Alpine: text,
   AlpineRepo: record('!AlpineRepo', { url: maybe(text), branch: maybe(text), repo: required(text), tag: maybe(text) }),
   Ubuntu: text,
@@ -167,11 +167,11 @@ const distributionSteps = {
   Repo: repoName,
   Install: { ...texts, expected: install },
   BuildDeps: texts,
-  // Ours: a root out of an OCI image, that of a layout, an archive or a registry.
+  // Extension: a root from an OCI image in a layout, an archive or a registry.
   OciImage: oneKey(ociImage, 'image', imageReference, { platform: null }),
-  // Ours: the image that an editor's devcontainer.json names; nothing: the file at its usual places.
+  // Extension: the image of a devcontainer.json. Without a path, the default locations are searched.
   Devcontainer: nullable(path),
-  // Ours: a root of Debian's packages, by debootstrap's rules.
+  // Extension: a root from Debian packages, following debootstrap's rules.
   Debian: oneKey(debian, 'codename', text, { url: null, arch: null, components: ['main'], variant: 'minbase' }),
 } as const;
 
@@ -184,7 +184,7 @@ const genericSteps = {
     'group-id': optional(idNumber, 0),
     'external-user-id': maybe(idNumber),
     'supplementary-gids': optional({ ...texts, expected: 'a list of ids' } as Schema<readonly string[]>, noTexts),
-    // Relative to /work; the version has it as it is written.
+    // Relative to /work. Hashed into the version as written.
     'work-dir': optional(path, '/work'),
     'isolate-network': flag(false),
   }),

@@ -1,4 +1,4 @@
-/** The original's version whose vagga.yaml and command line this one takes. */
+/** The version of the original vagga whose vagga.yaml and command line this program accepts. */
 export const compatibleVersion = '0.8.2';
 
 /** Whether `have` is `wanted` or later: numbers by value, words by letters, a leading `v` is ignored. */
@@ -7,11 +7,11 @@ export function isAtLeast(have: string, wanted: string): boolean {
   for (let index = 0; index < b.length; index++) {
     const [mine, theirs] = [a[index] ?? 0, b[index] ?? 0];
     if (mine === theirs) continue;
-    // 1.0-rc is before 1.0, and so a word before a number.
+    // Words sort before numbers, as 1.0-rc sorts before 1.0.
     if (typeof mine !== typeof theirs) return typeof mine === 'number';
     return mine > theirs;
   }
-  // 1.0-rc does not reach 1.0.
+  // 1.0-rc is older than 1.0.
   return typeof a[b.length] !== 'string';
 }
 

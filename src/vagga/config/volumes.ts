@@ -53,7 +53,7 @@ export const volumeSchema = tagged({
   Tmpfs: tmpfs,
   BindRW: bindSource,
   BindRO: bindSource,
-  // What is wrong with the name is told when it is mounted, as by the original: exit code 124.
+  // The name is validated at mount time, as in the original: exit code 124.
   CacheDir: text,
   Empty: bare,
   VaggaBin: bare,

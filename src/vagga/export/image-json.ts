@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { Step } from '../config/steps.ts';
 import { defaultPath } from '../run/environment.ts';
 
-// The JSON of an exported image: OCI image-spec 1.0, config.md, manifest.md, image-index.md. Same in, same bytes out.
+// Creates the JSON of an exported image deterministically (OCI image-spec 1.0: config.md, manifest.md, image-index.md).
 
 export interface Descriptor {
   readonly mediaType: string;
@@ -39,7 +39,7 @@ const tagAnnotation = 'org.opencontainers.image.ref.name';
 
 export const tagPattern = /^[\w][\w.-]{0,127}$/;
 
-/** Config and manifest; the command is left to whoever runs it. */
+/** Creates the config and the manifest. The image has no default command. */
 export function imageBlobs(image: ExportedImage): { readonly config: Blob; readonly manifest: Blob } {
   const created = new Date(image.createdSeconds * 1000).toISOString().replace('.000Z', 'Z');
   const environ = new Map([['PATH', defaultPath], ...image.environ]);
@@ -66,7 +66,7 @@ export function imageBlobs(image: ExportedImage): { readonly config: Blob; reado
 
 const longestTitle = 200;
 
-/** What a step is, without what may be secret: variables, and texts of files. */
+/** Describes a step without variables and file contents, which may be secret. */
 function stepTitle(step: Step): string {
   const told = step.tag === 'OciImage' ? step.value.image : typeof step.value === 'string' ? step.value.trim() : '';
   const title = `!${step.tag} ${told}`.trimEnd();
@@ -78,7 +78,7 @@ function blob(mediaType: string, value: object): Blob {
   return { mediaType, digest: `sha256:${createHash('sha256').update(bytes).digest('hex')}`, size: bytes.length, bytes };
 }
 
-/** index.json with this image under its tag; what `before` has under other tags stays. */
+/** Creates index.json with this image under its tag. Keeps the other tags of `before`. */
 export function indexJson(before: unknown, manifest: Descriptor, architecture: string, tag: string): string {
   const others = manifestsOf(before).filter(
     (each) => (each.annotations as Readonly<Record<string, unknown>> | undefined)?.[tagAnnotation] !== tag,

@@ -8,8 +8,8 @@ import { plainSpec, runQuietly } from '../run/process.ts';
 import { type LayerBlob, layerType } from './image-json.ts';
 
 /**
- * GNU tar's words for an archive that depends on nothing but the files: names in the order of their bytes, numbers for
- * owners, whole seconds, no ids of processes (GNU tar manual, "Making tar Archives More Reproducible").
+ * GNU tar options for a reproducible archive: names in byte order, numeric owners, whole seconds, no process ids (GNU
+ * tar manual, "Making tar Archives More Reproducible").
  */
 const reproducible = [
   ...['--create', '--sort=name', '--numeric-owner', '--format=posix', '--xattrs'],
@@ -17,8 +17,8 @@ const reproducible = [
 ];
 
 /**
- * Writes the root, packed and gzipped, as the file `layer` in `folder`. Owners are those that the container sees: tar
- * runs as root of its user namespace. Files are no newer than `newestSeconds`. Throws with what went wrong.
+ * Writes the root as a gzipped tar to the file `layer` in `folder`. tar runs as root of the container's user namespace,
+ * so owners are container ids. File times are clamped to `newestSeconds`. Throws on failure.
  */
 export async function writeLayer(
   maps: IdMaps,

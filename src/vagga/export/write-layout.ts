@@ -30,7 +30,7 @@ export interface LayoutContent {
 const layoutText = '{"imageLayoutVersion":"1.0.0"}';
 const blobs = 'blobs/sha256';
 
-/** Why no layout can be written to a path; null: it can. */
+/** Returns why a layout cannot be written to this path, or null if it can. */
 export function folderProblem(folder: string): string | null {
   const stats = statSync(folder, { throwIfNoEntry: false });
   if (stats === undefined) return null;
@@ -39,7 +39,7 @@ export function folderProblem(folder: string): string | null {
   return `${folder} holds other things than an OCI layout`;
 }
 
-/** Into a folder that is new, empty or a layout: its other tags stay. The layer's file is taken away. */
+/** The folder must be new, empty or a layout, whose other tags are kept. Consumes the layer's file. */
 export function writeLayoutFolder(folder: string, content: LayoutContent): void {
   mkdirSync(join(folder, blobs), { recursive: true });
   const place = ({ digest }: Descriptor): string => join(folder, blobs, digest.slice('sha256:'.length));
@@ -57,7 +57,7 @@ function whole(file: string, bytes: Buffer | string): void {
   renameSync(made, file);
 }
 
-/** The archive is there once it is whole; until then it grows beside the layer's file. */
+/** Writes the archive next to the layer's file and moves it into place when it is complete. */
 export async function writeLayoutArchive(file: string, content: LayoutContent): Promise<void> {
   const made = join(dirname(content.layer.file), 'archive');
   const fd = openSync(made, 'w');

@@ -3,12 +3,12 @@ import type { Input } from '../base/noted-inputs.ts';
 import type { Condition, Identity } from './plan.ts';
 
 /**
- * A file that changed so shortly before this process began may have been read before it changed once more, and look the
- * same: as for the cache of hashes (version/cache.ts).
+ * A file modified this shortly before the process started could change again after being read and keep its timestamp.
+ * The hash cache has the same rule (version/cache.ts).
  */
 export const youngestMs = 2_000;
 
-/** Of statfs(2). Times of all others may be those of another host, or come late. */
+/** Types from statfs(2). On other file systems, timestamps may come from another host or be delayed. */
 const localFileSystems: ReadonlyMap<number, string> = new Map([
   [0xef53, 'ext4'],
   [0x58465342, 'xfs'],
@@ -20,7 +20,7 @@ const localFileSystems: ReadonlyMap<number, string> = new Map([
   [0xca451a4e, 'bcachefs'],
 ]);
 
-/** How the inputs are now; a `problem`: one that says nothing for sure. `startMs`: when this process began. */
+/** Captures the state of the inputs, or returns a `problem` if one is unreliable. `startMs` is the process start. */
 export function conditionsOf(
   inputs: readonly Input[],
   startMs: number,
@@ -69,7 +69,7 @@ export function holds(condition: Condition): boolean {
   }
 }
 
-/** A symbolic link that leads where it must; null: it does not. */
+/** The condition that a symbolic link points to `target`; null if it currently does not. */
 export function linkCondition(path: string, target: string): Condition | null {
   try {
     return readlinkSync(path) === target ? { kind: 'link', path, target } : null;

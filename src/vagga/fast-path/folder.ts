@@ -14,13 +14,13 @@ import { dirname, join } from 'node:path';
 /** A few hundred bytes to a few hundred KiB each. */
 const mostPlans = 512;
 
-/** As in native/vagga/plan_file.cc; never in the project, where its containers write. */
+/** Must match native/vagga/plan_file.cc. It is outside the project, because containers can write to the project. */
 export function plansFolder({ XDG_CACHE_HOME: cache, HOME: home }: NodeJS.ProcessEnv): string | null {
   if (cache?.startsWith('/')) return `${cache}/stellwerk/vagga-plans`;
   return home?.startsWith('/') ? `${home}/.cache/stellwerk/vagga-plans` : null;
 }
 
-/** The same where only this user can have written there; null: it is not there, or is not to be trusted. */
+/** Returns the plans folder if it exists and only this user can have written to it, otherwise null. */
 export function trustedFolder(env: NodeJS.ProcessEnv, project: string): string | null {
   const folder = plansFolder(env);
   const stats = folder === null ? undefined : lstatSync(folder, { throwIfNoEntry: false });
@@ -29,9 +29,9 @@ export function trustedFolder(env: NodeJS.ProcessEnv, project: string): string |
   return own && !`${realpathSync.native(folder)}/`.startsWith(`${project}/`) ? folder : null;
 }
 
-/** Puts it in place whole; the problem where containers of the project could write there. */
+/** Stores a file atomically. Returns a problem if the project's containers could write to the folder. */
 export function keep(folder: string, project: string, name: string, bytes: Buffer): string | null {
-  // Root with the home of a user must not leave folders there that the user cannot write.
+  // If root runs with a user's HOME, it must not create folders that the user cannot write to.
   if (ownerOfNearest(folder) !== process.geteuid?.()) return `${folder} is in the home of another user`;
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   if (`${realpathSync.native(folder)}/`.startsWith(`${project}/`)) return 'containers of the project could write plans';
@@ -45,7 +45,7 @@ export function keep(folder: string, project: string, name: string, bytes: Buffe
   return null;
 }
 
-/** Of the folder, or of that above it in which it would be made. */
+/** The owner of the folder, or of its nearest existing ancestor. */
 function ownerOfNearest(folder: string): number {
   return statSync(folder, { throwIfNoEntry: false })?.uid ?? ownerOfNearest(dirname(folder));
 }

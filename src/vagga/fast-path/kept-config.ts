@@ -8,8 +8,8 @@ import { keep, plansFolder, trustedFolder } from './folder.ts';
 import { decodeValue, type Encoded, encodeValue } from './kept-value.ts';
 import type { Condition, Identity } from './plan.ts';
 
-// What vagga.yaml and the settings came to, checked, for as long as none of their files changes: reading YAML takes as
-// long as all else of a command.
+// Caches the validated vagga.yaml and settings until one of their files changes. Parsing YAML takes as long as the rest
+// of a command.
 
 export interface Config {
   readonly project: Project;
@@ -36,7 +36,7 @@ function variables(): readonly (string | null)[] {
   return [process.env.HOME ?? null, process.env.VAGGA_SETTINGS ?? null];
 }
 
-/** Null: it is not kept, or not certain any more. */
+/** Returns null if the configuration is not cached or may be stale. */
 export function findConfig(root: string): Config | null {
   if (process.env.VAGGA_NO_KEPT_CONFIG) return null;
   try {
@@ -56,7 +56,7 @@ export function findConfig(root: string): Config | null {
   }
 }
 
-/** Keeps what was made of these inputs; all of them are files. Nothing here fails. */
+/** Caches the configuration read from these inputs, which are all files. Never throws. */
 export function keepConfig(config: Config, inputs: readonly Input[]): void {
   try {
     const folder = plansFolder(process.env);
@@ -71,11 +71,11 @@ export function keepConfig(config: Config, inputs: readonly Input[]): void {
     const kept: Kept = { format, root, variables: variables(), conditions, config: encoded };
     keep(folder, root, nameOf(root), Buffer.from(JSON.stringify(kept)));
   } catch {
-    // it is read anew the next time
+    // The next run reads the files again.
   }
 }
 
-/** No name of a plan, which begins with a number. */
+/** Cannot collide with the name of a plan, which starts with a digit. */
 function nameOf(root: string): string {
   return `config-${root.replaceAll('%', '%25').replaceAll('/', '%').slice(-200)}`;
 }

@@ -1,4 +1,4 @@
-/** A value with maps in it, as JSON: each list, object and map is told by its one key. */
+/** A JSON encoding that supports maps. Each list, object and map is wrapped in an object whose key gives the type. */
 export type Encoded =
   | string
   | number
@@ -8,7 +8,7 @@ export type Encoded =
   | { readonly o: readonly (readonly [string, Encoded])[] }
   | { readonly m: readonly (readonly [Encoded, Encoded])[] };
 
-/** Undefined: there is something in it that JSON cannot say. */
+/** Returns undefined if JSON cannot represent some part of the value. */
 export function encodeValue(value: unknown): Encoded | undefined {
   if (value === null || typeof value === 'string' || typeof value === 'boolean') return value;
   if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0) ? value : undefined;

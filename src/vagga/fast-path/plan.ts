@@ -3,7 +3,7 @@ import { specWords } from '../../native/spec-words.ts';
 import { defaultPath, type EnvironmentLayers } from '../run/environment.ts';
 import { unusualSpec } from './unusual.ts';
 
-/** A file as it was; times in ns since the epoch. */
+/** The recorded state of a file. Times are in ns since the epoch. */
 export interface Identity {
   readonly dev: bigint;
   readonly ino: bigint;
@@ -19,41 +19,41 @@ export type Condition =
   | { readonly kind: 'absent' | 'exists'; readonly path: string }
   | { readonly kind: 'link' | 'grants'; readonly path: string; readonly target: string };
 
-/** What a command comes to, for native/vagga, which carries it out as long as all conditions hold. */
+/** Describes how to start a command. native/vagga executes it as long as all conditions hold. */
 export interface Plan {
   /** Folder of this installation. */
   readonly package: string;
   /** Absolute. */
   readonly project: string;
-  /** The word of the command line. */
+  /** The command's name as given on the command line. */
   readonly command: string;
   readonly uid: number;
   readonly gid: number;
-  /** Its name in /etc/passwd. */
+  /** The user's name in /etc/passwd. */
   readonly account: string;
   /** Text of /proc/self/uid_map and gid_map. */
   readonly uidMap: string;
   readonly gidMap: string;
-  /** Variables of the caller that decided something; undefined: not set. */
+  /** The caller's variables that affected the plan; undefined: not set. */
   readonly variables: Readonly<Record<string, string | undefined>>;
   /** newuidmap and newgidmap must be in PATH. */
   readonly mappers: boolean;
   readonly conditions: readonly Condition[];
-  /** Files whose time says when a build was used. */
+  /** Files whose modification time records the last use of a build. */
   readonly touched: readonly string[];
   readonly acceptsArguments: boolean;
-  /** Inside; null: the caller's own. */
+  /** A path in the container; null: the caller's working folder. */
   readonly workFolder: string | null;
   readonly epilog: string | null;
   readonly environment: EnvironmentLayers;
-  /** Its `argv` is without the arguments of this command line. */
+  /** `argv` excludes the arguments from the command line. */
   readonly spec: ContainerSpec;
 }
 
 /** Must be as in native/vagga/plan.cc. */
 const format = 'stellwerk vagga plan 2';
 
-/** The bytes that native/vagga reads; a `problem`: what of it has no word. */
+/** Encodes the plan for native/vagga. Returns a `problem` if the format cannot express it. */
 export function encodePlan(plan: Plan): { readonly bytes: Buffer } | { readonly problem: string } {
   const problem = unusualSpec(plan.spec);
   if (problem !== null) return { problem };
@@ -99,7 +99,7 @@ function conditionWords(condition: Condition): readonly string[] {
   }
 }
 
-/** In the order of commandEnvironment. What the command line says comes last, and is no part of a plan. */
+/** Follows the order of commandEnvironment. Command-line variables come last and are not part of a plan. */
 function environmentWords(layers: EnvironmentLayers): readonly string[] {
   const set = (variables: Iterable<readonly [string, string]>): readonly string[] =>
     [...variables].flatMap(([name, value]) => ['set', name, value]);

@@ -1,6 +1,6 @@
 import type { ContainerSpec } from '../../native/container.ts';
 
-/** The values that native/vagga takes for granted. */
+/** The values that native/vagga assumes. */
 const granted = {
   writableRoot: [undefined, false],
   rlimits: [{}],
@@ -11,7 +11,7 @@ const granted = {
   init: [true],
 } as const satisfies Partial<Record<keyof ContainerSpec, readonly unknown[]>>;
 
-/** Part of the plan, or found anew for each command line. */
+/** Fields that are stored in the plan or computed for each run. */
 const planned = [
   ...['argv', 'programs', 'env', 'cwd', 'root', 'namespaces', 'uidMap', 'gidMap', 'uid', 'gid', 'umask', 'mounts'],
   ...['supplementaryGroups', 'keepCapabilities'],

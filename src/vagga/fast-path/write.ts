@@ -16,7 +16,7 @@ import { type Condition, encodePlan } from './plan.ts';
 
 /** A command that has just been started in its container. */
 export interface StartedCommand {
-  /** The word of the command line. */
+  /** The command's name as given on the command line. */
   readonly word: string;
   readonly args: readonly string[];
   readonly command: ContainerCommand;
@@ -25,7 +25,7 @@ export interface StartedCommand {
   readonly spec: ContainerSpec;
 }
 
-/** Steps whose version depends on vagga.yaml and on files that are noted, and on nothing else. */
+/** Steps whose version depends only on vagga.yaml and on recorded input files. */
 const knownSteps: ReadonlySet<Step['tag']> = new Set<Step['tag']>([
   ...(['Alpine', 'AlpineRepo', 'Ubuntu', 'UbuntuRelease', 'UbuntuRepo', 'UbuntuPPA', 'UbuntuUniverse'] as const),
   ...(['AptTrust', 'Repo', 'Debian', 'Install', 'BuildDeps', 'Py2Install', 'Py3Install', 'NpmInstall'] as const),
@@ -47,10 +47,10 @@ const knownSteps: ReadonlySet<Step['tag']> = new Set<Step['tag']>([
   ...(['GemBundle', 'ComposerDependencies'] as const),
 ]);
 
-/** Where they are set, vagga tells of things on the way. */
+/** Variables that make vagga print diagnostics. */
 export const tellingVariables = ['VAGGA_DEBUG_CMDENV', 'VAGGA_LOG'] as const;
 
-/** Writes down how the command was started, for the fast path; null, or why the next start cannot do the same. */
+/** Records how the command was started, for the fast path. Returns null, or the reason why no plan was written. */
 export function writePlan(started: StartedCommand): string | null {
   try {
     const folder = plansFolder(process.env);
@@ -135,7 +135,7 @@ function planOf({ word, args, command, place, start, spec }: StartedCommand): Re
     conditions: [...links, ...granted.filter((condition) => condition !== null)],
     touched: [...roots.values()].map((root) => join(dirname(root), 'last_use')),
     acceptsArguments: command.acceptsArguments ?? command.run.kind === 'words',
-    // Null: the caller's own.
+    // Null selects the caller's working folder.
     workFolder: command.workDir === null ? null : start.cwd,
     epilog: command.epilog,
     environment,
@@ -143,7 +143,10 @@ function planOf({ word, args, command, place, start, spec }: StartedCommand): Re
   });
 }
 
-/** Of the files of subordinate ids only what is granted to this account: others come and go. Null: it has changed. */
+/**
+ * Replaces a condition on a subordinate id file with one on this account's ranges, so that other accounts do not
+ * matter. Returns null if the file has changed.
+ */
 function grantsInstead(condition: Condition, name: string, uid: number): Condition | null {
   const { path } = condition;
   const { files } = idSources();

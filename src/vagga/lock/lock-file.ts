@@ -8,12 +8,12 @@ import { noteInput } from '../base/noted-inputs.ts';
 import { Refusal } from '../base/refusal.ts';
 import { byBytes } from '../config/project-file.ts';
 
-/** Beside vagga.yaml. */
+/** Stored next to vagga.yaml. */
 export const lockName = 'vagga.lock';
 
-/** What builds fetch, at what it was when it was locked. */
+/** The locked state of the sources that builds fetch. */
 export interface Lock {
-  /** By address. */
+  /** By URL. */
   readonly downloads: ReadonlyMap<string, { readonly sha256: string; readonly size: number }>;
   /** By gitKey. */
   readonly git: ReadonlyMap<string, { readonly commit: string }>;
@@ -27,7 +27,7 @@ export const noLock: Lock = { downloads: new Map(), git: new Map(), images: new 
 export function gitKey(url: string, reference: string): string {
   return `${url} ${reference}`;
 }
-/** Of an image whose platform is named in vagga.yaml there is one entry for each. */
+/** An image has a separate entry for each platform that vagga.yaml specifies. */
 export function imageKey(image: string, platform: string | null): string {
   return platform === null ? image : `${image} ${platform}`;
 }
@@ -98,7 +98,7 @@ function asLock(loaded: ReturnType<typeof readConfig<typeof schema extends Schem
   };
 }
 
-/** Of a project; one without the file has locked nothing. Throws a Refusal with all that is wrong. */
+/** Returns an empty lock if the project has no lock file. Throws a Refusal that lists all errors. */
 export function loadLock(project: string): Lock {
   const file = join(project, lockName);
   noteInput('file', file);
@@ -110,7 +110,7 @@ export function loadLock(project: string): Lock {
 
 const head = '# What builds fetch, at its exact digest: written by `vagga _lock`. Keep it with the project.\n';
 
-/** One line an entry, in the order of their names: the same lock is the same text. */
+/** Writes one line per entry, sorted by name, so that the text is deterministic. */
 export function formatLock({ downloads, git, images }: Lock): string {
   const section = <T>(
     name: string,
@@ -147,7 +147,7 @@ export function formatLock({ downloads, git, images }: Lock): string {
   ].join('');
 }
 
-/** Whole or not at all. */
+/** Writes the file atomically. */
 export function saveLock(project: string, lock: Lock): void {
   const file = join(project, lockName);
   const made = `${file}.tmp.${process.pid}`;

@@ -2,15 +2,15 @@ import { atDigest, isRemote, parseReference } from '../../oci/reference.ts';
 import type { Step } from '../config/steps.ts';
 import { gitKey, imageKey, type Lock, lockName } from './lock-file.ts';
 
-// A lock says what vagga.yaml leaves open: a step that it has an entry for is the step with that digest written in it.
+// Applies the lock to steps. A locked step behaves as if vagga.yaml specified the locked digest.
 
-/** Something that is fetched, and that may be something else tomorrow. */
+/** A fetched source whose content can change. */
 export type Lockable =
   | { readonly kind: 'download'; readonly url: string }
   | { readonly kind: 'git'; readonly url: string; readonly reference: string }
   | { readonly kind: 'image'; readonly image: string; readonly platform: string | null };
 
-/** For people, and to look entries up by. */
+/** Used in messages and as a lookup key. */
 export function lockableName(lockable: Lockable): string {
   switch (lockable.kind) {
     case 'download':
@@ -24,7 +24,7 @@ export function lockableName(lockable: Lockable): string {
   }
 }
 
-/** What a step fetches without saying exactly what; null: nothing. `imageOf`: of a devcontainer.json. */
+/** The unpinned source that a step fetches, or null. `imageOf` returns the image of a devcontainer.json. */
 export function lockableOf(step: Step, imageOf: (path: string | null) => string | null): Lockable | null {
   switch (step.tag) {
     case 'Download':
@@ -63,11 +63,11 @@ function imageLockable(image: string, platform: string | null): Lockable | null 
 
 export interface Pinned {
   readonly step: Step;
-  /** What the lock has an entry for; null: nothing of this step. */
+  /** The locked source; null if the lock has no entry for this step. */
   readonly by: Lockable | null;
 }
 
-/** The step with what the lock has for it. Not of !Devcontainer, whose image is not in the step: see pinnedImage. */
+/** Applies the lock's entry to a step. For !Devcontainer, whose image is not in the step, see pinnedImage. */
 export function pinnedStep(lock: Lock, step: Step): Pinned {
   const by = lockableOf(step, () => null);
   const open: Pinned = { step, by: null };
@@ -99,10 +99,10 @@ export function pinnedImage(lock: Lock, image: string, platform: string | null):
   return entry === undefined ? image : atDigest(image, entry.digest);
 }
 
-/** Where a value of a version comes from. */
+/** Names the lock entry as the origin of a version field. */
 export function lockSource(by: Lockable): string {
   return `${lockName}, ${lockableName(by)}`;
 }
 
-/** Behind an error about something that did not fit. */
+/** Appended to errors about content that does not match the lock. */
 export const updateHint = `; ${lockName} pins it: "vagga _lock --update" takes what is there now`;

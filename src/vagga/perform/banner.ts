@@ -6,8 +6,8 @@ interface Banner {
 }
 
 /**
- * Tells the banner: at once, or after its delay while the command runs, so that it does not drown in what others print at
- * their start. The function that comes back takes one back that is still due.
+ * Prints the banner, immediately or after its delay. The delay keeps it from getting lost in the command's startup
+ * output. Returns a function that cancels a pending banner.
  */
 export function showBanner({ banner, bannerDelay }: Banner, tell: (message: string) => void): () => void {
   if (banner === null) return () => {};

@@ -13,7 +13,7 @@ type CapsuleCommand = Extract<Command, { tag: 'CapsuleCommand' }>['value'];
 
 export const capsuleShell = ['/bin/sh', '-c', '$cmdline', '--'];
 
-/** Runs a !CapsuleCommand after what it says must run before; the exit code. Throws a Refusal. */
+/** Runs a !CapsuleCommand after its prerequisites and returns the exit code. Throws a Refusal. */
 export async function performCapsule(
   performance: Performance,
   perform: Perform,

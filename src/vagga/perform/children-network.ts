@@ -7,16 +7,16 @@ import { type Guest, planGuests, wantsTestNetwork } from '../test-network/guests
 import { openTestNetwork } from '../test-network/network.ts';
 import { placeBridgeCommand, placeChild, programFolder } from '../test-network/place.ts';
 
-/** What the children of a !Supervise are in together. */
+/** The network that the children of a !Supervise share. */
 export type NetworkPlan =
   | { readonly kind: 'host' }
   /** All in one isolated network, so that they reach each other. */
   | { readonly kind: 'isolated' }
   | { readonly kind: 'test'; readonly guests: readonly Guest[] };
 
-/** That network, once it is there. */
+/** A network created from a NetworkPlan. */
 export interface ChildrenNetwork {
-  /** The start of a child, as it is there. */
+  /** Adapts the start of a child to this network. */
   start(child: Child, start: Start): Start;
   place(name: string, child: Child, spec: ContainerSpec): ContainerSpec | { readonly problem: string };
   close(): Promise<void>;
@@ -61,7 +61,7 @@ export async function openNetwork(
           const found = { ...start, hostsSource: hostsFile, resolverSource: resolverFile };
           if (child.tag !== 'BridgeCommand') return found;
           const env = { ...start.env, PATH: `${start.env.PATH ?? ''}:${programFolder}` };
-          // It is to manipulate its peers: only root may.
+          // A bridge command controls the other nodes, which requires root.
           return { ...found, env, command: { ...start.command, userId: 0, externalUserId: null } };
         },
         place: (name, child, spec) =>
@@ -74,7 +74,7 @@ export async function openNetwork(
   }
 }
 
-/** In the order in which they are started: bridge commands last, when the nodes are there. */
+/** Sorts bridge commands last, because they need the nodes. */
 export function startOrder<T extends { readonly child: Child }>(children: readonly T[]): readonly T[] {
   const isBridge = ({ child }: T): boolean => child.tag === 'BridgeCommand';
   return [...children.filter((each) => !isBridge(each)), ...children.filter(isBridge)];

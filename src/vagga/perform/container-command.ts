@@ -10,7 +10,7 @@ import { type BuiltContainer, builtContainer, fileVariables, startOf } from './s
 /** What a !Command and a child of a !Supervise have in common. */
 export type RunsInContainer = Omit<ContainerCommand, 'network'>;
 
-/** Its container and those of its volumes, built where need be. Throws a Refusal. */
+/** Builds the command's container and those of its volumes if necessary. Throws a Refusal. */
 export async function builtFor(performance: Performance, command: RunsInContainer): Promise<BuiltContainer> {
   const built = await builtContainer(performance, command.container);
   await performance.containers.allReady(containersOfVolumes(command.volumes.values()));
@@ -23,8 +23,8 @@ export interface ReadyCommand {
 }
 
 /**
- * All that comes before it can be started: `name` is what vagga.yaml calls the whole command, `variables` come over those
- * of its own. A number: exit code of an init-command that failed. Throws a Refusal.
+ * Prepares a command for its start. `name` is the top-level command in vagga.yaml. `variables` override the command's
+ * own. A numeric result is the exit code of a failed init-command. Throws a Refusal.
  */
 export async function readyCommand(
   performance: Performance,

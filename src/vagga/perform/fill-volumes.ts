@@ -9,16 +9,15 @@ import { lockFile } from '../store/lock.ts';
 import type { Perform, Performance } from './performance.ts';
 
 export interface Filling {
-  /** Volumes that the command itself fills: they get their names when it ends well. */
+  /** Volumes that this command initializes. They get their final names if it succeeds. */
   readonly names: ReadonlySet<string>;
   keep(): void;
   release(): void;
 }
 
 /**
- * Persistent volumes that are not there yet: their init-commands run first; where the command is itself the init-command
- * of one, it fills the volume under a temporary name and an exclusive lock. A number: exit code of an
- * init-command that failed.
+ * Runs the init-commands of missing persistent volumes. If this command is itself a volume's init-command, it fills the
+ * volume under a temporary name and an exclusive lock. A numeric result is the exit code of a failed init-command.
  */
 export async function fillVolumes(
   performance: Performance,
@@ -54,7 +53,7 @@ export async function fillVolumes(
       throw new Refusal('container', lock.kind === 'busy' ? `volume ${name} is being filled` : lock.problem);
     }
     locks.push(lock.release);
-    // Whoever held the lock may have filled it.
+    // The previous holder of the lock may have filled it.
     if (existsSync(join(folder, name))) continue;
     const left = existsSync(unfinished) ? await removeAsNamespaceRoot(maps, [unfinished]) : null;
     if (left !== null) {

@@ -6,7 +6,7 @@ import type { Workplace } from '../build/workplace.ts';
 
 const key = 'fs.inotify.max_user_watches';
 const file = '/proc/sys/fs/inotify/max_user_watches'; // inotify(7)
-/** Each watch pins up to 1 KiB of kernel memory: beyond 512 MiB somebody shall decide for himself. */
+/** Each watch pins up to 1 KiB of kernel memory. Limits above 512 MiB are left to the user. */
 const greatestApplied = 524_288;
 
 export type InotifyAction = 'none' | 'warn' | 'write' | 'sudo';
@@ -21,7 +21,7 @@ export function inotifyAction(
   return isRoot ? 'write' : 'sudo';
 }
 
-/** Sees that a command that watches many files may do so, or tells how; the command runs in any case. */
+/** Raises the limit of inotify watches if necessary, or prints how to do so. The command runs in either case. */
 export function expectInotifyLimit(expected: number | null, { settings, tell }: Workplace): void {
   if (expected === null) return;
   const found = Number(readFileSync(file, 'utf8'));

@@ -12,7 +12,7 @@ import type { Performance } from './performance.ts';
 import { plannedStart } from './planned-start.ts';
 import { performBefore } from './prerequisites.ts';
 
-/** Runs a command of vagga.yaml after what it says must run before; the exit code. Throws a Refusal. */
+/** Runs a command of vagga.yaml after its prerequisites and returns the exit code. Throws a Refusal. */
 export async function perform(performance: Performance, word: string, args: readonly string[]): Promise<number> {
   const { place, done, print } = performance;
   const { mistakes } = place.project;
@@ -22,7 +22,7 @@ export async function perform(performance: Performance, word: string, args: read
   const { name, command } = found;
   refuseMistakes(mistakes.get(`commands.${name}`));
   done.add(name);
-  // A person waits for a plain command: what the others need is loaded with them.
+  // The code for other kinds of commands is loaded on demand, so that plain commands start quickly.
   if (command.tag === 'Supervise') {
     const { performSupervise } = await import('./supervise.ts');
     return performSupervise(performance, perform, name, command.value, args);

@@ -8,21 +8,21 @@ import type { Performance } from './performance.ts';
 
 interface ReadyStart {
   readonly command: ContainerCommand;
-  /** The word of the command line. */
+  /** The command's name as given on the command line. */
   readonly word: string;
   readonly args: readonly string[];
   readonly start: Start;
-  /** Volumes that it fills. */
+  /** The number of volumes that the command initializes. */
   readonly fills: number;
 }
 
-/** What writes the plan of the next start, once this one has succeeded; null: the next start needs Node too. */
+/** Returns a callback that writes the plan after a successful start; null if the next start also needs Node. */
 export function plannedStart(
   performance: Performance,
   { fills, ...started }: ReadyStart,
 ): ((spec: ContainerSpec) => void) | null {
   if (process.env.VAGGA_NO_FAST_PATH || ownCapsule() !== null) return null;
-  // They make it tell what the fast path does not.
+  // These variables request output that the fast path does not print.
   if (tellingVariables.some((name) => process.env[name])) return null;
   if (fills > 0 || !isPlannable(performance, started.command)) return null;
   const { place } = performance;
@@ -32,7 +32,7 @@ export function plannedStart(
   };
 }
 
-/** Whether the fast path may do all that the command says: what it does not know makes a command run through Node. */
+/** Whether the fast path supports everything that the command uses. Otherwise the command runs through Node. */
 function isPlannable({ options, done }: Performance, command: ContainerCommand): boolean {
   // -e and -E come last in the environment, and the fast path reads them itself.
   const { environ: _, useEnv: __, ...others } = options;

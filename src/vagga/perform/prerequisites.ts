@@ -2,7 +2,7 @@ import { exitCodes } from '../base/exit-codes.ts';
 import { findCommand } from '../command-line/find-command.ts';
 import type { Perform, Performance } from './performance.ts';
 
-/** Runs those that have not run yet, until one fails; its exit code. */
+/** Runs the prerequisites that have not run yet. Stops at the first failure and returns its exit code. */
 export async function performBefore(
   performance: Performance,
   perform: Perform,

@@ -24,22 +24,22 @@ export interface BuiltContainer {
   readonly container: Container;
 }
 
-/** What runs, where its container, the settings and the options of the command line leave it open. */
+/** The parts of a start that do not come from the container, the settings or the command-line options. */
 export interface Launch extends Pick<Start, 'words' | 'path'> {
-  /** `environ` comes over the variables of the container, `volumes` has those of the container too. */
+  /** `environ` overrides the container's variables. `volumes` includes the container's volumes. */
   readonly command: CommandKeys;
   readonly fromFile: ReadonlyMap<string, string>;
   /** Persistent volumes that it fills. */
   readonly initialising: ReadonlySet<string>;
 }
 
-/** The container that is to be run in, built where need be. Throws a Refusal. */
+/** Returns the container to run in, and builds it if necessary. Throws a Refusal. */
 export async function builtContainer({ place, containers }: StartPlace, name: string): Promise<BuiltContainer> {
   const built = await containers.ready(name);
   return { name, built, container: namedContainer(place.project, name) };
 }
 
-/** Variables of the image that it stands on, and over them those of its `environ-file`. Throws a Refusal. */
+/** The variables of the base image, overridden by those of `environ-file`. Throws a Refusal. */
 export function fileVariables(
   project: string,
   { built, container }: Pick<BuiltContainer, 'built' | 'container'>,

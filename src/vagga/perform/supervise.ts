@@ -30,7 +30,7 @@ interface ReadiedChild extends ReadyCommand {
   readonly child: Child;
 }
 
-/** Runs it after what it and its children say must run before; the exit code. Throws a Refusal. */
+/** Runs the command after its own and its children's prerequisites, and returns the exit code. Throws a Refusal. */
 export async function performSupervise(
   given: Performance,
   perform: Perform,
@@ -50,7 +50,7 @@ export async function performSupervise(
   const prerequisites = [...children.values()].flatMap(({ value }) => value.prerequisites);
   const before = await performBefore(performance, perform, [...command.prerequisites, ...prerequisites]);
   if (before !== exitCodes.ok) return before;
-  // All at once first: those that do not stand on each other are built side by side.
+  // Request all containers first, so that independent ones are built in parallel.
   await performance.containers.allReady([...children.values()].map(({ value }) => value.container));
   const built = new Map<string, BuiltContainer>();
   for (const [child, { value }] of children) built.set(child, await builtFor(performance, value));
@@ -103,7 +103,7 @@ async function run(
       const prepared = await prepareChild(each, network);
       releases.push(prepared.release);
       const { spec, problem } = prepared;
-      // One of its own comes first.
+      // The child's own socket takes precedence.
       const passedFds = spec.passedFds ?? (socket === null ? [] : [{ from: socket, to: socketFd }]);
       children.push({ name: each.name, spec: { ...spec, passedFds }, problem });
     }
@@ -124,7 +124,7 @@ async function run(
   }
 }
 
-/** A child that cannot be made ready is one that cannot be started. Throws a Refusal. */
+/** A failure to prepare a child counts as a failure to start it. Throws a Refusal. */
 async function prepareChild(
   { name, child, start }: ReadiedChild,
   network: ChildrenNetwork,
@@ -142,7 +142,7 @@ async function preparedOrRefused(name: string, start: Start) {
   throw new Refusal('nothing', `child ${name} cannot be started: ${prepared.problem}`);
 }
 
-/** `--no-build` and the like may stand after the command's name too. */
+/** `--no-build` and similar flags may also follow the command's name. */
 function withFlags(performance: Performance, { imageDownload, build, versionCheck }: SuperviseLine): Performance {
   if (imageDownload && build && versionCheck) return performance;
   const options = {

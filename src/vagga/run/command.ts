@@ -1,8 +1,8 @@
 /**
- * Running a command in a container that is built. perform/start.ts makes what its start needs.
+ * Runs a command in a built container. perform/start.ts prepares the input.
  *
- * Exit codes: the command's own, 128 + signal; 124 where the container cannot be set up or has no such program (a
- * message is told); 121 where an id is not mapped. Signals and job control are those of a shell's own child.
+ * The exit code is the command's own, or 128 + signal. It is 124, with a message, if the container cannot be set up or
+ * lacks the program. It is 121 if an id is not mapped. Signals and job control work as for a direct child of the shell.
  */
 import { existsSync, lstatSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,51 +35,51 @@ export type CommandKeys = Pick<
   | ('isolateNetwork' | 'writeMode' | 'passTcpSocket')
 >;
 
-/** All that the start of a command in a container needs. */
+/** Everything needed to start a command in a container. */
 export interface Start {
   /** Folder of the build, `.roots/NAME.HASH8`: it has `root/`. */
   readonly built: string;
   readonly container: Container;
-  /** `volumes` has those of the container too. */
+  /** `volumes` includes the container's volumes. */
   readonly command: CommandKeys;
   readonly words: readonly string[];
   readonly env: Readonly<Record<string, string>>;
-  /** What `env` was made of. */
+  /** The layers from which `env` was computed. */
   readonly environment: EnvironmentLayers;
-  /** Folders in which the first word is looked for, as PATH; default: PATH of `env`. */
+  /** The search path for the program; default: PATH of `env`. */
   readonly path?: string;
-  /** Absolute, inside. */
+  /** An absolute path in the container. */
   readonly cwd: string;
   /** The maps that the container was built with. */
   readonly maps: IdMaps;
   readonly places: VolumePlaces;
-  /** What is mounted for name resolution; default: the host's files in /etc. */
+  /** The source of the name resolution mounts; default: the host's files in /etc. */
   readonly resolverSource?: string;
   readonly hostsSource?: string;
-  /** Where `.transient` is: the storage folder. */
+  /** The storage folder, which contains `.transient`. */
   readonly storage: string;
   readonly tell: (message: string) => void;
 }
 
 export interface RunOptions {
-  /** The command runs there instead of in the host's. */
+  /** The network to use instead of the host's. */
   readonly network?: SharedNetwork | null;
-  /** Told of the program's start. */
+  /** Called when the program has started. */
   readonly onStart?: ((spec: ContainerSpec) => void) | null;
 }
 
 const setUpFailed = 124;
 const idsFailed = 121;
-/** Its number in the program. */
+/** The socket's descriptor number in the program. */
 export const socketFd = 3;
 const backlog = 128;
 
-/** A command for which all is made that has to be there before it starts. */
+/** A command that is ready to start. */
 export interface PreparedCommand {
   readonly spec: ContainerSpec;
-  /** Why it could not be started. */
+  /** Describes a failure to start. */
   readonly problem: (failure: NativeFailure) => string;
-  /** Closes and removes what was made for it; after its end. */
+  /** Releases the command's resources. Call it after the command has ended. */
   readonly release: () => Promise<void>;
 }
 
@@ -166,7 +166,7 @@ export async function prepareCommand(
   };
 }
 
-/** The container's `environ-file`, in its image or below /work; absent file or bad line is a problem: exit 126. */
+/** Reads `environ-file` from the image or /work. A missing file or an invalid line is a problem (exit code 126). */
 export function readEnvironFile(built: string, project: string, path: string): ReturnType<typeof parseEnvironFile> {
   const ofProject = projectPath(path);
   const file = ofProject === null ? join(built, 'root', path) : join(project, ofProject);
@@ -180,8 +180,8 @@ export function readEnvironFile(built: string, project: string, path: string): R
 }
 
 /**
- * With an external user id the command's one id is that id of the container: what a nested user namespace would do, the
- * map of a single one does.
+ * With an external user id, the command's only id maps to that id of the container. This has the effect of a nested
+ * user namespace without creating one.
  */
 export function commandMaps(
   maps: IdMaps,
@@ -202,7 +202,7 @@ export function commandMaps(
   return { uidMap, gidMap: maps.gidMap };
 }
 
-/** Before anything that is to have it starts. */
+/** Must be called before any process that inherits the socket starts. */
 export function listen({ host, port }: SocketAddress): number | NativeFailure {
   return containerAddon().listen({ host, port, backlog, reuseAddr: true, reusePort: false, nonBlock: false });
 }

@@ -12,13 +12,13 @@ export interface EnvironmentLayers {
   readonly environFile: ReadonlyMap<string, string>;
   readonly container: ReadonlyMap<string, string>;
   readonly command: ReadonlyMap<string, string>;
-  /** Setting `propagate-environ`: names of the caller's variables, `*` for any letters. */
+  /** Setting `propagate-environ`: names of the caller's variables. `*` matches any characters. */
   readonly propagate: readonly string[];
   /** Setting `environ`. */
   readonly settings: ReadonlyMap<string, string>;
   /** `-e VAR` */
   readonly use: readonly string[];
-  /** `-E NAME=VALUE`; null takes the variable away. */
+  /** `-E NAME=VALUE`; null unsets the variable. */
   readonly set: ReadonlyMap<string, string | null>;
 }
 
@@ -55,7 +55,7 @@ export function commandEnvironment(layers: EnvironmentLayers): Readonly<Record<s
   return Object.fromEntries(environment);
 }
 
-/** `KEY=value` lines, quotes around a value left out; a line without `=` is a problem. */
+/** Parses `KEY=value` lines and strips quotes around values. A line without `=` is a problem. */
 export function parseEnvironFile(
   text: string,
   path: string,

@@ -5,7 +5,7 @@ import type { IdMapping } from '../../native/container.ts';
 
 export type IdKind = 'uid' | 'gid';
 
-/** Ids of the host, `count` of them from `first` on. */
+/** `count` host ids starting at `first`. */
 export interface IdSpan {
   readonly first: number;
   readonly count: number;
@@ -20,12 +20,12 @@ export interface User {
 export type Outcome<T> = { readonly value: T; readonly warnings: readonly string[] } | { readonly problem: string };
 
 const greatestId = 2 ** 32 - 2;
-/** Below it are the accounts of people and services: files of theirs would be writable in containers. */
+/** Lower ids belong to users and services, whose files would become writable in containers. */
 const leastExpected = 65_536;
 
 /**
- * The spans that /etc/subuid or /etc/subgid (`text` of the file at `path`) grants: lines `NAME:FIRST:COUNT`, where the
- * number of the account may stand for its name. `#` begins a comment.
+ * Returns the user's ranges in /etc/subuid or /etc/subgid. `text` is the content of `path`. Lines have the form
+ * `NAME:FIRST:COUNT`, where NAME may be a numeric id. `#` starts a comment.
  */
 export function subordinateIds(text: string, path: string, user: User, own: number): Outcome<readonly IdSpan[]> {
   const spans: IdSpan[] = [];
@@ -51,7 +51,7 @@ export function subordinateIds(text: string, path: string, user: User, own: numb
   return { value: spans, warnings };
 }
 
-/** `0 own 1`, then the ids that the container wants, filled from those granted in their order. */
+/** Maps 0 to `own`, and the container's other ids to the granted ranges in order. */
 export function requestedMap(
   wanted: readonly NumberRange[],
   granted: readonly IdSpan[],
@@ -84,7 +84,7 @@ export function requestedMap(
   return { value: map, warnings: [] };
 }
 
-/** All that is granted: for work on files of any container. */
+/** Maps all granted ids, for work on the files of any container. */
 export function maximumMap(granted: readonly IdSpan[], own: number): readonly IdMapping[] {
   const map: IdMapping[] = [{ inside: 0, outside: own, count: 1 }];
   let next = 1;
@@ -95,12 +95,12 @@ export function maximumMap(granted: readonly IdSpan[], own: number): readonly Id
   return map;
 }
 
-/** Of a user to whom nothing is granted: root inside is the user, other ids do not exist. */
+/** The map for a user without subordinate ids. Root maps to the user, and no other ids exist. */
 export function singleMap(own: number): readonly IdMapping[] {
   return [{ inside: 0, outside: own, count: 1 }];
 }
 
-/** Every id that is there, under its own number. `text`: /proc/self/uid_map or gid_map. */
+/** Maps every available id to itself. `text` is the content of /proc/self/uid_map or gid_map. */
 export function identityMap(text: string): readonly IdMapping[] {
   return text
     .split('\n')
@@ -109,7 +109,7 @@ export function identityMap(text: string): readonly IdMapping[] {
     .map(([inside = 0, , count = 0]) => ({ inside, outside: inside, count }));
 }
 
-/** What mapText has written; null: it is damaged. */
+/** Parses the output of mapText; null if it is invalid. */
 export function mapOfText(text: string): readonly IdMapping[] | null {
   const rows = text.split('\n').slice(0, -1);
   if (rows.length === 0 || !rows.every((row) => /^\d{1,10} \d{1,10} \d{1,10}$/.test(row))) return null;
@@ -132,20 +132,20 @@ export function isPartOf(map: readonly IdMapping[], other: readonly IdMapping[])
   });
 }
 
-/** As in /proc/PID/uid_map: `INSIDE OUTSIDE COUNT` a line. */
+/** Formats a map like /proc/PID/uid_map, as `INSIDE OUTSIDE COUNT` lines. */
 export function mapText(map: readonly IdMapping[]): string {
   return map.map(({ inside, outside, count }) => `${inside} ${outside} ${count}\n`).join('');
 }
 
-/** The host's id behind an id inside; undefined where the map has none. */
+/** The host id for a container id; undefined if it is not mapped. */
 export function outsideId(map: readonly IdMapping[], id: number): number | undefined {
   const row = map.find(({ inside, count }) => id >= inside && id < inside + count);
   return row && row.outside + id - row.inside;
 }
 
 /**
- * The same map for a user namespace within another: what is an id of the host in `map` is an id inside `outer`. Null where
- * `outer` lacks one.
+ * Converts a map for a nested user namespace: host ids in `map` become ids inside `outer`. Returns null if `outer` does
+ * not map one of them.
  */
 export function mapWithin(outer: readonly IdMapping[], map: readonly IdMapping[]): readonly IdMapping[] | null {
   const within: IdMapping[] = [];
@@ -162,7 +162,7 @@ export function mapWithin(outer: readonly IdMapping[], map: readonly IdMapping[]
   return within;
 }
 
-/** The other way round: what is an id inside `outer` in `map` becomes the id of the host behind it. */
+/** The inverse of mapWithin: ids inside `outer` become host ids. */
 export function mapThrough(outer: readonly IdMapping[], map: readonly IdMapping[]): readonly IdMapping[] | null {
   return mapWithin(
     outer.map(({ inside, outside, count }) => ({ inside: outside, outside: inside, count })),
@@ -174,7 +174,7 @@ function total(spans: readonly IdSpan[]): number {
   return spans.reduce((sum, { count }) => sum + count, 0);
 }
 
-/** Without id 0 and without what an earlier span has: the kernel refuses maps that overlap. */
+/** Removes id 0 and overlaps with earlier spans, because the kernel rejects overlapping maps. */
 function distinct(spans: readonly IdSpan[]): readonly IdSpan[] {
   const kept: IdSpan[] = [];
   for (const span of spans) {

@@ -5,11 +5,11 @@ type Mount = NativeMount | Filling;
 
 // The mounts of a container.
 
-/** Folders of the host that volumes lead to. */
+/** The host folders that back volumes. */
 export interface VolumePlaces {
-  /** What is /work inside. */
+  /** Mounted at /work. */
   readonly project: string;
-  /** Setting `external-volumes`: what is /volumes/NAME. */
+  /** Setting `external-volumes`: the folders for /volumes/NAME. */
   readonly externalVolumes: ReadonlyMap<string, string>;
   /** The build cache, for !CacheDir. */
   readonly cache: string;
@@ -19,7 +19,7 @@ export interface VolumePlaces {
   readonly programs: string;
   /** The root folder of each other container that is built, for !Container and !Snapshot. */
   readonly roots: ReadonlyMap<string, string>;
-  /** Persistent volumes that this command fills: they have their temporary name until it ends well. */
+  /** Persistent volumes that this command initializes. They have a temporary name until it succeeds. */
   readonly initialising: ReadonlySet<string>;
 }
 
@@ -29,17 +29,17 @@ export interface MountRequest {
   readonly volumes: ReadonlyMap<string, Volume>;
   readonly resolvConf: string | null;
   readonly hostsFile: string | null;
-  /** What is mounted there; default: the host's files in /etc. */
+  /** The source of the name resolution mounts; default: the host's files in /etc. */
   readonly resolverSource?: string;
   readonly hostsSource?: string;
-  /** All of /proc, so that vagga runs inside too; not for real root, who could steer the machine through it. */
+  /** Exposes all of /proc, so that vagga can run inside. Not for real root, who could control the host through it. */
   readonly unmaskedProc: boolean;
   readonly places: VolumePlaces;
-  /** Whether a path of the host is there. */
+  /** Whether a host path exists. */
   readonly exists: (path: string) => boolean;
 }
 
-/** A folder of the host to be made before the mounts, owned by root inside. */
+/** A host folder to create before mounting, owned by the container's root. */
 export interface NeededFolder {
   readonly path: string;
 }
@@ -52,7 +52,7 @@ export type MountPlan =
 const hundredMiB = 100 * 1024 ** 2;
 const noFiles = new Map<string, string | null>();
 
-/** What is mounted unless the configuration mounts something else there. */
+/** Mounted unless the configuration has another volume at the same path. */
 const defaultVolumes: ReadonlyMap<string, Volume> = new Map<string, Volume>([
   ['/tmp', { tag: 'Tmpfs', value: { size: hundredMiB, mode: 0o1777, subdirs: new Map(), files: noFiles } }],
   [
@@ -64,7 +64,7 @@ const defaultVolumes: ReadonlyMap<string, Volume> = new Map<string, Volume>([
   ],
 ]);
 
-/** What every process in a root sees, while it is built too. */
+/** The mounts of every process in a root, including build steps. */
 export function baseMounts(project: string, unmaskedProc: boolean): readonly Mount[] {
   return [
     { kind: 'bind', source: '/dev', target: '/dev', readonly: false, exec: true, devices: true },
@@ -162,7 +162,7 @@ function planVolume(target: string, volume: Volume, request: MountRequest): Plan
           target,
           ...(ownerUid === null ? {} : { uid: ownerUid }),
           ...(ownerGid === null ? {} : { gid: ownerGid }),
-          // Other owners are given to copies only.
+          // Changing the owner requires a copy.
           overlay: ownerUid === null && ownerGid === null,
         },
       );
@@ -183,11 +183,13 @@ function planVolume(target: string, volume: Volume, request: MountRequest): Plan
   }
 }
 
-/** Where the original has the container's root and the cache while it mounts. */
+/** The paths of the container's root and the cache while the original vagga mounts volumes. */
 const ownRoot = '/vagga/root';
 const cacheFolder = '/vagga/cache';
 
-/** A folder of the container itself at a second place: of its image, which stays as it was built, or of another volume. */
+/**
+ * Binds a folder of the container to a second path. The source is another volume, or the image, which stays unchanged.
+ */
 function bindOwn(target: string, { tag, value }: Extract<Volume, { value: string }>, request: MountRequest): Planned {
   const path = value.slice(ownRoot.length) || '/';
   const volumes = new Map([...defaultVolumes, ...request.volumes]);
@@ -211,7 +213,7 @@ function bindOwn(target: string, { tag, value }: Extract<Volume, { value: string
   };
 }
 
-/** The host's path behind /work/… or /volumes/NAME/…; null where there is no such volume. */
+/** The host path for /work/… or /volumes/NAME/…; null if there is no such volume. */
 export function hostPath(path: string, places: Pick<VolumePlaces, 'project' | 'externalVolumes'>): string | null {
   const [, first = '', ...rest] = path.split('/');
   if (first === 'work') return join(places.project, rest.join('/'));

@@ -3,8 +3,8 @@ import type { IdMaps } from './own-id-maps.ts';
 import { type CommandEnd, plainSpec, runQuietly } from './process.ts';
 
 /**
- * Runs a program of the host, on the host's files, as root of a user namespace with these maps: it may change and remove
- * what containers left under ids that are not the user's own. stdin is /dev/null, stdout goes to stderr.
+ * Runs a host program on the host's files as root of a user namespace with these maps. It can therefore change and
+ * remove files that containers created with subordinate ids. stdin is /dev/null, and stdout goes to stderr.
  */
 export async function runAsNamespaceRoot(
   maps: IdMaps,
@@ -25,7 +25,7 @@ export async function runAsNamespaceRoot(
   );
 }
 
-/** Removes trees that may hold files of any id of the container; what is not there is no error. */
+/** Removes trees whose files may belong to any id of the container. Missing paths are ignored. */
 export async function removeAsNamespaceRoot(maps: IdMaps, paths: readonly string[]): Promise<string | null> {
   if (paths.length === 0) return null;
   const end = await runAsNamespaceRoot(maps, ['rm', '-rf', '--one-file-system', '--', ...paths]);

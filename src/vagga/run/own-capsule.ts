@@ -2,14 +2,14 @@ import type { NumberRange } from '../../config/ids.ts';
 import type { IdMapping } from '../../native/container.ts';
 import { mapThrough } from './id-map.ts';
 
-// What a vagga that runs in a capsule knows of it: by a variable of its environment.
+// A vagga that runs in a capsule learns about the capsule from an environment variable.
 
 export const capsuleVariable = '_VAGGA_IN_CAPSULE';
 
 export interface Capsule {
   readonly uids: readonly NumberRange[];
   readonly gids: readonly NumberRange[];
-  /** Ids of the host behind those of the capsule. */
+  /** Maps the capsule's ids to host ids. */
   readonly uidMap: readonly IdMapping[];
   readonly gidMap: readonly IdMapping[];
 }
@@ -27,8 +27,8 @@ export function ownCapsule(env: NodeJS.ProcessEnv = process.env): Capsule | null
 }
 
 /**
- * Maps as the host sees them: a build is kept with those, whether it was made in a capsule or not. Maps of a capsule's
- * own ids that have no id of the host behind them stay as they are.
+ * Converts maps to host ids. Builds store their maps in this form, inside or outside a capsule. A map with capsule ids
+ * that have no host id is returned unchanged.
  */
 export function hostMaps<T extends Maps>(maps: T, capsule: Capsule | null = ownCapsule()): Maps {
   if (capsule === null) return maps;

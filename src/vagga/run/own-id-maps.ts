@@ -22,11 +22,11 @@ export interface IdMaps {
   readonly gidMap: readonly IdMapping[];
 }
 
-/** Where the maps come from; tests name other files. */
+/** The sources of id maps. Tests substitute other files. */
 export interface IdSources {
   readonly user: User;
   readonly files: Readonly<Record<IdKind, string>>;
-  /** Folders in which newuidmap and newgidmap are looked for. */
+  /** The search path for newuidmap and newgidmap. */
   readonly path: string;
 }
 
@@ -75,7 +75,7 @@ function bothMaps(sources: IdSources, compute: Compute): Outcome<IdMaps> {
   }
   const { user } = sources;
   const mapper = ['newuidmap', 'newgidmap'].find((name) => !isProgram(name, sources.path));
-  // As root the maps are written without them.
+  // Root writes the maps without newuidmap and newgidmap.
   if (uid.value === 'none' || gid.value === 'none' || (mapper !== undefined && user.uid !== 0)) {
     const why =
       mapper !== undefined && user.uid !== 0
@@ -93,7 +93,7 @@ function bothMaps(sources: IdSources, compute: Compute): Outcome<IdMaps> {
   return { value: { uidMap: uidMap.value, gidMap: gidMap.value }, warnings };
 }
 
-/** `whole`: root to whom nothing is granted needs no grant. */
+/** Returns `whole` for root without subordinate ids, because root may use all ids. */
 function grantedIds(kind: IdKind, { user, files }: IdSources): Outcome<readonly IdSpan[] | 'none' | 'whole'> {
   const nothing = user.uid === 0 ? 'whole' : 'none';
   let text: string;
@@ -121,7 +121,7 @@ function isProgram(name: string, path: string): boolean {
   });
 }
 
-/** As `id -u -n`; the number where the account has no name. */
+/** Like `id -u -n`. Returns the number if the account has no name. */
 function accountName(uid: number): string {
   try {
     return userInfo().username;

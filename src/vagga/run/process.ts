@@ -5,7 +5,7 @@ import { type JobEffect, type JobEvent, type JobSignal, jobSignals, jobStep } fr
 /** 0 to 255: the command's own code, or 128 + the signal that ended it. */
 export type CommandEnd = { readonly kind: 'ended'; readonly exitCode: number };
 
-/** A spec with what is the same for everything that vagga starts. */
+/** A spec with the values common to all processes that vagga starts. */
 export function plainSpec(
   change: Pick<ContainerSpec, 'argv' | 'env' | 'cwd' | 'namespaces'> & Partial<ContainerSpec>,
 ): ContainerSpec {
@@ -16,7 +16,7 @@ export function plainSpec(
     gid: 0,
     mounts: [],
     rlimits: {},
-    // Root inside has all of them, over the namespace's own things; another user has none.
+    // The container's root has all capabilities within the namespace. Other users have none.
     keepCapabilities: change.uid === undefined || change.uid === 0 ? allCapabilities : [],
     noNewPrivileges: false,
     seccomp: 'off',
@@ -27,7 +27,7 @@ export function plainSpec(
   };
 }
 
-/** Runs it to its end, signals of this process and its terminal left alone. */
+/** Runs a process to completion without changing this process's signal handling or terminal. */
 export async function runQuietly(spec: ContainerSpec): Promise<CommandEnd | NativeFailure> {
   const addon = containerAddon();
   const started = addon.start(spec);
@@ -37,13 +37,13 @@ export async function runQuietly(spec: ContainerSpec): Promise<CommandEnd | Nati
   return { kind: 'ended', exitCode: ending.exitCode ?? 128 + (ending.signal ?? 0) };
 }
 
-/** Runs it as a shell would run it: in a process group of its own, with the terminal if this process has it. */
+/** Runs a process like a shell does: in its own process group, with the terminal if this process has it. */
 export async function runAtTerminal(spec: ContainerSpec, onStart?: () => void): Promise<CommandEnd | NativeFailure> {
   const addon = containerAddon();
   const terminal = controllingTerminal();
   const own = addon.ownGroup();
   const isForeground = (): boolean => terminal >= 0 && addon.foregroundGroup(terminal) === own;
-  // What comes before the command is there waits for it.
+  // Queue events until the command has started.
   let perform = (event: JobEvent): void => {
     early.push(event);
   };
@@ -73,7 +73,7 @@ export async function runAtTerminal(spec: ContainerSpec, onStart?: () => void): 
   }
 }
 
-/** The first of 0 to 2 that is the terminal of this session: what is no terminal has no foreground; -1: none. */
+/** The first of descriptors 0 to 2 that is the controlling terminal, detected by its foreground group; -1 if none. */
 export function controllingTerminal(): number {
   return [0, 1, 2].find((fd) => !isFailure(containerAddon().foregroundGroup(fd))) ?? -1;
 }
@@ -101,11 +101,11 @@ function send(to: number, signal: JobSignal): void {
   try {
     process.kill(to, signal);
   } catch {
-    // It has ended meanwhile.
+    // The process has already exited.
   }
 }
 
-/** Where the command's group still has the terminal: a shell without job control would not take it back. */
+/** Takes the terminal back if the command's group still has it, because a shell without job control would not. */
 export function takeBack(terminal: number, own: number, group: number): void {
   if (terminal < 0) return;
   const now = containerAddon().foregroundGroup(terminal);
@@ -122,7 +122,7 @@ function isAlive(group: number | NativeFailure): boolean {
   }
 }
 
-/** Wait statuses as waitpid(2) gives them: the low byte 0x7f, the signal above it. */
+/** Reads waitpid(2) statuses of stops: the low byte is 0x7f, and the next byte is the signal. */
 export function readStops(fd: number, tell: (event: Extract<JobEvent, { kind: 'stopped' }>) => void): Socket {
   const intBytes = 4; // a write of one is never split (pipe(7))
   const [ttin, ttou] = [21, 22];

@@ -2,14 +2,14 @@ import { type ContainerSpec, containerAddon, isFailure, type JoinedNamespaces } 
 import { mapWithin } from './id-map.ts';
 import { type IdMaps, maximumIdMaps } from './own-id-maps.ts';
 
-/** A network that several commands are in, with the user namespace that owns it. */
+/** A network shared by several commands, with the user namespace that owns it. */
 export interface SharedNetwork {
-  /** Of that user namespace: every id that the user has. */
+  /** The maps of that user namespace, which cover all of the user's ids. */
   readonly maps: IdMaps;
   readonly join: JoinedNamespaces;
 }
 
-/** With lo, which is up, and nothing else; it ends with the last process in it, once it is closed. */
+/** Creates a network with only lo, which is up. It exists until it is closed and its last process has exited. */
 export function makeIsolatedNetwork(): SharedNetwork | { readonly problem: string } {
   const maps = maximumIdMaps();
   if ('problem' in maps) return maps;
@@ -24,7 +24,7 @@ export function closeNetwork({ join }: SharedNetwork): void {
   for (const fd of [join.user, join.net, join.uts]) if (fd !== undefined) containerAddon().closeFd(fd);
 }
 
-/** The same command in that network: its user namespace becomes one within the network's. */
+/** Places a command in the network. Its user namespace is nested in the network's. */
 export function inNetwork(spec: ContainerSpec, { maps, join }: SharedNetwork): ContainerSpec | { problem: string } {
   const uidMap = mapWithin(maps.uidMap, spec.uidMap);
   const gidMap = mapWithin(maps.gidMap, spec.gidMap);

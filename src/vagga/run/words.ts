@@ -3,7 +3,7 @@ import { defaultPath } from './environment.ts';
 
 export interface CommandLine {
   readonly run: Run;
-  /** Key `accepts-arguments`; null: a list does, a text does not. */
+  /** Key `accepts-arguments`. If null, a list accepts arguments and a shell script does not. */
   readonly acceptsArguments: boolean | null;
   readonly defaultShell: readonly string[];
 }
@@ -19,13 +19,13 @@ export function commandWords(
   return { words: [...defaultShell.map((word) => (word === '$cmdline' ? run.script : word)), ...args] };
 }
 
-/** Where the program of that name may be, as execvp(3) looks. */
+/** The paths that execvp(3) would try for this program. */
 export function programCandidates(name: string, path: string = defaultPath): readonly string[] {
   if (name.includes('/')) return [name];
   return path.split(':').map((folder) => `${folder === '' ? '.' : folder}/${name}`);
 }
 
-/** The folder inside: `workDir` is below /work; without one it is the caller's own, where that is in the project. */
+/** The working folder in the container: `workDir` below /work, or else the caller's folder if it is in the project. */
 export function workFolder(workDir: string | null, project: string, caller: string): string {
   const normal = (parts: readonly string[]): string => {
     const kept: string[] = [];

@@ -6,10 +6,9 @@ import type { IdMaps } from './own-id-maps.ts';
 import { plainSpec } from './process.ts';
 
 /**
- * How a root can be written to; what is written goes to the folder `transient`, which is the caller's to remove. By an
- * overlay, over which the image cannot be changed. Where the kernel makes none, by a copy of hard links: new files and
- * removals are the copy's own, what is written into a file that is there changes the image.
- * `ids`: those that the command runs with.
+ * Makes a root writable. Changes go to the folder `transient`, which the caller must remove. An overlay protects the
+ * image. Without overlay support, the root is copied with hard links: new and removed files affect only the copy, but
+ * writing to an existing file changes the image. `ids` are the maps that the command runs with.
  */
 export async function writableRoot(
   image: string,
@@ -17,7 +16,7 @@ export async function writableRoot(
   maps: IdMaps,
   ids: IdMaps,
 ): Promise<Pick<ContainerSpec, 'root' | 'writableRoot' | 'overlay'> | { readonly problem: string }> {
-  // With some of the ids an overlay could not take the files of the others over.
+  // With only some ids mapped, an overlay could not copy up the files of the others.
   if (ids === maps) {
     const overlay = { upper: join(transient, 'upper'), work: join(transient, 'work') };
     for (const folder of Object.values(overlay)) mkdirSync(folder, { recursive: true });
@@ -32,7 +31,7 @@ export async function writableRoot(
   return { root: transient, writableRoot: true };
 }
 
-/** By trial: a program that is not there is missed only after all is mounted. */
+/** Probes by starting a nonexistent program, which is reported as missing only after all mounts have succeeded. */
 function makesOverlays(image: string, overlay: { upper: string; work: string }, maps: IdMaps): boolean {
   const started = containerAddon().start(
     plainSpec({

@@ -1,6 +1,6 @@
-// What an editor shows beside a key or a tag of vagga.yaml and of settings.
+// The descriptions that editors show for keys and tags of vagga.yaml and the settings.
 
-/** By what a record is called, then by its key; '' holds for all records. */
+/** Indexed by record name, then by key. '' applies to all records. */
 export const keyDescriptions: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'vagga.yaml': {
     'minimum-vagga': 'the oldest vagga that understands this file',

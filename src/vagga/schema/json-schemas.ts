@@ -12,7 +12,7 @@ export function vaggaJsonSchema(): JsonSchema {
   return jsonSchemaOf(fileSchema, { title: 'vagga.yaml' }, descriptions);
 }
 
-/** Of a user's settings; a project's own file takes a part of them. */
+/** The schema of user settings. A project's own file accepts a subset. */
 export function settingsJsonSchema(): JsonSchema {
   return jsonSchemaOf(userSettingsSchema, { title: 'settings of vagga' }, descriptions);
 }

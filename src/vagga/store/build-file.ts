@@ -2,14 +2,14 @@ import { closeSync, fsyncSync, openSync, readFileSync, writeSync } from 'node:fs
 import { basename, dirname, join } from 'node:path';
 import { Refusal } from '../base/refusal.ts';
 
-// Files that stand beside the root of a build and without which it cannot be used.
+// Required metadata files next to the root of a build.
 
-/** Variables of the image that it stands on. */
+/** The variables of the base image. */
 export const imageVariablesFile = 'image-environ.json';
-/** The layers that it was built of. */
+/** The layers that the root was built from. */
 export const rootLayersFile = 'layers.json';
 
-/** On the disk when this returns: a machine that loses power does not leave it empty in a build that has its name. */
+/** Syncs the file to disk, so that a power failure cannot leave it empty in a committed build. */
 export function writeBuildFile(path: string, text: string): void {
   const fd = openSync(path, 'w', 0o644);
   try {
@@ -20,7 +20,7 @@ export function writeBuildFile(path: string, text: string): void {
   }
 }
 
-/** Null: it is not there. Throws a Refusal that names a damaged one. */
+/** Returns null if the file is missing. Throws a Refusal with its name if it is damaged. */
 export function readBuildFile(path: string): object | null {
   const value = read(path);
   if (value !== undefined) return value;
@@ -28,7 +28,7 @@ export function readBuildFile(path: string): object | null {
   throw new Refusal('launcher', `${path} is damaged\nhint: vagga _build --force ${name}`);
 }
 
-/** The path of one that is damaged. */
+/** The path of a damaged metadata file, or null. */
 export function damagedBuildFile(build: string): string | null {
   return (
     [imageVariablesFile, rootLayersFile].map((file) => join(build, file)).find((path) => read(path) === undefined) ??
@@ -36,7 +36,7 @@ export function damagedBuildFile(build: string): string | null {
   );
 }
 
-/** Undefined: it is damaged. */
+/** Returns undefined if the file is damaged. */
 function read(path: string): object | null | undefined {
   let text: string;
   try {

@@ -1,9 +1,9 @@
 import { chmodSync, closeSync, mkdirSync, openSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-// A cache-dir may belong to several users: whoever may write to its folder may write to what vagga makes in it.
+// Several users may share a cache-dir. Users who can write to it can also write to the entries that vagga creates.
 
-/** A folder of the cache, made with the mode that the cache itself has. */
+/** Creates a folder in the cache with the same mode as the cache. */
 export function cacheFolder(cache: string, name: string): string {
   mkdirSync(cache, { recursive: true });
   let folder = cache;
@@ -15,7 +15,7 @@ export function cacheFolder(cache: string, name: string): string {
   return folder;
 }
 
-/** A file to be locked, by everybody who may make files in its folder. */
+/** Creates a lock file that every user with write access to its folder can lock. */
 export function lockable(path: string): void {
   mkdirSync(dirname(path), { recursive: true });
   make(path, () => closeSync(openSync(path, 'wx', 0o600)), statSync(dirname(path)).mode & 0o666);

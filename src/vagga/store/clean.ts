@@ -5,25 +5,25 @@ import { lnk } from './place.ts';
 
 // Decides what `_clean` removes.
 
-/** What the storage folder holds. Paths are absolute. */
+/** The content of the storage folder. Paths are absolute. */
 export interface Holdings {
   /** Committed builds. */
   readonly builds: readonly { readonly path: string; readonly lastUseMs: number }[];
   /** Builds that are under way or failed. */
   readonly unfinished: readonly string[];
-  /** Whatever else lies among the builds. */
+  /** Other entries in the folder of builds. */
   readonly stray: readonly string[];
   /** Copies for writable runs, with the process that they are for. */
   readonly transient: readonly { readonly path: string; readonly pid: number }[];
   readonly volumes: readonly { readonly path: string; readonly name: string }[];
-  /** Builds that a link of a container leads to. */
+  /** Builds that a container's link points to. */
   readonly linked: ReadonlySet<string>;
 }
 
 export interface Wanted {
   readonly unfinished: boolean;
   readonly old: boolean;
-  /** Builds that are no current version; not used for so many ms. */
+  /** Selects outdated builds or, if `atLeastMs` is positive, builds unused for that long. */
   readonly unused: { readonly atLeastMs: number } | null;
   readonly transient: boolean;
   readonly volumes: 'all' | 'unused' | null;
@@ -45,7 +45,7 @@ export function survey(store: Store): Holdings {
   const stray: string[] = [];
   for (const name of entries(roots)) {
     const path = join(roots, name);
-    // The file that is locked stays: whoever holds it would hold one that nobody else finds.
+    // Keep lock files. After a removal, the holder's lock would no longer exclude other processes.
     if (name.endsWith('.lock')) continue;
     if (!isFolder(path)) stray.push(path);
     else if (name.startsWith('.tmp')) unfinished.push(path);
@@ -79,7 +79,7 @@ export function toRemove(holdings: Holdings, wanted: Wanted, now: Circumstances)
   const isUnused = (path: string, lastUseMs: number): boolean => {
     if (wanted.unused === null) return false;
     const { atLeastMs } = wanted.unused;
-    // A period asks only how long ago; without one, what is configured counts.
+    // With a period, only the last use matters. Without one, the current configuration decides.
     return atLeastMs > 0 ? now.nowMs - lastUseMs >= atLeastMs : !now.current.has(basename(path));
   };
   const builds = holdings.builds.filter(({ path, lastUseMs }) => isOld(path) || isUnused(path, lastUseMs));

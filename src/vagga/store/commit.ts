@@ -17,14 +17,14 @@ import type { IdMaps } from '../run/own-id-maps.ts';
 import { damagedBuildFile, writeBuildFile } from './build-file.ts';
 import { buildName, builtFolder, rootsFolder, type Store } from './layout.ts';
 
-// A build is there once its folder has its final name; before, nothing takes it for one, whenever the process is killed.
+// A build is committed by renaming its folder, so a killed process never leaves a partial build that looks complete.
 
 export type Kept =
-  /** As it is to be. */
+  /** The build is usable. */
   | { readonly kind: 'current'; readonly folder: string }
-  /** Its files belong to other ids than those of today. */
+  /** It was built with different id maps. */
   | { readonly kind: 'other-ids'; readonly folder: string }
-  /** A file beside its root cannot be read. */
+  /** A metadata file is unreadable. */
   | { readonly kind: 'damaged'; readonly file: string }
   | { readonly kind: 'absent' };
 
@@ -33,7 +33,7 @@ export function keptBuild(store: Store, name: string, hash: string, maps: IdMaps
   if (!existsSync(join(folder, 'root'))) return { kind: 'absent' };
   const file = damagedBuildFile(folder);
   if (file !== null) return { kind: 'damaged', file };
-  // Fewer ids than it was built with are enough to run it: newuidmap may be missing today.
+  // A subset of the build's ids is enough to run it, for example if newuidmap is now missing.
   const same = (file: string, map: IdMaps['uidMap']): boolean => {
     try {
       const built = mapOfText(readFileSync(join(folder, file), 'utf8'));
@@ -47,7 +47,7 @@ export function keptBuild(store: Store, name: string, hash: string, maps: IdMaps
   return { kind: current ? 'current' : 'other-ids', folder };
 }
 
-/** What the folder of a build says beside its root; to be written before it is committed. */
+/** Writes the metadata next to the root. Must be called before the commit. */
 export function describeBuild(folder: string, maps: IdMaps): void {
   const { uidMap, gidMap } = hostMaps(maps);
   writeBuildFile(join(folder, 'uid_map'), mapText(uidMap));
@@ -55,12 +55,12 @@ export function describeBuild(folder: string, maps: IdMaps): void {
   touchLastUse(folder);
 }
 
-/** Its modification time is when the build was last used. */
+/** Records the last use of the build as a modification time. */
 export function touchLastUse(folder: string): void {
   writeFileSync(join(folder, 'last_use'), '');
 }
 
-/** Gives the unfinished folder its final name. Returns what it was exchanged for, to be removed; null: nothing. */
+/** Gives the unfinished folder its final name. Returns the replaced build for the caller to remove, or null. */
 export function commitBuild(
   store: Store,
   name: string,
@@ -75,7 +75,7 @@ export function commitBuild(
   return { folder, old: replaced ? old : null };
 }
 
-/** What is built is used again: the folder of the build. */
+/** Reuses an existing build and returns its folder. */
 export function useBuild(store: Store, name: string, hash: string): string {
   const folder = builtFolder(store, name, hash);
   touchLastUse(folder);
@@ -83,7 +83,7 @@ export function useBuild(store: Store, name: string, hash: string): string {
   return folder;
 }
 
-/** The folder in `.roots` of the build that `.vagga/NAME` leads to; null: there is none. */
+/** The folder in `.roots` of the build that `.vagga/NAME` points to, or null. */
 export function newestBuild(store: Store, name: string): string | null {
   try {
     const folder = dirname(realpathSync(join(store.links, name)));
@@ -93,7 +93,7 @@ export function newestBuild(store: Store, name: string): string | null {
   }
 }
 
-/** `.vagga/NAME` leads to the root of this build from now on. */
+/** Points `.vagga/NAME` to the root of this build. */
 export function linkBuild(store: Store, name: string, hash: string): void {
   mkdirSync(store.links, { recursive: true });
   const link = join(store.links, name);
@@ -116,7 +116,7 @@ function leadsTo(link: string, target: string): boolean {
   }
 }
 
-/** The folder that `.vagga/NAME` leads to; null: it was never built, or is gone. */
+/** The build that `.vagga/NAME` points to; null if it was never built or has been removed. */
 export function lastBuild({ links }: Store, name: string): string | null {
   try {
     const folder = resolve(links, readlinkSync(join(links, name)), '..');

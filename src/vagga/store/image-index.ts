@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { isFailure, type NativeFailure } from '../../native/container.ts';
 import { type HashedFile, hashAddon } from '../../native/hash.ts';
 
-// What a root holds, as it was when it was built: `index.ds1` beside it. Ours in form, one entry a line, in the order of
-// the paths' parts, and a last line that sums up the others:
+// `index.ds1`, next to a root, lists the root's content at build time. The format is our own. It has one entry per
+// line, sorted by path components. The last line is a checksum of the others:
 //
 //     vagga-index 1 blake2b-256
 //     d 0755 0 0 "/etc"
@@ -14,7 +14,7 @@ import { type HashedFile, hashAddon } from '../../native/hash.ts';
 //     o 020666 0 0 "/dev/null"
 //     end 0a1b…
 //
-// Ids are those of the container, modes octal, sizes in bytes, paths JSON strings of bytes (a letter each).
+// Ids are container ids, modes are octal, and sizes are in bytes. Paths are JSON strings with one character per byte.
 
 export const indexFile = 'index.ds1';
 const head = 'vagga-index 1 blake2b-256';
@@ -44,7 +44,7 @@ export type IndexEntry =
       readonly gid: number;
       readonly target: string;
     }
-  /** Socket, pipe or device: with the bits of its kind in the mode. */
+  /** A socket, pipe or device. The mode includes the file type bits. */
   | {
       readonly kind: 'other';
       readonly path: string;
@@ -82,7 +82,7 @@ export function formatIndex(entries: readonly IndexEntry[]): string {
   return `${body}end ${sumOf(body)}\n`;
 }
 
-/** A `problem` where it is no index, or not all of one. */
+/** Returns a `problem` if the index is invalid or truncated. */
 export function parseIndex(text: string): readonly IndexEntry[] | { readonly problem: string } {
   const [, body = '', sum] = /^(.*\n)end ([0-9a-f]{64})\n$/s.exec(text) ?? [];
   if (sum === undefined || sum !== sumOf(body)) return { problem: 'it is damaged' };
@@ -144,12 +144,12 @@ export function compareIndexes(expected: readonly IndexEntry[], found: readonly 
   };
 }
 
-/** A path of the index on the host: its letters are bytes. */
+/** Converts an index path, with one character per byte, to a host path. */
 export function pathOfIndex(root: string, path: string): Buffer {
   return Buffer.concat([Buffer.from(root), Buffer.from(path, 'latin1')]);
 }
 
-/** Looks at all that a root holds; files are read by so many threads. As root of the namespace that its ids are of. */
+/** Indexes a root, reading files with `threads` threads. Must run as root of the container's user namespace. */
 export async function indexOf(root: string, threads: number): Promise<readonly IndexEntry[] | NativeFailure> {
   const listed = await listAll(root, threads);
   if (isFailure(listed)) return listed;
@@ -202,7 +202,7 @@ function entryOf(root: string, path: string, kind: string, found: HashedFile): I
 }
 
 interface Listed {
-  /** Relative; a letter is a byte. */
+  /** Relative, with one character per byte. */
   readonly path: string;
   readonly kind: string;
 }

@@ -19,9 +19,9 @@ import { type IndexDifference, indexFile } from './image-index.ts';
 import type { LinkedFiles } from './link-identical.ts';
 import type { WorkerJob, WorkerResult } from './worker-job.ts';
 
-// Indexes of builds and what is done with them, from the process that started vagga.
+// Starts index operations on builds from vagga's main process.
 
-/** Of each container so many versions, the last used, are looked at for files that are the same. */
+/** The number of most recently used versions of each container that are searched for identical files. */
 const versionsLinked = 3;
 
 type Outcome<T> = { readonly value: T } | { readonly problem: string };
@@ -37,7 +37,7 @@ export async function verifyBuild(maps: IdMaps, folder: string): Promise<Outcome
   return result.kind === 'verified' ? { value: result.difference } : problemOf(result);
 }
 
-/** Those without an index get one first. The files of the first folders stay as they are. */
+/** Hard-links identical files, after creating missing indexes. Earlier folders keep their files. */
 export async function linkBuilds(maps: IdMaps, folders: readonly string[]): Promise<Outcome<LinkedFiles>> {
   const indexed = await indexBuilds(
     maps,
@@ -53,8 +53,8 @@ export function hasIndex(folder: string): boolean {
 }
 
 /**
- * Builds in these `.roots` folders whose files have the ids of these maps: the last versions of each container, the one
- * that was used longest ago first.
+ * Finds the builds with these id maps in these `.roots` folders. Returns the latest versions of each container, least
+ * recently used first.
  */
 export function buildsToLink(roots: readonly string[], maps: IdMaps): readonly string[] {
   const found = roots.flatMap((folder) => {

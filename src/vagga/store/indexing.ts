@@ -6,12 +6,11 @@ import type { IdMaps } from '../run/own-id-maps.ts';
 import { buildsToLink, indexBuilds, linkBuilds } from './indexed.ts';
 import { rootsFolder, type Store } from './layout.ts';
 
-// What is done with each root that was built: settings index-all-images, hard-link-identical-files and
-// hard-link-between-projects.
+// Applies the settings index-all-images, hard-link-identical-files and hard-link-between-projects to each new root.
 
 export interface Indexing {
   readonly index: boolean;
-  /** The `.roots` folders in whose builds files that are the same are looked for; null: nowhere. */
+  /** The `.roots` folders to search for identical files; null disables linking. */
   readonly linkTo: readonly string[] | null;
 }
 
@@ -34,7 +33,7 @@ export function rootsIn(storageDir: string): readonly string[] {
   return readdirSync(storageDir).map((name) => join(storageDir, name, '.roots'));
 }
 
-/** Before a build is committed: what is committed is whole. `told`: what there is to say. */
+/** Runs before the commit, so that a committed build is complete. `told` is the output for the user. */
 export async function indexAndLink(
   folder: string,
   maps: IdMaps,

@@ -7,7 +7,7 @@ export interface Store {
   readonly storage: string;
   /** `.vagga` of the project: it holds a symbolic link NAME to each container's newest root. */
   readonly links: string;
-  /** How such a link leads from `links` to `storage`: empty, or `.lnk/`. */
+  /** The path from `links` to `storage` in such a link: empty, or `.lnk/`. */
   readonly linkPrefix: '' | '.lnk/';
   /** Downloads, git clones, folders of !CacheDirs and !CacheDir. */
   readonly cache: string;
@@ -15,7 +15,7 @@ export interface Store {
   readonly versionedBuildDir: boolean;
 }
 
-/** Of a project without `storage-dir` and `cache-dir`. */
+/** The store of a project without `storage-dir` and `cache-dir`. */
 export function projectStore(project: string): Store {
   const storage = join(project, '.vagga');
   return { storage, links: storage, linkPrefix: '', cache: join(storage, '.cache'), versionedBuildDir: false };
@@ -34,7 +34,7 @@ export function rootsFolder(store: Store): string {
 export function builtFolder(store: Store, name: string, hash: string): string {
   return join(rootsFolder(store), buildName(name, hash));
 }
-/** A hash of null: the version is known once it is built. */
+/** `hash` is null if the version is known only after the build. */
 export function unfinishedFolder(store: Store, name: string, hash: string | null): string {
   return join(rootsFolder(store), `.tmp.${hash === null || !store.versionedBuildDir ? name : buildName(name, hash)}`);
 }

@@ -15,7 +15,7 @@ import { pathOfIndex } from './image-index.ts';
 
 /** A build that has an index. */
 export interface IndexedRoot {
-  /** Its folder: it has `root`. */
+  /** The build folder, which contains `root`. */
   readonly folder: string;
   readonly entries: readonly IndexEntry[];
 }
@@ -26,8 +26,8 @@ export interface LinkedFiles {
 }
 
 /**
- * Makes files that are the same in several roots, at one path, with one mode and owner and content, one file of the disk.
- * The first root keeps its own. Links are made beside the root and renamed: whoever looks sees one file or the other.
+ * Hard-links files that have the same path, mode, owner and content in several roots. The first root keeps its files.
+ * Each link is created next to the root and renamed into place, so the replacement is atomic.
  */
 export function linkIdentical(roots: readonly IndexedRoot[]): LinkedFiles {
   const first = new Map<string, string>();
@@ -48,7 +48,7 @@ export function linkIdentical(roots: readonly IndexedRoot[]): LinkedFiles {
       files += 1;
       bytes += size;
     }
-    // Renames have moved the folders' times.
+    // Restore the folder times that the renames changed.
     for (const [path, { atime, mtime }] of times) utimesSync(pathOfIndex(join(folder, 'root'), path), atime, mtime);
   }
   return { files, bytes };
@@ -59,7 +59,7 @@ function linkOne(from: string, folder: string, path: string, times: Map<string, 
   const [source, target] = [pathOfIndex(from, path), pathOfIndex(root, path)];
   const [a, b] = [statOf(source), statOf(target)];
   if (a === undefined || b === undefined || a.dev !== b.dev || a.ino === b.ino) return false;
-  // An index tells what was: somebody may have changed one of them since.
+  // The files may have changed since they were indexed.
   if (a.mode !== b.mode || a.uid !== b.uid || a.gid !== b.gid || a.size !== b.size) return false;
   if (!sameContent(source, target)) return false;
   const made = join(folder, `.link.${process.pid}`);
@@ -67,7 +67,7 @@ function linkOne(from: string, folder: string, path: string, times: Map<string, 
     rmSync(made, { force: true });
     linkSync(source, made);
   } catch (error) {
-    // Removed meanwhile, or it has as many names as a file may have.
+    // The file was removed, has the maximum number of links, or is on another file system.
     if (['ENOENT', 'EMLINK', 'EXDEV'].includes((error as NodeJS.ErrnoException).code ?? '')) return false;
     throw error;
   }

@@ -8,12 +8,12 @@ export type LockOutcome =
   | { readonly kind: 'failed'; readonly problem: string };
 
 const askEveryMs = 100;
-/** Before it nobody has begun to wonder. */
+/** Shorter waits need no message. */
 const tellAfterMs = 1_000;
 
 /**
- * The flock(2) of a file, which is made. The kernel gives it free with the process, however that ends. `wait`: until it
- * is free; `tell` gets one message when that takes long, and how long it took.
+ * Creates a file and locks it with flock(2). The kernel releases the lock however the process ends. With `wait`, waits
+ * until the lock is free. `tell` reports a long wait once, and then its duration.
  */
 export async function lockFile(path: string, wait: boolean, tell: (message: string) => void): Promise<LockOutcome> {
   const addon = containerAddon();

@@ -17,15 +17,15 @@ import { projectStore, type Store } from './layout.ts';
 
 // Where a project stores its builds, with the settings storage-dir and cache-dir.
 
-/** In `.vagga` it leads to the project's part of storage-dir, and there back to the project. */
+/** In `.vagga`, this link points to the project's folder in storage-dir. In that folder, it points to the project. */
 export const lnk = '.lnk';
 
-/** A hundred projects of one name are a mistake rather than a wish. */
+/** A hundred projects with the same name are probably a mistake. */
 const mostOfOneName = 100;
 
 type StorageSettings = Pick<Settings, 'storageDir' | 'cacheDir' | 'storageSubdirFromEnvVar' | 'versionedBuildDir'>;
 
-/** The store of a project, its folder in storage-dir made at the first use. Throws a Refusal. */
+/** Returns the project's store. Creates its folder in storage-dir on first use. Throws a Refusal. */
 export function storeOf(project: string, settings: StorageSettings, env: NodeJS.ProcessEnv): Store {
   const own = { ...projectStore(project), versionedBuildDir: settings.versionedBuildDir };
   const cache = settings.cacheDir === null ? null : existingFolder('cache-dir', settings.cacheDir);
@@ -46,7 +46,7 @@ function existingFolder(setting: string, path: string): string {
   return realpathSync(path);
 }
 
-/** What the variable says, as a name of a folder; null: no variable is set to decide. */
+/** The variable's value as a folder name; null if no variable selects the folder. */
 export function subdirOf(variable: string | null, env: NodeJS.ProcessEnv): string | null {
   if (variable === null) return null;
   const name = (env[variable] ?? '').replace(/[^A-Za-z0-9_-]+/g, '-');
@@ -58,7 +58,7 @@ export function subdirOf(variable: string | null, env: NodeJS.ProcessEnv): strin
   );
 }
 
-/** Where `.vagga/.lnk` leads; null: there is none. Throws a Refusal where it leads astray. */
+/** The target of `.vagga/.lnk`; null if the link does not exist. Throws a Refusal if the target is invalid. */
 function linkedStorage(links: string, storageDir: string): string | null {
   const link = join(links, lnk);
   const stat = lstatSync(link, { throwIfNoEntry: false });
@@ -92,7 +92,7 @@ function newStorage(project: string, links: string, storageDir: string, subdir: 
   return linkTo(links, storage, false);
 }
 
-/** A folder that nobody has, or the one that leads back to this project: its `.vagga` was removed, not its builds. */
+/** Finds an unused folder, or one that links back to this project, as happens after `.vagga` was removed. */
 function ownFolder(project: string, storageDir: string): string {
   const name = basename(project) || 'root';
   for (let index = 0; index <= mostOfOneName; index++) {
@@ -118,7 +118,7 @@ function leadsBackTo(storage: string, project: string): boolean {
   }
 }
 
-/** False: it was there. */
+/** Returns false if the folder already exists. */
 function makeFolder(path: string): boolean {
   try {
     mkdirSync(path);
@@ -129,7 +129,7 @@ function makeFolder(path: string): boolean {
   }
 }
 
-/** `.vagga/.lnk` → storage. Another vagga may have been quicker: then it is as that one made it. */
+/** Links `.vagga/.lnk` to the storage. If another vagga created the link first, its link wins. */
 function linkTo(links: string, storage: string, isOwn: boolean): string {
   mkdirSync(links, { recursive: true });
   try {
@@ -149,13 +149,13 @@ function discardUnused(storage: string): void {
     rmSync(join(storage, lnk), { force: true });
     rmdirSync(storage);
   } catch {
-    // Somebody has begun to use it.
+    // Another process has started to use it.
   }
 }
 
 /**
- * `_init_storage_dir`: the project's folder in storage-dir gets this name. Null: done, or it was so already; else why
- * not. `allowMultiple`: a folder that is there is shared.
+ * `_init_storage_dir`: names the project's folder in storage-dir. Returns null on success or if it already has this
+ * name, otherwise an error message. `allowMultiple` allows sharing an existing folder.
  */
 export function initStorage(
   project: string,

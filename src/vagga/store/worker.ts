@@ -1,6 +1,6 @@
 /**
- * The worker: a process of its own that is root of the namespace whose ids the files of roots are of. It does the job
- * (WorkerJob as JSON on stdin), and its result (WorkerResult as JSON) goes to stdout.
+ * The worker is a separate process that runs as root of a user namespace with the ids of the builds. It reads a
+ * WorkerJob from stdin and writes a WorkerResult to stdout, both as JSON.
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

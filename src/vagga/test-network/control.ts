@@ -6,8 +6,8 @@ import { bridgeFilter, decide, filterOf, initialState, type NetworkState, type N
 
 const sunPathBytes = 108; // unix(7)
 /**
- * Abstract, of the bridge's network: only who is in it can connect. native/network/main.cc is the other side. Of full
- * length, for Node 20 fills it up and later ones do not.
+ * An abstract socket, so only processes in the bridge's network can connect. The client is native/network/main.cc. The
+ * name is padded to full length, because Node 20 pads it and later versions do not.
  */
 const controlSocket = '\0vagga-network'.padEnd(sunPathBytes, '\0');
 const mostBytes = 1 << 20;
@@ -15,7 +15,7 @@ const mostBytes = 1 << 20;
 /** Null: the network of the bridge. */
 export type Apply = (node: Node | null, filter: PacketFilter) => true | NativeFailure;
 
-/** What holds for the nodes, and the answers to `vagga _network …`. */
+/** Keeps the state of the nodes and answers `vagga _network …`. */
 export function networkControl(nodes: readonly Node[], apply: Apply): (words: readonly string[]) => string {
   let state = initialState(nodes);
   return ([builtIn, ...words]) => {
@@ -46,7 +46,7 @@ function answer(code: number, text: string): string {
   return `exit ${code}\n${text}`;
 }
 
-/** All networks or, as far as the kernel lets it, none. */
+/** Changes the filters of all networks. After a failure, rolls back as far as the kernel allows. */
 function change(nodes: readonly Node[], before: NetworkState, after: NetworkState, apply: Apply): string | null {
   const write = (node: Node | null, state: NetworkState): true | NativeFailure =>
     apply(node, node === null ? bridgeFilter(nodes, state) : filterOf(nodes, state, node.name));
@@ -64,7 +64,7 @@ function change(nodes: readonly Node[], before: NetworkState, after: NetworkStat
   return null;
 }
 
-/** Words, each closed by a zero byte, to the end of the stream; the answer is all that comes back. */
+/** A request is a sequence of NUL-terminated words. Request and response each extend to the end of the stream. */
 export function serveControl(
   answerTo: (words: readonly string[]) => string,
   ready: (problem: string | null) => void,

@@ -6,16 +6,16 @@ export const bridgeName = 'children';
 export const bridgeAddress = '172.23.0.254';
 export const prefixBits = 24;
 
-/** A child of a !Supervise with a network and a host name of its own: a node. */
+/** A node: a child of a !Supervise with its own network and host name. */
 export interface Guest {
   readonly name: string;
   readonly hostname: string;
   readonly ip: string;
-  /** TCP ports of the host, each with the guest's behind it. */
+  /** Forwarded TCP ports: host port → guest port. */
   readonly ports: ReadonlyMap<number, number>;
 }
 
-/** Whether any of them needs the network that this folder is about. */
+/** Whether any child needs a test network. */
 export function wantsTestNetwork(children: Iterable<Child>): boolean {
   return [...children].some((child) => child.tag === 'BridgeCommand' || child.value.network !== null);
 }

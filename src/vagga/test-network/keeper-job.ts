@@ -3,14 +3,14 @@ import type { Relay } from './relay.ts';
 
 export const jobFd = 3;
 export const readyFd = 4;
-/** From it on: the descriptors that the job names. */
+/** The first of the descriptors that the job refers to. */
 export const firstFd = 5;
 
-/** What the keeper of a test network is told. */
+/** The input of a test network's keeper. */
 export interface KeeperJob {
   /** `net`: the descriptor of the node's network namespace. */
   readonly nodes: readonly (Node & { readonly net: number })[];
   readonly relays: readonly Relay[];
-  /** There is an interface to the outside, for the nodes too. */
+  /** Whether there is an interface to the outside, which the nodes can also use. */
   readonly outside: boolean;
 }

@@ -1,7 +1,7 @@
 /**
- * The keeper of a test network: a process in the network of the bridge, root of the user namespace that owns it. It makes
- * the bridge, connects the nodes, forwards ports and answers `vagga _network`, until it is killed. Descriptor 3 holds a
- * KeeperJob (v8.serialize); to descriptor 4 it writes `ready`, or what went wrong, and closes it.
+ * The keeper of a test network runs in the bridge's network, as root of the user namespace that owns it. It creates the
+ * bridge, connects the nodes, forwards ports and answers `vagga _network` until it is killed. It reads a KeeperJob
+ * (v8.serialize) from descriptor 3. It writes `ready` or an error message to descriptor 4 and closes it.
  */
 import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { deserialize } from 'node:v8';
@@ -12,7 +12,7 @@ import { jobFd, type KeeperJob, readyFd } from './keeper-job.ts';
 import { outsideInterface } from './outside.ts';
 import { relayPort } from './relay.ts';
 
-/** What kept it from being made; null: it is there. */
+/** Returns an error message, or null on success. */
 function makeNetwork({ nodes, outside }: KeeperJob): string | null {
   const addon = containerAddon();
   const bridge = addon.createBridge(bridgeName, bridgeAddress, prefixBits);
@@ -37,11 +37,11 @@ function makeNetwork({ nodes, outside }: KeeperJob): string | null {
   return outside ? letOut() : null;
 }
 
-/** What nodes send beyond the bridge goes out as if this network had sent it. */
+/** Masquerades the traffic that nodes send beyond the bridge. */
 function letOut(): string | null {
   const done = containerAddon().masquerade(outsideInterface);
   if (isFailure(done)) return `${done.message}; the kernel has no nft_masq (modprobe nft_masq)`;
-  // Of the network of the thread that writes.
+  // This applies to the network namespace of the writing thread.
   writeFileSync('/proc/sys/net/ipv4/ip_forward', '1');
   return null;
 }

@@ -23,13 +23,13 @@ import { hasOriginalAddress, originalAddress } from './original-address.ts';
 import { openOutside, resolverText } from './outside.ts';
 import type { TestSpaces } from './place.ts';
 
-/** A bridge with a keeper in it, and the empty namespaces of the nodes: they end with `close` or with this process. */
+/** A bridge with its keeper, and the empty namespaces of the nodes. They exist until `close` or process exit. */
 export interface TestNetwork {
   readonly guests: readonly Guest[];
   readonly spaces: TestSpaces;
-  /** What the children have as /etc/hosts. */
+  /** The children's /etc/hosts. */
   readonly hostsFile: string;
-  /** And as /etc/resolv.conf. */
+  /** The children's /etc/resolv.conf. */
   readonly resolverFile: string;
   readonly close: () => Promise<void>;
 }
@@ -49,7 +49,7 @@ const hostResolver = '/etc/resolv.conf';
 const backlog = 128;
 const none = { user: false, mount: false, pid: false, ipc: false, uts: false, cgroup: false, net: false };
 
-/** All of it is of this process's user namespaces: nothing has to be set up before, and nothing stays. Throws a Refusal. */
+/** Uses only user namespaces of this process, so it needs no setup and leaves nothing behind. Throws a Refusal. */
 export async function openTestNetwork({ storage, guests, tell }: TestNetworkPlace): Promise<TestNetwork> {
   const open: number[] = [];
   const stops: (() => Promise<void>)[] = [];
@@ -73,7 +73,7 @@ export async function openTestNetwork({ storage, guests, tell }: TestNetworkPlac
     const { pid, stop } = await startKeeper(folder, spaces, guests, relays, outside.kind === 'open', tell);
     stops.push(stop);
     writeFileSync(join(folder, keeperFile), String(pid));
-    // The keeper has its own.
+    // The keeper has its own copies.
     for (const { fd } of relays) containerAddon().closeFd(fd);
     open.splice(open.length - relays.length);
     return {
@@ -93,7 +93,7 @@ function runFolders(storage: string): string {
   return join(storage, '.test-networks');
 }
 
-/** Of this process; those of processes that are gone without removing theirs go with it. */
+/** Creates the folder for this process, and removes those that dead processes left behind. */
 function runFolder(storage: string): string {
   const all = runFolders(storage);
   mkdirSync(all, { recursive: true });
@@ -149,7 +149,7 @@ interface HostPort {
   readonly port: number;
 }
 
-/** Pushes as many descriptors as it returns. */
+/** Adds each returned descriptor to `open`. */
 function listenForGuests(guests: readonly Guest[], open: number[]): readonly HostPort[] {
   const addon = containerAddon();
   const ports: HostPort[] = [];
@@ -166,7 +166,7 @@ function listenForGuests(guests: readonly Guest[], open: number[]): readonly Hos
   return ports;
 }
 
-/** Starts the keeper and waits until the network is there; what it returns ends it. Throws a Refusal. */
+/** Starts the keeper and waits until the network is ready. The result can stop the keeper. Throws a Refusal. */
 async function startKeeper(
   folder: string,
   spaces: TestSpaces,
@@ -195,7 +195,7 @@ async function startKeeper(
       join: { user: spaces.user, net: spaces.bridge },
       stdio: [-1, 2, 2],
       passedFds: [{ from: jobFile, to: jobFd }, { from: pipe.write, to: readyFd }, ...passed],
-      // Signals of the terminal are for the supervisor alone.
+      // Only the supervisor should get terminal signals.
       ownGroup: true,
     }),
   );

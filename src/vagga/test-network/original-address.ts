@@ -1,7 +1,7 @@
 import { networkInterfaces } from 'node:os';
 
-// vagga's own test networks had a gateway that root had to set up on the host, and showed the ports of nodes there. Ours
-// show them on loopback and need none; whoever has tests that ask at the old address gives it to the host.
+// The original vagga exposed the ports of nodes on a gateway that root had to set up. We expose them on loopback and
+// need no gateway. Users whose tests connect to the old address can add it to the host.
 
 export const originalAddress = '172.23.255.2';
 const interfaceName = 'lo';

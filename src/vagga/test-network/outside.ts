@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { join } from 'node:path';
 
-// The way out of a test network: slirp4netns, an ordinary process that connects for those inside (slirp4netns(1)).
+// Connects a test network to the outside through slirp4netns(1), an unprivileged process that relays connections.
 
 export const outsideInterface = 'tap0';
-/** Of slirp4netns: it asks the resolvers of the host, those on its loopback too. */
+/** The DNS address of slirp4netns. It forwards to the host's resolvers, including those on loopback. */
 export const outsideResolver = '10.0.2.3';
 
 const mostSaid = 4096;
@@ -14,11 +14,11 @@ const [readyFd, exitFd] = [3, 4];
 
 export type Outside =
   | { readonly kind: 'open'; readonly stop: () => Promise<void> }
-  /** It is not installed, or may not make interfaces. */
+  /** slirp4netns is not installed, or is not permitted to create interfaces. */
   | { readonly kind: 'absent' }
   | { readonly kind: 'failed'; readonly problem: string };
 
-/** `user`, `net`: descriptors of the namespaces. It ends with this process, however that ends. */
+/** `user` and `net` are namespace descriptors. slirp4netns exits with this process, even if that is killed. */
 export async function openOutside(user: number, net: number, env: NodeJS.ProcessEnv = process.env): Promise<Outside> {
   const path = installed(env.PATH ?? '');
   if (path === undefined || !mayUse('/dev/net/tun')) return { kind: 'absent' };
@@ -29,7 +29,7 @@ export async function openOutside(user: number, net: number, env: NodeJS.Process
       ...['--configure', '--mtu=65520', `--ready-fd=${readyFd}`, `--exit-fd=${exitFd}`],
       ...['--netns-type=path', `--userns-path=${own}/${user}`, `${own}/${net}`, outsideInterface],
     ],
-    // Signals of the terminal are for the supervisor alone.
+    // Only the supervisor should get terminal signals.
     { stdio: ['ignore', 'ignore', 'pipe', 'pipe', 'pipe'], detached: true },
   );
   let said = '';
@@ -70,7 +70,7 @@ function mayUse(path: string, how: number = constants.R_OK | constants.W_OK): bo
   }
 }
 
-/** What nodes have as /etc/resolv.conf, where the host's names resolvers on its own loopback. */
+/** The nodes' /etc/resolv.conf. The host's file may name loopback resolvers, which nodes cannot reach directly. */
 export function resolverText(ofHost: string): string {
   const onLoopback = /^\s*nameserver\s+(127\.|::1\b)/m.test(ofHost);
   if (!onLoopback) return ofHost;

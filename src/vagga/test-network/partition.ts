@@ -9,23 +9,23 @@ export interface Node {
   readonly ip: string;
 }
 
-/** How a node is connected. A node that is hidden from another drops what comes from it; the other does the same. */
+/** How a node is connected. Two nodes that are hidden from each other both drop the other's packets. */
 export type Links =
   | { readonly kind: 'full' }
-  /** It reaches the bridge alone. */
+  /** The node reaches only the bridge. */
   | { readonly kind: 'isolated' }
   | { readonly kind: 'some'; readonly hidden: ReadonlySet<string> };
 
-/** What holds for the nodes, by name. */
+/** The state of the nodes, by name. */
 export interface NetworkState {
   readonly links: ReadonlyMap<string, Links>;
-  /** Whole percents of the packets that are lost on their way to a node. */
+  /** The loss rate of packets sent to each node, as an integer percentage. */
   readonly loss: ReadonlyMap<string, number>;
 }
 
 export type Decision =
   | { readonly kind: 'change'; readonly state: NetworkState }
-  /** The words after the first `skip` are to run at that node. */
+  /** Skips `skip` words and runs the rest as a command on that node. */
   | { readonly kind: 'run'; readonly node: Node; readonly skip: number }
   | { readonly kind: 'text'; readonly text: string }
   | { readonly kind: 'refused'; readonly problem: string };
@@ -44,7 +44,7 @@ export function initialState(nodes: readonly Node[]): NetworkState {
   return { links: new Map(nodes.map(({ name }) => [name, { kind: 'full' }])), loss: new Map() };
 }
 
-/** `words`: what stands after `_network`. */
+/** `words` are the arguments after `_network`. */
 export function decide(nodes: readonly Node[], state: NetworkState, words: readonly string[]): Decision {
   const [command, ...rest] = words;
   const links = (of: (name: string) => Links): Decision => ({
@@ -168,7 +168,7 @@ function addressesOf(nodes: readonly Node[], wanted: (node: Node) => boolean): r
   return nodes.filter(wanted).map(({ ip }) => ip);
 }
 
-/** What is written into the network of one node. The bridge reaches every node at all times: ports and tests go through it. */
+/** The packet filter of a node. It always admits the bridge, because forwarded ports and tests depend on it. */
 export function filterOf(nodes: readonly Node[], { links, loss }: NetworkState, name: string): PacketFilter {
   const at = links.get(name) ?? { kind: 'full' };
   return {
@@ -182,7 +182,7 @@ export function filterOf(nodes: readonly Node[], { links, loss }: NetworkState, 
   };
 }
 
-/** And into that of the bridge, through which nodes reach the outside. */
+/** The packet filter of the bridge, through which nodes reach the outside. */
 export function bridgeFilter(nodes: readonly Node[], { links }: NetworkState): PacketFilter {
   const isolated = addressesOf(nodes, ({ name }) => links.get(name)?.kind === 'isolated');
   return { input: open, forward: { ...open, drop: isolated } };

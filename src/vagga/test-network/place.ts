@@ -6,7 +6,7 @@ import type { Guest } from './guests.ts';
 
 /** The namespaces of a test network, as descriptors. */
 export interface TestSpaces {
-  /** Of the user namespace that owns all of it. */
+  /** The maps of the user namespace that owns the whole network. */
   readonly maps: IdMaps;
   readonly user: number;
   readonly bridge: number;
@@ -20,7 +20,7 @@ function program(): string {
   return nativeFile('vagga-network');
 }
 
-/** A child that is a node, or (without being one) is in the network of the bridge, in a user namespace of its own. */
+/** Places a child in its node's network, or in the bridge's if it is not a node. It gets its own user namespace. */
 export function placeChild(
   spec: ContainerSpec,
   spaces: TestSpaces,
@@ -35,8 +35,8 @@ export function placeChild(
 }
 
 /**
- * A !BridgeCommand: root of the user namespace that owns all nodes, so that it may enter them; their namespaces are files
- * below /tmp/vagga/namespaces.
+ * A !BridgeCommand runs as root of the user namespace that owns all nodes, so that it can enter them. Their namespaces
+ * are files below /tmp/vagga/namespaces.
  */
 export function placeBridgeCommand(spec: ContainerSpec, spaces: TestSpaces, guests: readonly Guest[]): ContainerSpec {
   return {

@@ -1,13 +1,13 @@
 import { connect, createServer, type Socket } from 'node:net';
 
-/** A listening socket of the host, and the node's port that what it accepts is connected to. */
+/** A listening socket on the host, and the node's port to which its connections are forwarded. */
 export interface Relay {
   readonly fd: number;
   readonly ip: string;
   readonly port: number;
 }
 
-/** Passes on bytes and ends of both directions, each on its own. A node that does not listen: the caller is reset. */
+/** Relays data and half-closes in each direction independently. Resets the client if the node does not listen. */
 export function relayPort({ fd, ip, port }: Relay): void {
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (outside) => {
     const inside = connect({ host: ip, port, allowHalfOpen: true, noDelay: true });
@@ -22,7 +22,7 @@ export function relayPort({ fd, ip, port }: Relay): void {
 function reset(broken: Socket, other: Socket): void {
   broken.on('error', () => other.resetAndDestroy());
   broken.on('close', () => {
-    // What was read of it before is still on its way.
+    // Data already read from this socket is still being delivered.
     if (broken.readableEnded) return;
     other.destroy();
   });

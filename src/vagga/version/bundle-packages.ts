@@ -10,7 +10,7 @@ export function gemBundle(stream: VersionStream, root: string, step: StepOf<'Gem
   if (gemfile.kind === 'absent') return failed(`${step.gemfile} does not exist`);
   if (gemfile.kind === 'unreadable') return failed(gemfile.message);
   stream.value('gemfile', step.gemfile);
-  // Where there is a lock the original hashes the Gemfile once more, and not the lock: its versions are to stay the same.
+  // If there is a lock file, the original hashes the Gemfile again instead. We do the same to get equal versions.
   const lockName = posix.join(posix.dirname(step.gemfile), 'Gemfile.lock');
   const lock = readProjectFile(root, lockName);
   if (lock.kind === 'unreadable') return failed(lock.message);
@@ -26,7 +26,7 @@ export function gemBundle(stream: VersionStream, root: string, step: StepOf<'Gem
   return null;
 }
 
-/** Of each package in a composer.lock. */
+/** The hashed keys of each package in a composer.lock. */
 const lockedKeys = ['name', 'version', 'source', 'dist', 'extra', 'autoload', 'require', 'require-dev'] as const;
 const composerKeys = [
   'require',
@@ -59,7 +59,7 @@ export function composerDependencies(
   const file = jsonFile(root, fileName);
   if ('kind' in file) return file;
   for (const key of composerKeys) stream.value(key, sortedJson(file.value[key] ?? null), fileName);
-  // The original hashes this one by the name of another.
+  // The original hashes autoload-dev under the name require-dev.
   stream.value('require-dev', sortedJson(file.value['autoload-dev'] ?? null), fileName);
   return null;
 }

@@ -3,19 +3,19 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, uti
 import { join } from 'node:path';
 import type { LookedAt } from '../../native/hash.ts';
 
-/** What the hash was after a list of files, by what it was before and how the files looked. */
+/** Maps a hash state and the fingerprint of a file list to the state after hashing those files. */
 export interface HashCache {
-  /** The state of the hash behind the files; null where it is not known. */
+  /** The hash state after the files; null if it is not cached. */
   find(before: Buffer, fingerprint: Buffer): Buffer | null;
-  /** `startedMs`: a time before the files were looked at, since the epoch. */
+  /** `startedMs` is a time before the files were examined, in ms since the epoch. */
   keep(before: Buffer, files: LookedAt, startedMs: number, after: Buffer): void;
 }
 
 export const noCache: HashCache = { find: () => null, keep: () => undefined };
 
 /**
- * A file that changed so shortly before it was looked at may change once more and look the same: what file systems say
- * of times may be as coarse as this. Such a list is not kept, and read again the next time.
+ * File timestamps can be this coarse, so a file modified this recently could change again unnoticed. A list with such a
+ * file is not cached.
  */
 const youngestMs = 2_000;
 /** A few hundred bytes each. */
@@ -24,7 +24,7 @@ const magic = Buffer.from('stellwerk vagga hash 1\n');
 const checkBytes = 32;
 const isEntry = /^[0-9a-f]{64}$/;
 
-/** Entries are files of `folder`, which is made where it is absent. Nothing here fails: without a cache all is read. */
+/** Stores entries as files in `folder`, which is created if needed. Ignores errors; files are then read again. */
 export function folderCache(folder: string): HashCache {
   return {
     find(before, fingerprint) {
@@ -61,7 +61,7 @@ function discard(path: string): void {
   try {
     rmSync(path, { force: true });
   } catch {
-    // its folder is none
+    // The cache path is not a folder.
   }
 }
 
@@ -81,7 +81,7 @@ function checkedState(bytes: Buffer, key: Buffer, stateBytes: number): Buffer | 
   return checkOf(body).equals(bytes.subarray(body.length)) ? body.subarray(expected.length) : null;
 }
 
-/** Entries of the least recent use go, and what a writer left behind that was killed. */
+/** Removes the least recently used entries, and files left by killed writers. */
 function removeOldest(folder: string): void {
   const names = readdirSync(folder);
   if (names.length <= mostEntries) return;

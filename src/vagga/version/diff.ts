@@ -1,10 +1,10 @@
 import { diffArrays } from 'diff';
 import type { Field } from './field.ts';
 
-// What differs between two versions, in words. Fields are matched by what they are about, not by where they stand: a step
-// that was put in does not make all behind it look new.
+// Describes the differences between two versions. Fields are matched by content instead of position, so an inserted
+// step does not make all later steps look new.
 
-/** One step with what it brought; the container's own keys are one without a command. */
+/** A step with its fields. The container's own keys form a step without a command. */
 interface Step {
   readonly command: string;
   readonly step: string;
@@ -13,7 +13,7 @@ interface Step {
 
 const mostLines = 10;
 
-/** One line for each difference, the most telling first within each step; empty where nothing differs. */
+/** One line per difference, the most informative first within each step; empty if nothing differs. */
 export function explainDifference(before: readonly Field[], after: readonly Field[]): readonly string[] {
   const [old, now] = [stepsOf(before), stepsOf(after)];
   const lines: string[] = [];
@@ -41,7 +41,7 @@ interface Pair {
   readonly added: Step | null;
 }
 
-/** Steps that are the same stand against each other; between them, those of one command. */
+/** Pairs identical steps first. In the gaps between them, pairs steps with the same command. */
 function pairsOf(before: readonly Step[], after: readonly Step[]): readonly Pair[] {
   const pairs: Pair[] = [];
   let gone: Step[] = [];
@@ -69,13 +69,13 @@ function pairsOf(before: readonly Step[], after: readonly Step[]): readonly Pair
   return pairs;
 }
 
-/** What of a field was hashed, as one text. */
+/** The hashed part of a field as a string. */
 function printOf(field: Field): string {
   const { at: _, ...rest } = field;
   return JSON.stringify(rest.kind === 'value' ? [rest.key, rest.value] : rest);
 }
 
-/** `!Sh "make"`, `!Install [a, b]`: as much as names it. */
+/** A short title such as `!Sh "make"` or `!Install [a, b]`. */
 function titleOf({ command, fields }: Step): string {
   const first = fields.find((field) => field.kind !== 'file' && field.kind !== 'files');
   const file = fields.find((field) => field.kind === 'file' || field.kind === 'files');
@@ -129,7 +129,7 @@ function fileChanges(before: FileField, after: FileField): readonly string[] {
   return lines;
 }
 
-/** Without details: there is no more to be said than how many there are. */
+/** Without details, only the totals can be compared. */
 function totals(before: FileField, after: FileField): readonly string[] {
   if (before.kind !== 'files' || after.kind !== 'files') return [];
   const entries = before.entries === after.entries ? '' : `, ${before.entries} entries before, ${after.entries} now`;
@@ -150,7 +150,7 @@ function attribute(key: string, before: string | undefined, after: string | unde
   return `: ${key === 'symlink' ? 'target' : key} is now ${text(after)}, was ${text(before)}`;
 }
 
-/** Values in their order: what was taken out stands against what was put in there. */
+/** Compares values in order, and pairs removed values with those added at the same position. */
 function valuesOf(before: readonly Field[], after: readonly Field[], name: string): readonly string[] {
   const about = (field: ValueField): string =>
     field.kind === 'value' && field.file !== null ? `${field.file}: ` : name;
@@ -179,7 +179,7 @@ function valuesOf(before: readonly Field[], after: readonly Field[], name: strin
   return lines;
 }
 
-/** Lines of requirements are about one package; values of other keys about their key. */
+/** Matches requirement lines by package, and other values by key. */
 function partnerOf(removed: ValueField, fresh: readonly ValueField[]): number {
   if (removed.key !== 'line' || removed.kind !== 'value') return fresh.findIndex(({ key }) => key === removed.key);
   const name = packageOf(removed.value);
@@ -206,7 +206,7 @@ function changed(before: ValueField, after: ValueField): readonly string[] {
   return [`${after.key} is now ${valueText(after)}, was ${valueText(before)}`];
 }
 
-/** A script or a text of several lines. */
+/** Compares scripts and other multi-line texts. */
 function changedLines(key: string, before: string, after: string): readonly string[] {
   const lines = diffArrays(before.split('\n'), after.split('\n')).flatMap(({ value, added, removed }) =>
     added || removed ? value.map((line) => `${key}: ${added ? '+' : '-'} ${line}`) : [],

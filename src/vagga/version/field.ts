@@ -6,11 +6,11 @@ export type Field =
       readonly at: Place;
       readonly key: string;
       readonly value: string;
-      /** The project's file that says so; null where vagga.yaml does. Not hashed. */
+      /** The project file that the value comes from; null for vagga.yaml. Not hashed. */
       readonly file: string | null;
     }
   | { readonly kind: 'list'; readonly at: Place; readonly key: string; readonly values: readonly string[] }
-  /** Bytes of a file alone, such as a lock file's. */
+  /** Only the content of a file, such as a lock file. */
   | {
       readonly kind: 'content';
       readonly at: Place;
@@ -18,7 +18,7 @@ export type Field =
       readonly size: number;
       readonly digest: string;
     }
-  /** One entry of a file list; only where details were asked for. */
+  /** One entry of a file list, if details were requested. */
   | {
       readonly kind: 'file';
       readonly at: Place;
@@ -29,7 +29,7 @@ export type Field =
       /** BLAKE2b-256 in hex, as `b2sum -l 256` prints it; null for folders and symbolic links. */
       readonly digest: string | null;
     }
-  /** A whole file list, where no details were asked for. */
+  /** A whole file list, if no details were requested. */
   | {
       readonly kind: 'files';
       readonly at: Place;
@@ -39,13 +39,13 @@ export type Field =
     };
 
 export interface Place {
-  /** Index in the setup, from 0; of steps that another container brings: `2.0`. Empty for the container's own keys. */
+  /** The zero-based index in the setup, such as `2.0` for an inherited step. Empty for the container's own keys. */
   readonly step: string;
   /** The step's tag without `!`; empty for the container's own keys. */
   readonly command: string;
 }
 
-/** One line for a person or a debugger. */
+/** Formats a field as one line for display and debugging. */
 export function formatField(field: Field): string {
   const where = field.at.step === '' ? '' : `${field.at.step} !${field.at.command} `;
   switch (field.kind) {

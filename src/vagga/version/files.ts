@@ -13,12 +13,12 @@ import { walk } from './walk.ts';
 export interface TreeRequest extends Omit<FileRequest, 'below' | 'entries' | 'prefix'> {
   /** Relative to `root`, without `.` and `..`; empty for `root` itself. */
   readonly source: string;
-  /** What `root` is called in what is hashed: `/work`. */
+  /** The name of `root` in hashed paths, such as `/work`. */
   readonly rootName: string;
   readonly judge: Judge;
 }
 
-/** A tree that is being written to is walked again so many times before that is told. */
+/** The number of attempts to hash a tree that keeps changing, before an error is reported. */
 const mostTries = 4;
 
 export async function hashTree(
@@ -69,7 +69,7 @@ async function hashOnce(
   return failure ?? { warnings: walked.warnings };
 }
 
-/** The folders on the way are those that they are, and what was looked at is as it is. */
+/** Records as inputs the identity of the parent folders and the state of the examined entries. */
 function noteTree(root: string, source: string, paths: readonly string[]): void {
   const parts = source.split('/');
   for (let depth = 1; depth < parts.length; depth++) {
@@ -81,7 +81,7 @@ function noteTree(root: string, source: string, paths: readonly string[]): void 
   for (const path of paths) noteInput('entry', join(root, source, path), true);
 }
 
-/** Whether it is a folder; null where there is nothing. */
+/** Whether the path is a folder; null if it does not exist. */
 function kindOf(path: string): boolean | null {
   try {
     return lstatSync(path).isDirectory();

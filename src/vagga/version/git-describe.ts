@@ -4,15 +4,15 @@ export type Described =
   | { readonly kind: 'described'; readonly text: string }
   | { readonly kind: 'failed'; readonly reason: string };
 
-/** Without git's own variables: in a hook of git they name the repository of the hook, whatever folder is asked about. */
+/** Removes git's own variables. In a git hook they select the hook's repository, regardless of the folder. */
 function environment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(([name]) => !name.startsWith('GIT_'));
   return { ...Object.fromEntries(kept), LC_ALL: 'C' };
 }
 
-/** `git describe` of a folder: the nearest tag, how far from it, and the commit; where there is no tag the commit. */
+/** Runs `git describe`: the nearest tag, the distance from it, and the commit. Without a tag, only the commit. */
 export function gitDescribe(folder: string, pattern: string | null): Promise<Described> {
-  // The project may belong to another user than root in a container; nothing of its configuration runs programs here.
+  // The project's owner may differ from the container's root. Its git configuration must not run programs here.
   const settings = ['-c', 'safe.directory=*', '-c', 'core.fsmonitor=false'];
   const words = [...settings, '-C', folder, 'describe', '--tags', '--always'];
   if (pattern !== null) words.push(`--match=${pattern}`);

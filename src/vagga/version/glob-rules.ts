@@ -1,15 +1,17 @@
-// Rules of !Copy, !Depends and !Build: as in a .gitignore, with the sense inverted. A rule without `!`
-// takes and starts with `/`; `!` leaves out, from any folder on where it does not start with `/`. With `/` at its end a
-// rule is of folders, and of everything in them. Later rules win.
+// Rules of !Copy, !Depends and !Build work like an inverted .gitignore. A rule without `!` includes files and must
+// start with `/`. A rule with `!` excludes files, at any depth unless it starts with `/`. A rule that ends with `/`
+// matches folders and their content. Later rules win.
 
 export interface Rule {
   readonly text: string;
   readonly takes: boolean;
-  /** Sources of regexes (rust-regex.ts, flag s) over paths such as `a/b`: which files and folders the rule is about. */
+  /**
+   * Regex sources (rust-regex.ts, flag s) for the files and folders that the rule matches, with paths such as `a/b`.
+   */
   readonly file: string;
-  /** null: no folder. One that was merely named brings nothing; what is in it brings it along. */
+  /** Null: matches no folder. Naming a folder does not include it; it is included along with its selected content. */
   readonly folder: string | null;
-  /** Of folders below which the rule may be about something; only of rules that take. */
+  /** Matches folders below which the rule may match. Used only for including rules. */
   readonly mayBegin: string;
 }
 
@@ -39,14 +41,14 @@ export function parseRule(text: string): ParsedRule {
   const folders = pattern.endsWith('/') && !endsEscaped(pattern.slice(0, -1));
   const words = splitParts(pattern).filter((part) => part !== '');
   if (words.some((word) => word === '.' || word === '..')) return invalid('. and .. are no parts of it');
-  // null stands for `**`: any number of parts, none included.
+  // null represents `**`: zero or more components.
   const parts: (string | null)[] = anchored ? [] : [null];
   for (const word of words) {
     const part = word === '**' ? null : partSource(Array.from(word));
     if (part === undefined) return invalid('a \\ at the end of a part');
     if (part !== null || parts.length === 0 || parts.at(-1) !== null) parts.push(part);
   }
-  // `**` at the end is all that is in a folder, not the folder.
+  // A trailing `**` matches the content of a folder, but not the folder itself.
   if (parts.at(-1) === null) parts.push('[^/]+');
   return { kind: 'rule', rule: { text, takes, ...sources(parts, takes, folders) } };
 }
@@ -63,7 +65,7 @@ function sources(parts: readonly (string | null)[], takes: boolean, folders: boo
   return { file: itselfAndBelow, folder: itselfAndBelow, mayBegin };
 }
 
-/** Folders that are a beginning of what the parts match, and not all of it. */
+/** Matches folders that are a proper prefix of a matching path. */
 function beginning(parts: readonly (string | null)[]): string {
   const open = parts.indexOf(null);
   if (open === 0) return '^';
@@ -90,7 +92,7 @@ function splitParts(pattern: string): readonly string[] {
   return parts;
 }
 
-/** undefined: no pattern. */
+/** Returns undefined for an invalid pattern. */
 function partSource(word: readonly string[]): string | undefined {
   let source = '';
   for (let at = 0; at < word.length; at++) {
@@ -111,7 +113,7 @@ function partSource(word: readonly string[]): string | undefined {
   return source;
 }
 
-/** `[a-z]`, `[!a-z]`; without its `]` the `[` is itself, as in gitignore(5). */
+/** Parses `[a-z]` or `[!a-z]`. An unclosed `[` is a literal, as in gitignore(5). */
 function characterSet(
   word: readonly string[],
   start: number,

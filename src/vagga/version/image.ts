@@ -19,8 +19,8 @@ interface ImageContext {
 }
 
 /**
- * At a digest the image is that digest, wherever it comes from; a layout of the project is what its index.json leads
- * to; any other is its name.
+ * An image with a digest is hashed by that digest, regardless of its source. A layout in the project is hashed by the
+ * target of its index.json. Any other image is hashed by name.
  */
 export async function ociImage(context: ImageContext, step: StepOf<'OciImage'>, file?: string): Promise<Stop | null> {
   const { stream, lock, project } = context;
@@ -49,7 +49,7 @@ async function layout(
 ): Promise<Stop | null> {
   const stats = statSync(folder, { throwIfNoEntry: false });
   if (stats === undefined) return notReady(`${image} does not exist`);
-  // An archive is not read for its version, as those of !Tar are not.
+  // As with !Tar, the content of an archive is not part of the version.
   if (!stats.isDirectory()) return null;
   try {
     const platform = (given === null ? null : parsePlatform(given)) ?? machinePlatform();

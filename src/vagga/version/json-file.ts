@@ -3,7 +3,7 @@ import { failed, type Stop } from './outcome.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
-/** A file of the project that holds a JSON object; absent is a failure like others. */
+/** Reads a JSON object from a project file. A missing file is an ordinary failure. */
 export function jsonFile(root: string, path: string): { readonly value: JsonObject } | Stop {
   const read = readProjectFile(root, path);
   if (read.kind === 'absent') return failed(`${path} does not exist`);
@@ -17,7 +17,7 @@ export function jsonFile(root: string, path: string): { readonly value: JsonObje
   }
 }
 
-/** JSON without blanks, keys in the order of their bytes: what is the same has the same text. */
+/** Canonical JSON: no white space, and keys in byte order. */
 export function sortedJson(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(sortedJson).join(',')}]`;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);

@@ -5,11 +5,11 @@ import { jsonFile } from './json-file.ts';
 import { failed, notReady, type Stop } from './outcome.ts';
 import type { VersionStream } from './stream.ts';
 
-/** One of a section of package.json. */
+/** An entry in a dependency section of package.json. */
 export interface NpmDependency {
   readonly section: string;
   readonly name: string;
-  /** What its version is to be, or where it comes from. */
+  /** A version range or a source location. */
   readonly version: string;
 }
 
@@ -22,7 +22,7 @@ export function npmDependencies(stream: VersionStream, root: string, step: StepO
   return null;
 }
 
-/** Those of the sections that the step asks for. */
+/** The dependencies in the sections that the step selects. */
 export function npmDependencyList(root: string, step: StepOf<'NpmDependencies'>): readonly NpmDependency[] | Stop {
   const file = jsonFile(root, step.file);
   if ('kind' in file) return file;
@@ -63,7 +63,7 @@ export function yarnDependencies(stream: VersionStream, root: string, step: Step
   return null;
 }
 
-/** In the order of their names; what is no text is any version. */
+/** Sorted by name. A value that is not a string means any version. */
 function dependenciesOf(section: unknown): Dependencies {
   if (typeof section !== 'object' || section === null) return [];
   const named: Dependencies = Array.isArray(section)
@@ -72,7 +72,7 @@ function dependenciesOf(section: unknown): Dependencies {
   return [...named].sort(([a], [b]) => byBytes(a, b));
 }
 
-/** The `name@version` that a yarn.lock (format 1) has entries for: its lines that are not indented. */
+/** The `name@version` keys of a yarn.lock (format 1), taken from its unindented lines. */
 function lockedBy(text: string): ReadonlySet<string> {
   const keys = text
     .split('\n')

@@ -3,7 +3,7 @@ import type { Container } from '../config/container.ts';
 import type { Lock } from '../lock/lock-file.ts';
 import type { HashCache } from './cache.ts';
 
-/** What of a loaded project a version depends on. */
+/** The parts of a project that a version depends on. */
 export interface VersionedProject {
   /** Absolute folder of the project. */
   readonly root: string;
@@ -11,21 +11,21 @@ export interface VersionedProject {
 }
 
 export interface VersionOptions {
-  /** Ids of the files as they are seen in the container; empty for as they are on the host. */
+  /** Converts file owners to container ids. If empty, host ids are used. */
   readonly uidMap?: readonly IdSpan[];
   readonly gidMap?: readonly IdSpan[];
   /** Threads that read files. */
   readonly threads: number;
-  /** Each file as a field of its own, with its digest: all is read then. */
+  /** Gives each file its own field with a digest. This reads all files. */
   readonly details?: boolean;
   readonly cache?: HashCache;
-  /** Absolute root of a container as it is built now; null where it is not. */
+  /** The absolute root of a container's current build; null if it is not built. */
   readonly builtRoot: (container: string) => string | null;
-  /** Containers of a YAML file below a folder, for !SubConfig; null where there is no such file. */
+  /** Loads the containers of a YAML file below a folder, for !SubConfig; null if the file does not exist. */
   readonly subConfig: (folder: string, path: string) => SubConfig | null;
   /** Digests of what builds fetch; none by default. */
   readonly lock?: Lock;
-  /** Told once each: rules that take nothing, files left out. */
+  /** Called once per warning, for rules that match nothing and for skipped files. */
   readonly warn?: (message: string) => void;
 }
 
@@ -33,7 +33,7 @@ export type SubConfig =
   | {
       readonly kind: 'containers';
       readonly containers: ReadonlyMap<string, Container>;
-      /** What is wrong with each of the others. */
+      /** The error of each invalid container. */
       readonly mistakes?: ReadonlyMap<string, string>;
     }
   | { readonly kind: 'refused'; readonly reason: string };

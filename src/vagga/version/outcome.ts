@@ -1,8 +1,8 @@
-/** Why a version does not come out; null where all went well. */
+/** The reason why a version cannot be computed. Functions return null instead on success. */
 export type Stop =
-  /** What it depends on is not there yet: a container that is not built, a file that is to be made. */
+  /** An input does not exist yet, such as an unbuilt container or a generated file. */
   | { readonly kind: 'not-ready'; readonly reason: string }
-  /** It never comes out as things stand. */
+  /** An error that building other containers cannot fix. */
   | { readonly kind: 'failed'; readonly reason: string };
 
 export function notReady(reason: string): Stop {

@@ -35,11 +35,11 @@ function opt(key: string, value: string | number | null): readonly PlainField[] 
 function many(key: string, values: readonly string[]): PlainField {
   return { key, values };
 }
-/** A flag that is only there where it says this. */
+/** A flag that is hashed only if it equals `when`. */
 function onlyIf(key: string, value: boolean, when: boolean): readonly PlainField[] {
   return value === when ? [one(key, value)] : [];
 }
-/** What is fetched is known by its sum, where there is one. */
+/** A download is identified by its checksum if it has one. */
 function fetched({ url, sha256 }: { readonly url: string; readonly sha256: string | null }): PlainField {
   return sha256 === null ? one('url', url) : one('hash', sha256);
 }

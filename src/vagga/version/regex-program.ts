@@ -1,17 +1,17 @@
 import { wordClass } from './rust-regex-class.ts';
 
-// Matches a regex in time that grows with the text only, as the engine does for which the patterns were written: all ways
-// through the pattern are followed at once, and what a letter leads to is remembered (a lazily built automaton).
+// Matches a regex in linear time, like the Rust engine that the patterns were written for. It follows all paths through
+// the pattern at once and caches the transition for each character (a lazy DFA).
 
 export type Assertion = 'start' | 'end' | 'line-start' | 'line-end' | 'boundary' | 'no-boundary';
 
 export type RegexNode =
-  /** One letter: a class in JavaScript's syntax with the flag v. */
+  /** One character, as a JavaScript class with the flag v. */
   | { readonly kind: 'letter'; readonly source: string; readonly ignoreCase: boolean }
   | { readonly kind: 'assertion'; readonly which: Assertion }
   | { readonly kind: 'sequence'; readonly parts: readonly RegexNode[] }
   | { readonly kind: 'either'; readonly branches: readonly RegexNode[] }
-  /** `most` null: without end. */
+  /** `most` is null for an unbounded repetition. */
   | { readonly kind: 'repeat'; readonly item: RegexNode; readonly least: number; readonly most: number | null };
 
 type Instruction =
@@ -23,23 +23,23 @@ type Instruction =
 export interface RegexProgram {
   /** Whether it matches anywhere in a text. */
   matches(text: string): boolean;
-  /** True only where every text that begins with this one matches, whatever follows. */
+  /** True only if every text with this prefix matches. */
   matchesWhateverFollows(text: string): boolean;
 }
 
-/** Repetitions of repetitions multiply: `(a{1000}){1000}`. */
+/** Nested repetitions multiply the size: `(a{1000}){1000}`. */
 const mostInstructions = 10_000;
 const mostStates = 1_000;
 const asciiLetters = 128;
 
-/** What stands beside a place of the text; `unknown`: whatever follows. */
+/** The kind of character next to a position; `unknown`: any character may follow. */
 type Neighbour = 'edge' | 'newline' | 'word' | 'other' | 'unknown';
 
 interface State {
   readonly before: Neighbour;
-  /** Instructions to go on from, sorted. */
+  /** The active instructions, sorted. */
   readonly at: readonly number[];
-  /** By the code of an ASCII letter, and by any other letter; null: matched. */
+  /** Transitions for ASCII characters by code, and for other characters; null: matched. */
   readonly ascii: (State | null | undefined)[];
   readonly next: Map<string, State | null>;
   readonly ends: Map<'edge' | 'unknown', boolean>;
@@ -64,7 +64,7 @@ export function regexProgram(pattern: RegexNode): RegexProgram | null {
     return state;
   };
 
-  /** The letters that can be next at a place; null: the pattern has matched. */
+  /** The character instructions reachable from a state; null if the pattern has matched. */
   const reachable = (state: State, after: Neighbour): readonly (Instruction & { kind: 'letter' })[] | null => {
     const letters: (Instruction & { kind: 'letter' })[] = [];
     const seen = new Set<number>();
@@ -85,7 +85,7 @@ export function regexProgram(pattern: RegexNode): RegexProgram | null {
     const after = neighbour(letter);
     const letters = reachable(state, after);
     if (letters === null) return null;
-    // A match may begin at every place.
+    // A match may start at any position.
     const at = new Set([start]);
     for (const { regex, next } of letters) if (regex.test(letter)) at.add(next);
     return stateOf(
@@ -141,7 +141,7 @@ function holds(which: Assertion, before: Neighbour, after: Neighbour): boolean {
   }
 }
 
-/** Puts a part in front of the instruction `next`; gives where it begins. */
+/** Compiles a node that continues at instruction `next`. Returns its first instruction. */
 function assemble(to: Instruction[], node: RegexNode, next: number): number | null {
   if (to.length > mostInstructions) return null;
   switch (node.kind) {

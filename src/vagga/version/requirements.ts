@@ -4,13 +4,13 @@ import { failed, type Stop } from './outcome.ts';
 
 export interface RequirementLine {
   readonly line: string;
-  /** Where it stands. */
+  /** The file that contains the line. */
   readonly file: string;
 }
 
 /**
- * The lines of a requirements.txt that count, those of the files it names by -r and -c in their place; or what is wrong
- * with it: it is absent, or names itself.
+ * Returns the significant lines of a requirements.txt, with -r and -c files expanded in place. Returns an error if a
+ * file is missing or includes itself.
  */
 export function requirementLines(
   root: string,
@@ -41,7 +41,7 @@ export function requirementLines(
   return lines;
 }
 
-/** pip's -r and -c, with a file: those of another host are only named. */
+/** The local file of a -r or -c line. URLs are not followed. */
 function fileNamedBy(line: string): string | null {
   const match = /^(?:-[rc]\s*|--(?:requirement|constraint)(?:\s+|\s*=\s*))(\S.*?)(?:\s+#.*)?$/.exec(line);
   const file = match?.[1];

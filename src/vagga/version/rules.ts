@@ -9,11 +9,11 @@ export interface Selection {
   readonly noDefaultRules: boolean;
 }
 
-/** Paths are relative to the source, as `a/b`; the source itself is never asked about: it is always taken. */
+/** Paths are relative to the source, such as `a/b`. The source itself is always included and never tested. */
 export interface Judge {
-  /** Whether it is taken by itself. Folders on the way to what is taken come along. */
+  /** Whether the path itself is selected. Parents of selected paths are included automatically. */
   takes(path: string, isFolder: boolean): boolean;
-  /** Nothing below this folder is taken: it need not be looked into. */
+  /** Whether nothing below this folder can be selected, so that the walk can skip it. */
   prunes(folder: string): boolean;
   readonly warnings: readonly string[];
 }
@@ -35,9 +35,9 @@ export function compileSelection(selection: Selection): CompiledSelection {
   return compileRegexes(includeRegex, ignoreRegex ?? defaultIgnoreRegex);
 }
 
-/** !Build takes rules alone, and has none by default. */
+/** !Build supports only rules, and has no default rules. */
 export function compileRules(texts: readonly string[], withDefaults: boolean): CompiledSelection {
-  // The default rules stand last: where later ones win they would otherwise have no say below a folder that is taken.
+  // Later rules win, so the default rules must come last to apply inside included folders.
   const all: Rule[] = [];
   for (const text of [...(texts.length === 0 ? ['/'] : texts), ...(withDefaults ? defaultRules : [])]) {
     const parsed = parseRule(text);
@@ -86,7 +86,7 @@ interface Run {
   readonly mayBegin: RustRegex;
 }
 
-/** Neighbours of one sense as one regex, the last first: which of them wins does not matter. */
+/** Merges adjacent rules with the same effect into one regex, as their order does not matter. Last group first. */
 function sameSense(rules: readonly Rule[]): readonly Run[] {
   const groups: Rule[][] = [];
   for (const rule of rules.toReversed()) {
@@ -105,7 +105,7 @@ function sameSense(rules: readonly Rule[]): readonly Run[] {
   });
 }
 
-/** Both: what the first takes and the second does not ignore. */
+/** Selects the paths that match `include` and do not match `ignore`. */
 function compileRegexes(include: string | null, ignore: string): CompiledSelection {
   const included = include === null ? null : compileRustRegex(include);
   const ignored = compileRustRegex(ignore);

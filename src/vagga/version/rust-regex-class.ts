@@ -1,4 +1,4 @@
-// Escapes and classes of Rust's regex syntax as JavaScript's, with its flag v.
+// Translates escapes and classes from Rust's regex syntax to JavaScript's with the flag v.
 
 interface Place {
   readonly pattern: string;
@@ -12,7 +12,7 @@ export type Escape =
   | { readonly kind: 'start' | 'end' }
   | { readonly kind: 'boundary'; readonly negated: boolean };
 
-/** UTS 18, Annex C: what \w is with Unicode. */
+/** The Unicode definition of \w (UTS 18, Annex C). */
 export const wordClass = '[\\p{Alphabetic}\\p{M}\\p{Nd}\\p{Pc}\\p{Join_Control}]';
 
 const perlClasses: Readonly<Record<string, string>> = {
@@ -47,7 +47,7 @@ export function escapeLiteral(char: string): string {
   return /^[A-Za-z0-9_]$/.test(char) ? char : `\\u{${(char.codePointAt(0) ?? 0).toString(16)}}`;
 }
 
-/** At a backslash. */
+/** Parses an escape, starting at the backslash. */
 export function escapeOf(place: Place, refuse: Refuse): Escape {
   const rest = place.pattern.slice(place.at + 1);
   const char = String.fromCodePoint(rest.codePointAt(0) ?? refuse('a \\ at the end'));
@@ -94,7 +94,7 @@ function propertyOf(name: string, negated: boolean, refuse: Refuse): string {
       new RegExp(source, 'v');
       return source;
     } catch {
-      // the next way to say it
+      // Try the next spelling.
     }
   }
   return refuse(`the property ${JSON.stringify(name)}`);
@@ -104,7 +104,7 @@ function capital(name: string): string {
   return name.slice(0, 1).toUpperCase() + name.slice(1).toLowerCase();
 }
 
-/** At a `[`: up to and with its `]`. */
+/** Parses a class from `[` through its closing `]`. */
 export function classOf(place: Place, extended: boolean, refuse: Refuse, depth = 0): string {
   if (depth > 50) refuse('classes nested too deep');
   place.at++;
@@ -112,7 +112,7 @@ export function classOf(place: Place, extended: boolean, refuse: Refuse, depth =
   let left: string | null = null;
   let operator = '';
   let items = '';
-  // A `]` (after any `-`) right at the start is itself.
+  // A `]` at the start (after any `-`) is a literal.
   const leading = /^-*\]?/.exec(place.pattern.slice(place.at))?.[0] ?? '';
   const closesAtOnce = leading.endsWith(']') && leading.length > 1;
   const literal = closesAtOnce ? leading.slice(0, -1) : leading;

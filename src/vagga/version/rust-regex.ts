@@ -1,8 +1,8 @@
 import { type Assertion, type RegexNode, type RegexProgram, regexProgram } from './regex-program.ts';
 import { classOf, type Escape, escapeLiteral, escapeOf } from './rust-regex-class.ts';
 
-// Regexes of vagga.yaml are written in the syntax of Rust's regex crate. Only whether something matches is asked, never
-// where: greediness and capture groups do not matter.
+// Regexes in vagga.yaml use the syntax of Rust's regex crate. Callers never need the position of a match, so greediness
+// and capture groups do not matter.
 
 export type RustRegex = RegexProgram;
 
@@ -46,7 +46,7 @@ export function compileRustRegex(pattern: string): Compiled {
     if (regex === null) throw new Refused('repetitions that make it too large');
     return { kind: 'regex', regex };
   } catch (error) {
-    // SyntaxError: what our own reading let through and JavaScript refuses, such as an unknown \p{…}.
+    // A SyntaxError means that JavaScript rejects something our parser accepted, such as an unknown \p{…}.
     if (!(error instanceof Refused || error instanceof SyntaxError)) throw error;
     const place = error instanceof Refused ? ` at character ${parser.at + 1}` : '';
     return { kind: 'invalid', message: `regex ${JSON.stringify(pattern)}: ${error.message}${place}` };
@@ -167,7 +167,7 @@ function group(parser: Parser, flags: Flags): RegexNode {
   return content;
 }
 
-/** `(?s)` and the like: for the rest of the group. */
+/** Parses flags such as `(?s)`, which apply to the rest of the group. */
 function flagGroup(parser: Parser, flags: Flags): Flags | null {
   const match = /^\(\?([a-zA-Z-]+)\)/.exec(parser.pattern.slice(parser.at));
   if (match === null) return null;

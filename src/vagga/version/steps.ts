@@ -24,11 +24,11 @@ export interface StepContext extends Pick<VersionOptions, 'threads' | 'builtRoot
   readonly warn: (message: string) => void;
 }
 
-/** Where in the nesting of containers a setup stands. */
+/** The position of a setup among nested containers. */
 export interface Nesting {
-  /** Of the steps' numbers: `2.` for those that step 2 brings. */
+  /** The prefix of step numbers: `2.` for the steps nested in step 2. */
   readonly prefix: string;
-  /** The containers that were gone into. */
+  /** The enclosing containers. */
   readonly within: readonly string[];
 }
 
@@ -38,7 +38,7 @@ export async function hashSteps(context: StepContext, setup: readonly Step[], ne
     context.stream.command(number, step.tag);
     const stop = await hashStep(context, step, { ...nesting, prefix: `${number}.` });
     if (stop === null) continue;
-    // Said once, where it happened: the steps around it pass it on.
+    // Only the innermost step adds its name. Enclosing steps pass the reason on.
     return stop.reason.startsWith('!') ? stop : { ...stop, reason: `!${step.tag}: ${stop.reason}` };
   }
   return null;
@@ -89,14 +89,14 @@ async function hashStep(context: StepContext, step: Step, nesting: Nesting): Pro
   }
 }
 
-/** Keys that a lock's entry is hashed by. */
+/** Whether this key holds the value of a lock entry. */
 function isPinned(key: string): boolean {
   return key === 'hash' || key === 'revision';
 }
 
 type TreeOptions = Omit<TreeRequest, 'judge' | 'uidMap' | 'gidMap'>;
 
-/** What only a copy has. */
+/** Neutral values for the options that only !Copy has. */
 const asTheyAre = { preserveModes: false, umask: 0, ownerUid: -1, ownerGid: -1 } as const;
 
 async function tree(context: StepContext, options: TreeOptions, selection: CompiledSelection): Promise<Stop | null> {
@@ -109,7 +109,7 @@ async function copy(context: StepContext, step: StepOf<'Copy'>): Promise<Stop | 
   const { stream, project } = context;
   const source = projectPath(step.source);
   if (source === null) {
-    // Of the container itself: what is there depends on the steps before.
+    // The source is inside the container, so the earlier steps determine its content.
     stream.value('source', step.source);
     stream.value('path', step.path);
     stream.value('preserve_permissions', step.preservePermissions);
@@ -147,7 +147,7 @@ async function depends(context: StepContext, step: StepOf<'Depends'>): Promise<S
   return tree(context, { ...asTheyAre, root, rootName: workFolder, source, form: 'depends' }, compileSelection(step));
 }
 
-/** All of another container's setup; not its ids, data-dirs or environment. */
+/** Hashes the whole setup of another container, but not its ids, data-dirs or environment. */
 async function inline(context: StepContext, name: string, nesting: Nesting): Promise<Stop | null> {
   const container = context.project.containers.get(name);
   if (container === undefined) return failed(`container ${JSON.stringify(name)} does not exist`);
@@ -157,7 +157,7 @@ async function inline(context: StepContext, name: string, nesting: Nesting): Pro
 
 async function build(context: StepContext, step: StepOf<'Build'>, nesting: Nesting): Promise<Stop | null> {
   const { stream, builtRoot } = context;
-  // The original hashed none of these: a changed path left the image as it was. This is our format 2 of the step.
+  // The original hashed none of these keys, so changing a path caused no rebuild. This is our format 2 of the step.
   stream.value('format', 2);
   stream.value('container', step.container);
   stream.value('source', step.source);
@@ -195,7 +195,7 @@ async function subConfig(context: StepContext, step: StepOf<'SubConfig'>, nestin
   }
   const name = `${folder}/${step.path}:${step.container}`;
   if (nesting.within.includes(name)) return failed(`Container ${JSON.stringify(step.container)} has cyclic dependency`);
-  // Its steps stand here: a !Container among them is one of this project, or else of that file.
+  // The steps are inlined. A !Container among them refers to this project first, then to that file.
   const containers = new Map([...loaded.containers, ...project.containers]);
   const inner: StepContext = { ...context, project: { ...project, containers } };
   return hashSteps(inner, container.setup, { ...nesting, within: [...nesting.within, name] });

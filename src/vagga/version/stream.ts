@@ -6,18 +6,18 @@ import type { Field, Place } from './field.ts';
 // The bytes from which the version of a container is computed.
 
 export interface VersionStream {
-  /** A step begins; what follows belongs to it. */
+  /** Starts a step. The following fields belong to it. */
   command(step: string, name: string): void;
-  /** Back in a step, behind what it brought of another container. */
+  /** Resumes a step after the nested steps of another container. */
   resume(step: string, name: string): void;
-  /** `file`: the project's file that says so, where it is not vagga.yaml. It is not hashed. */
+  /** `file` is the project file that the value comes from, unless that is vagga.yaml. It is not hashed. */
   value(key: string, value: string | number | boolean, file?: string): void;
-  /** Left out where it is null. */
+  /** Skips a null value. */
   optional(key: string, value: string | number | null): void;
   list(key: string, values: readonly string[]): void;
-  /** A list that is the container's own, of no step. */
+  /** Adds a list that belongs to the container and not to a step. */
   own(key: string, values: readonly string[]): void;
-  /** Bytes with neither name, length nor end: the original's way. */
+  /** Hashes raw bytes without a name, length or terminator, as the original does. */
   content(name: string, bytes: Buffer): void;
   files(name: string, files: LookedAt, startedMs: number): Promise<NativeFailure | null>;
   readonly fields: readonly Field[];
@@ -27,13 +27,13 @@ export interface VersionStream {
 
 export interface StreamOptions {
   readonly threads: number;
-  /** Each file of a list as a field of its own, with its digest. Nothing is taken from the cache then. */
+  /** Gives each file its own field with a digest. This bypasses the cache. */
   readonly details: boolean;
   readonly cache?: HashCache;
 }
 
 const digestBytes = 64;
-/** A digest of one content in a field: as `b2sum -l 256`. */
+/** The size of a content digest in a field, as for `b2sum -l 256`. */
 const contentDigestBytes = 32;
 
 export function openStream({ threads, details, cache = noCache }: StreamOptions): VersionStream {

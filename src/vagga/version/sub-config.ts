@@ -7,7 +7,7 @@ import type { Container } from '../config/container.ts';
 import { readVaggaFile } from '../config/file.ts';
 import type { SubConfig } from './options.ts';
 
-/** The containers of a file with what it includes, without mixins; null where there is no such file. */
+/** Loads the containers of a file with its includes, but without mixins; null if the file does not exist. */
 export function loadSubConfig(folder: string, path: string): SubConfig | null {
   const read = (file: string): Uint8Array | string => {
     noteInput('file', join(folder, file));
@@ -17,7 +17,7 @@ export function loadSubConfig(folder: string, path: string): SubConfig | null {
     noteInput('file', join(folder, path));
     return null;
   }
-  // Whether this program is new enough for that file shows in the steps of the one container.
+  // Ignore the file's minimum version. Only the steps of the selected container need to be supported.
   const loaded = readVaggaFile(path, read, () => true);
   if (loaded.kind === 'too-old') return null;
   if (loaded.kind === 'refused') return { kind: 'refused', reason: loaded.problems.map(formatProblem).join('\n') };

@@ -11,11 +11,11 @@ export type Version =
       readonly kind: 'known';
       /** BLAKE2b-512, 128 hex digits. */
       readonly hash: string;
-      /** Its first 8. */
+      /** The first 8 digits. */
       readonly short: string;
       readonly fields: readonly Field[];
     }
-  /** Known once something else was built or made. */
+  /** The version is known only after another container or file has been created. */
   | { readonly kind: 'not-ready'; readonly reason: string }
   | { readonly kind: 'failed'; readonly reason: string };
 
@@ -49,7 +49,7 @@ export async function versionOf(project: VersionedProject, name: string, options
   return { kind: 'known', hash, short: hash.slice(0, 8), fields: stream.fields };
 }
 
-/** The end of a range is hashed as the first id behind it. */
+/** The end of a range is hashed as an exclusive bound. */
 function idRanges(stream: VersionStream, key: string, ranges: readonly NumberRange[]): void {
   stream.own(
     key,

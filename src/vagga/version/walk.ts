@@ -4,9 +4,9 @@ import type { Judge } from './rules.ts';
 
 export interface Walked {
   readonly kind: 'walked';
-  /** Relative to the start, in the order of their parts' bytes, each once; the start itself is not among them. */
+  /** Unique paths relative to the start, sorted bytewise by component. Excludes the start itself. */
   readonly paths: readonly string[];
-  /** Those that were listed, the start itself as an empty text. */
+  /** The folders that were listed. The start is an empty string. */
   readonly folders: readonly string[];
   readonly warnings: readonly string[];
 }
@@ -19,15 +19,15 @@ interface Folder {
 interface Entry {
   readonly path: string;
   readonly taken: boolean;
-  /** What is in it, where it is a folder that was looked into. */
+  /** The entry's content, if it is a folder that was listed. */
   readonly folder: Folder | null;
 }
 
 const mostWarnings = 10;
 
 /**
- * What is taken below a folder, with the folders on the way to it. Symbolic links are entries and never followed.
- * `start` is relative to `root`; empty for `root` itself.
+ * Lists the selected entries below a folder, with their parent folders. Lists symbolic links without following them.
+ * `start` is relative to `root`, and empty for `root` itself.
  */
 export async function walk(
   root: string,
@@ -78,13 +78,13 @@ export async function walk(
   return { kind: 'walked', paths, folders, warnings };
 }
 
-/** Folders first, what is in them behind them: names are in order within each folder already. */
+/** Adds each folder before its content. The names within a folder are already sorted. */
 function collect(folder: Folder, paths: string[]): void {
   for (const entry of folder.entries) {
     const before = paths.length;
     paths.push(entry.path);
     if (entry.folder !== null) collect(entry.folder, paths);
-    // Nothing in it was taken, nor the folder for itself.
+    // Neither the folder nor any of its content was selected.
     if (!entry.taken && paths.length === before + 1) paths.pop();
   }
 }

@@ -1,19 +1,19 @@
-/** What a package has to be for its needs to be found. */
+/** The fields of a package that dependency resolution needs. */
 export interface Needing {
   readonly name: string;
-  /** All of these, each one of its alternatives. */
+  /** Each item lists alternatives, one of which is required. */
   readonly depends: readonly (readonly string[])[];
   readonly provides: readonly string[];
 }
 
 export type Closure<T extends Needing> =
   | { readonly kind: 'closed'; readonly packages: readonly T[] }
-  /** `needed` by `by`, and no package has or provides it. */
+  /** `by` depends on `needed`, but no package has or provides that name. */
   | { readonly kind: 'missing'; readonly needed: readonly string[]; readonly by: string };
 
 /**
- * These packages with all that they need. Of alternatives the first that is chosen already is taken, else the first that
- * is there, else the first (in the order of `known`) that provides one of them.
+ * Returns these packages with all their dependencies. Among alternatives, prefers the first that is already selected,
+ * then the first that exists, then the first package in `known` that provides one of them.
  */
 export function closure<T extends Needing>(known: ReadonlyMap<string, T>, names: readonly string[]): Closure<T> {
   const providers = new Map<string, T[]>();
@@ -51,7 +51,7 @@ export function closure<T extends Needing>(known: ReadonlyMap<string, T>, names:
   return { kind: 'closed', packages: [...chosen.values()] };
 }
 
-/** The packages of a closure; throws where one is missing. */
+/** Returns the packages of a closure. Throws if one is missing. */
 export function closed<T extends Needing>(result: Closure<T>): readonly T[] {
   if (result.kind === 'closed') return result.packages;
   throw new Error(`no package for ${result.needed.join(' | ')}, which ${result.by} needs`);

@@ -2,16 +2,16 @@ import { existsSync, readFileSync } from 'node:fs';
 import { pathInRoot } from '../root-path.ts';
 import { osRelease } from './os-release.ts';
 
-/** What a root is made of, as far as its packages matter. */
+/** The distribution of a root, with the state of its package manager. */
 export type Distribution = AptDistribution | AlpineDistribution;
 
 export interface AptDistribution {
   readonly kind: 'debian' | 'ubuntu';
   /** bookworm, noble … */
   readonly codename: string;
-  /** Build-deps of this build, as apt names them: removed at its end. */
+  /** The apt names of this build's build-deps, which are removed when the build ends. */
   readonly buildDeps: readonly string[];
-  /** The lists of packages were brought up to date in this build, after its last change of repositories. */
+  /** Whether this build has updated the package lists since it last changed the repositories. */
   readonly updated: boolean;
 }
 
@@ -22,7 +22,7 @@ export interface AlpineDistribution {
   readonly buildDeps: readonly string[];
 }
 
-/** The distribution of a root, whichever step made it (an archive, an image, another container); null: none that is known. */
+/** Detects the distribution of any root, also one from an archive, image or other container; null if unknown. */
 export function detectDistribution(root: string): Distribution | null {
   const release = ['/etc/os-release', '/usr/lib/os-release']
     .map((path) => pathInRoot(root, path))

@@ -1,4 +1,4 @@
-/** Fields of an os-release file (os-release(5)); what is no assignment is skipped. */
+/** Parses an os-release(5) file. Skips lines that are not assignments. */
 export function osRelease(text: string): ReadonlyMap<string, string> {
   const fields = new Map<string, string>();
   for (const line of text.split('\n')) {

@@ -1,12 +1,14 @@
 /**
- * Packages of the distribution, for steps that need some:
+ * Installs distribution packages for steps that need them:
  *
- *     state = await addPackages(job, state, { debian: ['python3-venv'], alpine: ['python3', 'py3-pip'] }, { keep: true });
+ *     const names = { debian: ['python3-venv'], alpine: ['python3', 'py3-pip'] };
+ *     state = await addPackages(job, state, names, { keep: true });
  *
- * installs them now, whichever distribution the root has. With `keep: false` they are build-deps: gone at the end of this
- * build, unless a step asked to keep them or something that is kept needs them. Throws with what to do where the root has no
- * distribution that is known; `distributionOf` tells which it has, `ensureDistribution` gives it one (language
- * steps without a distribution stand on Alpine).
+ * This installs the list for the root's distribution immediately. With `keep: false` the packages are build-deps. They
+ * are removed when the build ends, unless a step asks to keep them or a kept package needs them.
+ *
+ * If the root has no known distribution, `addPackages` throws an error with advice. `distributionOf` returns the root's
+ * distribution. `ensureDistribution` installs Alpine if the root has none, which is the default for language steps.
  */
 import type { BuildJob, BuildState } from '../job.ts';
 import { addAlpinePackages, finishAlpine, startAlpine } from './alpine/alpine.ts';
@@ -14,13 +16,13 @@ import { addAptPackages, finishApt, withApt } from './apt/apt.ts';
 import { type Distribution, detectDistribution } from './distribution.ts';
 
 export interface PackageNames {
-  /** Of Debian, and of Ubuntu where it has no list of its own. */
+  /** For Debian, and for Ubuntu unless it has its own list. */
   readonly debian: readonly string[];
   readonly ubuntu?: readonly string[];
   readonly alpine: readonly string[];
 }
 
-/** Of language steps in a root without a distribution. */
+/** The Alpine version that language steps install in a root without a distribution. */
 const implicitAlpine = 'v3.22';
 
 export async function addPackages(
@@ -47,23 +49,23 @@ export async function addPackages(
   }
 }
 
-/** That a step selected, or else the one whose files the root has. */
+/** The distribution that a step selected, otherwise the one detected from the root's files. */
 export function distributionOf(job: BuildJob, state: BuildState): Distribution | null {
   return state.distro ?? detectDistribution(job.root);
 }
 
-/** The state with a distribution that the root has already; caches of its tools are mounted for what follows. */
+/** Records the root's existing distribution in the state and mounts its caches for later steps. */
 export function withDistribution(job: BuildJob, state: BuildState, distro: Distribution | null): BuildState {
   return distro === null || distro.kind === 'alpine' ? { ...state, distro } : withApt(job, state, distro);
 }
 
-/** The state with a distribution: what the root has, or a new Alpine. */
+/** Records the root's distribution in the state. Installs Alpine if the root has none. */
 export async function ensureDistribution(job: BuildJob, state: BuildState): Promise<BuildState> {
   const distro = distributionOf(job, state);
   return distro === null ? startAlpine(job, state, implicitAlpine) : withDistribution(job, state, distro);
 }
 
-/** At the end of a build, before the root is tidied: removes build-deps, writes the list of packages beside the root. */
+/** Removes build-deps and writes the package list next to the root. Runs before the final cleanup of a build. */
 export async function finishDistribution(job: BuildJob, state: BuildState): Promise<void> {
   const { distro } = state;
   switch (distro?.kind) {

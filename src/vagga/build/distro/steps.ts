@@ -18,7 +18,7 @@ export function isDistributionStep(step: Step): step is DistributionStep {
   return (distributionTags as readonly string[]).includes(step.tag);
 }
 
-/** Does a step that selects a distribution or asks something of it. */
+/** Runs a step that selects or uses a distribution. */
 export async function executeDistributionStep(
   job: BuildJob,
   state: BuildState,

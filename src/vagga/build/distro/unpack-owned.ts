@@ -6,8 +6,8 @@ import { entryPath, putFile, putFolder, putHardLink, putLink } from '../archive-
 import { pathInRoot } from '../root-path.ts';
 
 /**
- * Unpacks the tar of a system into a root with the owners that it names: numbers of the container. Folders that are there
- * as links (`/bin` of a merged `/usr`) stay links. Devices are left out. `skip` sees each path, without a slash in front.
+ * Unpacks a system tar archive into a root and preserves owners as container ids. Existing links to folders (`/bin`
+ * with a merged `/usr`) stay links. Devices are skipped. `skip` receives each path without a leading slash.
  */
 export async function unpackOwned(
   tar: Readable,
@@ -50,7 +50,7 @@ export async function unpackOwned(
   for (const { path, to } of links) putHardLink(target, path, to);
 }
 
-/** A link like `bin` → `usr/bin` that was made before: what is below it is in use. */
+/** Whether the path is an existing link like `bin` → `usr/bin`. It must stay, because paths below it are in use. */
 function isMergedFolder(root: string, path: string): boolean {
   return !path.includes('/') && (lstatSync(join(root, path), { throwIfNoEntry: false })?.isSymbolicLink() ?? false);
 }

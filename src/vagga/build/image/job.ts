@@ -1,13 +1,13 @@
 import type { Compression } from '../tar.ts';
 
-/** What the image worker is told, as JSON: it crosses a process border. Paths are the host's. */
+/** The input of the image worker, sent to its process as JSON. All paths are host paths. */
 export type ImageJob =
-  /** A tar of the root goes to stdout. */
+  /** Writes a tar archive of the root to stdout. */
   | { readonly kind: 'pack'; readonly root: string; readonly compression: Exclude<Compression, 'zstd'> }
-  /** Fills the folder, which is made. */
+  /** Creates the folder and unpacks the image into it. */
   | {
       readonly kind: 'unpack';
-      /** An address, or a file of the host. */
+      /** A URL or a host path. */
       readonly source: string;
       readonly root: string;
       /** Proxies. */

@@ -21,14 +21,14 @@ type Compression = Extract<ImageJob, { kind: 'pack' }>['compression'];
 
 type NewHeader = Partial<Header> & Pick<Header, 'name'>;
 
-/** Read at once; larger ones as a stream. */
+/** Files up to this size are read at once. Larger ones are streamed. */
 const wholeBytes = 1024 ** 2;
-/** What the octal digits of a tar header hold (POSIX.1-2017, ustar); more goes into a PAX record. */
+/** The largest id that fits a tar header (POSIX.1-2017, ustar). Larger ids need a PAX record. */
 const mostUstarId = 0o7777777;
 
 /**
- * Writes a tar of the folder: owners as this process sees them, names in the order of their bytes, no access times, no
- * names of accounts. Of one root it is always the same bytes. Throws with what went wrong.
+ * Writes a reproducible tar archive of the folder: names in byte order, no access times, no account names. Owners are
+ * stored as this process sees them. Throws on failure.
  */
 export async function packImage(root: string, compression: Compression, to: Writable): Promise<void> {
   const archive = pack();
@@ -46,7 +46,7 @@ async function compressed(from: Readable, compression: Compression, to: Writable
     case 'bzip2':
       return throughProgram(from, 'bzip2', ['-c'], to);
     case 'xz':
-      // Of more than one thread the bytes do not depend on how many.
+      // With two or more threads, the output of xz does not depend on their number.
       return throughProgram(from, 'xz', ['-c', `-T${Math.max(2, availableParallelism())}`], to);
     default:
       return compression satisfies never;
@@ -54,7 +54,7 @@ async function compressed(from: Readable, compression: Compression, to: Writable
 }
 
 async function fill(archive: Pack, root: string): Promise<void> {
-  /** Names in the archive of files that have more than one. */
+  /** The archive names of files with several hard links. */
   const linked = new Map<string, string>();
   const add = async (path: string): Promise<void> => {
     const place = join(root, path);
@@ -84,7 +84,7 @@ async function fill(archive: Pack, root: string): Promise<void> {
     }
     if (stat.isFile()) return addFile(archive, header, place);
     if (stat.isFIFO()) return entry(archive, { ...header, type: 'fifo' });
-    // A socket is of a process, and devices are the host's.
+    // Sockets belong to a process, and devices come from the host.
     process.stderr.write(`WARNING: /${path}: a socket or a device, is left out\n`);
   };
   await add('');

@@ -8,11 +8,11 @@ import type { ImageJob } from './job.ts';
 export interface WorkerOutput {
   readonly stdout: number;
   readonly stderr: number;
-  /** How far a download is (build/report.ts); an unpacking worker needs it. */
+  /** Receives download progress (build/report.ts). Required for unpacking. */
   readonly events?: number;
 }
 
-/** Does the job as root of a namespace with these maps. Null: done; else what went wrong, beside what is on stderr. */
+/** Runs the job as root of a namespace with these maps. Returns null or an error message; details are on stderr. */
 export async function runImageWorker(
   maps: IdMaps,
   job: ImageJob,

@@ -9,22 +9,22 @@ import { timings } from '../timings.ts';
 import { watched } from '../watched.ts';
 import { runImageWorker } from './run-worker.ts';
 
-/** The key `image-cache-url` with what stands for its placeholders. */
+/** Expands the placeholders in `image-cache-url`. */
 export function imageAddress(url: string, name: string, hash: string): string {
   const values = { container_name: name, short_hash: shortHash(hash) } as const;
   return url.replace(/\$\{(container_name|short_hash)\}/g, (_, key: keyof typeof values) => values[key]);
 }
 
-/** Fills `unfinished` with the image that `image-cache-url` names. False: there is none to be had, which is told. */
+/** Fills `unfinished` with the image at `image-cache-url`. Returns false if it is unavailable; warns on failure. */
 export async function takeImage(request: BuildRequest, unfinished: string): Promise<boolean> {
   const { container, name, hash, maps, tell } = request;
-  // Without a version it is not known which image it would be.
+  // The image cannot be identified without a version.
   if (request.imageDownload !== true || container.imageCacheUrl === null || hash === null) return false;
   const url = imageAddress(container.imageCacheUrl, name, hash);
   const root = join(unfinished, 'root');
   const timing = timings(root);
   const failure = await fetchInto(request, url, unfinished);
-  // A part of an image, or another archive; only a container of data goes without.
+  // Detects a partial image or an unrelated archive. Only data containers have no /dev.
   const isWhole = container.dataDirs.length > 0 || existsSync(join(root, 'dev'));
   const problem = failure ?? (isWhole ? null : 'it has no /dev: not the image of a container');
   timing.mark(`Image ${url}${problem === null ? '' : ': failed'}`);

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 
-/** Writes what a program of the host makes of a stream; throws where it is not there, or fails. */
+/** Pipes a stream through a host program. Throws if the program is missing or fails. */
 export async function throughProgram(
   from: Readable,
   program: string,

@@ -11,7 +11,7 @@ import { throughProgram } from './through-program.ts';
 /** Enough for each of the magic numbers. */
 const startBytes = 8;
 
-/** Unpacks a tar, compressed or not, as it comes, with its owners; throws with what went wrong. */
+/** Unpacks a tar stream, compressed or not, and preserves owners. Throws on failure. */
 export async function unpackImage(from: Readable, root: string): Promise<void> {
   const archive = extract();
   const target: Target = { root, path: '/', subdir: '' };
@@ -32,12 +32,12 @@ export async function unpackImage(from: Readable, root: string): Promise<void> {
   try {
     await Promise.all([decompressed(from, archive as unknown as NodeJS.WritableStream), read()]);
   } catch (error) {
-    // That streams were closed follows from it.
+    // Prefer the original failure to the stream errors that it caused.
     throw failure ?? error;
   }
   if (folders.length === 0) throw new Error('the image is empty');
   for (const { path, to } of links) putHardLink(target, path, to);
-  // Innermost first: whatever is made in a folder changes its time.
+  // Innermost first, because creating an entry changes the time of its folder.
   for (const { path, mtime } of folders.reverse()) lutimesSync(pathInRoot(root, path, false), mtime, mtime);
 }
 

@@ -1,7 +1,7 @@
 /**
- * The image worker: a process of its own that is root of a container's user namespace, with the host's files in sight, so
- * that owners are those that the container sees. Its one argument is an ImageJob as JSON. It ends with 0, or with 1 and
- * what went wrong on stderr.
+ * The image worker is a separate process that sees the host's files. It runs as root of the container's user namespace,
+ * so owners appear as in the container. Its only argument is an ImageJob as JSON. On failure it prints the error to
+ * stderr and exits with 1.
  */
 import { createReadStream, mkdirSync } from 'node:fs';
 import { readUrl } from '../download.ts';
@@ -30,6 +30,6 @@ try {
   await work(JSON.parse(process.argv[2] ?? '') as ImageJob);
 } catch (error) {
   process.stderr.write(`ERROR: ${(error as Error).message}\n`);
-  // What a stream still holds must not keep the process.
+  // An open stream must not keep the process alive.
   process.exit(1);
 }

@@ -44,7 +44,7 @@ export async function composerDependenciesStep(
   return used(state, 'composer');
 }
 
-/** With PHP and composer, and PHP told where libraries are. */
+/** Installs PHP and composer, and configures PHP's include path. */
 async function withComposer(job: BuildJob, before: BuildState, sources: boolean): Promise<BuildState> {
   const { composer } = before.languages.settings;
   const state = await provide(job, before, composerNeeds(composer, sources));
@@ -57,7 +57,7 @@ async function withComposer(job: BuildJob, before: BuildState, sources: boolean)
   return state;
 }
 
-/** How composer is started inside. */
+/** The command that starts composer in the container. */
 function composerInside(job: BuildJob, state: BuildState): readonly string[] {
   const place = programInside(job, state, 'composer');
   if (place === null) {

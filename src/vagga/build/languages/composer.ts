@@ -42,7 +42,7 @@ export function composerSurroundings(config: ComposerConfig): Surroundings {
   };
 }
 
-/** `composer`: where it is inside; run by the PHP of the settings, whatever its first line says. */
+/** `composer` is its path in the container. The configured PHP runs it, regardless of its `#!` line. */
 export function composerWords(config: ComposerConfig, composer: string): readonly string[] {
   return config.runtimeExe === null ? [composer] : [config.runtimeExe, composer];
 }
@@ -74,7 +74,7 @@ export function composerInstall(composer: readonly string[], step: StepOf<'Compo
   ];
 }
 
-/** A line for each package of composer's `installed.json`; Composer 1 has the list itself there. Throws where it is none. */
+/** One line for each package in `installed.json`, which is a plain array in Composer 1. Throws on an invalid file. */
 export function installedList(json: string): string {
   const read = JSON.parse(json) as unknown;
   const packages = Array.isArray(read) ? read : (read as { readonly packages?: unknown }).packages;

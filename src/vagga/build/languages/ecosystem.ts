@@ -1,18 +1,18 @@
 import type { PackageNames } from '../distro/packages.ts';
 
-// What a step of a language needs of its root, and what it runs there: each ecosystem's file decides it, steps.ts does it.
+// Describes what a language step needs and runs. Each ecosystem has a file that computes this; steps.ts executes it.
 
 export interface Needs {
-  /** Stay in the image. */
+  /** Packages that stay in the image. */
   readonly keep: PackageNames;
-  /** Only while it is built: headers, compilers, version control. */
+  /** Packages needed only during the build: headers, compilers, version control. */
   readonly build: PackageNames;
 }
 
 /** Path inside → folder of the build cache. */
 export type Caches = ReadonlyMap<string, string>;
 
-/** What a program is started with besides its words. !Env has the last word. */
+/** The variables and caches of a program. !Env overrides the variables. */
 export interface Surroundings {
   readonly env: Readonly<Record<string, string>>;
   readonly caches: Caches;

@@ -46,7 +46,7 @@ export async function gemBundleStep(job: BuildJob, before: BuildState, step: Ste
   return used(state, 'gem');
 }
 
-/** With a gem that is new enough; what its programs run with. */
+/** Updates gem if necessary, and returns the variables and caches for running it. */
 async function readyGem(job: BuildJob, state: BuildState): Promise<Surroundings> {
   const { gem } = state.languages.settings;
   const folder = await capture(job, state, plain, [gemProgram(gem), 'env', 'gemdir']);

@@ -26,11 +26,11 @@ function mentionsGit(gemfile: string): boolean {
     .some((line) => /^[^#]*\b(git|github|gitlab|bitbucket|gist)(:|['"]?\s*=>|\s+['"])/.test(line));
 }
 
-/** `gemFolder`: what `gem env gemdir` says; gems that are there are not downloaded anew. */
+/** `gemFolder` is the output of `gem env gemdir`. Gems cached there are not downloaded again. */
 export function gemSurroundings(gemFolder: string): Surroundings {
   return {
     env: {
-      // Debian's gem refuses to bring itself up to date unless it is told that this is meant.
+      // Debian's gem refuses to update itself without this variable.
       REALLY_GEM_UPDATE_SYSTEM: '1',
       BUNDLE_SILENCE_ROOT_WARNING: '1',
       BUNDLE_APP_CONFIG: '/tmp/bundle', // else .bundle of the project
@@ -44,10 +44,10 @@ export function gemInstall(config: GemConfig, packages: readonly string[]): read
   return [...[gemProgram(config), 'install', '--no-document', '--bindir=/usr/local/bin', ...packages]];
 }
 
-/** Older ones do not know today's index; a distribution's newer one is left as its packages need it. */
+/** Older versions cannot read the current index. Newer ones are kept, because distribution packages depend on them. */
 const oldestGem = [3, 0] as const;
 
-/** `update-gem`: what is run for a gem of this version; null: it will do. */
+/** `update-gem`: the command that updates this version of gem; null if no update is needed. */
 export function gemUpdate(config: GemConfig, version: string): readonly string[] | null {
   const [major = 0, minor = 0] = version.trim().split('.').map(Number);
   const isOld = major < oldestGem[0] || (major === oldestGem[0] && minor < oldestGem[1]);
@@ -65,7 +65,7 @@ export function bundleInstall(step: StepOf<'GemBundle'>): readonly string[] {
   return [...['bundle', 'install'], ...(step.trustPolicy === null ? [] : [`--trust-policy=${step.trustPolicy}`])];
 }
 
-/** `gemfile`: path inside. With a lock nothing but what it names is installed. */
+/** `gemfile` is a path in the container. With a lock file, only the locked gems are installed. */
 export function bundleVariables(
   gemfile: string,
   step: StepOf<'GemBundle'>,

@@ -10,7 +10,7 @@ import { pipInside } from './pip-steps.ts';
 import type { PackageManager } from './settings.ts';
 import { capture, distributionId } from './workshop.ts';
 
-// What each package manager has installed: a file beside the root.
+// Lists the installed packages of each package manager in a file next to the root.
 
 const files: Readonly<Record<PackageManager, string>> = {
   pip2: 'pip2-freeze.txt',
@@ -20,7 +20,7 @@ const files: Readonly<Record<PackageManager, string>> = {
   composer: 'composer-list.txt',
 };
 
-/** While the build-deps are still there. */
+/** Must run before the build-deps are removed. */
 export async function writeLanguageLists(job: BuildJob, state: BuildState): Promise<void> {
   const folder = dirname(job.root);
   for (const name of Object.values(files)) {
@@ -43,7 +43,7 @@ async function listOf(job: BuildJob, state: BuildState, manager: PackageManager)
       return capture(job, state, pipSurroundings(pip, distributionId(job, state)), [...words, 'freeze']);
     }
     case 'npm':
-      // It ends with 1 where it would have wished for other versions; it has listed them all the same.
+      // npm exits with 1 on version mismatches, but still prints the full list.
       return capture(job, state, npmSurroundings, ['/bin/sh', '-c', '"$@" || true', 'sh', ...npmList(npm)]);
     case 'gem':
       return capture(job, state, { env: {}, caches: new Map() }, gemList(gem));

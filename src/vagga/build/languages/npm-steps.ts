@@ -66,7 +66,7 @@ export async function yarnDependenciesStep(
   return used(state, 'npm');
 }
 
-/** Makes what yarn installed known where npm's is; what is there already stays. */
+/** Links yarn's packages and programs into npm's folders. Keeps existing entries. */
 function linkAll(job: BuildJob): void {
   const folder = pathInRoot(job.root, yarnFolder);
   for (const { path, to } of yarnLinks(namesIn(join(folder, '.bin')), packagesIn(folder))) {

@@ -3,19 +3,19 @@ import type { StepOf } from '../../config/steps.ts';
 import type { NpmDependency } from '../../version/node-packages.ts';
 import { compilers, git, type Needs, nothing, type Surroundings, together } from './ecosystem.ts';
 
-// npm and yarn: both put things where !NpmConfig says.
+// npm and yarn. !NpmConfig configures both.
 
 export type NpmConfig = StepOf<'NpmConfig'>;
 
-/** Folder inside of all that is installed; NODE_PATH for who wants it. */
+/** The container folder with all installed packages. Usable as NODE_PATH. */
 export const modulesFolder = '/usr/lib/node_modules';
 
-/** Yarn removes from its folder what its lock does not name, npm and itself too: it has one of its own. */
+/** Yarn needs its own folder, because it removes everything that is not in its lock file, even npm and itself. */
 export const yarnFolder = '/usr/lib/yarn/node_modules';
 
 const fromGit = /^(git[+:@]|(github|gitlab|bitbucket|gist):)|\.git(#|$)|^[\w-][\w.-]*\/[\w.-]+(#|$)/;
 
-/** As npm takes it: `name`, `name@version`, or where it comes from. */
+/** `spec` is in npm's syntax: `name`, `name@version`, or a source location. */
 function needsGit(spec: string): boolean {
   const version = /^(?:@[^/@]+\/)?[^/@:]+@(.+)$/.exec(spec)?.[1];
   return fromGit.test(version ?? (spec.startsWith('@') ? '' : spec));
@@ -24,7 +24,7 @@ function needsGit(spec: string): boolean {
 export function npmNeeds(config: NpmConfig, specs: readonly string[]): Needs {
   const vcs = specs.some(needsGit) ? [git] : [];
   if (!config.installNode) return { keep: nothing, build: together(...vcs) };
-  // npm stays: a development environment without it astonishes. node-gyp builds what has native parts.
+  // npm stays, because users expect it in a development environment. node-gyp builds native addons.
   return {
     keep: { debian: ['nodejs', 'npm', 'ca-certificates'], alpine: ['nodejs', 'npm'] },
     build: together(compilers, { debian: ['python3', 'libnode-dev'], alpine: ['python3', 'nodejs-dev'] }, ...vcs),
@@ -50,7 +50,7 @@ export function npmList(config: NpmConfig): readonly string[] {
   return [...[config.npmExe, 'list', '--global', '--prefix=/usr', '--all']];
 }
 
-/** As words for npm. Bundled ones are only named: what another section says of them counts. */
+/** Returns arguments for npm. Bundled dependencies have no version, so an entry in another section overrides them. */
 export function dependencySpecs(dependencies: readonly NpmDependency[]): readonly string[] {
   const named = new Set(dependencies.filter((each) => !isBundled(each)).map((each) => each.name));
   const kept = dependencies.filter((each) => !isBundled(each) || !named.has(each.name));
@@ -65,7 +65,7 @@ export function isDefaultYarn(config: NpmConfig): boolean {
   return ['yarn', '/usr/bin/yarn'].includes(config.yarnExe);
 }
 
-/** The package of npm's registry; without a version the last of yarn 1, the one with `--modules-folder`. */
+/** Yarn's package in the npm registry. Defaults to the latest yarn 1, which supports `--modules-folder`. */
 export function yarnPackage(config: NpmConfig): string {
   return `yarn@${config.yarnVersion ?? '1'}`;
 }
@@ -89,7 +89,7 @@ export interface Link {
   readonly to: string;
 }
 
-/** What leads to yarn's folder: each program from /usr/bin, each package, `@scope/name` too, from npm's folder. */
+/** The links into yarn's folder: from /usr/bin for programs, from npm's folder for packages, including scoped ones. */
 export function yarnLinks(programs: readonly string[], packages: readonly string[]): readonly Link[] {
   const link = (from: string, path: string): Link => ({
     path: posix.join(from, path.slice(path.startsWith('.bin/') ? '.bin/'.length : 0)),

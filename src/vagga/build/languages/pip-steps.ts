@@ -66,7 +66,7 @@ async function install(
   return used(state, `pip${version}`);
 }
 
-/** Compilers are hundreds of megabytes: where all comes as wheels they are not wanted. */
+/** Compilers take hundreds of megabytes, so they are skipped if all packages are available as wheels. */
 async function mayCompile(
   job: BuildJob,
   state: BuildState,
@@ -74,7 +74,7 @@ async function mayCompile(
   report: readonly string[],
 ): Promise<boolean> {
   try {
-    // What goes wrong here is said once more, and better, by the run that follows.
+    // Errors are ignored here. The installation that follows reports them better.
     return hasSources(await capture(job, state, around, ['/bin/sh', '-c', 'exec "$@" 2>/dev/null', 'sh', ...report]));
   } catch {
     return true;
@@ -96,7 +96,7 @@ async function withPython(
   }
 }
 
-/** How pip is started inside. */
+/** The command that starts pip in the container. */
 export async function pipInside(job: BuildJob, state: BuildState, version: PythonVersion): Promise<readonly string[]> {
   const config = state.languages.settings.pip;
   const python = pythonOf(config, version);

@@ -14,7 +14,7 @@ import {
 export type PipConfig = StepOf<'PipConfig'>;
 export type PythonVersion = 2 | 3;
 
-/** What is to be installed: requirements as pip's command line or a line of a file has them, or a file of the project. */
+/** The packages to install: requirement specifiers in pip's syntax, or a requirements file in the project. */
 export type PipSource =
   | { readonly kind: 'packages'; readonly packages: readonly string[] }
   | { readonly kind: 'requirements'; readonly file: string; readonly lines: readonly string[] };
@@ -23,13 +23,13 @@ export function pythonOf(config: PipConfig, version: PythonVersion): string {
   return config.pythonExe ?? `python${version}`;
 }
 
-/** pip itself is used from its wheel, so that what the image keeps never leans on what pip would bring along. */
+/** pip runs from its wheel, so that packages in the image cannot come to rely on pip's own dependencies. */
 const wheels: Readonly<Record<PythonVersion, PackageNames>> = {
   2: { debian: ['python-pip-whl'], alpine: [] },
   3: { debian: ['python3-pip-whl'], alpine: [] },
 };
 
-/** For what has to be compiled. */
+/** Needed to compile source packages. */
 export const pythonCompilers: Readonly<Record<PythonVersion, PackageNames>> = {
   2: together(compilers, { debian: ['python2-dev'], alpine: ['python2-dev'] }),
   3: together(compilers, { debian: ['python3-dev'], alpine: ['python3-dev'] }),
@@ -51,7 +51,7 @@ export function pipNeeds(config: PipConfig, version: PythonVersion, source: PipS
 
 const cacheFolder = '/tmp/pip-cache';
 
-/** `distroId` names the distribution whose libraries a wheel that was built here is linked with. */
+/** `distroId` identifies the distribution, because locally built wheels link against its libraries. */
 export function pipSurroundings(config: PipConfig, distroId: string): Surroundings {
   return {
     env: {
@@ -59,10 +59,10 @@ export function pipSurroundings(config: PipConfig, distroId: string): Surroundin
       PIP_DISABLE_PIP_VERSION_CHECK: '1',
       PIP_NO_INPUT: '1',
       PIP_PROGRESS_BAR: 'off',
-      // The container is the environment of its own that PEP 668 asks for.
+      // The container is already the isolated environment that PEP 668 requires.
       PIP_BREAK_SYSTEM_PACKAGES: '1',
       PIP_ROOT_USER_ACTION: 'ignore',
-      // Where `-e git+…` is checked out: pip's own choice is the current folder, which is the project.
+      // The checkout folder for `-e git+…`. pip's default is the current folder, which is the project.
       PIP_SRC: '/usr/local/src',
     },
     caches: new Map([
@@ -73,7 +73,7 @@ export function pipSurroundings(config: PipConfig, distroId: string): Surroundin
   };
 }
 
-/** Where pip looks. */
+/** The options that select pip's package sources. */
 function sources(config: PipConfig): readonly string[] {
   const [index, ...moreIndexes] = config.indexUrls;
   return [
@@ -84,7 +84,7 @@ function sources(config: PipConfig): readonly string[] {
   ];
 }
 
-/** `pip`: how pip is started. */
+/** `pip` is the command that starts pip. */
 export function pipInstall(config: PipConfig, pip: readonly string[], source: PipSource): readonly string[] {
   return [
     ...[...pip, 'install', ...sources(config)],
@@ -94,13 +94,13 @@ export function pipInstall(config: PipConfig, pip: readonly string[], source: Pi
   ];
 }
 
-/** The same, but only told: what would be installed, as JSON on stdout (pip 22.2 and later). */
+/** A dry run of pipInstall that prints a JSON report to stdout (pip 22.2 and later). */
 export function pipReport(config: PipConfig, pip: readonly string[], source: PipSource): readonly string[] {
   const [start, rest] = [pip.length + 1, pipInstall(config, pip, source)];
   return [...rest.slice(0, start), '--dry-run', '--quiet', '--report=-', ...rest.slice(start)];
 }
 
-/** Whether something of a report comes as source, and so may want a compiler; also where it cannot be read. */
+/** Whether the report lists a source package, which may need a compiler. Also true if the report is unreadable. */
 export function hasSources(report: string): boolean {
   try {
     const { install } = JSON.parse(report) as { install: readonly { download_info: { url: string } }[] };
@@ -110,17 +110,17 @@ export function hasSources(report: string): boolean {
   }
 }
 
-/** Where `get-pip-args` puts a pip of its own; not part of the image. */
+/** The folder of the pip installed for `get-pip-args`. It is not part of the image. */
 export const ownPip = '/tmp/vagga-pip';
 
-/** With the words of `get-pip-args`, such as `pip==23.0`. */
+/** The command that installs pip with `get-pip-args`, such as `pip==23.0`. */
 export function ownPipInstall(config: PipConfig, pip: readonly string[]): readonly string[] {
   return [...[...pip, 'install', ...sources(config), '--upgrade', `--target=${ownPip}`, ...config.getPipArgs]];
 }
 
 /**
- * A program for any Python: tells the path of a pip for that Python. First that of a wheel, which leaves nothing behind,
- * as Debian (python3-pip-whl) and ensurepip have one; else `-m` for an installed pip; else nothing.
+ * A script that finds pip, for any Python version. It prefers the path of a wheel from Debian (python3-pip-whl) or
+ * ensurepip, because a wheel leaves no files behind. Otherwise it prints `-m` if pip is installed, or nothing.
  */
 export const findPip = `
 import glob, os, sys
@@ -138,7 +138,7 @@ else:
         pass
 `;
 
-/** `found`: what findPip said. */
+/** `found` is the output of findPip. */
 export function pipWords(python: string, found: string): readonly string[] {
   const place = found.trim();
   if (place === '') {

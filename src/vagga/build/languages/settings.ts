@@ -1,6 +1,6 @@
 import type { Step, StepOf } from '../../config/steps.ts';
 
-/** What !PipConfig and the like say; each replaces all that an earlier one of its kind said. */
+/** The settings of !PipConfig and similar steps. Each step replaces all earlier settings of its kind. */
 export interface LanguageSettings {
   readonly pip: StepOf<'PipConfig'>;
   readonly npm: StepOf<'NpmConfig'>;
@@ -8,7 +8,7 @@ export interface LanguageSettings {
   readonly composer: StepOf<'ComposerConfig'>;
 }
 
-/** As the schemas have them (src/vagga/config/language-steps.ts). */
+/** Must match the defaults in src/vagga/config/language-steps.ts. */
 export const defaultSettings: LanguageSettings = {
   pip: {
     dependencies: false,
@@ -33,7 +33,7 @@ export const defaultSettings: LanguageSettings = {
   },
 };
 
-/** The settings after a step, which may be none of theirs. */
+/** The settings after a step. Only configuration steps change them. */
 export function configured(settings: LanguageSettings, step: Step): LanguageSettings {
   switch (step.tag) {
     case 'PipConfig':
@@ -49,7 +49,7 @@ export function configured(settings: LanguageSettings, step: Step): LanguageSett
   }
 }
 
-/** Which package managers a build has used: each leaves a list beside the root. */
+/** Tracks the package managers that a build has used. Each gets a package list next to the root. */
 export interface LanguageState {
   readonly settings: LanguageSettings;
   readonly used: ReadonlySet<PackageManager>;

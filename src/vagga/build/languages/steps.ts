@@ -16,7 +16,7 @@ export function isLanguageStep(step: Step): step is LanguageStep {
   return Object.hasOwn(languageSteps, step.tag);
 }
 
-/** Throws what is wrong with a step where it can be told before minutes went into those before it. */
+/** Throws for errors that can be detected up front, before earlier steps have run for minutes. */
 export function checkLanguageSteps(setup: readonly Step[]): void {
   for (const [index, step] of setup.entries()) {
     const problem =
@@ -63,7 +63,7 @@ export async function executeLanguageStep(job: BuildJob, state: BuildState, step
   }
 }
 
-/** The settings of a step, for those after it and for heirs of the container. */
+/** Applies a step's settings for later steps and derived containers. */
 export function withSettings(state: BuildState, step: Step): BuildState {
   return {
     ...state,

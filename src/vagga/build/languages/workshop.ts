@@ -12,9 +12,9 @@ import { ensureFolder, pathInRoot } from '../root-path.ts';
 import { isNothing, type Needs, type Surroundings } from './ecosystem.ts';
 import type { PackageManager } from './settings.ts';
 
-// What the steps of all languages have in common.
+// Functions shared by all language steps.
 
-/** Installs what a step needs; a root without a distribution gets one, unless the step keeps nothing of it. */
+/** Installs a step's packages. A root without a distribution gets Alpine, unless `keep` is empty. */
 export async function provide(job: BuildJob, before: BuildState, { keep, build }: Needs): Promise<BuildState> {
   const none = distributionOf(job, before) === null;
   if (none && isNothing(keep)) return before;
@@ -27,14 +27,14 @@ export async function provide(job: BuildJob, before: BuildState, { keep, build }
   return state;
 }
 
-/** For names of caches: what is built on one distribution does not fit another. */
+/** Part of cache names, because binaries built on one distribution do not work on another. */
 export function distributionId(job: BuildJob, state: BuildState): string {
   const distro: Distribution | null = distributionOf(job, state);
   if (distro === null) return 'unknown';
   return `${distro.kind}-${distro.kind === 'alpine' ? distro.version : distro.codename}`;
 }
 
-/** The state for a program with these variables, unless !Env has others, and these caches. */
+/** Adds a program's variables and caches to the state. !Env takes precedence. */
 export function within(job: BuildJob, state: BuildState, { env, caches }: Surroundings): BuildState {
   const binds = new Map(state.binds);
   for (const [path, name] of caches) {
@@ -72,27 +72,27 @@ export function used(state: BuildState, manager: PackageManager): BuildState {
   };
 }
 
-/** Path inside of a program; null: the root has none. */
+/** The path of a program in the container; null if it is not installed. */
 export function programInside(job: BuildJob, state: BuildState, name: string): string | null {
   const candidates = programCandidates(name, buildEnvironment(job, state).PATH);
   return candidates.find((path) => existsSync(pathInRoot(job.root, path))) ?? null;
 }
 
-/** A path of the project as it is inside. */
+/** Converts a project path to a path in the container. */
 export function insideProject(path: string): string {
   const relative = projectPath(path);
   if (relative === null) throw new Error(`${path} lies outside of the project`);
   return relative === '' ? '/work' : `/work/${relative}`;
 }
 
-/** The host's path of what is in the project. */
+/** Converts the container path of a project file to a host path. */
 export function onHost(job: BuildJob, inside: string): string {
   return join(job.project, inside.slice('/work'.length));
 }
 
 /**
- * Runs a tool that writes a lock file where there is none. It is not left in the project: it counts in the version, and so
- * what was just built would be out of date.
+ * Runs a tool that creates a lock file if it is missing, then removes the new file. The file is part of the version, so
+ * keeping it would make the new build outdated.
  */
 export async function withoutNewLock(lock: string, work: () => Promise<void>): Promise<void> {
   if (existsSync(lock)) return work();

@@ -2,22 +2,22 @@ import type { Settings } from '../../config/settings.ts';
 import type { KeptLayer, LayerStore } from './store.ts';
 import { discardLayers, layersInUse, listLayers, withStore } from './store.ts';
 
-// Which layers are removed: the oldest by their last use, never one that a build uses or that a kept one stands on.
+// Removes the least recently used layers. Never removes a layer that a build uses or that a kept layer is based on.
 
 export interface CollectPolicy {
-  /** Layers not used for so long go; null: age does not matter. */
+  /** Removes layers unused for this long; null: no age limit. */
   readonly unusedForMs: number | null;
-  /** The least recently used go until the others have at most so many bytes; null: size does not matter. */
+  /** Removes the least recently used layers until the rest fit this size; null: no size limit. */
   readonly mostBytes: number | null;
 }
 
-/** Where nobody has said otherwise. Roots do not need their layers: what is removed costs time once, nothing else. */
+/** The default policy. Roots work without their layers, so a removal only slows down one later build. */
 const automatic: CollectPolicy = {
   unusedForMs: 30 * 24 * 3_600_000,
   mostBytes: 20 * 1000 ** 3,
 };
 
-/** What is removed after each build, whatever it was. */
+/** The policy applied after every build. */
 export function collectPolicy(settings: Pick<Settings, 'layersMaxAge' | 'layersMaxSize'>): CollectPolicy {
   const { layersMaxAge, layersMaxSize } = settings;
   return {
@@ -28,7 +28,7 @@ export function collectPolicy(settings: Pick<Settings, 'layersMaxAge' | 'layersM
 
 export const everyLayer: CollectPolicy = { unusedForMs: 0, mostBytes: null };
 
-/** Depth of what stands on a layer that is gone. */
+/** The depth assigned to a layer whose base is missing. */
 const broken = Number.MAX_SAFE_INTEGER;
 
 /** Names of layers to remove. */
@@ -39,7 +39,7 @@ export function layersToRemove(
   nowMs: number,
 ): readonly string[] {
   const byName = new Map(layers.map((layer) => [layer.name, layer]));
-  // A layer was used when one was that stands on it; without what is below it, it is of no use.
+  // Using a layer counts as using all layers below it, because it is useless without them.
   const lastUse = new Map<string, number>();
   const depth = new Map<string, number>();
   for (const layer of layers) {
@@ -55,7 +55,7 @@ export function layersToRemove(
   }
   const usedAt = (layer: KeptLayer): number => lastUse.get(layer.name) ?? 0;
   const deep = (layer: KeptLayer): number => depth.get(layer.name) ?? 0;
-  // Of those used at the same time the one that stands on the other goes first.
+  // If the times are equal, the upper layer is removed first.
   const oldestFirst = [...layers].sort((a, b) => usedAt(a) - usedAt(b) || deep(b) - deep(a));
 
   const removed = new Set<string>();
@@ -74,11 +74,11 @@ export function layersToRemove(
 
 export interface Collected {
   readonly layers: readonly KeptLayer[];
-  /** Folders to be removed: of no layer any more. */
+  /** Folders that no longer belong to a layer and must be deleted. */
   readonly trash: readonly string[];
 }
 
-/** Takes layers away from whoever looks for them. `dryRun`: only says which. */
+/** Moves layers to the trash, so that builds no longer find them. `dryRun` only lists them. */
 export function collectLayers(
   store: LayerStore,
   policy: CollectPolicy,

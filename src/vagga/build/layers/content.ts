@@ -7,8 +7,8 @@ import type { BuildJob } from '../job.ts';
 import { topOf } from './plan.ts';
 
 /**
- * What a step depends on beyond the fields of the version. `unknown`: before it was run; `undetermined`: whatever is
- * done, so no layer from there on is kept.
+ * The inputs of a step beyond the fields of the version. `unknown`: known only after the step has run. `undetermined`:
+ * never known, so neither this step nor later ones are cached.
  */
 export type StepContent =
   | { readonly kind: 'known'; readonly content: readonly string[] }
@@ -36,19 +36,19 @@ export async function stepContent(job: BuildJob, given: Step): Promise<StepConte
       try {
         return { kind: 'known', content: [await treeOf(job, step.value)] };
       } catch {
-        // The step itself will say what is wrong.
+        // The step itself will report the error.
         return { kind: 'unknown' };
       }
     }
     case 'Copy':
-      // Of an external volume no file is hashed.
+      // Files in external volumes are not hashed.
       return step.value.source.startsWith('/volumes/') ? { kind: 'undetermined' } : nothing;
     case 'OciImage':
-      // Behind a tag, or in a folder of the project, may be another image each time.
+      // A tag or a project folder may refer to a different image each time.
       return step.value.image.includes('@sha256:') ? nothing : { kind: 'undetermined' };
     case 'Devcontainer':
     case 'SubConfig':
-      // Its steps may be any of these.
+      // It may contain any of these steps.
       return { kind: 'undetermined' };
     default: {
       const other = containerOfStep(step);
@@ -59,7 +59,7 @@ export async function stepContent(job: BuildJob, given: Step): Promise<StepConte
   }
 }
 
-/** It changes nothing in the root. */
+/** Whether the step leaves the root unchanged. */
 export function leavesRoot(step: Step): boolean {
   return step.tag === 'Env' || step.tag === 'Depends';
 }

@@ -1,25 +1,25 @@
 import { createHash } from 'node:crypto';
 import type { Field } from '../../version/field.ts';
 
-// By what a layer is found again: docs/vagga-layers.md, "When a step is not run again".
+// Computes the cache keys of layers. See docs/vagga-layers.md, "When a step is not run again".
 
-/** What holds for all layers of a build: whoever differs in it shares none. */
+/** Inputs common to all layers of a build. Builds that differ in them share no layers. */
 export interface LayerWorld {
-  /** As /proc/PID/uid_map: files belong to ids of the host. */
+  /** In the format of /proc/PID/uid_map. It matters because files are stored with host ids. */
   readonly uidMap: string;
   readonly gidMap: string;
-  /** While a root is built it has the host's name service at these paths. */
+  /** The paths of the host's name resolution files in the root during the build. */
   readonly resolvConf: string | null;
   readonly hostsFile: string | null;
   readonly architecture: string;
 }
 
-/** Raised where layers of an earlier vagga must not be taken for those of this one. */
+/** Increment this to invalidate the layers of earlier vagga versions. */
 const format = 1;
 
 /**
- * `below`: the layer that the step stands on, by the name of this very layer: what stands on one that was built anew is
- * built anew. `steps`: fields of the step, and of those before it that have no layer of their own.
+ * `below` is the unique name of the parent layer, so rebuilding a layer invalidates all layers above it. `steps` holds
+ * the fields of this step and of preceding steps that have no layer of their own.
  */
 export function layerKey(
   world: LayerWorld,
@@ -31,24 +31,24 @@ export function layerKey(
   return createHash('sha256').update(hashed).digest('hex');
 }
 
-/** Key of what the end of a build makes of its root. */
+/** The key of the layer that finishes a build. */
 export function finishKey(world: LayerWorld, below: string | null, atEnd: unknown): string {
   const hashed = JSON.stringify([format, 'finish', entries(world), below, atEnd]);
   return createHash('sha256').update(hashed).digest('hex');
 }
 
-/** Those of one step, and of all that it brings. */
+/** The fields of one step, including its nested steps. */
 export function fieldsOfStep(fields: readonly Field[], index: number): readonly Field[] {
   const own = String(index);
   return fields.filter(({ at }) => at.step === own || at.step.startsWith(`${own}.`));
 }
 
-/** In an order of its own: what is written down twice in two orders is the same. */
+/** Uses a fixed order, so that the key does not depend on the order of properties. */
 function entries(world: LayerWorld): readonly unknown[] {
   return [world.uidMap, world.gidMap, world.resolvConf, world.hostsFile, world.architecture];
 }
 
-/** What was hashed of it: not where it stands, which another setup has elsewhere. */
+/** The hashed part of a field. Omits its position, which may differ between setups. */
 function ofField(field: Field): readonly unknown[] {
   const { command } = field.at;
   switch (field.kind) {

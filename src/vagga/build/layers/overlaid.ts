@@ -6,20 +6,20 @@ import { hostFiles } from '../host-files.ts';
 import type { BuildJob } from '../job.ts';
 import type { LayerSession } from './store.ts';
 
-/** A run over layers. */
+/** A run on an overlay of layers. */
 export interface Overlaid {
   readonly session: LayerSession;
   /** The layers, the uppermost first. */
   readonly folders: readonly string[];
-  /** Of its own among those of the session. */
+  /** Unique within the session. */
   readonly name: string;
-  /** The first of a build: the root gets what each has before its first step. */
+  /** True for the first run of a build, which must prepare the root. */
   readonly first: boolean;
 }
 
 /**
- * Runs while the root of the job shows the layers; what is changed is in `fs` of the folder that it answers with. Where
- * it fails, the root is left as a plain folder, for a look.
+ * Runs a function with the layers mounted at the job's root. Changes go to `fs` in the returned folder. After a
+ * failure, the root remains as a plain folder for inspection.
  */
 export async function overlaid<T>(
   job: BuildJob,
@@ -57,7 +57,7 @@ export function throwFailure(outcome: true | NativeFailure): void {
 }
 
 function isMounted(path: string): boolean {
-  // As /proc/PID/mountinfo writes a path.
+  // Escape the path as in /proc/PID/mountinfo.
   const text = path.replace(/[ \t\n\\]/g, (letter) => `\\${letter.charCodeAt(0).toString(8).padStart(3, '0')}`);
   return readFileSync('/proc/self/mountinfo', 'utf8').includes(` ${text} `);
 }

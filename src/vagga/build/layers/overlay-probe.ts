@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { containerAddon, isFailure } from '../../../native/container.ts';
 
 /**
- * What keeps overlays from working in a folder; null: they do. By trial, as root of a user namespace with a mount
- * namespace of its own: a kernel may lack them, a file system may lack what they need of it.
+ * Returns why overlays do not work in a folder, or null if they do. Tries a mount, because the kernel or the file
+ * system may lack support. Must run as root of a user namespace with its own mount namespace.
  */
 export function overlayProblem(folder: string): string | null {
   const addon = containerAddon();
@@ -16,7 +16,7 @@ export function overlayProblem(folder: string): string | null {
     const mounted = addon.mountOverlay([at('lower')], at('upper'), at('work'), at('merged'));
     if (isFailure(mounted)) return mounted.message;
     try {
-      // A whiteout, and a folder that hides another.
+      // Test a whiteout and an opaque folder.
       rmSync(at('merged/file'));
       rmSync(at('merged/folder'), { recursive: true });
       mkdirSync(at('merged/folder'));

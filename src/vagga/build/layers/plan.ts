@@ -6,24 +6,23 @@ import type { LayerStore } from './store.ts';
 
 /** What a builder needs to find and keep layers. */
 export interface LayerPlan {
-  /** Where they are. */
   readonly store: LayerStore;
   readonly world: LayerWorld;
-  /** What goes into the version, file by file. */
+  /** The fields of the version, with one field for each file. */
   readonly fields: readonly Field[];
-  /** Takes none that is there; those that it makes are found instead of them. */
+  /** Ignores existing layers and replaces them with new ones. */
   readonly force: boolean;
 }
 
-/** Beside a root that was built of layers. */
+/** Stored next to a root that was built from layers. */
 export interface RootLayers {
-  /** The layer that it shows. */
+  /** The root's top layer. */
   readonly top: string;
-  /** Keys of those that its build has made. */
+  /** The keys of the layers that this build created. */
   readonly made: readonly string[];
 }
 
-/** Of the root in the folder of a build; null: it was not built of layers. */
+/** Reads the record in a build folder; null if the root was not built from layers. */
 export function rootLayersOf(built: string): RootLayers | null {
   return readBuildFile(join(built, rootLayersFile)) as RootLayers | null;
 }

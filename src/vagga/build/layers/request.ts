@@ -7,7 +7,7 @@ import { type CollectPolicy, collectLayers } from './collect.ts';
 import { type LayerPlan, rootLayersOf } from './plan.ts';
 import { forgetKeys, layerStore } from './store.ts';
 
-// What the process that starts builds has to do with layers.
+// Layer management in the process that starts builds.
 
 export function layerPlan({ store, container, maps, force }: BuildRequest, { fields }: LayerRequest): LayerPlan {
   return {
@@ -24,7 +24,7 @@ export function layerPlan({ store, container, maps, force }: BuildRequest, { fie
   };
 }
 
-/** After a build: what nobody has used for long, and what is too much. */
+/** After a build, removes layers that exceed the age or size limit. */
 export async function collectUnused(
   store: Store,
   policy: CollectPolicy,
@@ -37,7 +37,7 @@ export async function collectUnused(
   if (problem !== null) tell(`WARNING: ${problem}`);
 }
 
-/** What the build in the folder has made is not found any more: it was not made of what its keys say. */
+/** Invalidates the layers that this build created, because their content does not match their keys. */
 export async function forgetLayers(store: Store, built: string): Promise<void> {
   const layers = rootLayersOf(built);
   if (layers !== null) await forgetKeys(layerStore(store.cache), layers.made);

@@ -25,25 +25,26 @@ import {
   useLayerOfKey,
 } from './store.ts';
 
-/** An overlay takes 150; what is built upon one deeper than this is one layer more, and is not kept. */
+/** An overlay supports 150 layers. Steps beyond this depth go into one more layer, which is not cached. */
 const deepest = 120;
 
-/** Where a build stands. Layers are folders of the host, the uppermost first. */
+/** The progress of a build. Layers are host folders, the top one first. */
 interface Standing {
-  /** Of the uppermost layer that is kept, on which the next key is made; null: nothing yet. */
+  /** The top cached layer, from which the next key is derived; null if there is none yet. */
   readonly top: string | null;
   readonly folders: readonly string[];
-  /** Fields of the steps behind `top` that leave the root as it is. */
+  /** The fields of the steps after `top` that leave the root unchanged. */
   readonly waiting: readonly (readonly Field[])[];
-  /** Something was done that no key tells: what follows is not kept. */
+  /** A step had inputs that no key covers, so later steps are not cached. */
   readonly lost: boolean;
 }
 
 const ground: Standing = { top: null, folders: [], waiting: [], lost: false };
 
 /**
- * Each step runs over the layers that are there, and what it changes is one more: later builds find it, of other versions
- * and other projects too. Null: the kernel makes no overlays here. Where a step fails the root is as that has left it.
+ * Runs each step on the existing layers and stores its changes as a new layer. Later builds reuse it, even those of
+ * other versions and projects. If a step fails, the root stays as the step left it. Returns null if overlays do not
+ * work here.
  */
 export async function layeredStage(job: BuildJob, plan: LayerPlan): Promise<Stage | null> {
   const session = await openSession(plan.store);
@@ -67,7 +68,7 @@ interface Found {
   readonly state: BuildState;
 }
 
-/** The longest run of steps from the first on whose layers are there. */
+/** Finds the longest prefix of steps whose layers are cached. */
 async function findLayers(job: BuildJob, plan: LayerPlan, session: LayerSession): Promise<Found> {
   let at = ground;
   let best: Found = { done: 0, at, state: initialState };
@@ -126,7 +127,7 @@ function stageFrom(job: BuildJob, plan: LayerPlan, session: LayerSession, found:
     return keepLayer(session, folder, { key, below, depth, state, step, ...size }, plan.force);
   };
 
-  /** A root that is made of layers is stood on instead of being copied. */
+  /** If the base container was built from layers, reuses them instead of copying its root. */
   const standOn = async (step: Step): Promise<{ job: BuildJob; top: string | null; folders: readonly string[] }> => {
     const other = step.tag === 'Container' && at === ground ? topOf(job.built.get(step.value)) : null;
     const chain = other === null ? null : await useLayer(session, other);

@@ -1,8 +1,7 @@
 import { deserialize, serialize } from 'node:v8';
 import type { BuildJob, BuildState } from '../job.ts';
 
-// What a step leaves for later ones is kept with its layer. Its paths are those of one project: in the layer they are
-// said in a way that holds for every project that shares it.
+// Stores the build state with each layer. Paths are converted to a form that is valid in every project that shares it.
 
 type Source =
   | { readonly of: 'cache'; readonly path: string }
@@ -13,7 +12,7 @@ interface Packed {
   readonly binds: readonly (readonly [string, Source, boolean])[];
 }
 
-/** Null: it speaks of a path that only this project has. */
+/** Returns null if the state contains a path specific to this project. */
 export function packState(job: BuildJob, { binds, ...state }: BuildState): string | null {
   const packed: [string, Source, boolean][] = [];
   for (const [target, { source, readonly }] of binds) {
@@ -21,7 +20,7 @@ export function packState(job: BuildJob, { binds, ...state }: BuildState): strin
     if (portable === null) return null;
     packed.push([target, portable, readonly]);
   }
-  // Later kinds of state may hold paths: rather no layer than one that leads elsewhere.
+  // Fields added to the state later may contain paths. Skipping the layer is safer than storing a wrong path.
   if (mentions(state, [job.root, job.project, job.cache])) return null;
   return serialize({ state, binds: packed } satisfies Packed).toString('base64');
 }
@@ -33,7 +32,7 @@ function mentions(value: unknown, paths: readonly string[]): boolean {
   return Object.values(value).some((each) => mentions(each, paths));
 }
 
-/** Null: a container that it mounts is not built for this job. */
+/** Returns null if the state mounts a container that is not built for this job. */
 export function unpackState(job: BuildJob, text: string): BuildState | null {
   const { state, binds } = deserialize(Buffer.from(text, 'base64')) as Packed;
   const found = new Map<string, { source: string; readonly: boolean }>();

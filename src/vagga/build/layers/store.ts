@@ -16,17 +16,17 @@ import { cacheFolder } from '../../store/cache-folder.ts';
 import { lockFile } from '../../store/lock.ts';
 
 /**
- * Layers on disk: a folder `layers/UID` of the cache, which projects may share.
+ * Layers are stored in `layers/UID` of the cache, which projects may share.
  *
- *     lock               flock(2), for moments: whoever finds, adds or removes layers holds it
- *     keys/KEY           name of the layer that is found by this key
- *     kept/NAME/fs       what the step has changed, as an overlay's upper folder
- *     kept/NAME/layer    what it stands on (Layer, as JSON); its modification time is when it was last used
- *     building/ID        folder of a build; ID.lock: held while it lives, and the names of the layers that it uses
- *     trash/ID           what is being removed
+ *     lock               flock(2), held briefly to find, add or remove layers
+ *     keys/KEY           name of the layer with this key
+ *     kept/NAME/fs       the step's changes, as an overlay's upper folder
+ *     kept/NAME/layer    metadata, including the parent (Layer, as JSON); its modification time is the last use
+ *     building/ID        folder of a build; ID.lock is held while the build runs and lists the layers that it uses
+ *     trash/ID           folders that are being removed
  *
- * A layer is there once it has its name in `kept`. The kernel frees locks however a process ends: what a killed build
- * leaves is told from what lives, and nobody takes it for a layer.
+ * A layer exists once it is renamed into `kept`. The kernel releases locks however a process ends. The files of a
+ * killed build are therefore never mistaken for a running build or a layer.
  */
 export interface LayerStore {
   readonly folder: string;
@@ -35,29 +35,29 @@ export interface LayerStore {
 export interface Layer {
   readonly key: string | null;
   readonly below: string | null;
-  /** How many it stands on. */
+  /** The number of layers below it. */
   readonly depth: number;
-  /** As `packState` makes it. */
+  /** The result of `packState`. */
   readonly state: string;
   readonly step: string;
   readonly entries: number;
   readonly bytes: number;
-  /** Roots have the same files: who writes into one of them damages the layer. */
+  /** Detects damage: roots share files with the layer, so writing to a root changes the layer too. */
   readonly fingerprint: string;
 }
 
-/** A build that lives: what it uses is not removed. */
+/** A running build. The layers that it uses are protected from removal. */
 export interface LayerSession {
   readonly store: LayerStore;
-  /** Of its own, on the file system of the layers. */
+  /** A private folder on the same file system as the layers. */
   readonly folder: string;
   readonly lockPath: string;
   end(): void;
 }
 
 /**
- * Each user has a folder of their own: files belong to their ids, so that others have no use for them. To be called
- * outside of user namespaces.
+ * Each user has a separate folder, because files owned by one user's ids are useless to others. Must be called outside
+ * of user namespaces.
  */
 export function layerStore(cache: string): LayerStore {
   return {
@@ -75,13 +75,13 @@ function keyFile({ folder }: LayerStore, key: string): string {
   return join(folder, 'keys', key);
 }
 
-/** 128 bits: nobody else draws the same. */
+/** 128 random bits, so names do not collide. */
 function newName(): string {
   return randomBytes(16).toString('hex');
 }
 const namePattern = /^[0-9a-f]{32}$/;
 
-/** Runs it while nobody else finds, adds or removes layers. */
+/** Calls `run` with the store's lock held. */
 export async function withStore<T>({ folder }: LayerStore, run: () => T): Promise<T> {
   mkdirSync(folder, { recursive: true, mode: 0o755 });
   for (const name of ['keys', 'kept', 'building', 'trash', 'empty']) mkdirSync(join(folder, name), { recursive: true });
@@ -94,7 +94,7 @@ export async function withStore<T>({ folder }: LayerStore, run: () => T): Promis
   }
 }
 
-/** Of the root of a user namespace. What builds have left that were killed is removed before. */
+/** Must run as root of a user namespace. First removes the files of killed builds. */
 export async function openSession(store: LayerStore): Promise<LayerSession> {
   const { session, trash } = await withStore(store, () => {
     layersInUse(store);
@@ -104,7 +104,7 @@ export async function openSession(store: LayerStore): Promise<LayerSession> {
     try {
       rmSync(path, { recursive: true, force: true });
     } catch {
-      // Files of ids that this container has not: `_clean` removes them.
+      // The files belong to ids that this container does not map. `_clean` removes them.
     }
   }
   return session;
@@ -128,7 +128,7 @@ function newSession(store: LayerStore): LayerSession {
   };
 }
 
-/** Null: it is not there, or is not a layer. */
+/** Returns null if the layer is missing or invalid. */
 export function readLayer(store: LayerStore, name: string): Layer | null {
   if (!namePattern.test(name)) return null;
   try {
@@ -139,7 +139,7 @@ export function readLayer(store: LayerStore, name: string): Layer | null {
   }
 }
 
-/** The layer and those below it, itself first; null where one of them is gone. */
+/** The layer followed by those below it; null if one is missing. */
 export function chainOf(store: LayerStore, name: string): readonly string[] | null {
   const chain: string[] = [];
   for (let at: string | null = name; at !== null; ) {
@@ -151,7 +151,7 @@ export function chainOf(store: LayerStore, name: string): readonly string[] | nu
   return chain;
 }
 
-/** Finds a layer with all that it stands on, and uses them from now on. */
+/** Finds a layer and those below it, and marks them as in use. */
 export function useLayer(session: LayerSession, name: string): Promise<readonly string[] | null> {
   return withStore(session.store, () => takeUse(session, name));
 }
@@ -182,8 +182,8 @@ export function nameOfKey(store: LayerStore, key: string): string | null {
 }
 
 /**
- * Makes a layer of `folder`, which has `fs` and lies in the session's. `replace`: whoever asks for the key finds this one;
- * otherwise one that is there stays, and its name is the answer.
+ * Stores `folder` as a layer. It must contain `fs` and be inside the session's folder. If the key already has a layer,
+ * keeps that one and returns its name, unless `replace` is set.
  */
 export async function keepLayer(
   session: LayerSession,
@@ -206,7 +206,7 @@ export async function keepLayer(
   });
 }
 
-/** Nobody finds these any more; who uses them goes on. */
+/** Removes these keys. Builds that already use their layers are not affected. */
 export function forgetKeys(store: LayerStore, keys: readonly string[]): Promise<void> {
   return withStore(store, () => {
     for (const key of keys) rmSync(keyFile(store, key), { force: true });
@@ -221,7 +221,7 @@ export interface KeptLayer {
   readonly lastUseMs: number;
 }
 
-/** To be called with the lock held, as the next two. `broken`: names in `kept` that are no layers. */
+/** This function and the next two require the lock. `broken` lists the invalid entries in `kept`. */
 export function listLayers(store: LayerStore): {
   readonly layers: readonly KeptLayer[];
   readonly broken: readonly string[];
@@ -239,7 +239,7 @@ export function listLayers(store: LayerStore): {
   return { layers, broken };
 }
 
-/** Layers that live builds use; folders of builds that are dead go to the trash. */
+/** Returns the layers that running builds use. Moves the folders of dead builds to the trash. */
 export function layersInUse(store: LayerStore): ReadonlySet<string> {
   const building = join(store.folder, 'building');
   const used = new Set<string>();
@@ -260,7 +260,7 @@ export function layersInUse(store: LayerStore): ReadonlySet<string> {
   return used;
 }
 
-/** From now on nobody finds them. What is in the trash is to be removed without the lock. */
+/** Moves layers to the trash. The caller empties the trash after releasing the lock. */
 export function discardLayers(store: LayerStore, names: readonly string[]): readonly string[] {
   for (const name of names) {
     renameSync(join(store.folder, 'kept', name), join(store.folder, 'trash', newName()));

@@ -15,15 +15,15 @@ import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { partName } from '../part-name.ts';
 
-/** Blobs of all images under their digests (sha256 in hex): what is there is whole, and was checked when it came. */
+/** Stores the blobs of all images by digest (sha256 in hex). Every stored blob is complete and was verified. */
 export interface BlobCache {
   has(digest: string): boolean;
   read(digest: string): Promise<Buffer>;
   open(digest: string): Readable;
   sizeOf(digest: string): number;
   /**
-   * Keeps what has this digest and at most so many bytes; anything else is thrown away, with an error that names
-   * `what`. Two processes may bring the same.
+   * Stores a blob if it matches the digest and size limit. Otherwise discards it and throws an error that names `what`.
+   * Two processes may store the same blob concurrently.
    */
   keep(digest: string, what: string, mostBytes: number, bytes: AsyncIterable<Uint8Array>): Promise<void>;
 }
@@ -38,7 +38,7 @@ export function blobCache(folder: string): BlobCache {
     async keep(digest, what, mostBytes, bytes) {
       mkdirSync(folder, { recursive: true });
       const part = partName(place(digest));
-      // Opened by now, so that no late open brings back what was removed.
+      // Open synchronously, because a delayed open could recreate the file after its removal.
       const fd = openSync(part, 'w');
       const hash = createHash('sha256');
       let size = 0;

@@ -1,4 +1,4 @@
-/** What a WWW-Authenticate header asks for (RFC 7235, and the token authentication of the registry "distribution"). */
+/** A WWW-Authenticate challenge (RFC 7235, and the token authentication of the "distribution" registry). */
 export interface Challenge {
   /** In lower case. */
   readonly scheme: string;
@@ -8,7 +8,7 @@ export interface Challenge {
 const token = "[A-Za-z0-9!#$%&'*+.^_`|~-]+";
 const parameter = new RegExp(`^[\\s,]*(${token})\\s*=\\s*(?:"((?:[^"\\\\]|\\\\.)*)"|(${token}))`);
 
-/** The first challenge of the header; null: it holds none. */
+/** The first challenge in the header; null if there is none. */
 export function parseChallenge(header: string): Challenge | null {
   const [start, scheme] = new RegExp(`^\\s*(${token})(?:\\s+|$)`).exec(header) ?? [];
   if (start === undefined || scheme === undefined) return null;
@@ -22,7 +22,7 @@ export function parseChallenge(header: string): Challenge | null {
   return { scheme: scheme.toLowerCase(), parameters };
 }
 
-/** Where an anonymous token is got for a Bearer challenge; null: the challenge names no place, or one of another kind. */
+/** The URL of an anonymous token for a Bearer challenge; null if the challenge has no usable realm. */
 export function tokenAddress({ scheme, parameters }: Challenge, repository: string): string | null {
   const realm = parameters.get('realm');
   if (scheme !== 'bearer' || realm === undefined || !/^https?:\/\//.test(realm) || !URL.canParse(realm)) return null;

@@ -4,9 +4,9 @@ import { noteInput } from '../../base/noted-inputs.ts';
 import { imageVariablesFile as file, readBuildFile, writeBuildFile } from '../../store/build-file.ts';
 import type { BuildJob, BuildState } from '../job.ts';
 
-// Variables that an image brings stand for later steps, as those of !Env do, and below all others when commands run.
+// An image's variables apply to later steps, like those of !Env. For commands they have the lowest precedence.
 
-/** `KEY=value`; what is neither is no variable. */
+/** Parses `KEY=value` entries and ignores malformed ones. */
 export function variablesOf({ Env }: ImageConfig): ReadonlyMap<string, string> {
   return new Map(
     (Env ?? []).flatMap((each) => {
@@ -16,14 +16,14 @@ export function variablesOf({ Env }: ImageConfig): ReadonlyMap<string, string> {
   );
 }
 
-/** Of a build; empty where none of its steps was an image. */
+/** The image variables of a build; empty if no step used an image. */
 export function imageVariables(build: string): ReadonlyMap<string, string> {
   const path = join(build, file);
   noteInput('file', path);
   return new Map(Object.entries((readBuildFile(path) ?? {}) as Readonly<Record<string, string>>));
 }
 
-/** From this step on, and for the build's commands. */
+/** Applies the variables to later steps and stores them for commands. */
 export function withImageVariables(
   job: BuildJob,
   state: BuildState,

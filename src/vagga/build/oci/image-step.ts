@@ -27,7 +27,7 @@ export async function devcontainerStep(
   return withImageVariables(job, next, read.containerEnv);
 }
 
-/** Whether the digest of the image is the lock's. */
+/** Whether the image's digest comes from the lock file. */
 function isLocked({ lock }: BuildJob, image: string): boolean {
   return [...lock.images.values()].some(({ digest }) => image.endsWith(`@sha256:${digest}`));
 }

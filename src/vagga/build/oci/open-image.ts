@@ -9,17 +9,17 @@ import { partName } from '../part-name.ts';
 import { blobCache } from './blob-cache.ts';
 import { openRegistry, openWebLayout } from './remote-source.ts';
 
-/** An image whose files can be read, wherever they are. */
+/** A local or remote image that is open for reading. */
 export interface OpenImage {
   readonly reference: ImageReference;
   readonly source: Source;
-  /** Sees to it that the layer can be opened. */
+  /** Fetches the layer if necessary, so that it can be opened. */
   bring(layer: Layer): Promise<void>;
-  /** To be called at the end. */
+  /** Must be called after use. */
   close(): Promise<void>;
 }
 
-/** Throws with what was wrong, the image named. */
+/** Errors include the name of the image. */
 export async function openImage(places: SourcePlaces, image: string): Promise<OpenImage> {
   const reference = parseReference(image);
   if ('problem' in reference) throw new Error(reference.problem);

@@ -8,7 +8,7 @@ type RegistryReference = Extract<ImageReference, { readonly kind: 'registry' }>;
 
 /** A repository of a registry, read anonymously (OCI distribution-spec, "Pull"). */
 export interface Repository {
-  /** What the tag, or `sha256:…`, leads to: an index or a manifest, and its sha256. */
+  /** Fetches the index or manifest for a tag or `sha256:…`, with its sha256. */
   manifest(reference: string): Promise<{ readonly digest: string; readonly bytes: Buffer }>;
   blob(digest: string): Promise<Response>;
 }
@@ -19,7 +19,7 @@ const manifestTypes = [
   'application/vnd.docker.distribution.manifest.list.v2+json',
   'application/vnd.docker.distribution.manifest.v2+json',
 ].join(', ');
-/** What registries take at the most (distribution-spec, "Pushing Manifests"). */
+/** The size limit of registries (distribution-spec, "Pushing Manifests"). */
 const mostManifestBytes = 4 * 1024 ** 2;
 
 export function openRepository({ scheme, host, repository }: RegistryReference, client: HttpClient): Repository {
@@ -71,12 +71,12 @@ async function anonymousToken(
     throw new Error(`${address}: no JSON`);
   }
   const token = fields.token ?? fields.access_token;
-  // It becomes a header.
+  // The token must be safe to use in a header.
   if (typeof token !== 'string' || !/^[\x21-\x7e]+$/.test(token)) throw new Error(`${address}: no token in the answer`);
   return token;
 }
 
-/** Status and, where there is one, the first of the spec's error bodies. */
+/** The status, and the first error in the response body if there is one. */
 async function complaint(answer: Response): Promise<string> {
   const status = `status ${answer.status} ${answer.statusText}`.trimEnd();
   try {

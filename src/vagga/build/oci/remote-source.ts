@@ -5,15 +5,15 @@ import type { HttpClient } from '../http.ts';
 import type { BlobCache } from './blob-cache.ts';
 import { limited, openRepository } from './registry.ts';
 
-/** An image of another machine as if it were a layout here: blobs come into the cache when they are asked for. */
+/** Presents a remote image as a local layout. Blobs are downloaded to the cache on demand. */
 export interface RemoteSource extends Source {
-  /** Brings a blob, by its name in the layout, that may have so many bytes at the most. */
+  /** Downloads a blob of at most `mostBytes` by its name in the layout. */
   bring(name: string, mostBytes: number): Promise<void>;
 }
 
 interface Remote {
   readonly index: Buffer;
-  /** Bytes of a blob; `isManifest`: an index or a manifest, which registries keep apart. */
+  /** Fetches a blob. `isManifest` marks an index or manifest, which registries serve at a separate path. */
   readonly fetch: (digest: string, isManifest: boolean) => Promise<AsyncIterable<Uint8Array>>;
   /** For messages. */
   readonly name: (digest: string) => string;
@@ -22,7 +22,7 @@ interface Remote {
 const mostIndexBytes = 16 * 1024 ** 2;
 const blobsFolder = 'blobs/sha256/';
 
-/** Throws with what the other machine said. A digest in the reference whose blobs are in the cache needs no network. */
+/** Errors include the registry's response. A reference by digest needs no network if its blobs are cached. */
 export async function openRegistry(
   reference: Extract<ImageReference, { readonly kind: 'registry' }>,
   client: HttpClient,
@@ -51,7 +51,7 @@ export async function openRegistry(
   );
 }
 
-/** A layout whose files any web server serves. */
+/** Opens a layout on a plain web server. */
 export async function openWebLayout(address: string, client: HttpClient, cache: BlobCache): Promise<RemoteSource> {
   const base = address.endsWith('/') ? address : `${address}/`;
   const get = async (name: string) => {
@@ -100,7 +100,7 @@ function remoteSource(remote: Remote, cache: BlobCache, tops: readonly string[])
   };
 }
 
-/** Digests of the manifests that an index names; what is no index has none. */
+/** The digests of the manifests in an index; empty for any other document. */
 function childrenOf(bytes: Buffer): readonly string[] {
   try {
     const { manifests } = JSON.parse(bytes.toString('utf8')) as {

@@ -10,8 +10,8 @@ import { systemFolders } from '../finish.ts';
 import { openImage } from './open-image.ts';
 
 /**
- * Lays the layers of an image over a root, with the owners that the container has ids for; what the image says of
- * itself. As root of the container's user namespace. Throws with what was wrong, the image named.
+ * Unpacks the layers of an image onto a root and returns the image's configuration. Preserves the owners that the
+ * container maps. Must run as root of the container's user namespace. Errors include the name of the image.
  */
 export async function unpackImage(
   places: SourcePlaces,
@@ -24,7 +24,7 @@ export async function unpackImage(
   try {
     const { tag, digest } = opened.reference;
     const wanted = (platform === null ? null : parsePlatform(platform)) ?? machinePlatform();
-    // A registry has found the tag already.
+    // A registry has already resolved the tag.
     const byTag = opened.reference.kind === 'registry' ? null : tag;
     const found = await findImage(opened.source, { platform: wanted, tag: byTag, digest });
     refuseOther(found.platform, wanted);
@@ -49,13 +49,13 @@ export async function unpackImage(
   }
 }
 
-/** A manifest by itself is for no platform in particular, until its config says so. */
+/** A manifest without an index specifies its platform only in its config. */
 function refuseOther(found: Platform | null, { architecture, variant }: Platform): void {
   const fits = found === null || (found.architecture === architecture && (variant ?? found.variant) === found.variant);
   if (!fits) throw new Error(`it is for ${platformName(found)}; expected ${platformName({ architecture, variant })}`);
 }
 
-/** A whiteout may have hidden what every container needs. */
+/** A whiteout may have removed a folder that every container needs. */
 function keepSystemFolders(root: string): void {
   for (const [name, mode] of systemFolders) {
     const place = placeIn(root, [name], true);

@@ -2,9 +2,9 @@ import type { Lock } from '../../lock/lock-file.ts';
 import { type Lockable, lockableName } from '../../lock/pinned.ts';
 import { type Entry, entryIn, entryText } from './resolve.ts';
 
-// What a lock becomes, and how it differs from what is wanted: no file and no network here.
+// Computes and checks lock contents without file or network access.
 
-/** An entry that was asked for; null: it needs none. */
+/** The resolved entries. Null means that the source needs no entry. */
 export type Answers = ReadonlyMap<string, Entry | null>;
 
 export interface Change {
@@ -14,7 +14,7 @@ export interface Change {
   readonly now: Entry | null;
 }
 
-/** `all`: what the project fetches, by any key. What nothing fetches any more is gone; what was answered is taken. */
+/** Drops unused entries and applies the answers. `all` is everything that the project fetches; its keys are ignored. */
 export function nextLock(
   lock: Lock,
   all: Iterable<Lockable>,
@@ -42,7 +42,7 @@ export function nextLock(
   return { lock: { downloads, git, images }, changes };
 }
 
-/** Where the lock and the project, or what its sources have now (`answers`), do not agree. */
+/** Lists where the lock differs from the project or from the current state of its sources (`answers`). */
 export function lockProblems(lock: Lock, all: Iterable<Lockable>, answers: Answers): readonly Change[] {
   const problems: Change[] = [];
   const wanted = new Set<string>();

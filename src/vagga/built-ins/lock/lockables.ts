@@ -6,8 +6,8 @@ import type { VersionedProject } from '../../version/options.ts';
 import { loadSubConfig } from '../../version/sub-config.ts';
 
 /**
- * What the containers fetch, with those that they stand on, each once, by its name. Of a !SubConfig only where its file
- * is in the project: what another container makes is not known yet.
+ * The distinct sources that these containers and their bases fetch, by name. Follows a !SubConfig only if its file is
+ * in the project, because files from other containers are not known yet.
  */
 export function lockablesOf(project: VersionedProject, names: readonly string[]): ReadonlyMap<string, Lockable> {
   const found = new Map<string, Lockable>();

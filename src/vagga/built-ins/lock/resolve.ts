@@ -11,7 +11,7 @@ import { openImage } from '../../build/oci/open-image.ts';
 import type { Lock } from '../../lock/lock-file.ts';
 import { type Lockable, lockableName } from '../../lock/pinned.ts';
 
-/** What stands behind a name at this moment. */
+/** The current state of a source. */
 export type Entry =
   | { readonly kind: 'download'; readonly sha256: string; readonly size: number }
   | { readonly kind: 'git'; readonly commit: string }
@@ -42,9 +42,8 @@ export function entryIn(lock: Lock, lockable: Lockable): Entry | null {
 }
 
 /**
- * Asks the source. What a build here has used already is taken for a download, unless `fresh`; what is fetched stays in
- * the cache, where the build that is locked looks for it. Null: a revision of git that no branch or tag has, and that is
- * a commit by itself. Throws with what was wrong.
+ * Queries the source. Reuses a cached download unless `fresh` is set. Fetched files stay in the cache for the locked
+ * build. Returns null for a git revision that is a commit id and not a branch or tag. Throws on failure.
  */
 export async function resolveEntry(places: SourcePlaces, lockable: Lockable, fresh: boolean): Promise<Entry | null> {
   switch (lockable.kind) {
@@ -69,7 +68,7 @@ export async function resolveEntry(places: SourcePlaces, lockable: Lockable, fre
   }
 }
 
-/** A layout in an archive is a download, which otherwise would be taken from the cache. */
+/** Removes a downloaded layout archive from the cache, so that it is fetched again. */
 function forgetArchive({ cache }: SourcePlaces, image: string): void {
   const [, url] = /^(?:oci|docker)-archive:(https?:\/\/[^@]*?)(?::[\w][\w.-]*)?(?:@.*)?$/.exec(image) ?? [];
   if (url !== undefined && URL.canParse(url)) rmSync(cachedFile(cache, url, null), { force: true });
@@ -93,7 +92,7 @@ async function resolveDownload(places: SourcePlaces, url: string, fresh: boolean
   }
 }
 
-/** What an address gives now; nothing is kept. */
+/** Hashes the current content of a URL without caching it. */
 export async function sumOfAddress(places: SourcePlaces, url: string): Promise<Entry> {
   const client = httpClient(places.environment);
   try {
@@ -129,7 +128,7 @@ async function resolveGit(places: SourcePlaces, url: string, reference: string):
   throw new Error(`${url}: ${reference} is no branch, no tag and no commit there`);
 }
 
-/** Of the lines of `git ls-remote`: `COMMIT<tab>REFERENCE`. An annotated tag is a commit under its name with `^{}`. */
+/** Searches `git ls-remote` output (`COMMIT<tab>REFERENCE`). The commit of an annotated tag has the suffix `^{}`. */
 export function commitOf(listing: string, reference: string): string | null {
   const commits = new Map(
     listing.split('\n').flatMap((line) => {
@@ -138,6 +137,6 @@ export function commitOf(listing: string, reference: string): string | null {
     }),
   );
   const names = [reference, `refs/tags/${reference}^{}`, `refs/tags/${reference}`, `refs/heads/${reference}`];
-  // As gitrevisions(7) looks: a tag before a branch.
+  // Tags take precedence over branches, as in gitrevisions(7).
   return names.map((name) => commits.get(name)).find((commit) => commit !== undefined) ?? null;
 }

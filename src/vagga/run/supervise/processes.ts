@@ -16,7 +16,7 @@ import {
 export interface ReadyChild {
   readonly name: string;
   readonly spec: ContainerSpec;
-  /** Says why it could not be started. */
+  /** Describes a failure to start. */
   readonly problem: (failure: NativeFailure) => string;
 }
 
@@ -31,7 +31,7 @@ export interface Supervision {
 
 const killSignal = 9;
 
-/** Runs all children until the last has ended; the exit code. Each leads a process group of its own. */
+/** Runs each child in its own process group. Returns the exit code after the last one has ended. */
 export async function supervise({ children, mode, killAfterMs, print, tell }: Supervision): Promise<number> {
   const addon = containerAddon();
   const terminal = controllingTerminal();
@@ -63,7 +63,7 @@ export async function supervise({ children, mode, killAfterMs, print, tell }: Su
       started.stops === undefined
         ? undefined
         : readStops(started.stops, ({ by }) => {
-            // What was said while this process itself was stopped may be over.
+            // An event queued while the supervisor itself was stopped may be stale.
             if (isStopped(programPid)) happen({ kind: 'stopped', name, by });
           });
     void addon.waitPidfd(pidfd).then(({ exitCode, signal }) => {
@@ -150,11 +150,11 @@ function send(to: number, signal: JobSignal): void {
   try {
     process.kill(to, signal);
   } catch {
-    // It has ended meanwhile.
+    // The process has already exited.
   }
 }
 
-/** proc_pid_stat(5): the state stands after the name, which may hold blanks and parentheses. */
+/** proc_pid_stat(5): the state follows the name, which may contain spaces and parentheses. */
 function isStopped(pid: number): boolean {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'latin1');

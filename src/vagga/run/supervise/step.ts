@@ -1,4 +1,4 @@
-// Several children that run together: decides when which of them gets which signal.
+// The state machine of a supervisor. It decides when each child gets which signal.
 import type { JobSignal } from '../job-control.ts';
 
 export type SuperviseMode = 'stop-on-failure' | 'wait-all-successful';
@@ -8,15 +8,15 @@ export interface SuperviseState {
   readonly killAfterMs: number;
   /** Children that are to be started, the next one first. */
   readonly waiting: readonly string[];
-  /** Asked to be started, not answered yet. */
+  /** The child whose start is requested but not yet confirmed. */
   readonly starting: string | null;
   /** Pid, on the host, of each child's program, which leads a process group. */
   readonly running: ReadonlyMap<string, number>;
   /** Those of `running` that are stopped. */
   readonly stopped: ReadonlySet<string>;
-  /** Children that want to read or change the terminal while another has it, the first to come first. */
+  /** Children waiting to read or configure the terminal while another has it, in order of arrival. */
   readonly wantTerminal: readonly string[];
-  /** `running`: until the first one decides how all ends; then `stopping`, and `killed` once patience is at its end. */
+  /** `running` until an event triggers the shutdown, then `stopping`, and `killed` after the timeout. */
   readonly phase: 'running' | 'stopping' | 'killed' | 'ended';
   readonly exitCode: number;
 }
@@ -32,7 +32,7 @@ export type SuperviseEvent =
   /** `killAfterMs` have passed since the last `arm-timer`. */
   | { readonly kind: 'timeout' };
 
-/** Who is in the foreground of the terminal at this moment; `none`: there is no terminal. */
+/** The current foreground group of the terminal; `none`: there is no terminal. */
 export type Foreground =
   | { readonly kind: 'supervisor' }
   | { readonly kind: 'child'; readonly name: string }
@@ -44,7 +44,7 @@ export type SuperviseEffect =
   | { readonly kind: 'start'; readonly name: string }
   | { readonly kind: 'signal-group'; readonly name: string; readonly signal: JobSignal }
   | { readonly kind: 'signal-child'; readonly name: string; readonly signal: JobSignal }
-  /** SIGKILL for the child with all that it has started. */
+  /** Sends SIGKILL to the child and all its descendants. */
   | { readonly kind: 'kill'; readonly name: string }
   | { readonly kind: 'arm-timer'; readonly ms: number }
   /** A line for stdout. */
@@ -122,7 +122,7 @@ function started(state: SuperviseState, { name, pid }: Extract<SuperviseEvent, {
   }
 }
 
-/** The next start where one is due; the end where nothing is left. */
+/** Starts the next child if one is due, or ends if no child is left. */
 function goOn(state: SuperviseState, effects: readonly SuperviseEffect[]): SuperviseStep {
   const [next, ...waiting] = state.waiting;
   if (state.starting !== null) return { state, effects };
@@ -151,7 +151,7 @@ function terminate(state: SuperviseState): readonly SuperviseEffect[] {
   ];
 }
 
-/** What is stopped gets no signal before it goes on. */
+/** A stopped process must be continued before it can handle a signal. */
 function wake({ stopped }: SuperviseState): readonly SuperviseEffect[] {
   return [...stopped].map((name) => ({ kind: 'signal-group', name, signal: 'SIGCONT' }));
 }
@@ -181,7 +181,7 @@ function exited(
   return shutDown(next.state, exitCode, [...effects, { kind: 'print', line }]);
 }
 
-/** The terminal for the child that has waited longest. */
+/** Passes the terminal to the child that has waited longest. */
 function passOn(state: SuperviseState): SuperviseStep {
   const [name, ...wantTerminal] = state.wantTerminal;
   if (name === undefined) return { state, effects: [] };
@@ -201,10 +201,10 @@ function stopped(
 ): SuperviseStep {
   if (!state.running.has(name)) return { state, effects: [] };
   const known: SuperviseState = { ...state, stopped: new Set([...state.stopped, name]) };
-  // A child that is to end is not helped to wait; patience has an end.
+  // During shutdown, children do not get the terminal. The timeout kills those that stay stopped.
   if (state.phase !== 'running' || foreground.kind === 'none') return { state: known, effects: [] };
   if (by === 'stop') {
-    // Ctrl-Z reached the one that has the terminal alone; whoever else stops is somebody's wish.
+    // Ctrl-Z reaches only the child that has the terminal. Any other child was stopped deliberately.
     const isHolder = foreground.kind === 'child' && foreground.name === name;
     return isHolder ? suspend(first(known, name)) : unchanged(known);
   }
@@ -225,7 +225,7 @@ function unchanged(state: SuperviseState): SuperviseStep {
   return { state, effects: [] };
 }
 
-/** Whoever had the terminal gets it back before others do. */
+/** The child that had the terminal gets it back first. */
 function first(state: SuperviseState, name: string): SuperviseState {
   return {
     ...state,
@@ -233,7 +233,7 @@ function first(state: SuperviseState, name: string): SuperviseState {
   };
 }
 
-/** All stop, and the supervisor after them; SIGCONT is the way back. */
+/** Stops all children and then the supervisor. SIGCONT resumes them. */
 function suspend(state: SuperviseState): SuperviseStep {
   const goes = [...state.running.keys()].filter((name) => !state.stopped.has(name));
   return {
@@ -252,7 +252,7 @@ function signalled(state: SuperviseState, signal: JobSignal, foreground: Foregro
     case 'SIGQUIT':
     case 'SIGTERM':
     case 'SIGHUP': {
-      // The terminal's own signals are for groups; SIGTERM and SIGHUP for who leads them.
+      // Terminal signals go to the process groups. SIGTERM and SIGHUP go only to their leaders.
       const kind = signal === 'SIGINT' || signal === 'SIGQUIT' ? 'signal-group' : 'signal-child';
       const effects = [...names.map((name): SuperviseEffect => ({ kind, name, signal })), ...wake(state)];
       if (state.phase !== 'running') return { state, effects };

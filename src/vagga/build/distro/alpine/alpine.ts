@@ -16,17 +16,18 @@ import { unpackOwned } from '../unpack-owned.ts';
 import { checkedData, type Keys, openIndex } from './apk-file.ts';
 import { type ApkPackage, knownPackages, parseApkIndex } from './apk-index.ts';
 
-// A root of Alpine: apk and what it needs are checked and unpacked here, then the root's own apk installs all with scripts.
+// Creates an Alpine root. This module verifies and unpacks apk and its dependencies. That apk then installs all
+// packages and runs their scripts.
 
 const defaultMirror = 'http://dl-cdn.alpinelinux.org/alpine';
-/** What the root begins with. */
+/** The initial package of a root. */
 const base = 'alpine-base';
 /** apk and what it needs to run scripts. */
 const firstPackages = ['alpine-baselayout', 'alpine-keys', 'apk-tools', 'busybox'];
 const repositories = ['main', 'community'];
-/** A folder of the project's cache while the root is built; apk keeps packages there if there is such a folder. */
+/** Mounted from the project's cache during the build. apk keeps packages in this folder if it exists. */
 const cacheFolder = '/etc/apk/cache';
-/** Takes build-deps away together. */
+/** The virtual package that groups build-deps for removal. */
 const buildDepsName = '.vagga-build-deps';
 
 export async function startAlpine(job: BuildJob, before: BuildState, version: string): Promise<BuildState> {
@@ -73,13 +74,13 @@ export async function addAlpinePackages(
     await runApk(job, state, ['--update-cache', 'add', ...packages]);
     return state;
   }
-  // A name of its own for each step: the same name again would take the place of what it stood for.
+  // Each step needs a unique name, because reusing one would replace its list of packages.
   const name = `${buildDepsName}-${distro.buildDeps.length}`;
   await runApk(job, state, ['--update-cache', 'add', '--virtual', name, ...packages]);
   return { ...state, distro: { ...distro, buildDeps: [...distro.buildDeps, name] } };
 }
 
-/** A line of /etc/apk/repositories. */
+/** Adds a line to /etc/apk/repositories. */
 export function addAlpineRepository(
   job: BuildJob,
   state: BuildState,
@@ -132,7 +133,7 @@ function mirrorOf(job: BuildJob): string {
   return (job.mirrors.alpine ?? defaultMirror).replace(/\/+$/, '');
 }
 
-/** Ours, and what earlier steps put into the root. */
+/** The bundled keys, and those that earlier steps added to the root. */
 function knownKeys(root: string): Keys {
   const read = (within: string, folder: string): readonly (readonly [string, string])[] => {
     const place = pathInRoot(within, folder);
@@ -153,7 +154,7 @@ async function readIndex(fetcher: Fetcher, repository: string, keys: Keys): Prom
   return parseApkIndex(files.get('APKINDEX')?.toString('utf8') ?? '', repository);
 }
 
-/** Its files, a compressed tar, once it is checked; the package is kept as apk keeps it. */
+/** Verifies a package and returns its files as a compressed tar. Caches the package in the same way as apk. */
 async function packageData(fetcher: Fetcher, each: ApkPackage, folder: string): Promise<Buffer> {
   const short = Buffer.from(each.checksum.slice(2), 'base64').subarray(0, 4).toString('hex');
   const file = join(folder, `${each.name}-${each.version}.${short}.apk`);
@@ -161,7 +162,7 @@ async function packageData(fetcher: Fetcher, each: ApkPackage, folder: string): 
     try {
       return await checkedData(readFileSync(file), each.checksum, file);
     } catch {
-      // Broken by whatever: it is downloaded again.
+      // The cached file is damaged, so download it again.
     }
   }
   tell(`Downloading ${each.name} ${each.version}`);

@@ -3,13 +3,13 @@ import { Readable } from 'node:stream';
 import { createGunzip, inflateRawSync } from 'node:zlib';
 import { extract } from 'tar-stream';
 
-// The format of Alpine's packages and indexes (apk-tools 2): gzip members one after the other, each a part of a tar: a
-// signature of the second, the second with a description, and in packages a third with the files.
+// Reads Alpine packages and indexes (apk-tools 2). They are concatenated gzip members, each with a part of a tar
+// archive. The first holds the signature of the second, which holds the metadata. Packages have a third with the files.
 
-/** Of a description; a bomb ends here. */
+/** Limits the size of metadata, to stop decompression bombs. */
 const mostInflatedBytes = 256 * 1024 * 1024;
 
-/** Lengths of the first `count` gzip members (RFC 1952) of `bytes`; fewer where there are fewer. Throws on what is none. */
+/** Returns the lengths of up to `count` leading gzip members (RFC 1952). Throws on invalid data. */
 export function gzipMembers(bytes: Buffer, count: number): readonly number[] {
   const lengths: number[] = [];
   for (let at = 0; at < bytes.length && lengths.length < count; ) {
@@ -30,7 +30,7 @@ export function gzipMembers(bytes: Buffer, count: number): readonly number[] {
   return lengths;
 }
 
-/** Its length. */
+/** Returns the length of the header. */
 function gzipHeader(bytes: Buffer, at: number): number {
   if (bytes[at] !== 0x1f || bytes[at + 1] !== 0x8b || bytes[at + 2] !== 8)
     throw new Error(`no gzip data at byte ${at}`);
@@ -68,7 +68,7 @@ export type Keys = ReadonlyMap<string, string>;
 
 const algorithms: Readonly<Record<string, string>> = { RSA: 'RSA-SHA1', RSA256: 'RSA-SHA256', RSA512: 'RSA-SHA512' };
 
-/** The files of a signed index; throws where none of the keys has signed it. */
+/** Returns the files of a signed index. Throws if none of the keys signed it. */
 export async function openIndex(bytes: Buffer, keys: Keys, subject: string): Promise<ReadonlyMap<string, Buffer>> {
   const [first = 0] = gzipMembers(bytes, 1);
   const signed = bytes.subarray(first);
@@ -90,8 +90,8 @@ export async function openIndex(bytes: Buffer, keys: Keys, subject: string): Pro
 }
 
 /**
- * Where the files of a package begin: the package is the one that its index names by `checksum` (`Q1` and the base64 of
- * the SHA-1 of its description), and its files are those that it describes. Throws otherwise.
+ * Returns the data part of a package. Throws unless the metadata matches `checksum` from the index (`Q1` and its SHA-1
+ * in base64) and the data matches the metadata.
  */
 export async function checkedData(bytes: Buffer, checksum: string, subject: string): Promise<Buffer> {
   const [signature = 0, control = 0] = gzipMembers(bytes, 2);

@@ -1,18 +1,19 @@
 import type { Needing } from '../closure.ts';
 
-/** What an APKINDEX says of one package. */
+/** A package entry of an APKINDEX. */
 export interface ApkPackage extends Needing {
   readonly version: string;
-  /** `Q1` and the base64 of the SHA-1 of its description. */
+  /** `Q1` followed by the SHA-1 of the metadata in base64. */
   readonly checksum: string;
   readonly size: number;
-  /** Where it is. */
   readonly url: string;
-  /** Of several that provide the same, the highest is taken. */
+  /** If several packages provide a name, the highest priority wins. */
   readonly priority: number;
 }
 
-/** Packages of an index at `repository` (URL/branch/repo/architecture); what lacks a name, version or sum is left out. */
+/**
+ * Parses the index of `repository` (URL/branch/repo/architecture). Skips entries that lack a name, version or checksum.
+ */
 export function parseApkIndex(text: string, repository: string): readonly ApkPackage[] {
   return text.split(/\n{2,}/).flatMap((paragraph) => {
     const fields = new Map(paragraph.split('\n').map((line) => [line.slice(0, 2), line.slice(2).trim()] as const));
@@ -27,7 +28,7 @@ export function parseApkIndex(text: string, repository: string): readonly ApkPac
         version,
         checksum,
         url: `${repository}/${name}-${version}.apk`,
-        // `!name` is a conflict: the repository's own base has none.
+        // `!name` declares a conflict. The repository's base packages do not conflict.
         depends: words('D:')
           .filter((word) => !word.startsWith('!'))
           .map((word) => [bareName(word)]),
@@ -39,12 +40,12 @@ export function parseApkIndex(text: string, repository: string): readonly ApkPac
   });
 }
 
-/** Without a version and the repository's tag. */
+/** Strips the version and the repository tag. */
 function bareName(word: string): string {
   return word.replace(/[<>=~@].*$/, '');
 }
 
-/** The first of each name, those of high priority in front. */
+/** The first package of each name, in order of descending priority. */
 export function knownPackages(packages: readonly ApkPackage[]): ReadonlyMap<string, ApkPackage> {
   const known = new Map<string, ApkPackage>();
   for (const each of [...packages].sort((a, b) => b.priority - a.priority)) {

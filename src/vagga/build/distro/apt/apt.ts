@@ -6,13 +6,13 @@ import { captureInRoot, runInRoot, runSilently } from '../../program.ts';
 import { ensureFolder, pathInRoot } from '../../root-path.ts';
 import type { AptDistribution } from '../distribution.ts';
 
-// apt and dpkg of the root itself do the work; what they download stays in the project's cache.
+// Installs packages with the root's own apt and dpkg. Downloads stay in the project's cache.
 
-/** Where a root has what apt downloads; both are folders of the cache while it is built. */
+/** apt's download folders. Both are mounted from the cache during the build. */
 export const archives = '/var/cache/apt/archives';
 const lists = '/var/lib/apt/lists';
 
-/** Nobody answers questions; no user but root downloads: a namespace's folder may be closed to `_apt`. */
+/** apt runs non-interactively. It downloads as root, because `_apt` may have no access to the namespace's folders. */
 const environment = [
   ...['DEBIAN_FRONTEND=noninteractive', 'DEBCONF_NONINTERACTIVE_SEEN=true', 'DEBCONF_NOWARNINGS=yes'],
   'LC_ALL=C.UTF-8',
@@ -20,14 +20,14 @@ const environment = [
 function options(job: BuildJob): readonly string[] {
   return [
     ...['APT::Sandbox::User=root', 'APT::Install-Recommends=false', 'Acquire::Retries=3'],
-    // What is in the cache must outlast the build, and is there for others, who know other repositories.
+    // Cached files must outlast the build. Builds with other repositories use them too.
     ...['APT::Keep-Downloaded-Packages=true', 'APT::Get::List-Cleanup=false'],
     ...['Dpkg::Use-Pty=0', 'Dpkg::Options::=--force-confold'],
     ...(job.mirrors.skipAptLocking ? ['Debug::NoLocking=true'] : []),
   ].flatMap((option) => ['-o', option]);
 }
 
-/** The state with the distribution and its caches mounted. */
+/** Returns the state with the distribution set and its caches mounted. */
 export function withApt(job: BuildJob, state: BuildState, distro: AptDistribution): BuildState {
   const binds = new Map(state.binds);
   for (const [path, name] of [
@@ -42,7 +42,7 @@ export function withApt(job: BuildJob, state: BuildState, distro: AptDistributio
   return { ...state, binds, distro };
 }
 
-/** Runs a program of apt or dpkg in the root. Two builds that share a cache take turns. */
+/** Runs an apt or dpkg program in the root. Builds that share a cache do this one at a time. */
 export async function runApt(
   job: BuildJob,
   state: BuildState,
@@ -53,7 +53,7 @@ export async function runApt(
   try {
     await withLock(job, () => run(job, state, all));
   } catch (error) {
-    // What it was told beside what it was asked for is of no interest to who reads it.
+    // Omit the -o options, which are of no interest to the user.
     const asked = words.filter((word, index) => word !== '-o' && words[index - 1] !== '-o');
     throw new Error((error as Error).message.replace(all.join(' '), asked.join(' ')));
   }
@@ -95,7 +95,7 @@ export async function addAptPackages(
   return { ...state, distro: { ...distro, buildDeps, updated: true } };
 }
 
-/** Without a version, release or architecture that was asked for. */
+/** Strips the version, release and architecture. */
 export function packageName(asked: string): string {
   return asked.replace(/[=/:].*$/, '');
 }

@@ -15,14 +15,14 @@ import { archiveKeyrings } from './keyrings.ts';
 import { type DebPackage, dependenciesFirst, newest } from './package-index.ts';
 import { hasMergedUsr, type Suite } from './suites.ts';
 
-// A root of packages from a mirror, as debootstrap makes one, without any tool of Debian on the host but gpgv: the essential
-// packages are unpacked so that the root's own dpkg runs, which then installs all of them anew with their scripts.
+// Creates a root from a mirror, like debootstrap, but needs only gpgv on the host. It first unpacks the essential
+// packages so that the root's own dpkg can run. That dpkg then installs all packages and runs their scripts.
 
 export interface BaseRequest {
   readonly kind: 'debian' | 'ubuntu';
   readonly codename: string;
   readonly architecture: string;
-  /** The first must be there. */
+  /** The first suite must exist on the mirror. */
   readonly suites: readonly Suite[];
   readonly components: readonly string[];
   readonly variant: Variant;
@@ -69,7 +69,7 @@ export async function bootstrap(
 
 interface BasePackages {
   readonly essential: readonly DebPackage[];
-  /** With the essential ones. */
+  /** Includes the essential packages. */
   readonly all: readonly DebPackage[];
 }
 
@@ -100,9 +100,9 @@ async function choosePackages(
   return { base: basePackages(known, variant), suites: there.map(({ suite }) => suite) };
 }
 
-/** What a root of this kind begins with. */
+/** The initial packages of a root of this variant. */
 export function basePackages(known: ReadonlyMap<string, DebPackage>, variant: Variant): BasePackages {
-  // Chosen first, it is what other packages take for their merged /usr: the other choice would merge it by a script.
+  // Selected first, so that it satisfies dependencies on a merged /usr. The alternative would run a merge script.
   const merged = known.has('usr-is-merged') ? ['usr-is-merged'] : [];
   const names = (wanted: (each: DebPackage) => boolean): readonly string[] =>
     [...known.values()].filter(wanted).map(({ name }) => name);
@@ -119,7 +119,7 @@ export function basePackages(known: ReadonlyMap<string, DebPackage>, variant: Va
   return { essential, all };
 }
 
-/** As apt names it in its cache. */
+/** The file name that apt uses in its cache. */
 export function fileName({ name, version, architecture }: DebPackage): string {
   return `${name}_${version.replaceAll(':', '%3a')}_${architecture}.deb`;
 }
@@ -147,7 +147,7 @@ async function downloadAll(fetcher: Fetcher, packages: readonly DebPackage[], fo
   await Promise.all(Array.from({ length: parallelDownloads }, worker));
 }
 
-/** `/bin` and its like become links into `/usr`, before any package has files there. */
+/** Makes `/bin` and similar folders links into `/usr`. Must run before any package is unpacked. */
 function mergeUsr(root: string, architecture: string): void {
   const more: Readonly<Record<string, readonly string[]>> = {
     amd64: ['lib32', 'lib64', 'libx32'],
@@ -161,7 +161,7 @@ function mergeUsr(root: string, architecture: string): void {
   }
 }
 
-/** What dpkg and the first scripts expect, which no package brings. */
+/** Creates the files that dpkg and the first scripts expect but no package provides. */
 function prepareDpkg(root: string): void {
   const dpkg = ensureFolder(root, '/var/lib/dpkg');
   for (const name of ['info', 'updates', 'triggers', 'alternatives', 'parts']) {
@@ -170,7 +170,7 @@ function prepareDpkg(root: string): void {
   for (const name of ['status', 'available']) writeFileSync(join(dpkg, name), '', { flag: 'a' });
   ensureFolder(root, '/etc/dpkg/dpkg.cfg.d');
   writeFileSync(join(root, 'etc/dpkg/dpkg.cfg.d/vagga'), 'force-unsafe-io\n');
-  // Of base-passwd: packages before it give files to these users.
+  // Packages installed before base-passwd already need its users as file owners.
   for (const name of ['passwd', 'group']) {
     const [file, master] = [join(root, 'etc', name), pathInRoot(root, `/usr/share/base-passwd/${name}.master`)];
     if (!existsSync(file) && existsSync(master)) writeFileSync(file, readFileSync(master));
@@ -205,7 +205,7 @@ async function install(
   );
 }
 
-/** A package's files belong to several users. */
+/** One id is not enough, because the files of packages belong to several users. */
 function refuseSingleId(): void {
   const ids = ['uid', 'gid'].map((kind) =>
     readFileSync(`/proc/self/${kind}_map`, 'utf8')

@@ -2,13 +2,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ensureFolder } from '../../root-path.ts';
 
-/** What holds for apt in a new root, in a build and later, whoever starts it. */
+/** Configures apt in a new root. The configuration applies to every run of apt, during and after the build. */
 export function writeAptConfig(root: string): void {
   const lines = [
     'APT::Install-Recommends "false";',
     'APT::Install-Suggests "false";',
     'Acquire::Languages "none";',
-    // Its own user cannot write to folders of the cache, which are the user's.
+    // apt's own user cannot write to the cache folders, which belong to the caller.
     'APT::Sandbox::User "root";',
     'APT::Keep-Downloaded-Packages "true";',
     // Other roots use the same lists while they are built.

@@ -5,7 +5,7 @@ import { unpackOwned } from '../unpack-owned.ts';
 
 export interface ArMember {
   readonly name: string;
-  /** Where its bytes are in the file. */
+  /** The position of the member's data in the file. */
   readonly offset: number;
   readonly size: number;
 }
@@ -13,7 +13,7 @@ export interface ArMember {
 const magic = '!<arch>\n';
 const headerBytes = 60;
 
-/** Members of an ar archive (ar(5)) of `length` bytes, read by `at(offset, size)`. Throws on what is none. */
+/** Lists the members of an ar(5) archive of `length` bytes, read with `at(offset, size)`. Throws on invalid data. */
 export function arMembers(length: number, at: (offset: number, size: number) => Buffer): readonly ArMember[] {
   if (length < magic.length || at(0, magic.length).toString('latin1') !== magic) throw new Error('not an ar archive');
   const members: ArMember[] = [];

@@ -9,7 +9,7 @@ import { sourcesOf, writeSources } from './repositories.ts';
 import { type Archive, hostArchive } from './sources.ts';
 import { debianArchitecture, debianArchive, debianSuites } from './suites.ts';
 
-/** !Debian: a root of Debian's packages. */
+/** !Debian: creates a root from Debian packages. */
 export async function startDebian(job: BuildJob, state: BuildState, step: StepOf<'Debian'>): Promise<BuildState> {
   const variant = variants.find((each) => each === step.variant);
   if (variant === undefined) throw new Error(`variant ${step.variant}: expected ${variants.join(', ')}`);
@@ -37,14 +37,14 @@ export function ownArchitecture(): string {
   return own;
 }
 
-/** A name becomes part of addresses and of paths. */
+/** Validates the codename, because it becomes part of URLs and paths. */
 export function codenameOf(name: string): string {
   if (!/^[a-z][a-z0-9-]*$/.test(name))
     throw new Error(`"${name}": expected the codename of a release, as bookworm or noble`);
   return name;
 }
 
-/** The step's, the setting's, that of the host itself if it is Debian, or the public one. */
+/** Selects the mirror from, in order: the step, the settings, the host if it runs Debian, the public default. */
 function debianArchiveOf(job: BuildJob, url: string | null): Archive {
   const asked = url ?? job.mirrors.debian;
   if (asked !== null) return { mirror: asked.replace(/\/+$/, ''), security: null };

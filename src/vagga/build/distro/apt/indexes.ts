@@ -9,7 +9,9 @@ import { type DebPackage, parsePackages } from './package-index.ts';
 import { parseRelease, type Release, signedText } from './release.ts';
 import type { Suite } from './suites.ts';
 
-/** Asks a mirror for a suite; null: it does not have it. Throws where nobody we trust has signed it, or it is outdated. */
+/**
+ * Fetches the Release of a suite; null if the mirror lacks it. Throws if it has no trusted signature or has expired.
+ */
 export async function readRelease(
   fetcher: Fetcher,
   { mirror, suite }: Suite,
@@ -28,7 +30,7 @@ export async function readRelease(
 
 const compressions = ['.xz', '.gz', ''] as const;
 
-/** The packages of a suite's component, as its signed Release says they are. The index is kept in `folder`. */
+/** Reads the package index of a component and verifies it against the signed Release. Caches the index in `folder`. */
 export async function readPackages(
   fetcher: Fetcher,
   { mirror, suite }: Suite,
@@ -70,7 +72,7 @@ interface IndexPlace {
   readonly urls: readonly string[];
 }
 
-/** The first that is there and right: a mirror in the middle of its update may lack some. Returns where it is kept. */
+/** Downloads the first valid index and returns its path. A mirror may lack some of them during an update. */
 async function downloadIndex(fetcher: Fetcher, places: readonly IndexPlace[], folder: string): Promise<string> {
   for (const { urls, sha256, kept } of places) {
     for (const url of urls) {

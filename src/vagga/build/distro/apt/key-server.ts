@@ -3,7 +3,7 @@ import { dearmored, fingerprints } from './openpgp-key.ts';
 
 export const ubuntuKeyServer = 'hkps://keyserver.ubuntu.com:443';
 
-/** An address as !AptTrust takes it, as one of HTTP; a bare name stands for hkps. */
+/** Converts a key server of !AptTrust to an HTTP(S) URL. A bare host name means hkps. */
 export function keyServerAddress(server: string): string {
   const [, scheme = 'hkps', host = '', port] = /^(?:(\w+):\/\/)?([^/:]+)(?::(\d+))?\/*$/.exec(server) ?? [];
   const plain = scheme === 'hkp' || scheme === 'http';
@@ -14,7 +14,7 @@ export function keyServerAddress(server: string): string {
   return `${plain ? 'http' : 'https'}://${host}${port === undefined ? usual : `:${port}`}`;
 }
 
-/** The keyring of a key that is known by its fingerprint or its long id; what comes is that key, or it is refused. */
+/** Fetches a key by fingerprint or long id and returns it as a keyring. Rejects a response with a different key. */
 export async function fetchKey(fetcher: Fetcher, server: string, asked: string): Promise<Buffer> {
   const id = asked.replace(/^0x/i, '').replaceAll(' ', '').toUpperCase();
   if (!/^([0-9A-F]{16}|[0-9A-F]{40})$/.test(id)) {

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../../../native/load.ts';
 
-/** Keyrings of a distribution: ours, and what the host has. Only binary ones: gpgv reads no others. */
+/** The bundled and the host's keyrings for a distribution. gpgv reads only binary keyrings. */
 export function archiveKeyrings(kind: 'debian' | 'ubuntu'): readonly string[] {
   const folder = '/usr/share/keyrings';
   const pattern = new RegExp(`^${kind}-archive-.*\\.(gpg|pgp)$`);

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 
-// Public keys as key servers send them (RFC 9580): text that is to become a keyring, and the fingerprints in it.
+// Converts public keys from key servers (RFC 9580) to keyrings and computes their fingerprints.
 
-/** Bytes of an armored block; throws where there is none. Bytes that are no text stay as they are. */
+/** Decodes an armored block. Returns binary input unchanged. Throws on text without such a block. */
 export function dearmored(content: Uint8Array): Buffer {
   if ((content[0] ?? 0) >= 0x80) return Buffer.from(content); // the first byte of a packet
   const text = Buffer.from(content).toString('latin1').replaceAll('\r', '');
@@ -13,7 +13,7 @@ export function dearmored(content: Uint8Array): Buffer {
   return Buffer.from(body.filter((line) => !line.startsWith('=')).join(''), 'base64');
 }
 
-/** Fingerprints, upper case, of the keys (version 4) and their subkeys, in their order. Throws on what is no keyring. */
+/** The upper-case fingerprints of the version 4 keys and subkeys, in order. Throws on an invalid keyring. */
 export function fingerprints(keyring: Buffer): readonly string[] {
   const [publicKey, publicSubkey] = [6, 14];
   return packets(keyring).flatMap(({ tag, body }) => {

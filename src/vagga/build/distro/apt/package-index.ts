@@ -1,22 +1,21 @@
 import { compareVersions } from './version.ts';
 
-/** What a Packages file says of one package, as far as a base root needs it. */
+/** The fields of a Packages entry that are needed to create a base root. */
 export interface DebPackage {
   readonly name: string;
   readonly version: string;
   readonly architecture: string;
   readonly essential: boolean;
   readonly priority: string;
-  /** All of these, each one of its alternatives; versions are not looked at: a suite is consistent in itself. */
+  /** Each item lists alternatives, one of which is required. Versions are ignored, because a suite is consistent. */
   readonly depends: readonly (readonly string[])[];
   readonly provides: readonly string[];
-  /** Where it is. */
   readonly url: string;
   readonly size: number;
   readonly sha256: string;
 }
 
-/** Packages of an index at `mirror`; what lacks a name, a version, a file or a sum is left out. */
+/** Parses an index of `mirror`. Skips entries that lack a name, version, file or checksum. */
 export function parsePackages(text: string, mirror: string): readonly DebPackage[] {
   const packages: DebPackage[] = [];
   for (const paragraph of text.split('\n\n')) {
@@ -39,7 +38,7 @@ export function parsePackages(text: string, mirror: string): readonly DebPackage
   return packages;
 }
 
-/** Value of a field of one line. */
+/** The value of a single-line field. */
 function fieldOf(paragraph: string, name: string): string {
   const key = `${name}:`;
   const at = paragraph.startsWith(key) ? 0 : paragraph.indexOf(`\n${key}`) + 1;
@@ -58,7 +57,7 @@ function dependencies(text: string): readonly (readonly string[])[] {
   );
 }
 
-/** The newest of each name. */
+/** The newest version of each package. */
 export function newest(packages: Iterable<DebPackage>): ReadonlyMap<string, DebPackage> {
   const known = new Map<string, DebPackage>();
   for (const found of packages) {
@@ -68,7 +67,7 @@ export function newest(packages: Iterable<DebPackage>): ReadonlyMap<string, DebP
   return known;
 }
 
-/** What others of them need comes before them; a circle begins with the first of it. */
+/** Sorts dependencies before their dependents. A cycle is entered at its first package. */
 export function dependenciesFirst(packages: readonly DebPackage[]): readonly DebPackage[] {
   const byName = new Map<string, DebPackage>();
   for (const each of packages) for (const virtual of each.provides) byName.set(virtual, each);

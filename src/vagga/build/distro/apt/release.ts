@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseStanzas, type Stanza, words } from './stanza.ts';
 
-/** What a suite says of itself (a Release file). */
+/** The content of a suite's Release file. */
 export interface Release {
   readonly suite: string;
   readonly codename: string;
   readonly components: readonly string[];
   readonly architectures: readonly string[];
-  /** Files can be had by their sums, which no update of the mirror changes under our hands. */
+  /** Files can be fetched by checksum, which is safe during an update of the mirror. */
   readonly byHash: boolean;
   readonly validUntil: Date | null;
   /** Path below the suite → sum and size. */
@@ -38,7 +38,7 @@ export function parseRelease(text: string): Release {
   };
 }
 
-/** What gpgv says of a signature that does not count (doc/DETAILS of GnuPG). */
+/** gpgv's status codes for rejected signatures (doc/DETAILS of GnuPG). */
 const faults: Readonly<Record<string, string>> = {
   BADSIG: 'its signature does not fit its text',
   EXPKEYSIG: 'signed by a key that has expired',
@@ -46,7 +46,7 @@ const faults: Readonly<Record<string, string>> = {
   EXPSIG: 'its signature has expired',
 };
 
-/** The text of an InRelease file that a key of these keyrings has signed; throws where none has. */
+/** Returns the signed text of an InRelease file. Throws unless a key in these keyrings signed it. */
 export async function signedText(inRelease: Uint8Array, keyrings: readonly string[], subject: string): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'vagga-gpgv-'));
   try {
@@ -54,7 +54,7 @@ export async function signedText(inRelease: Uint8Array, keyrings: readonly strin
     writeFileSync(signed, inRelease);
     const rings = keyrings.filter((file) => existsSync(file)).flatMap((file) => ['--keyring', file]);
     const status = await gpgv(['--homedir', folder, '--status-fd', '1', ...rings, '--output', text, signed]);
-    // One good signature is enough: other keys may be unknown here, or have expired. None may disagree.
+    // One good signature is enough, as other keys may be unknown or expired. A bad signature is always an error.
     const valid = /^\[GNUPG:\] GOODSIG /m.test(status) && !/^\[GNUPG:\] BADSIG /m.test(status);
     if (!valid) {
       const unknown = [...status.matchAll(/^\[GNUPG:\] NO_PUBKEY (\w+)/gm)].map(([, id]) => id);
@@ -70,7 +70,7 @@ export async function signedText(inRelease: Uint8Array, keyrings: readonly strin
   }
 }
 
-/** What it says on its status descriptor; its exit code says no more. */
+/** Returns the output of gpgv's status descriptor. The exit code adds no information. */
 function gpgv(args: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = spawn('gpgv', args, { stdio: ['ignore', 'pipe', 'ignore'] });

@@ -10,11 +10,11 @@ import { fetchKey, ubuntuKeyServer } from './key-server.ts';
 import { type AptSource, parseSourcesFile, parseSourcesList } from './sources.ts';
 import type { Suite } from './suites.ts';
 
-// Repositories of a root: files of /etc/apt, which is also where it is read what there is already.
+// Reads and adds the repositories of a root. The files in /etc/apt are the only record of them.
 
 const launchpad = { api: 'https://api.launchpad.net/1.0', archives: 'http://ppa.launchpadcontent.net' };
 
-/** All sources of a root, or with `/` of the host. */
+/** All sources of a root. Pass `/` for those of the host. */
 export function sourcesOf(root: string): readonly AptSource[] {
   const read = (path: string): string => {
     const file = pathInRoot(root, path);
@@ -32,13 +32,13 @@ export function sourcesOf(root: string): readonly AptSource[] {
   ];
 }
 
-/** The sources.list of a new root. */
+/** Writes the sources.list of a new root. */
 export function writeSources(root: string, suites: readonly Suite[], components: readonly string[]): void {
   const lines = suites.map(({ mirror, suite }) => `deb ${mirror} ${suite} ${components.join(' ')}\n`);
   writeFileSync(join(ensureFolder(root, '/etc/apt'), 'sources.list'), lines.join(''));
 }
 
-/** The distribution's own: its suites with the security updates, and how they are trusted. */
+/** The distribution's own sources, including security updates, with their trust options. */
 function officialSources(root: string, { codename }: AptDistribution): readonly AptSource[] {
   const own = sourcesOf(root).filter(
     ({ suites, components }) =>
@@ -48,7 +48,7 @@ function officialSources(root: string, { codename }: AptDistribution): readonly 
   return own;
 }
 
-/** `lines` of sources.list for the next update. Of the same name: written anew. */
+/** Writes sources.list `lines` for the next update. Replaces a file with the same name. */
 function addLines(root: string, name: string, lines: readonly string[]): void {
   const folder = ensureFolder(root, '/etc/apt/sources.list.d');
   const file = join(folder, `vagga-${name.replace(/[^A-Za-z0-9._-]+/g, '-')}.list`);
@@ -116,7 +116,7 @@ export async function addRepository(
   return outdated(state, (state.distro as AptDistribution | null) ?? distro);
 }
 
-/** What apt needs to reach a repository by https. */
+/** The packages that apt needs for https repositories. */
 function httpsPackages(codename: string): readonly string[] {
   return ['wheezy', 'jessie', 'stretch', 'precise', 'trusty', 'xenial'].includes(codename)
     ? ['apt-transport-https', 'ca-certificates']
@@ -160,7 +160,7 @@ function signingKey(answer: Buffer, url: string): string {
   return fingerprint;
 }
 
-/** !AptTrust: keys that apt of this root trusts from now on, whatever repository they sign. */
+/** !AptTrust: makes the root's apt trust these keys for all repositories. */
 export async function trustKeys(
   job: BuildJob,
   state: BuildState,

@@ -1,6 +1,6 @@
 import { parseStanzas, words } from './stanza.ts';
 
-/** One line of sources.list(5), or one paragraph of a .sources file, that is in force and has binary packages. */
+/** An enabled source of binary packages: a line of sources.list(5), or a paragraph of a .sources file. */
 export interface AptSource {
   readonly uris: readonly string[];
   readonly suites: readonly string[];
@@ -47,15 +47,15 @@ function longName(key: string): string {
 }
 
 export interface Archive {
-  /** Without a slash at its end. */
+  /** Without a trailing slash. */
   readonly mirror: string;
-  /** Of security updates; null: none is named. */
+  /** The mirror for security updates; null if not specified. */
   readonly security: string | null;
 }
 
 /**
- * Where a host that runs `codename` itself takes its distribution from: what other repositories it knows beside do not
- * matter. Null: it does not say, or not by http.
+ * The distribution mirrors of a host that runs `codename`. Ignores other repositories. Returns null if the sources name
+ * no HTTP mirror.
  */
 export function hostArchive(sources: readonly AptSource[], codename: string): Archive | null {
   const found = (suites: readonly string[]): string | undefined =>

@@ -1,7 +1,7 @@
-/** A paragraph of a control file (deb822(5)): names of fields in lower case → values, lines of one joined by \n. */
+/** A paragraph of a control file (deb822(5)): lower-case field name → value. Continuation lines are joined by \n. */
 export type Stanza = ReadonlyMap<string, string>;
 
-/** All paragraphs of a file; comments, and lines that are none of the format, are skipped. */
+/** Parses all paragraphs of a file. Skips comments and malformed lines. */
 export function parseStanzas(text: string): readonly Stanza[] {
   const stanzas: Stanza[] = [];
   let fields = new Map<string, string>();
@@ -27,7 +27,7 @@ export function parseStanzas(text: string): readonly Stanza[] {
   return stanzas;
 }
 
-/** Values of a list that white space parts. */
+/** Splits a list at white space. */
 export function words(value: string | undefined): readonly string[] {
   return (value ?? '').split(/\s+/).filter((word) => word !== '');
 }

@@ -1,23 +1,23 @@
 import type { Archive } from './sources.ts';
 
-/** One suite of a mirror: what a line of sources.list names. */
+/** A suite on a mirror, as in a line of sources.list. */
 export interface Suite {
   readonly mirror: string;
   readonly suite: string;
 }
 
-/** Older than the layout of security updates that Debian 11 brought. */
+/** Releases before Debian 11, which changed the layout of security updates. */
 const oldSecurity = ['wheezy', 'jessie', 'stretch', 'buster'];
-/** No stable releases: they have no updates beside them. */
+/** Rolling releases have no separate update suites. */
 const rolling = ['sid', 'unstable', 'experimental', 'rc-buggy'];
-/** Made before `/bin` and `/usr/bin` became one. */
+/** Releases from before the merge of `/bin` and `/usr/bin`. */
 const splitUsr = ['wheezy', 'jessie', 'stretch', 'precise', 'trusty', 'xenial', 'bionic'];
 
 export function hasMergedUsr(codename: string): boolean {
   return !splitUsr.includes(codename);
 }
 
-/** The first is the release itself and must be there; the others may be missing on a mirror. */
+/** The first suite is the release itself and is required. A mirror may lack the others. */
 export function debianSuites(codename: string, { mirror, security }: Archive): readonly Suite[] {
   if (rolling.includes(codename)) return [{ mirror, suite: codename }];
   const place = security ?? mirror.replace(/\/debian$/, '/debian-security');
@@ -33,7 +33,7 @@ export function ubuntuSuites(codename: string, mirror: string): readonly Suite[]
   return ['', '-updates', '-security'].map((kind) => ({ mirror, suite: `${codename}${kind}` }));
 }
 
-/** Debian's name of an architecture of Node; null: it has none that we know. */
+/** Debian's name for a Node architecture; null if unknown. */
 export function debianArchitecture(nodes: string): string | null {
   const names: Readonly<Record<string, string>> = {
     x64: 'amd64',
@@ -48,7 +48,7 @@ export function debianArchitecture(nodes: string): string | null {
   return names[nodes] ?? null;
 }
 
-/** Ubuntu keeps its other architectures elsewhere. */
+/** Ubuntu serves its ports from a separate mirror. */
 export function ubuntuMirrorOf(architecture: string): string {
   return ['amd64', 'i386'].includes(architecture)
     ? 'http://archive.ubuntu.com/ubuntu'
@@ -60,7 +60,7 @@ export const debianArchive: Archive = {
   security: 'http://deb.debian.org/debian-security',
 };
 
-/** Releases that are known by their numbers: `version` of !UbuntuRelease. */
+/** Maps `version` of !UbuntuRelease to the codename. */
 export const ubuntuCodenames: ReadonlyMap<string, string> = new Map([
   ['12.04', 'precise'],
   ['14.04', 'trusty'],

@@ -19,7 +19,7 @@ import { ubuntuCodenames, ubuntuMirrorOf, ubuntuSuites } from './suites.ts';
 
 const components = ['main'];
 
-/** !Ubuntu: as !UbuntuRelease with its defaults, for this machine. */
+/** !Ubuntu: like !UbuntuRelease with default values, for this machine's architecture. */
 export function startUbuntu(job: BuildJob, state: BuildState, codename: string): Promise<BuildState> {
   return startUbuntuRelease(job, state, {
     codename,
@@ -31,7 +31,7 @@ export function startUbuntu(job: BuildJob, state: BuildState, codename: string):
   });
 }
 
-/** !UbuntuRelease: a root of Ubuntu's packages, or of the archive at an address. */
+/** !UbuntuRelease: creates a root from Ubuntu packages, or from the archive at a URL. */
 export async function startUbuntuRelease(
   job: BuildJob,
   before: BuildState,
@@ -68,7 +68,7 @@ async function fromMirror(job: BuildJob, before: BuildState, step: StepOf<'Ubunt
   return state;
 }
 
-/** Such an image has its sources. */
+/** The image already contains its apt sources. */
 async function fromArchive(job: BuildJob, before: BuildState, url: string): Promise<BuildState> {
   const file = await sourceFile(job, url, null);
   tell(`Unpacking ${url}`);
@@ -96,7 +96,7 @@ async function resolvedMirror(job: BuildJob, setting: string): Promise<string> {
   }
 }
 
-/** Programs of Ubuntu expect a locale of UTF-8. */
+/** Ubuntu's programs expect a UTF-8 locale. */
 async function withLocales(job: BuildJob, state: BuildState): Promise<BuildState> {
   const distro = state.distro as AptDistribution;
   const now = await addAptPackages(job, state, distro, ['locales'], true);
@@ -108,7 +108,7 @@ async function withLocales(job: BuildJob, state: BuildState): Promise<BuildState
   return now;
 }
 
-/** Scripts that make users call it; it cannot do its work in a user namespace. */
+/** Scripts that create users call chfn, which does not work in a user namespace. */
 async function withoutChfn(job: BuildJob, state: BuildState): Promise<void> {
   if (!existsSync(pathInRoot(job.root, '/usr/bin/chfn'))) return;
   await runSilently(job, state, ['dpkg-divert', '--local', '--rename', '--add', '/usr/bin/chfn']);

@@ -1,4 +1,4 @@
-/** Order of two versions of Debian packages (deb-version(7)): negative, 0 or positive. */
+/** Compares two Debian package versions (deb-version(7)). The result is negative, 0 or positive. */
 export function compareVersions(a: string, b: string): number {
   const [first, second] = [parts(a), parts(b)];
   return (
@@ -19,7 +19,7 @@ function parts(version: string): { readonly epoch: number; readonly upstream: st
   };
 }
 
-/** Text and numbers take turns; `~` comes before the end, letters before anything else. */
+/** Compares text and numbers alternately. `~` sorts before the end, and letters before other characters. */
 function compareText(a: string, b: string): number {
   let [i, j] = [0, 0];
   while (i < a.length || j < b.length) {
