@@ -150,7 +150,7 @@ Result<Clone> cloneWithin(const Spec& spec, ChildTask task) {
   }
   Report report;
   if (status != 0 || read(reading.get(), &report, sizeof report) != sizeof report) {
-    return Failure::of(kCloneStep, "read", "the process in between died", ECHILD);
+    return Failure::of(kCloneStep, "read", "the intermediate process died", ECHILD);
   }
   Clone clone = {.pid = report.child, .pidfd = -1, .inCgroup = false};
   if (clone.pid > 0) {

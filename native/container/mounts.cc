@@ -288,8 +288,8 @@ Result<Done> MountPlan::enterRoot() noexcept {
   if (fchdir(root_.get()) != 0) {
     return Failure::of("enter root", "fchdir", root);
   }
-  // The old and the new root may be the same folder. The old root then lies on top and is detached (pivot_root(2),
-  // NOTES).
+  // The old and the new root may be the same folder. The old root is then mounted on top and gets detached
+  // (pivot_root(2), NOTES).
   if (syscall(SYS_pivot_root, ".", ".") != 0) {
     return Failure::of("enter root", "pivot_root", root);
   }

@@ -66,7 +66,7 @@ std::vector<Feature> probeFeatures() {
   // If the kernel does not know the last field, it refuses size 88 with E2BIG, because the field is not zero.
   const kernel::CloneArguments into = {.flags = kernel::kCloneIntoCgroup, .exitSignal = SIGCHLD, .cgroup = 0x7fffffff};
   const bool intoCgroup = kernel::clone3(into, sizeof into) < 0 && errno == EBADF;
-  list.push_back(feature("cloneIntoCgroup", intoCgroup, "containers are born in their cgroup",
+  list.push_back(feature("cloneIntoCgroup", intoCgroup, "containers start in their cgroup",
                          "cgroup.procs is written before the container goes on", errno));
   const Fd self(kernel::pidfdOpen(getpid()));
   list.push_back(feature("pidfd", static_cast<bool>(self), "processes are waited for and signalled without pid reuse",

@@ -9,7 +9,7 @@
 namespace stellwerk {
 namespace {
 
-// In this order, each from one word: the order of evaluation inside braces is fixed.
+// Reads one word per field. The order is safe because a braced list is evaluated left to right.
 IdMapping readMapping(WordReader& reader) {
   return {.inside = reader.number<std::uint32_t>(),
           .outside = reader.number<std::uint32_t>(),
@@ -56,7 +56,7 @@ void readNamespace(WordReader& reader, Namespaces& set) {
   reader.fail(name, "unknown namespace");
 }
 
-// A word of a closed list.
+// Reads a word that must be in a fixed set.
 std::string readKnown(WordReader& reader, bool (*known)(const std::string&), std::string_view reason) {
   std::string name = reader.text();
   if (!known(name)) {
@@ -119,7 +119,7 @@ bool readMount(std::string_view key, WordReader& reader, std::vector<Mount>& mou
   return true;
 }
 
-// Keys that say more about the mount before them.
+// Keys that modify the preceding mount.
 bool readMountDetail(std::string_view key, WordReader& reader, std::vector<Mount>& mounts) {
   Mount none;
   Mount& mount = mounts.empty() ? none : mounts.back();

@@ -12,15 +12,14 @@
 
 namespace stellwerk {
 
-// Reads key by key, and each value as the type that its key needs. The first problem stays; what is read after it means
-// nothing.
+// Reads keys and their typed values. Only the first problem is recorded, and values read after it are meaningless.
 class WordReader {
 public:
   explicit WordReader(std::string_view bytes) : rest_(bytes), more_(!bytes.empty()) {}
 
-  // The next key; nothing at the end.
+  // Returns the next key, or std::nullopt at the end.
   std::optional<std::string_view> key();
-  // What follows the words that were read.
+  // The unread input.
   std::string_view rest() const noexcept { return rest_; }
 
   std::string_view word();

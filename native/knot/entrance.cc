@@ -66,7 +66,7 @@ Result<Entrance> openEntrance(const KnotIdentity& knot, const Namespaces& namesp
   if (!entrance.root) {
     return Failure::of(kEnterStep, "open", "root");
   }
-  // What was opened belongs to this container if the knot and its child are still the same.
+  // The opened descriptors belong to this container only if the knot and its child are unchanged.
   if (startTimeOf(knot.pid) != knot.startTime || initOf(knot.pid) != init || inspectable(init) != inside) {
     return Failure::of(kEnterStep, "", "it has just ended", ESRCH);
   }

@@ -1,4 +1,4 @@
-// The way for a further program into a running container.
+// Lets an additional program enter a running container.
 #pragma once
 
 #include "base/failure.hpp"
@@ -9,7 +9,7 @@
 
 namespace stellwerk::knot {
 
-// The knot of the container, named so that no reuse of its pid can be mistaken for it.
+// Identifies the container's knot, even if its pid is reused.
 struct KnotIdentity {
   pid_t pid = -1;
   std::uint64_t startTime = 0; // clock ticks since boot
@@ -35,7 +35,7 @@ Result<Entrance> openEntrance(const KnotIdentity& knot, const Namespaces& namesp
 // Without the parts that set up a container, which exists already.
 Spec insideOf(const Spec& container, const Entrance& entrance);
 
-// The programs that a name without a slash may mean, from PATH in `env`.
+// Returns the paths to try for a name without a slash, using PATH in `env`.
 std::vector<std::string> candidates(const std::string& name, const std::vector<std::string>& env);
 
 } // namespace stellwerk::knot

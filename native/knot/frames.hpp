@@ -18,7 +18,7 @@ struct Frame {
   std::string payload;
 };
 
-// Takes the first frame out of `bytes`. Nothing: it is not complete yet. Sets `broken` if it is longer than allowed.
+// Removes the first frame from `bytes`. Returns std::nullopt if it is incomplete. Sets `broken` if it is too long.
 std::optional<Frame> takeFrame(std::string& bytes, bool& broken);
 std::string encodeFrame(char kind, std::string_view payload);
 
@@ -28,7 +28,7 @@ public:
   explicit Connection(Fd&& socket) noexcept : socket_(std::move(socket)) {}
 
   int fd() const noexcept { return socket_.get(); }
-  // False: the other end has closed the connection, or broken the rules.
+  // False if the other end has closed the connection or violated the protocol.
   bool isOpen() const noexcept { return open_; }
   bool mustWrite() const noexcept { return open_ && !outgoing_.empty(); }
 

@@ -17,7 +17,7 @@ Result<Done> InstanceLog::open() noexcept {
   if (path_.empty()) {
     return Done{};
   }
-  // Also readable, for a look at the last byte.
+  // Read access is needed to check the last byte.
   constexpr int kFlags = O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW;
   Fd file(::open(path_.c_str(), kFlags, 0640));
   if (!file) {

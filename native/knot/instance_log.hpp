@@ -1,5 +1,5 @@
 // The log of one instance: lines of the form `2026-01-31T23:59:59.123Z text`. Unlike the file that all instances of a
-// sandbox share, it tells who wrote a line and when.
+// sandbox share, it shows which instance wrote a line and when.
 #pragma once
 
 #include "base/failure.hpp"

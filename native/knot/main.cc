@@ -45,7 +45,7 @@ bool readFile(const char* path, std::string& text) {
   return readAll(stellwerk::Fd(open(path, O_RDONLY | O_CLOEXEC)), text);
 }
 
-// The answer to the client's request if there is no session. The tree has left it to this process.
+// Sends an error response if the session cannot start. The tree leaves the response to this process.
 int refuse(const stellwerk::Fd& client, const std::string& reason) {
   const std::string answer = "HTTP/1.1 500 Internal Server Error\r\nconnection: close\r\n\r\n" + reason + "\n";
   send(client.get(), answer.data(), answer.size(), MSG_NOSIGNAL | MSG_DONTWAIT);

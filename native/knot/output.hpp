@@ -53,7 +53,7 @@ public:
   void append(std::string_view text) noexcept;
   // Writes a line between the program's own lines, so that a reader sees where a run begins and ends.
   void mark(const std::string& text) noexcept;
-  // The end of what the program itself has written.
+  // The last bytes of the program's own output.
   std::string_view tail() const noexcept { return {tail_.data(), tailBytes_}; }
   void forgetTail() noexcept { tailBytes_ = 0; }
 

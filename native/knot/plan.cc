@@ -26,7 +26,7 @@ Level readLevel(WordReader& reader) {
   return static_cast<Level>(found - std::begin(known));
 }
 
-// The keys that only knots have; false: another key.
+// Reads the keys specific to knots. Returns false for any other key.
 bool readOwnWord(std::string_view key, WordReader& reader, Plan& plan) {
   if (key == "name") {
     plan.name = reader.text();
@@ -64,7 +64,7 @@ bool readOwnWord(std::string_view key, WordReader& reader, Plan& plan) {
   return true;
 }
 
-// What a readable plan lacks; empty: nothing.
+// Describes a missing required part of the plan. Empty if the plan is complete.
 const char* missing(const Plan& plan) {
   const Spec& spec = plan.spec;
   if (plan.stateDir.empty()) {

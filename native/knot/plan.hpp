@@ -1,4 +1,4 @@
-// The plan that tree writes and a knot reads: the words of container/spec_words.hpp and keys of its own.
+// The plan that the tree writes and a knot reads: the words of container/spec_words.hpp plus knot-specific keys.
 #pragma once
 
 #include "container/spec.hpp"
@@ -19,7 +19,7 @@ struct Plan {
   Level logLevel = Level::warn;
   OutputPlan output;        // of the program, stdout and stderr together
   bool interactive = false; // the program gets the knot's own 0, 1 and 2 instead
-  bool foreground = false;  // no session of its own, exit code as the program's
+  bool foreground = false;  // no new session; exits with the program's exit code
   std::string secretsFile;  // NAME=VALUE words, joined by NUL; removed once read
   std::uint64_t killTimeoutMs = 5000; // between SIGTERM and SIGKILL
   std::vector<int> normalExitCodes;

@@ -1,4 +1,4 @@
-// Replaces log files by new ones, so that their size stays limited.
+// Rotates log files to limit their size.
 #pragma once
 
 #include <string>

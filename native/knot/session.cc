@@ -23,10 +23,10 @@ constexpr std::size_t kBlock = 16 * 1024;
 constexpr std::uint64_t kRequestMs = 10'000;
 // Between SIGHUP and SIGKILL if the client has gone.
 constexpr std::uint64_t kHangUpMs = 2'000;
-// Programs in the background may keep the output open. So long after the end nothing more of the program itself arrives.
+// Background processes may keep the output open. The program's own output arrives within this time after its exit.
 constexpr int kQuietMs = 100;
 constexpr std::size_t kMostAfterEnd = 1024 * 1024;
-// For a client that takes its last output slowly.
+// Time allowed for a slow client to read the remaining output.
 constexpr std::uint64_t kFarewellMs = 30'000;
 constexpr char kEndOfTransmission = 4; // VEOF of a terminal, termios(3)
 
@@ -155,7 +155,7 @@ private:
   bool mayRead() const noexcept { return untaken_ < kWindow && !client_.mustWrite(); }
 
   void serve() {
-    takeMessages(); // what has arrived together with the request causes no further event
+    takeMessages(); // data that arrived with the request causes no further event
     while (client_.isOpen() && !(ended_ && !hasOutput())) {
       const short reading = mayRead() ? POLLIN : 0;
       const bool writes = !pending_.empty() && inputFd() >= 0;
@@ -217,12 +217,12 @@ private:
   void takeInput(std::string_view bytes) {
     inputEnds_ = inputEnds_ || bytes.empty();
     if (inputFd() < 0) {
-      client_.send('a', std::to_string(bytes.size())); // the program reads no more; the client need not wait for it
+      client_.send('a', std::to_string(bytes.size())); // the program has stopped reading, so do not block the client
       return;
     }
     pending_.append(bytes);
     if (pending_.size() > kWindow) {
-      signalProgram(SIGHUP); // the client breaks the rules
+      signalProgram(SIGHUP); // protocol violation
       pending_.clear();
     }
     if (bytes.empty() && hasTerminal_) {
@@ -270,7 +270,7 @@ private:
     }
   }
 
-  // To the whole group, as a terminal does. Until it is reaped, nobody else can get the program's pid.
+  // Signals the whole group, as a terminal does. The program's pid cannot be reused until it is reaped.
   void signalProgram(int signal) {
     if (!ended_ && signal > 0 && signal < NSIG) {
       kill(-program_.programPid, signal);
@@ -287,7 +287,7 @@ private:
     awaitEnd();
     signalProgram(SIGKILL); // also for the rest of its group
     awaitEnd();
-    reap(); // not every process 1 of a host does this for others
+    reap(); // pid 1 of the host may not reap orphans
   }
 
   void awaitEnd() const {
@@ -298,7 +298,7 @@ private:
     }
   }
 
-  // Waits until the client has taken everything. Closing earlier would lose what is on its way.
+  // Waits until the client has read everything. Closing earlier would lose data in transit.
   void sayFarewell() {
     const std::uint64_t until = steadyMs() + kFarewellMs;
     for (std::uint64_t now = steadyMs(); client_.mustWrite() && now < until; now = steadyMs()) {
@@ -312,10 +312,10 @@ private:
   Connection client_;
   Started program_;
   Ending ending_;
-  std::array<Fd, 2> output_; // with a terminal: its master first, and nothing
+  std::array<Fd, 2> output_; // with a terminal: its master, then an unused entry
   Fd input_;                 // without a terminal
   std::string pending_;      // input that the program has not read
-  std::size_t untaken_ = 0;  // output that the client has not taken
+  std::size_t untaken_ = 0;  // output that the client has not acknowledged
   std::size_t afterEnd_ = 0;
   bool hasTerminal_ = false;
   bool inputEnds_ = false;

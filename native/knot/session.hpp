@@ -9,7 +9,7 @@
 
 namespace stellwerk::knot {
 
-// What the first message of the client asks for.
+// The client's first message.
 struct Request {
   std::vector<std::string> argv;
   bool terminal = false;
@@ -21,12 +21,14 @@ struct Request {
 // The request, or an error message.
 std::variant<Request, std::string> decodeRequest(std::string_view words);
 
-// Ends with the program, or soon after the client has gone; the program ends then too.
+// Returns when the program exits, or soon after the client disconnects, which also terminates the program.
 //
-// From the client: `s` start (words), `i` input (empty: its end), `w` size of the terminal (words), `k` signal (number),
-// `a` bytes of output that were taken. To the client: `o` and `e` output, `a` bytes of input that were taken, `x` end
-// ("exit N" or "signal N"), `f` why the program could not be started. Each side sends at most kWindow bytes that the other
-// has not taken, so that no buffer in between grows, and signals do not wait behind input.
+// From the client: `s` start (words), `i` input (empty: EOF), `w` terminal size (words), `k` signal (number), `a`
+// acknowledged bytes of output.
+// To the client: `o` and `e` output, `a` acknowledged bytes of input, `x` exit ("exit N" or "signal N"), `f` why the
+// program could not be started.
+// Each side sends at most kWindow unacknowledged bytes, so that buffers stay bounded and signals do not wait behind
+// input.
 int runSession(const Plan& plan, const KnotIdentity& knot, Fd&& client);
 
 inline constexpr std::size_t kWindow = 128 * 1024;

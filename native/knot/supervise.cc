@@ -98,7 +98,7 @@ private:
     }
   }
 
-  // Before save(): whoever reads of an end in the status finds the output of that run.
+  // Call before save(), so that the output of a run exists by the time the status reports its exit.
   void saveOutput() {
     if (auto done = writeLastOutput(stateDir_.get(), output_.tail()); !done) {
       report(done.failure());

@@ -81,7 +81,7 @@ async function definition(name: CommandName): Promise<Command> {
   }
 }
 
-/** `cantal top` asks an agent as the commands of stellwerk do, which cantal itself does not import. */
+/** Adds `cantal top` here because it uses the agent client of the stellwerk commands, which cantal does not import. */
 async function cantalDefinition(): Promise<Command> {
   const { cantalCommand } = await import('../cantal/commands.ts');
   const { topCommand } = await import('./top/command.ts');

@@ -1,4 +1,4 @@
-// Scripts and units written for the original lithos and verwalter call programs of other names and options.
+// Scripts and units written for the original lithos and verwalter use different program names and options.
 
 const programs: Readonly<Record<string, readonly string[]>> = {
   lithos_tree: ['lithos', 'tree'],
@@ -24,7 +24,7 @@ export function isOriginalName(name: string): boolean {
   return Object.hasOwn(programs, name);
 }
 
-/** The words of a command line as Stellwerk has them now. `verwalter --host …` was the daemon. */
+/** Translates an original command line to the current one. `verwalter --host …` used to start the daemon. */
 export function currentWords([first = '', ...rest]: readonly string[]): readonly string[] {
   if (first === 'verwalter' && rest[0]?.startsWith('-') && !/^(-h|--help|-V|--version)$/.test(rest[0])) {
     return ['agent', ...renamed('agent', rest)];

@@ -1,7 +1,7 @@
 const durationPattern = /^(?:(?<d>\d+)d)?(?:(?<h>\d+)h)?(?:(?<m>\d+)m)?(?:(?<s>\d+)s)?$/;
 const msPerUnit = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000 } as const;
 
-/** `7d`, `12h`, `30m`, `90s`, or several of them from long to short as `1d12h`. */
+/** Parses `7d`, `12h`, `30m`, `90s`, or a combination with the largest unit first, such as `1d12h`. */
 export function parseDuration(text: string): { readonly ms: number } | { readonly problem: string } {
   const groups = durationPattern.exec(text)?.groups;
   if (text === '' || groups === undefined) {
@@ -31,7 +31,7 @@ const units: Readonly<Record<string, number>> = {
   week: 604_800_000,
 };
 
-/** What people type at a prompt: `1h`, `1 hour`, `90min`, `1 day 12 hours`. */
+/** Parses the looser forms used on command lines: `1h`, `1 hour`, `90min`, `1 day 12 hours`. */
 export function parseHumanDuration(text: string): { readonly ms: number } | { readonly problem: string } {
   const parts = [...text.matchAll(/(\d{1,12})\s*([a-z]+)\s*/gy)];
   const ms = parts.map(

@@ -1,7 +1,7 @@
 import type { ConfigProblem } from './problem.ts';
 import { type Invalid, invalid, type Schema } from './schema.ts';
 
-/** One of many entries of a file: a mistake in one does not keep the others from being used. */
+/** One of several independent entries of a file. An error in one leaves the others usable. */
 export type Entry<T> =
   | { readonly kind: 'sound'; readonly value: T }
   | { readonly kind: 'broken'; readonly problems: readonly ConfigProblem[] };

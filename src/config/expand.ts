@@ -2,13 +2,13 @@ import { type Alias, isAlias, isMap, isScalar, isSeq, type Node, type Pair, type
 import type { ConfigProblem, Position } from './problem.ts';
 import { makeProblem, parseYaml, type YamlSource } from './yaml-source.ts';
 
-// What the original tools know beyond YAML: `!*Include FILE`, `!*Unpack` of lists into a list, merge keys `<<`.
+// The YAML extensions of the original tools: `!*Include FILE`, `!*Unpack` of lists into a list, and merge keys `<<`.
 
-/** The bytes of a file, or why there are none. */
+/** Returns the content of a file, or an error message. */
 export type ReadFile = (path: string) => Uint8Array | string;
 
 export interface Expanded extends YamlSource {
-  /** Every file that was read, the first one too, relative to where reading began. */
+  /** All files that were read, including the first, relative to the starting folder. */
   readonly files: readonly string[];
 }
 
@@ -19,18 +19,18 @@ const mostNodes = 100_000;
 interface Expansion {
   readonly read: ReadFile | null;
   readonly problems: ConfigProblem[];
-  /** Files of nodes that do not come from the first one. */
+  /** The source of each node that comes from an included file. */
   readonly owners: WeakMap<object, YamlSource>;
   readonly sources: YamlSource[];
   readonly done: WeakSet<object>;
-  /** Mappings whose merge keys are being resolved: one may stand within what it merges. */
+  /** Mappings whose merge keys are being resolved. Detects a mapping that merges one of its ancestors. */
   readonly merging: Set<object>;
   nodes: number;
 }
 
 /**
- * Puts included files, unpacked lists and merged keys in place. Problems of all files are in the result; nothing is thrown.
- * `read` is null where a file cannot include others.
+ * Expands includes, unpacked lists and merge keys. Never throws: the result lists the problems of all files. A null
+ * `read` disables includes.
  */
 export function expandYaml(source: YamlSource, read: ReadFile | null): Expanded {
   const expansion: Expansion = {
@@ -65,9 +65,9 @@ export function expandYaml(source: YamlSource, read: ReadFile | null): Expanded 
 function expand(expansion: Expansion, source: YamlSource, node: Node | null, chain: readonly string[]): Node | null {
   if (node === null || isAlias(node) || expansion.done.has(node)) return node;
   expansion.done.add(node);
-  // The first file is as large as whoever reads it allows.
+  // The caller limits the size of the first file.
   if (source !== expansion.sources[0] && ++expansion.nodes > mostNodes) {
-    if (expansion.nodes === mostNodes + 1) refuse(expansion, source, node, 'with all that it includes too large');
+    if (expansion.nodes === mostNodes + 1) refuse(expansion, source, node, 'too large with its included files');
     return node;
   }
   const tag = tagOf(node);
@@ -101,7 +101,7 @@ function include(expansion: Expansion, source: YamlSource, node: Node, chain: re
   const file = [...source.file.split('/').slice(0, -1), ...parts].join('/');
   if (chain.includes(file)) return refuse(expansion, source, node, `!*Include ${path}: the file includes itself`);
   if (chain.length > deepestInclude || expansion.sources.length > mostIncludes) {
-    return refuse(expansion, source, node, `!*Include ${path}: too many files within files`);
+    return refuse(expansion, source, node, `!*Include ${path}: too many or too deeply nested includes`);
   }
   const bytes = expansion.read(file);
   if (typeof bytes === 'string') return refuse(expansion, source, node, `!*Include ${path}: ${bytes}`);
@@ -124,7 +124,7 @@ function own(expansion: Expansion, source: YamlSource, root: Node): void {
   }
 }
 
-/** `!*Unpack [*a, *b]`: the items of the lists within; an item that is no list, or has a tag, is taken as it is. */
+/** Expands `!*Unpack [*a, *b]` to the items of the inner lists. Tagged items and non-lists are kept unchanged. */
 function unpacked(expansion: Expansion, source: YamlSource, item: Node | null): (Node | null)[] {
   if (item === null || tagOf(item) !== '!*Unpack') return [item];
   if (!isSeq(item)) {
@@ -139,7 +139,7 @@ function unpacked(expansion: Expansion, source: YamlSource, item: Node | null): 
   return expansion.nodes > mostNodes ? [] : items;
 }
 
-/** `<<: *NAME` and `<<: [*A, *B]`: keys that are there win, then those of the earlier mapping. */
+/** Resolves `<<: *NAME` and `<<: [*A, *B]`. Existing keys take precedence, then those of earlier mappings. */
 function merge(expansion: Expansion, source: YamlSource, map: YAMLMap): void {
   const pairs = map.items as Pair<Node | null, Node | null>[];
   const isMerge = ({ key }: Pair<Node | null, Node | null>): boolean =>
@@ -157,7 +157,7 @@ function merge(expansion: Expansion, source: YamlSource, map: YAMLMap): void {
         refuse(expansion, source, value, '<<: expected a mapping, or a list of them');
         continue;
       }
-      // Its own merge keys count, whether it comes before or after this one.
+      // Resolve the source's own merge keys first, wherever it appears in the file.
       merge(expansion, source, from);
       for (const pair of from.items as Pair<Node | null, Node | null>[]) {
         const name = nameOf(pair.key);

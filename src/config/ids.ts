@@ -25,7 +25,7 @@ export function rangeOf(what: string, min: number, max: number): Schema<NumberRa
 
 export const idRanges = list(rangeOf('an id', 0, greatestId));
 
-/** The uid of a user of /etc/passwd; null where it names none so. */
+/** Looks up a user's uid in /etc/passwd. Returns null for an unknown name. */
 export function uidOf(user: string, file = '/etc/passwd'): number | null {
   let text: string;
   try {

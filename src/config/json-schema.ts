@@ -1,18 +1,18 @@
 import type { Shape, Shaped, ShapedField } from './shape.ts';
 
-// JSON Schema (draft 7) of what a Schema reads, for editors. An editor sees a tagged YAML node as its value, without the
-// tag: a choice by tags is one of any of the values.
+// Generates JSON Schema (draft 7) from a Schema, for editors. Editors ignore YAML tags, so a choice by tag accepts the
+// value of any variant.
 
 export type JsonSchema = { readonly [key: string]: unknown };
 
 export interface Descriptions {
-  /** Of a key of a record, named by its `what`; undefined: none is written. */
+  /** The description of a key in the record named `what`, if there is one. */
   key(what: string, key: string): string | undefined;
-  /** Of a tag, with its `!`. */
+  /** The description of a tag. `tag` includes the `!`. */
   tag(tag: string): string | undefined;
 }
 
-/** What `!*Include FILE` looks like to an editor, and nothing, which stands for no keys. */
+/** Matches `!*Include FILE` as an editor sees it, or an empty value, which means an empty mapping. */
 const includeOrNothing = String.raw`^([\w.-]+(/[\w.-]+)*\.\w+)?$`;
 const numberText = String.raw`^(0x[\da-fA-F]+|0o[0-7]+|0b[01]+|[+-]?\d+(_\d+)*(\.\d*)?([eE][+-]?\d{1,3})? *(ki|[kMGT]|[KMGT]i)?)$`;
 
@@ -33,7 +33,7 @@ function describe(to: Describing, schema: Shaped): JsonSchema {
   if (shape === undefined) return {};
   switch (shape.kind) {
     case 'text':
-      // A number is the text that it is written as.
+      // Numbers are accepted and read as their source text.
       return { type: ['string', 'number', 'boolean'], ...(shape.pattern ? { pattern: shape.pattern.source } : {}) };
     case 'boolean':
       return { type: 'boolean' };
@@ -78,7 +78,7 @@ function describe(to: Describing, schema: Shaped): JsonSchema {
   }
 }
 
-/** A reference stands alone in draft 7: keys beside it would not count. */
+/** Draft 7 ignores the sibling keys of a reference, so wrap it. */
 function beside(schema: JsonSchema): JsonSchema {
   return '$ref' in schema ? { allOf: [schema] } : schema;
 }
@@ -88,7 +88,7 @@ function numberSchema({ min, max, whole }: Extract<Shape, { kind: 'number' }>): 
   return { anyOf: [number, { type: 'string', pattern: numberText }] };
 }
 
-/** `long`: too long to say it twice. */
+/** `long` means that the item's schema is too large to repeat. */
 function unpackable(item: JsonSchema, long: boolean): JsonSchema {
   const unpacked = long ? { type: 'array' } : { type: 'array', items: item };
   return { anyOf: [...(Array.isArray(item.anyOf) ? item.anyOf : [item]), unpacked] };
@@ -108,7 +108,7 @@ function nameSchema(to: Describing, name: Shaped): JsonSchema {
   return pattern === undefined ? {} : { propertyNames: { pattern } };
 }
 
-/** The name under which a record is described once, however often it is used. */
+/** Defines a record once, however often it is used, and returns the name of the definition. */
 function definition(to: Describing, schema: Shaped, { what, fields }: Extract<Shape, { kind: 'record' }>): string {
   const known = to.names.get(schema);
   if (known !== undefined) return known;
@@ -120,7 +120,7 @@ function definition(to: Describing, schema: Shaped, { what, fields }: Extract<Sh
   let name = plain;
   for (let number = 2; taken.has(name); number++) name = `${plain}-${number}`;
   to.names.set(schema, name);
-  to.definitions[name] = {}; // its place, before those of what it holds
+  to.definitions[name] = {}; // reserves its position before the nested definitions
   const properties: Record<string, JsonSchema> = {};
   const patternProperties: Record<string, JsonSchema> = { '^_': {} };
   const required: string[] = [];
@@ -162,7 +162,7 @@ function fieldSchema(
   };
 }
 
-/** Where it says more than that there is nothing. */
+/** Omits empty defaults. */
 function defaultOf(fallback: unknown): JsonSchema {
   const plain = ['string', 'number', 'boolean'].includes(typeof fallback);
   const isList = Array.isArray(fallback) && fallback.length > 0 && fallback.every((item) => typeof item === 'string');
@@ -214,7 +214,7 @@ function nodeKinds({ shape }: Shaped): readonly ('scalar' | 'mapping' | 'sequenc
     case 'mapping':
       return ['mapping'];
     case 'record': {
-      // Without a key that must be there the tag may stand alone.
+      // If no key is required, the tag may appear without a value.
       const alone = Object.values(shape.fields).every(({ presence }) => presence !== 'required');
       return alone ? ['mapping', 'scalar'] : ['mapping'];
     }

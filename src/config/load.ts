@@ -4,29 +4,29 @@ import { type ConfigProblem, sortProblems } from './problem.ts';
 import { invalid, type Schema, startReading } from './schema.ts';
 import { makeProblem, mostFileBytes, parseYaml, type YamlSource } from './yaml-source.ts';
 
-/** A checked value together with the places of its keys, for what only shows when files are put together. */
+/** A validated value with the positions of its keys, for reporting problems that involve several files. */
 export interface LoadedConfig<T> {
   readonly kind: 'loaded';
   readonly file: string;
   readonly value: T;
-  /** A problem at a key, given as its path (`volumes./data.size`), or at the nearest key above it that is there. */
+  /** Creates a problem at a key path (`volumes./data.size`), or at its nearest existing ancestor. */
   problemAt(key: string, message: string): ConfigProblem;
 }
 
 export interface RefusedConfig {
   readonly kind: 'refused';
   readonly file: string;
-  /** There is no file to look into, or no right to: nothing is known, rather than something wrong. */
+  /** The file is missing or inaccessible, so its content is unknown rather than invalid. */
   readonly unreadable: boolean;
   readonly problems: readonly ConfigProblem[];
 }
 
-/** Reads bytes of a YAML or JSON file by a schema. Never throws: whatever is wrong is told, all at once. */
+/** Parses and validates a YAML or JSON file. Never throws, and reports all problems at once. */
 export function readConfig<T>(file: string, bytes: Uint8Array, schema: Schema<T>): LoadedConfig<T> | RefusedConfig {
   return readSource(expandYaml(parseYaml(file, bytes), null), schema);
 }
 
-/** Reads a parsed file by a schema. */
+/** Validates a parsed file against a schema. */
 export function readSource<T>(source: YamlSource, schema: Schema<T>): LoadedConfig<T> | RefusedConfig {
   const { file } = source;
   if (source.damaged) return refusal(file, source.problems);
@@ -52,8 +52,8 @@ export function loadConfig<T>(file: string, schema: Schema<T>): LoadedConfig<T> 
 }
 
 /**
- * The bytes of a file, or why there are none. Never waits, as a FIFO would make a reader do, and reads one byte more
- * than a configuration may have at the most. `follow` false refuses a symbolic link at the path's end.
+ * Returns the content of a file, or an error message. Never blocks on a FIFO, and reads at most one byte more than the
+ * size limit of a config. If `follow` is false, the last path component must not be a symbolic link.
  */
 export function readRegularFile(file: string, follow = true): Uint8Array | string {
   let fd: number;
@@ -90,7 +90,7 @@ function nearest<P>(places: ReadonlyMap<string, P>, key: string): P | null {
   return null;
 }
 
-/** The same key twice is seen both while parsing and while reading. */
+/** Both parsing and validation report a duplicate key. */
 function withoutDoubles(problems: readonly ConfigProblem[]): readonly ConfigProblem[] {
   const seen = new Set<string>();
   return problems.filter(({ line, column, message }) => {

@@ -14,13 +14,13 @@ const factors: Readonly<Record<string, bigint>> = {
 const decimalInteger = /^([+-]?)(0|[1-9](?:_?\d)*) *(ki|[kMGT]|[KMGT]i)?$/;
 const prefixedInteger = /^0(?:x[\da-fA-F]+|o[0-7]+|b[01]+)$/;
 const decimalFraction = /^[+-]?\d+(?:\.\d*)?(?:[eE][+-]?\d{1,3})?$/;
-/** More digits than any limit of ours has; keeps BigInt's work small whatever the file holds. */
+/** More digits than any limit needs. Bounds the cost of BigInt conversion for any input. */
 const mostDigits = 40;
 
 /**
- * An integer as it stands in a configuration: decimal as `1_000` with an optional unit (k M G T are powers of 1000, ki Ki
- * Mi Gi Ti of 1024), or with the prefix 0x, 0o or 0b. Null where the text is none: a leading zero too, which YAML 1.1 read as octal
- * and YAML 1.2 reads as decimal.
+ * Parses an integer in a config: decimal such as `1_000` with an optional unit (k M G T are powers of 1000, ki Ki Mi Gi
+ * Ti of 1024), or with the prefix 0x, 0o or 0b. Returns null for invalid text. A leading zero is invalid, because it
+ * means octal in YAML 1.1 and decimal in YAML 1.2.
  */
 export function parseInteger(text: string): bigint | null {
   if (text.length > mostDigits) return null;
@@ -31,7 +31,7 @@ export function parseInteger(text: string): bigint | null {
   return sign === '-' ? -value : value;
 }
 
-/** A decimal number with an optional fraction and exponent; null where the text is none. */
+/** Parses a decimal number with an optional fraction and exponent. Returns null for invalid text. */
 export function parseDecimal(text: string): number | null {
   if (text.length > mostDigits || !decimalFraction.test(text)) return null;
   const value = Number(text);

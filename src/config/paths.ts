@@ -1,6 +1,6 @@
 import { absolutePath, checked } from './schema.ts';
 
-/** Absolute, without `..`; repeated and closing slashes are gone. */
+/** An absolute path without `..`. Repeated and trailing slashes are removed. */
 export const plainAbsolutePath = checked(absolutePath, (value) =>
   value.split('/').includes('..') ? { problem: `${value}: .. is refused` } : { value: normalPath(value) },
 );
@@ -12,7 +12,7 @@ export function normalPath(path: string): string {
     .join('/')}`;
 }
 
-/** Whether `path` is `top` or lies below it, by whole components; both normal. */
+/** Whether `path` is `top` or below it, comparing whole components. Both must be normalised. */
 export function isBelow(path: string, top: string): boolean {
   return top === '/' || path === top || path.startsWith(`${top}/`);
 }

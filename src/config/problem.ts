@@ -1,31 +1,31 @@
 export interface Position {
-  /** From 1. */
+  /** 1-based. */
   readonly line: number;
   readonly column: number;
-  /** An included file; absent: the file that is read. */
+  /** Set if the position is in an included file. */
   readonly file?: string;
 }
 
-/** Something wrong in a configuration file, at the place where a person would look for it. */
+/** An error in a config file, with the position at which a user would look for it. */
 export interface ConfigProblem {
   readonly file: string;
-  /** From 1; 0 where the file as a whole is meant. */
+  /** 1-based. 0 refers to the whole file. */
   readonly line: number;
-  /** From 1, in UTF-16 units; 0 where the line or the file as a whole is meant. */
+  /** 1-based, in UTF-16 units. 0 refers to the whole line or file. */
   readonly column: number;
-  /** Path of the key, as `volumes./data.size`; empty where the file as a whole is meant. */
+  /** The key path, such as `volumes./data.size`. Empty for the whole file. */
   readonly key: string;
-  /** What is wrong and what is expected. */
+  /** Describes the error and the expected value. */
   readonly message: string;
 }
 
-/** `file:line:column: key: message`, the form that editors and terminals make a link of; unknown parts are left out. */
+/** Formats as `file:line:column: key: message`, which editors and terminals turn into a link. Omits unknown parts. */
 export function formatProblem({ file, line, column, key, message }: ConfigProblem): string {
   const place = line === 0 ? file : column === 0 ? `${file}:${line}` : `${file}:${line}:${column}`;
   return key === '' ? `${place}: ${message}` : `${place}: ${key}: ${message}`;
 }
 
-/** Files in the order of their names, problems of a file from top to bottom. */
+/** Sorts by file name, then by position. */
 export function sortProblems(problems: readonly ConfigProblem[]): readonly ConfigProblem[] {
   const byFile = (a: ConfigProblem, b: ConfigProblem): number => (a.file < b.file ? -1 : a.file > b.file ? 1 : 0);
   return [...problems].sort((a, b) => byFile(a, b) || a.line - b.line || a.column - b.column);

@@ -2,7 +2,7 @@ import { isMap, isScalar, isSeq, type Node } from 'yaml';
 import { type Invalid, invalid, type Reading, refuseKind, type Schema } from './schema.ts';
 import { suggestion } from './suggest.ts';
 
-/** One key of a record: whether it has to be there, and what stands in for it where it is not. */
+/** One key of a record: whether it is required, and its default. */
 export type Field<T> =
   | { readonly presence: 'required'; readonly schema: Schema<T> }
   | { readonly presence: 'optional'; readonly schema: Schema<T>; readonly fallback: T };
@@ -32,8 +32,8 @@ export function optional<T, const F>(
 }
 
 /**
- * A key that exists but does nothing here: to ignore it would be to lie. Values in `harmless` say what happens anyway
- * and are let through.
+ * A known but unsupported key. It is refused because ignoring it would mislead the user. The values in `harmless` match
+ * the actual behaviour and are accepted.
  */
 export function refused(reason: string, harmless: readonly string[] = []): RefusedField {
   return {
@@ -61,7 +61,7 @@ function camel(name: string): string {
   return name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
 }
 
-/** The path of a key within a mapping, as it is told to people. */
+/** Returns the path of a key within a mapping, for messages. */
 export function keyBelow(key: string, name: string): string {
   return key === '' ? name : `${key}.${name}`;
 }
@@ -72,7 +72,7 @@ interface Entry {
   readonly value: Node | null;
 }
 
-/** The entries of a mapping; keys that are no scalars are told. Nothing is an empty mapping. */
+/** Returns the entries of a mapping and reports non-scalar keys. An empty value counts as an empty mapping. */
 function entries(reading: Reading, given: Node | null, key: string, expected: string): readonly Entry[] | Invalid {
   const node = reading.resolve(given, key);
   if (node === invalid) return invalid;
@@ -83,7 +83,7 @@ function entries(reading: Reading, given: Node | null, key: string, expected: st
   for (const { key: keyNode, value } of node.items as { key: Node | null; value: Node | null }[]) {
     const resolved = reading.resolve(keyNode, key);
     if (resolved === invalid || keyNode === null || !isScalar(resolved)) {
-      if (resolved !== invalid) reading.refuse(keyNode, key, 'a key that is no text');
+      if (resolved !== invalid) reading.refuse(keyNode, key, 'a key that is not a string');
       sound = false;
       continue;
     }
@@ -99,8 +99,8 @@ function entries(reading: Reading, given: Node | null, key: string, expected: st
 }
 
 /**
- * A mapping with these keys, in which `-` and `_` are the same; keys that begin with `_` are not looked at. The result
- * has the names in camelCase.
+ * A mapping with fixed keys. `-` and `_` are equivalent, and keys that begin with `_` are ignored. The result has
+ * camelCase names.
  */
 export function record<const F extends Fields>(what: string, fields: F): Schema<RecordOf<F>> & { readonly fields: F } {
   const names = Object.keys(fields);
@@ -156,7 +156,10 @@ function readField(
   return reading.refuse(entry?.keyNode ?? parent, key, `missing; ${what} needs ${field.schema.expected}`);
 }
 
-/** Whether a value is there to be read: nothing is one for some schemas, and an empty list or mapping where one must be. */
+/**
+ * Whether a node counts as a value. An empty node does if the schema accepts it, or as an empty list or mapping for a
+ * required key.
+ */
 function isValue(reading: Reading, { presence, schema }: Field<unknown>, node: Node | null): boolean {
   if (schema.takesNothing === true || !reading.isNothing(node) || reading.tagOf(node) !== null) return true;
   const kind = schema.shape?.kind;
@@ -183,7 +186,7 @@ export function list<T>(item: Schema<T>): Schema<readonly T[]> {
   };
 }
 
-/** A mapping with names of the file's own; the order of the file stays. */
+/** A mapping with user-defined keys. Preserves their order. */
 export function mapping<T>(name: Schema<string>, value: Schema<T>): Schema<ReadonlyMap<string, T>> {
   const expected = `a mapping of ${name.expected} to ${value.expected}`;
   return {

@@ -6,44 +6,44 @@ import { suggestion } from './suggest.ts';
 import { mostProblems } from './yaml-document.ts';
 import { makeProblem, type YamlSource } from './yaml-source.ts';
 
-/** What `read` gives where it has told a problem. */
+/** Returned by `read` after it has reported a problem. */
 export const invalid: unique symbol = Symbol('invalid');
 export type Invalid = typeof invalid;
 
-/** What a value of a file is expected to be, and how it is read. Told problems are in the reading. */
+/** Describes and reads one value of a file. Problems are recorded in the Reading. */
 export interface Schema<T> {
   /** For messages: "expected …". */
   readonly expected: string;
-  /** Nothing (`null`, or an empty value) is a value here, and not the same as a key that is left out. */
+  /** Whether `null` or an empty value differs from an omitted key. */
   readonly takesNothing?: boolean;
-  /** What it is made of. */
+  /** The structure, for generating JSON Schema. */
   readonly shape?: Shape;
   read(reading: Reading, node: Node | null, key: string): T | Invalid;
 }
 
 export type ValueOf<S> = S extends Schema<infer T> ? T : never;
 
-/** Visits of nodes while one file is read. Aliases can multiply a small file without end. */
+/** Limits the node visits per file, because aliases can expand a small file without bound. */
 const mostVisits = 200_000;
 
-/** One file while it is read. */
+/** The state of reading one file. */
 export interface Reading {
   readonly source: YamlSource;
-  /** What was told so far. */
+  /** The problems reported so far. */
   readonly problems: readonly ConfigProblem[];
-  /** Where the keys stand that were met so far, by their paths. */
+  /** The positions of the keys seen so far, by path. */
   readonly places: Map<string, Position>;
-  /** Tells a problem at a node, or where there is none at the key that should hold it. */
+  /** Reports a problem at a node, or at its key if the node is missing. */
   refuse(node: Node | null, key: string, message: string): Invalid;
-  /** The node itself, or what the alias stands for. */
+  /** Resolves an alias. Returns other nodes unchanged. */
   resolve(node: Node | null, key: string): Node | null | Invalid;
-  /** The tag that chooses a variant, with its `!`; null for plain values, YAML's own types, and once it has chosen. */
+  /** Returns the variant tag with its `!`. Null for plain values, standard YAML tags and consumed tags. */
   tagOf(node: Node | null): string | null;
-  /** Reads what is left of a node once its tag has done its work: a plain value. */
+  /** Consumes the tag of a node and reads the node as a plain value. */
   withoutTag<T>(node: Node, read: () => T): T;
-  /** Reads one entry of which the others are independent: what it tells is in the result only. */
+  /** Reads an independent entry. Its problems are returned instead of being recorded for the file. */
   separately<T>(read: () => T | Invalid): T | readonly ConfigProblem[];
-  /** Left out, empty, `~` or `null`, whatever its tag is. */
+  /** Whether a node is omitted, empty, `~` or `null`, regardless of its tag. */
   isNothing(node: Node | null): boolean;
 }
 
@@ -72,7 +72,7 @@ export function startReading(source: YamlSource): Reading {
     withoutTag(node, read) {
       tagsTaken.add(node);
       const value = read();
-      // An alias may come to the same node again.
+      // An alias may lead to the same node again.
       tagsTaken.delete(node);
       return value;
     },
@@ -88,7 +88,7 @@ export function startReading(source: YamlSource): Reading {
     separately<T>(read: () => T | Invalid): T | readonly ConfigProblem[] {
       const before = problems.length;
       const value = read();
-      // Aliases without end concern the file.
+      // Exceeding the visit limit is a problem of the whole file.
       return value === invalid && visits <= mostVisits ? problems.splice(before) : (value as T);
     },
     isNothing(node) {
@@ -99,7 +99,7 @@ export function startReading(source: YamlSource): Reading {
   };
 }
 
-/** Prefix of the types that YAML 1.2.2 itself knows (chapter 10). */
+/** Prefix of the standard tags of YAML 1.2.2 (chapter 10). */
 const coreTag = 'tag:yaml.org,2002:';
 
 function kindOf(reading: Reading, node: Node | null): string {
@@ -115,7 +115,7 @@ export function refuseKind(reading: Reading, node: Node | null, key: string, exp
   return reading.refuse(node, key, `${kindOf(reading, node)}; expected ${expected}`);
 }
 
-/** A scalar read by its text; `parse` gives null where the text is not what is expected. */
+/** A scalar parsed from its text. `parse` returns null for invalid text. */
 export function scalar<T>(
   expected: string,
   parse: (text: string, plain: boolean) => T | null,
@@ -127,7 +127,7 @@ export function scalar<T>(
     read(reading, given, key) {
       const node = reading.resolve(given, key);
       if (node === invalid) return invalid;
-      // A tag where none chooses means nothing to the original tools: `PORT: !Env 80`, an alias of a tagged value.
+      // Like the original tools, ignore a tag that selects no variant: `PORT: !Env 80`, or an alias of a tagged value.
       if (!isScalar(node) || reading.isNothing(node)) return refuseKind(reading, node, key, expected);
       const value = parse(String(node.value), node.type === 'PLAIN');
       return value === null ? refuseKind(reading, node, key, expected) : value;
@@ -198,7 +198,7 @@ export function oneOf<const Names extends readonly string[]>(names: Names): Sche
   };
 }
 
-/** What is nothing in the file is null here. */
+/** Reads an empty value as null. */
 export function nullable<T>(schema: Schema<T>): Schema<T | null> {
   const expected = `${schema.expected} or null`;
   return {
@@ -213,7 +213,7 @@ export function nullable<T>(schema: Schema<T>): Schema<T | null> {
   };
 }
 
-/** Checks or changes what was read; a `{ problem }` is told where the value stands. */
+/** Validates or converts a value. A `{ problem }` result is reported at the position of the value. */
 export function checked<From, To>(
   schema: Schema<From>,
   check: (value: From) => { readonly value: To } | { readonly problem: string },
@@ -229,7 +229,7 @@ export function checked<From, To>(
   };
 }
 
-/** Taken as it is and never looked at. */
+/** Accepts and ignores any value. */
 export const anything: Schema<null> = {
   expected: 'anything',
   takesNothing: true,

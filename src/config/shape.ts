@@ -1,6 +1,6 @@
 /**
- * What a schema is made of, for those who describe it instead of reading with it: JSON Schemas for editors. A schema
- * without a shape is described as anything.
+ * The structure of a schema, used to generate JSON Schemas for editors. A schema without a shape is described as
+ * accepting anything.
  */
 export type Shape =
   | { readonly kind: 'text'; readonly pattern: RegExp | null }
@@ -13,12 +13,12 @@ export type Shape =
   | { readonly kind: 'list'; readonly item: Shaped }
   | { readonly kind: 'mapping'; readonly name: Shaped; readonly value: Shaped }
   | { readonly kind: 'record'; readonly what: string; readonly fields: Readonly<Record<string, ShapedField>> }
-  /** A YAML tag chooses. */
+  /** A YAML tag selects the variant. */
   | { readonly kind: 'tagged'; readonly variants: Readonly<Record<string, Shaped>> }
-  /** Whichever fits. */
+  /** Any of the alternatives. */
   | { readonly kind: 'either'; readonly of: readonly Shaped[] };
 
-/** What a Schema is, whatever it reads. */
+/** The part of a Schema that does not depend on its result type. */
 export interface Shaped {
   readonly expected: string;
   readonly shape?: Shape;
@@ -27,5 +27,5 @@ export interface Shaped {
 export type ShapedField =
   | { readonly presence: 'required'; readonly schema: Shaped }
   | { readonly presence: 'optional'; readonly schema: Shaped; readonly fallback: unknown }
-  /** Of no use here. */
+  /** An unsupported key. */
   | { readonly presence: 'refused' };

@@ -1,6 +1,6 @@
 /**
- * Edits of one character between two words, a swap of neighbours being one edit (optimal string alignment, Damerau
- * 1964); counted no further than `most` + 1.
+ * Returns the edit distance, capped at `most` + 1. Swapping adjacent characters counts as one edit (optimal string
+ * alignment, Damerau 1964).
  */
 export function editDistance(from: string, to: string, most: number): number {
   if (Math.abs(from.length - to.length) > most) return most + 1;
@@ -20,7 +20,7 @@ export function editDistance(from: string, to: string, most: number): number {
   return Math.min(row[to.length] ?? 0, most + 1);
 }
 
-/** The known name that was probably meant; null where none is near. A third of the letters may be wrong. */
+/** Returns the most similar known name, or null. Up to a third of the letters may differ. */
 export function closest(word: string, known: readonly string[]): string | null {
   let best: string | null = null;
   let least = Math.max(1, Math.floor(word.length / 3)) + 1;

@@ -8,7 +8,7 @@ export type TaggedOf<V extends Variants> = {
   readonly [Tag in keyof V & string]: { readonly tag: Tag; readonly value: ValueOf<V[Tag]> };
 }[keyof V & string];
 
-/** Of more, only the one that was probably meant. */
+/** With more variants than this, a message names only the closest match. */
 const mostNamesTold = 12;
 
 /** A value whose YAML tag (`!Tmpfs { size: 10Mi }`) says which of the variants it is. Names are without the `!`. */
@@ -36,7 +36,7 @@ export function tagged<const V extends Variants>(variants: V): Schema<TaggedOf<V
   };
 }
 
-/** A mapping in full, or one scalar that stands for it. */
+/** Accepts a full mapping or its scalar shorthand. */
 export function shorthand<T>(scalarForm: Schema<T>, fullForm: Schema<T>): Schema<T> {
   const expected = `${fullForm.expected}, or ${scalarForm.expected}`;
   return {
@@ -51,7 +51,7 @@ export function shorthand<T>(scalarForm: Schema<T>, fullForm: Schema<T>): Schema
   };
 }
 
-/** Only nothing: for a tag that says all by itself. */
+/** Accepts only an empty value, for tags without parameters. */
 export const bare: Schema<null> = {
   expected: 'nothing',
   takesNothing: true,

@@ -1,12 +1,12 @@
 import { lstatSync, readlinkSync, type Stats } from 'node:fs';
 import { isBelow, normalPath } from './paths.ts';
 
-/** What lies at a mount point: a folder of the host, or something whose entries nobody can know beforehand. */
+/** The content of a mount point: a host folder, or a file system whose entries are not known in advance. */
 export type Mounted =
   | { readonly kind: 'bind'; readonly source: string; readonly exec: boolean }
   | { readonly kind: 'made' };
 
-/** What a program of the container will see, as far as the host's files tell. */
+/** The container's file system, as far as it can be predicted from the host's files. */
 export interface View {
   /** Host folder that becomes `/`. */
   readonly root: string;
@@ -15,7 +15,7 @@ export interface View {
 }
 
 export interface Folder {
-  /** As seen inside. */
+  /** The path inside the container. */
   readonly path: string;
   readonly stats: Stats;
 }
@@ -23,25 +23,25 @@ export interface Folder {
 export type Resolved =
   | {
       readonly kind: 'found';
-      /** As seen inside, without symbolic links. */
+      /** The path inside the container, with symbolic links resolved. */
       readonly path: string;
       readonly host: string;
       readonly stats: Stats;
-      /** The mount point that it lies on or below; null for the image itself. */
+      /** The mount point that contains it. Null for the image itself. */
       readonly mount: string | null;
       /** Every folder that had to be searched. */
       readonly folders: readonly Folder[];
     }
-  /** Inside a mount that is made at the start. */
+  /** Inside a file system that is created when the container starts. */
   | { readonly kind: 'made'; readonly path: string; readonly mount: string; readonly folders: readonly Folder[] }
   | { readonly kind: 'refused'; readonly reason: string };
 
-/** As many as Linux follows (path_resolution(7)). */
+/** The limit of Linux (path_resolution(7)). */
 const mostSymlinks = 40;
 
 /**
- * Follows a path as the kernel would after pivot_root: absolute symbolic links begin at the view's root. One that climbs
- * above that root is refused, although the kernel would stop there: nothing sound needs it.
+ * Resolves a path as the kernel would after pivot_root: absolute symbolic links start at the view's root. Unlike the
+ * kernel, refuses a link that leads above the root, because no valid image needs one.
  */
 export function resolveInView(view: View, path: string): Resolved {
   let todo = path.split('/').reverse();
@@ -111,7 +111,7 @@ function mountOf(view: View, path: string): string | null {
   return best;
 }
 
-/** The host's path; null where only the start makes it. */
+/** Returns the host path, or null if the path exists only after the container starts. */
 function locate(view: View, path: string): string | null {
   const mount = mountOf(view, path);
   const mounted = mount === null ? undefined : view.mounts.get(mount);
@@ -120,13 +120,13 @@ function locate(view: View, path: string): string | null {
   return mounted.source + path.slice(mount.length);
 }
 
-/** Who looks: ids as the host sees them. */
+/** The host ids used for permission checks. */
 export interface HostIds {
   readonly uid: number;
   readonly gid: number;
 }
 
-/** Whether the host's permission bits let these ids search a folder (path_resolution(7)); ACLs are not looked at. */
+/** Whether the permission bits let these ids search a folder (path_resolution(7)). Ignores ACLs. */
 export function maySearch({ stats }: Folder, { uid, gid }: HostIds): boolean {
   if (uid === 0) return true;
   const shift = stats.uid === uid ? 6 : stats.gid === gid ? 3 : 0;

@@ -2,7 +2,7 @@ import { Composer, type CST, type Document, LineCounter, type Node, Parser } fro
 
 /** Deeper than any of our schemas. The composer is recursive: without a bound a file could use up the stack. */
 export const mostNesting = 64;
-/** Nobody reads more at once, and a binary file would give one for each byte. */
+/** More would not help the reader, and a binary file would yield one per byte. */
 export const mostProblems = 100;
 
 export interface SyntaxProblem {
@@ -13,7 +13,7 @@ export interface SyntaxProblem {
 export interface ParsedDocument {
   readonly root: Node | null;
   readonly lines: LineCounter;
-  /** In the order in which they were found. Composing ends at the last one that is told. */
+  /** In order of detection. Composing stops when the limit is reached. */
   readonly problems: readonly SyntaxProblem[];
   /** Offset of a second document; null: there is none. */
   readonly second: number | null;
@@ -23,8 +23,8 @@ type Place = number | readonly [number, number, number?] | { readonly offset: nu
 type OnError = (place: Place, code: string, message: string, isWarning?: boolean) => void;
 
 /**
- * The one document of a YAML text. `schema` says what plain scalars are: text always (`failsafe`), or numbers and booleans
- * too (`core`).
+ * Parses the first document of a YAML text. Plain scalars are always strings with the `failsafe` schema, and may be
+ * numbers or booleans with `core`.
  */
 export function parseDocument(text: string, schema: 'failsafe' | 'core'): ParsedDocument {
   const lines = new LineCounter();
@@ -46,12 +46,12 @@ function compose(
   const documents: Document[] = [];
   const composer = new Composer({
     schema,
-    uniqueKeys: false, // quadratic; who reads the tree looks for doubles
+    uniqueKeys: false, // this check is quadratic; callers detect duplicates
     prettyErrors: false,
     logLevel: 'silent',
   });
   const enough = new Error('enough problems');
-  // The library would make an error with a stack trace for each problem: seconds for a damaged file.
+  // The library would capture a stack trace for each problem, which takes seconds for a damaged file.
   (composer as unknown as { onError: OnError }).onError = (place, code, message, isWarning) => {
     // `- !Env NAME: value` and `a: b: c` mean one mapping in another, as the original tools read them.
     if (isWarning === true || (code === 'BLOCK_AS_IMPLICIT_KEY' && message.startsWith('Nested mappings'))) return;
@@ -86,7 +86,7 @@ function offsetOf(place: Place): number {
   return typeof place === 'number' ? place : 'offset' in place ? place.offset : place[0];
 }
 
-/** Offset of the first token beyond the bound. Level by level: no recursion of ours either. */
+/** Returns the offset of the first token beyond the nesting limit. Works level by level to avoid recursion. */
 function tooDeep(tokens: readonly CST.Token[]): number | null {
   let level: readonly CST.Token[] = tokens;
   for (let depth = 0; level.length > 0; depth++) {

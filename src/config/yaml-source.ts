@@ -7,19 +7,19 @@ import { mostProblems, parseDocument } from './yaml-document.ts';
 export const mostFileBytes = 512 * 1024;
 const mostMessageLetters = 300;
 
-/** One parsed file: where its nodes stand and what its aliases mean. */
+/** One parsed file, with the positions of its nodes and the targets of its aliases. */
 export interface YamlSource {
   readonly file: string;
   readonly root: Node | null;
   readonly problems: readonly ConfigProblem[];
-  /** No YAML: what the root holds is only a part of what was meant. */
+  /** The file has syntax errors, so the root may be incomplete. */
   readonly damaged: boolean;
   positionOf(node: unknown): Position;
-  /** The anchored node; null where no such anchor stands before the alias. */
+  /** Returns the anchored node, or null if no such anchor precedes the alias. */
   target(alias: Alias): Node | null;
 }
 
-/** A problem whose text is safe to print: what came from the file may hold control characters or be very long. */
+/** Creates a problem that is safe to print. Text from the file may be very long or contain control characters. */
 export function makeProblem(file: string, position: Position | null, key: string, message: string): ConfigProblem {
   return {
     file: position?.file ?? file,
@@ -39,8 +39,8 @@ function printable(text: string): string {
 }
 
 /**
- * Reads one YAML 1.2 document (JSON is a part of it). Every scalar stays the text that it is in the file: what it means
- * is the schema's to say. Anything that is no YAML is in `problems`; nothing is thrown, whatever the bytes are.
+ * Parses one YAML 1.2 document (JSON is a subset). Scalars keep their source text, which the schema interprets. Never
+ * throws: syntax errors are listed in `problems`.
  */
 export function parseYaml(file: string, bytes: Uint8Array): YamlSource {
   const nothing = (problem: ConfigProblem): YamlSource => emptySource(file, [problem]);
@@ -53,8 +53,8 @@ export function parseYaml(file: string, bytes: Uint8Array): YamlSource {
 }
 
 /**
- * The same of a text. `core`: plain scalars are numbers, booleans or null where they look like it, and a second document is
- * not looked at.
+ * Like parseYaml, for a string. With `core`, plain scalars may be numbers, booleans or null, and a second document is
+ * ignored.
  */
 export function parseYamlText(file: string, text: string, schema: 'failsafe' | 'core'): YamlSource {
   const { root, lines, problems: found, second } = parseDocument(text, schema);
@@ -94,8 +94,8 @@ function lineAt(text: string, offset: number): string {
 }
 
 /**
- * Editors and web pages put these characters into files, and they look like the spaces that YAML needs. The parser only
- * reports what it misses because of them.
+ * Detects characters from editors and web pages that look like spaces but are not. The parser reports only the errors
+ * that follow from them.
  */
 function wrongSpace(line: string): string | null {
   if (/^ *\t/.test(line)) return 'a tab in the indentation; use spaces';
@@ -114,13 +114,13 @@ interface Walked {
   readonly doubles: readonly { readonly node: Node; readonly key: string }[];
 }
 
-/** In the order of the text, since an alias means the last anchor of its name before it (YAML 1.2.2, 7.1). */
+/** Walks in document order, because an alias refers to the last preceding anchor of its name (YAML 1.2.2, 7.1). */
 function walk(root: Node | null): Walked {
   const anchors = new Map<string, Node>();
   const targets = new Map<Alias, Node>();
   const doubles: { node: Node; key: string }[] = [];
   const todo: Node[] = root === null ? [] : [root];
-  /** Of the mappings and lists that are to come. */
+  /** Key paths of the mappings and lists not yet visited. */
   const paths = new Map<unknown, string>();
   for (let node = todo.pop(); node !== undefined; node = todo.pop()) {
     if (isAlias(node)) {
@@ -163,8 +163,8 @@ function walk(root: Node | null): Walked {
 }
 
 /**
- * In `- !Env NAME: value` the tag is the mapping's, as the original tools read it, and so is an anchor there; YAML 1.2 gives
- * both to the first key, where they would mean nothing.
+ * In `- !Env NAME: value`, the original tools apply the tag, and any anchor, to the mapping. YAML 1.2 applies both to
+ * the first key, where they would be meaningless.
  */
 function takePropertiesOfFirstKey(map: YAMLMap): void {
   const key = map.items[0]?.key;
@@ -180,8 +180,8 @@ function takePropertiesOfFirstKey(map: YAMLMap): void {
 }
 
 /**
- * Behind `name: &anchor` the original tools take the keys that follow for the anchored mapping, also where they are not
- * indented: with nothing to stand for, the anchor would be of no use.
+ * After `name: &anchor`, the original tools treat the following keys as the anchored mapping even if they are not
+ * indented. An anchor on an empty value would be useless.
  */
 function nestBehindAnchor(map: YAMLMap): void {
   const items = map.items as { key: Node | null; value: Node | null }[];

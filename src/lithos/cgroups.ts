@@ -13,12 +13,12 @@ import type { DeviceLimit, InstanceLimits } from './desired.ts';
 
 /** Where containers get their cgroups: one folder of v2, or one below each controller of v1 (cgroups(7)). */
 export interface Hierarchy {
-  /** Of v1: the controllers that are mounted together. Of v2: those that the kernel offers there. */
+  /** v1: the controllers that are mounted together. v2: the controllers that the kernel offers here. */
   readonly controllers: readonly string[];
   readonly unified: boolean;
-  /** This process's own cgroup in it; containers get theirs below. */
+  /** The cgroup of this process. The cgroups of containers are created below it. */
   readonly own: string;
-  /** Where the tree is a service of systemd: its cgroup, while `own` is the slice around it. See besideService. */
+  /** The service's cgroup if the tree is a systemd service. `own` is then the enclosing slice. See besideService. */
   readonly service?: string;
 }
 
@@ -26,10 +26,10 @@ const supervisorLeaf = 'supervisor.scope';
 
 /** The controllers used by default. `name` is the hierarchy in which systemd manages services. */
 const usualControllers = ['name', 'cpu', 'cpuacct', 'memory', 'blkio', 'pids'];
-/** v1 memory.limit_in_bytes takes any number; this is lithos's word for none. */
+/** lithos uses this value for "no limit". memory.limit_in_bytes of v1 accepts any number. */
 const noMemoryLimit = 2 ** 53;
 
-/** What is mounted, and where in it this process is. `procSelf` is /proc/self. */
+/** Finds the mounted hierarchies and a process's cgroup in each, given the text of its files in /proc. */
 export function findHierarchies(mountinfo: string, cgroup: string): readonly Hierarchy[] {
   const paths = cgroup.split('\n').flatMap((line) => {
     const { id, names, path } = /^(?<id>\d+):(?<names>[^:]*):(?<path>\/.*)$/.exec(line)?.groups ?? {};
@@ -49,7 +49,7 @@ export function findHierarchies(mountinfo: string, cgroup: string): readonly Hie
     const key = unified ? 'unified' : controllers.join(',');
     if (seen.has(key)) return [];
     seen.add(key);
-    // A container sees its part of the hierarchy; a path outside of it has nothing to say here.
+    // A container sees only its part of the hierarchy, so a path outside that part does not apply.
     const inside = root === '/' ? entry.path : entry.path.startsWith(root) ? entry.path.slice(root.length) : '/';
     return [{ controllers, unified, own: join(unescapeMount(point), inside) }];
   });
@@ -62,38 +62,38 @@ function unescapeMount(path: string): string {
 export interface CgroupsOptions {
   /** Folder below this process's own cgroup. */
   readonly name: string;
-  /** As in master.yaml; empty: the usual ones. */
+  /** As in master.yaml. An empty list selects the default controllers. */
   readonly controllers: readonly string[];
   readonly warn: (text: string) => void;
-  /** Below the cgroup of that process, a tree, which has made it ready; null: below this process's own. Default: null. */
+  /** The pid of a tree whose prepared cgroup is the parent. With null (default), this process's cgroup is used. */
   readonly ofTree?: number | null;
 }
 
 export interface Made {
   readonly folders: readonly string[];
-  /** Limits that were asked for and do not hold. */
+  /** Requested limits that are not in effect. */
   readonly missing: readonly string[];
 }
 
 export interface Cgroups {
-  /** Makes the cgroup with its limits: the folders that a knot has to join, none where that is not possible here. */
+  /** Creates the cgroup and sets its limits. Returns the folders that a knot must join, if any could be created. */
   create(leaf: string, limits: InstanceLimits): Made;
-  /** A folder to show; null where there are none. */
+  /** Returns one folder of the cgroup for display, or null if cgroups are unavailable. */
   folderOf(leaf: string): string | null;
   /**
-   * Takes a knot out of the tree's service, so that it is not ended with it; and its container, which an earlier version
-   * may have left there.
+   * Moves a knot out of the tree's service so that systemd does not kill it with the service. Also moves its container,
+   * which an earlier version may have left there.
    */
   shelter(knotPid: number, leaf: string): void;
-  /** After the last one: nothing of an earlier version keeps systemd from starting the service again. */
+  /** Call after the last `shelter`. Removes leftovers of an earlier version that would block a service restart. */
   leaveService(): void;
-  /** False while processes are left in it. */
+  /** Returns false while the cgroup still has processes. */
   remove(leaf: string): boolean;
-  /** Removes the folder of all; true when it is gone. */
+  /** Removes the parent folder of all cgroups. Returns true if it is gone. */
   removeAll(): boolean;
 }
 
-/** Throws where master.yaml names a controller that this host does not have. */
+/** Throws if master.yaml names a controller that this host does not have. */
 export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsOptions): Cgroups {
   const supervisor = `/${name}/${supervisorLeaf}`;
   const all = findHierarchies(
@@ -101,14 +101,14 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
     readFileSync(`/proc/${ofTree ?? 'self'}/cgroup`, 'utf8'),
   )
     .map((each) =>
-      // An earlier image of the tree has moved there (see delegate).
+      // The tree moved there before it re-executed itself (see delegate).
       each.own.endsWith(supervisor) ? { ...each, own: each.own.slice(0, -supervisor.length) } : each,
     )
     .map(besideService)
     .map(withOffered);
   const wanted = controllers.length === 0 ? usualControllers : controllers;
   const limiting = chooseHierarchies(all, wanted);
-  // Where systemd looks for what belongs to a service, also where no limit is set there.
+  // systemd uses these hierarchies to track a service's processes, even if they carry no limits.
   const naming = all.filter(
     ({ service, unified, controllers: each }) => service !== undefined && (unified || each.includes('name')),
   );
@@ -172,7 +172,7 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
       return { folders, missing: [...missing, ...withoutController(held, limits)] };
     },
     folderOf(leaf) {
-      // The one whose accounting is read most: memory.
+      // Prefer the memory controller, whose accounting is read most often.
       const shown = usable.find(({ controllers: each }) => each.includes('memory')) ?? usable[0];
       return shown === undefined ? null : folder(shown, leaf);
     },
@@ -189,7 +189,7 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
           joinCgroup(knots, [`${knotPid}`]);
           if (existsSync(before)) copyLimits(before, now);
         }
-        // Not every hierarchy had a place for containers. What forks meanwhile leaves a child for the next round.
+        // Not every hierarchy had a cgroup for containers. The next round moves children that are forked meanwhile.
         const members = (): readonly string[] => [...new Set(places.flatMap(({ before }) => processesOf(before)))];
         for (let left = members(), rounds = 0; left.length > 0 && rounds < mostRounds; left = members(), rounds++) {
           for (const { now } of places) joinCgroup(now, left);
@@ -211,7 +211,7 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
     removeAll: () =>
       usable
         .map((hierarchy) => {
-          // What a slice gives its services is systemd's matter.
+          // systemd manages the controllers that a slice enables for its services.
           if (hierarchy.unified && hierarchy.service === undefined) undelegate(hierarchy, name);
           return removed(join(hierarchy.own, name));
         })
@@ -222,14 +222,15 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
 const killModeHint = 'set KillMode=process in its unit';
 
 /**
- * systemd ends a service with all that its cgroup holds, and on v2 cannot start it again while that holds cgroups with
- * limits. So containers of a tree that is a service get a place beside it, in the slice of both.
+ * systemd kills every process in a service's cgroup when it stops the service. On v2, it also cannot restart the
+ * service while that cgroup has children with limits. If the tree is a service, its containers therefore get a sibling
+ * cgroup in the same slice.
  */
 export function besideService(hierarchy: Hierarchy): Hierarchy {
   if (!hierarchy.own.endsWith('.service')) return hierarchy;
   const slice = dirname(hierarchy.own);
   try {
-    // A service of a user manager that is given nothing but its own cgroup.
+    // A service of a user manager may have write access only to its own cgroup.
     accessSync(slice, constants.W_OK);
   } catch {
     return hierarchy;
@@ -237,7 +238,7 @@ export function besideService(hierarchy: Hierarchy): Hierarchy {
   return { ...hierarchy, own: slice, service: hierarchy.own };
 }
 
-/** In the order in which they can be set: with swap there may not be less memory than without. */
+/** The order matters: the memory limit including swap must not be below the limit without swap. */
 const limitNames = [
   ...['memory.max', 'memory.swap.max', 'memory.high', 'memory.oom.group', 'cpu.max', 'cpu.weight', 'pids.max'],
   ...['io.weight', 'io.max', 'memory.limit_in_bytes', 'memory.memsw.limit_in_bytes', 'memory.soft_limit_in_bytes'],
@@ -245,7 +246,7 @@ const limitNames = [
   ...['blkio.throttle.write_bps_device', 'blkio.throttle.read_iops_device', 'blkio.throttle.write_iops_device'],
 ];
 
-/** Makes a cgroup with the limits of another. */
+/** Creates a cgroup with the limits of another one. */
 function copyLimits(from: string, to: string): void {
   mkdirSync(to, { recursive: true });
   for (const file of limitNames) {
@@ -254,7 +255,7 @@ function copyLimits(from: string, to: string): void {
       try {
         writeFileSync(join(to, file), line);
       } catch {
-        // What is not counted, as swap, has a file and takes no limit.
+        // A resource without accounting, such as swap, has a file but rejects a limit.
       }
     }
   }
@@ -274,7 +275,7 @@ function joinCgroup(dir: string, pids: readonly string[]): void {
     try {
       writeFileSync(join(dir, 'cgroup.procs'), pid);
     } catch (error) {
-      // It has ended.
+      // ESRCH means that the process has exited.
       if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
     }
   }
@@ -282,7 +283,7 @@ function joinCgroup(dir: string, pids: readonly string[]): void {
 
 const mostRounds = 100;
 
-/** v2 where it has what limits need, else v1: never both for one controller. */
+/** Prefers v2 if it has the controllers that limits need, otherwise v1. Never uses both for one controller. */
 export function chooseHierarchies(all: readonly Hierarchy[], wanted: readonly string[]): readonly Hierarchy[] {
   const unified = all.find((each) => each.unified);
   if (unified !== undefined && ['cpu', 'memory'].some((each) => unified.controllers.includes(each))) return [unified];
@@ -293,7 +294,7 @@ function withOffered(hierarchy: Hierarchy): Hierarchy {
   if (!hierarchy.unified) return hierarchy;
   try {
     const offered = readFileSync(join(hierarchy.own, 'cgroup.controllers'), 'utf8').trim().split(/\s+/);
-    // cpu.stat is always there, which is what cpuacct is for.
+    // cpu.stat always exists and replaces cpuacct.
     return { ...hierarchy, controllers: [...offered.filter((each) => each !== ''), 'cpuacct'] };
   } catch {
     return hierarchy;
@@ -301,14 +302,15 @@ function withOffered(hierarchy: Hierarchy): Hierarchy {
 }
 
 /**
- * cgroup-v2.rst, "no internal processes": a group that gives controllers to its children holds no process itself, so
- * this process moves to a leaf. Where others share its group (a login session) controllers cannot be had.
+ * A cgroup that enables controllers for its children cannot contain processes (cgroup-v2.rst, "no internal processes"),
+ * so this process moves to a leaf. Controllers are unavailable if other processes share its cgroup, as in a login
+ * session.
  */
 function delegate(hierarchy: Hierarchy, name: string, warnOnce: (text: string) => void): void {
   const supervisor = join(hierarchy.own, name, supervisorLeaf);
   mkdirSync(supervisor, { recursive: true });
   try {
-    // A slice holds no process but in its services.
+    // A slice has no processes outside its services.
     if (hierarchy.service === undefined) writeFileSync(join(supervisor, 'cgroup.procs'), `${process.pid}`);
     for (const dir of [hierarchy.own, join(hierarchy.own, name)]) {
       writeFileSync(join(dir, 'cgroup.subtree_control'), delegated(hierarchy, '+'));
@@ -327,7 +329,7 @@ function delegated({ controllers }: Hierarchy, sign: '+' | '-'): string {
     .join(' ');
 }
 
-/** The way back, so that the folders can go before this process does. */
+/** Undoes `delegate` so that the folders can be removed before this process exits. */
 function undelegate(hierarchy: Hierarchy, name: string): void {
   try {
     for (const dir of [join(hierarchy.own, name), hierarchy.own]) {
@@ -335,11 +337,11 @@ function undelegate(hierarchy: Hierarchy, name: string): void {
     }
     writeFileSync(join(hierarchy.own, 'cgroup.procs'), `${process.pid}`);
   } catch {
-    // It was never delegated, or others live there: what is left, the removal tells.
+    // The cgroup was never delegated, or has other processes. The removal reports any leftovers.
   }
 }
 
-/** One file of a cgroup. Not `needed`: it helps where the kernel has it. */
+/** One file of a cgroup. A file that is not `needed` is written only if the kernel supports it. */
 export interface LimitFile {
   readonly file: string;
   readonly text: string;
@@ -358,7 +360,7 @@ export function limitFiles({ unified, controllers }: Hierarchy, limits: Instance
   if (controllers.includes('memory')) {
     if (memory !== null) {
       need(unified ? 'memory.max' : 'memory.limit_in_bytes', memory);
-      // The limit with swap may not be below the one without it, at no moment. Swap may not be counted at all.
+      // The limit including swap must never be below the limit without it. Swap accounting may be disabled.
       help(unified ? 'memory.swap.max' : 'memory.memsw.limit_in_bytes', unified ? 0 : memory);
       if (unified) help('memory.oom.group', 1);
     }
@@ -378,7 +380,7 @@ export function limitFiles({ unified, controllers }: Hierarchy, limits: Instance
   if (controllers.includes('pids') && pids !== null) need('pids.max', pids);
   if (controllers.includes(unified ? 'io' : 'blkio')) {
     if (ioWeight !== null) {
-      // v1 knows 10 to 1000 for what v2 calls 1 to 10000, and only some schedulers heed either.
+      // The range is 10 to 1000 in v1 and 1 to 10000 in v2. Only some I/O schedulers honour the weight.
       if (unified) help('io.weight', `default ${ioWeight}`);
       else help('blkio.weight', Math.min(1000, Math.max(10, Math.round(ioWeight / 10))));
     }
@@ -401,13 +403,13 @@ function deviceFiles(unified: boolean, limit: DeviceLimit): readonly LimitFile[]
   return asked.length === 0 ? [] : [{ file: 'io.max', text: `${number}${text}`, needed: true }];
 }
 
-/** MAJOR:MINOR of makedev(3); a file that is none is told by the kernel, which refuses 0:0. */
+/** Returns MAJOR:MINOR (makedev(3)). A file that is not a device yields 0:0, which the kernel rejects. */
 function deviceNumber(path: string): string {
   const rdev = statSync(path, { throwIfNoEntry: false })?.rdev ?? 0;
   return `${(rdev >> 8) & 0xfff}:${(rdev & 0xff) | ((rdev >> 12) & 0xfff00)}`;
 }
 
-/** Limits whose controller no hierarchy here has. */
+/** Returns the limits whose controller is not in any available hierarchy. */
 function withoutController(held: readonly string[], limits: InstanceLimits): readonly string[] {
   const asked = [
     ['memory', limits.memoryBytes ?? limits.memoryHighBytes],

@@ -12,25 +12,25 @@ export interface ReloadAnswer {
 
 export interface TreeClient {
   status(): Promise<TreeStatus>;
-  /** What is to run by the configs as they were read last. */
+  /** Returns the instances that should run according to the last loaded configs. */
   wanted(): Promise<readonly { readonly name: string; readonly instanceJson: string }[]>;
-  /** Has the configs read now. */
+  /** Makes the tree reload its configs now. */
   reload(): Promise<ReloadAnswer>;
   /** Restarts `SANDBOX/PROCESS.N`; does not wait for it. `by` goes into the tree's log. */
   restart(name: string, by: string): Promise<RestartAnswer>;
   /** Connects to a new session in `SANDBOX/PROCESS.N` (native/knot/session.hpp). The caller owns the connection. */
   exec(name: string, by: string): Promise<Socket>;
-  /** Asks for the end of all containers and of the tree; does not wait for it. */
+  /** Requests that all containers and the tree stop. Does not wait. */
   shutdown(): Promise<void>;
 }
 
-/** It runs, and does not answer in time. */
+/** The tree is running but did not answer in time. */
 export class TreeBusy extends Error {}
 
-/** A busy host answers late; a tree that hangs is not waited for longer. */
+/** Long enough for a busy host, yet limits the wait for a hung tree. */
 const answerTimeoutMs = 5_000;
 
-/** Asks the tree behind a `tree.sock`. Rejects with a text for people, which names the socket. */
+/** A client for `tree.sock`. Calls reject with a readable message that names the socket. */
 export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): TreeClient {
   const ask = (method: string, path: string): Promise<unknown> =>
     new Promise((resolve, reject) => {
@@ -45,7 +45,7 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
           try {
             resolve(parseShallowJson(text));
           } catch {
-            reject(new Error(`tree at ${socketPath}: its answer is no JSON`));
+            reject(new Error(`tree at ${socketPath}: its answer is not JSON`));
           }
         });
       });
@@ -92,13 +92,13 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
   };
 }
 
-/** The text of {"error": TEXT}; all of it if it has another form. */
+/** Extracts TEXT from {"error": TEXT}. Returns any other input unchanged. */
 function errorIn(text: string): string {
   try {
     const { error } = parseShallowJson(text) as { readonly error?: unknown };
     if (typeof error === 'string') return error;
   } catch {
-    // Plain text, which a knot answers.
+    // A knot answers in plain text.
   }
   return text.trim();
 }

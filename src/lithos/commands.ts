@@ -10,12 +10,12 @@ function levelOption(): Option {
   return new Option('--log-level <level>', 'log level, instead of that of the configs').choices([...logLevels]);
 }
 
-/** `lithos …`. Each command loads what it needs when it is run: help does not wait for any of it. */
+/** `lithos …`. Each command imports its modules on demand, which keeps the help fast. */
 export function lithosCommand(): Command {
   const command = new Command('lithos')
     .description('Run and manage the production containers of this host')
     .version(version, '-V, --version', 'print the version');
-  // Words after NAME of `cmd` are the command's own, whatever they look like.
+  // In `cmd`, all arguments after NAME go to the command, even if they look like options.
   command.enablePositionalOptions();
   for (const add of [tree, knot, check, cmd, switchTo, ps, clean, crypt, image, mkdev]) add(command);
   return withNotes(command, {
@@ -152,7 +152,7 @@ function ps(lithos: Command): void {
     .option('--status', 'print the status of the supervisor as JSON', false)
     .option('--monitor', 'print a table that is updated every second', false)
     .addOption(new Option('--no-color', 'do not use colours').conflicts('forceColor'))
-    .option('--force-color', 'use colours even if the output is no terminal', false)
+    .option('--force-color', 'use colours even if the output is not a terminal', false)
     .action(
       async (options: {
         config?: string;

@@ -6,7 +6,7 @@ import type { DesiredInstance } from './desired.ts';
 const rollBytes = 10_485_760;
 const keptFiles = 100;
 
-/** The history of what was asked for: `TIME JSON` lines, one file per sandbox; a line where something has changed. */
+/** Records the history of process configs. Appends a `TIME JSON` line to a sandbox's file on each change. */
 export function configLog(dir: string): (instances: readonly DesiredInstance[], now: Date) => void {
   const last = new Map<string, string>();
   return (instances, now) => {

@@ -8,7 +8,7 @@ async function dataOf(data: string): Promise<string> {
   return data === '-' ? (await text(process.stdin)).replace(/\r?\n$/, '') : data;
 }
 
-/** A file, or the line itself. */
+/** `key` is a file name or the public key itself. */
 function publicLineOf(key: string): { readonly line: string } | { readonly problem: string } {
   if (key.startsWith('ssh-')) return { line: key };
   try {
@@ -51,7 +51,7 @@ export async function cryptDecrypt(options: { key: string; data: string }): Prom
   return fail(reasons.join('; '));
 }
 
-/** Whether a ciphertext is for this key: by its hash, without the private half. */
+/** Checks whether a ciphertext is for this key. Compares hashes, so the private key is not needed. */
 export async function cryptCheckKey(options: { key: string; data: string }): Promise<number> {
   const key = publicLineOf(options.key);
   if ('problem' in key) return fail(key.problem);

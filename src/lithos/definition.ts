@@ -4,16 +4,16 @@ import { replaceFile } from '../base/replace-file.ts';
 import { parseShallowJson } from '../base/shallow-json.ts';
 import type { DesiredInstance } from './desired.ts';
 
-/** Raised whenever DesiredInstance changes in a way that an older tree's files do not have. */
+/** Increment when a change to DesiredInstance makes the files of older trees incompatible. */
 const format = 1;
 function fileOf(dir: string): string {
   return join(dir, 'definition.json');
 }
 
-/** Keeps the definition that an instance is started with: a later tree may find its config refused. */
+/** Saves the definition that an instance starts with. A later tree needs it if the config is then refused. */
 export function writeDefinition(dir: string, instance: DesiredInstance): void {
   const path = fileOf(dir);
-  // Only for the tree's own user, like the plan: secrets are sealed in it, and environments are not.
+  // Private to the tree's user, like the plan: secrets are encrypted in it, but the environment is not.
   replaceFile(path, encodeDefinition(instance), { mode: 0o600, temporary: `${path}.new`, durable: false });
 }
 
@@ -24,7 +24,7 @@ export function encodeDefinition({ secrets, ...instance }: DesiredInstance): str
   });
 }
 
-/** Null where there is none, or one of another format. */
+/** Returns null if the file is missing or has another format. */
 export function readDefinition(dir: string, name: string): DesiredInstance | null {
   try {
     return parseDefinition(readFileSync(fileOf(dir), 'utf8'), name);
@@ -45,7 +45,7 @@ export function parseDefinition(text: string, name: string): DesiredInstance | n
   return { ...instance, secrets: secrets && { ...secrets, values: new Map(secrets.values) } } as DesiredInstance;
 }
 
-/** It is not wanted any more: no later tree may take it up. */
+/** Removes the definition of an unwanted instance so that no later tree starts it again. */
 export function dropDefinition(dir: string): void {
   rmSync(fileOf(dir), { force: true });
 }

@@ -1,24 +1,24 @@
 import type { ConfigProblem } from '../config/problem.ts';
 import type { TreeSocket } from './plan.ts';
 
-/** What the cgroup of an instance is to allow; null where the container asks for no limit. */
+/** The cgroup limits of an instance. Null means no limit. */
 export interface InstanceLimits {
   readonly memoryBytes: number | null;
-  /** From here on the kernel slows the container down and takes memory back: memory.high, v2 only. */
+  /** Above this, the kernel throttles the container and reclaims memory (memory.high, v2 only). */
   readonly memoryHighBytes: number | null;
-  /** cgroup v1 shares, 1024 is the usual part. */
+  /** cgroup v1 shares. The standard share is 1024. */
   readonly cpuShares: number | null;
-  /** Cores at the most, as 1.5. */
+  /** Maximum number of cores, such as 1.5. */
   readonly cpuCores: number | null;
   /** Processes and threads together, pids.max. */
   readonly pids: number | null;
-  /** 1 to 10000, 100 is the usual part: io.weight. */
+  /** io.weight, 1 to 10000. The standard weight is 100. */
   readonly ioWeight: number | null;
   /** By block device: io.max. */
   readonly ioMax: readonly DeviceLimit[];
 }
 
-/** A block device and what its users may do with it per second; null: no limit. */
+/** Per-second limits for a block device. Null means no limit. */
 export interface DeviceLimit {
   readonly device: string;
   readonly readBytes: number | null;
@@ -27,21 +27,21 @@ export interface DeviceLimit {
   readonly writes: number | null;
 }
 
-/** Sealed until the start; never shown. */
+/** Stays encrypted until the start and is never displayed. */
 export interface SecretEnvironment {
   readonly keyFile: string;
   readonly namespaces: readonly string[];
-  /** By name: ciphertexts of which the first that opens counts. */
+  /** Ciphertexts by variable name. The first one that decrypts is used. */
   readonly values: ReadonlyMap<string, readonly string[]>;
 }
 
 /**
- * What the host has to hold before a start, made by `prepareInstance`. Ids are the host's, paths absolute.
+ * A step that `prepareInstance` performs on the host before a start. Ids are host ids, and paths are absolute.
  *
- * - `file`: written anew, `copyFrom` (where there is one) and then `append`.
- * - `mount-point`: an empty file of the image, made if it is absent.
- * - `folder`: made if it is absent, with what leads to it below `base`; `fresh`: emptied first.
- * - `beneath`: from `base` to `path` there is no symbolic link, which a container could have planted.
+ * - `file`: rewrites the file with the content of `copyFrom` (if any), followed by `append`.
+ * - `mount-point`: creates an empty file in the image if it is missing.
+ * - `folder`: creates the folder and its parents below `base` if missing. With `fresh`, empties it first.
+ * - `beneath`: checks that no container has planted a symbolic link between `base` and `path`.
  */
 export type Preparation =
   | {
@@ -74,19 +74,19 @@ export interface DesiredInstance {
   readonly instanceJson: string;
   /** The knot's plan, except `state-dir` and `cgroup`, which the tree adds. */
   readonly planWords: readonly string[];
-  /** Of its sandbox: what the knot has to tell. */
+  /** The sandbox's log, which receives the knot's messages. */
   readonly logFile: string;
   /** Opened by the tree before the start, and kept while it is wanted. */
   readonly sockets: readonly TreeSocket[];
-  /** Null: it has none. */
+  /** Null if the container has no secrets. */
   readonly secrets: SecretEnvironment | null;
   /** To be done before every start, in this order. */
   readonly preparations: readonly Preparation[];
   /** As written in the process config. */
   readonly image: string;
-  /** The least time between two starts. */
+  /** The minimum interval between two starts. */
   readonly restartTimeoutMs: number;
-  /** While it ends again soon after each start, the time between two starts doubles up to here. */
+  /** While the program keeps exiting early, the interval between starts doubles up to this value. */
   readonly restartTimeoutMaxMs: number;
   /** The knot starts the program again by itself. */
   readonly restartsInPlace: boolean;
@@ -97,18 +97,18 @@ export interface DesiredInstance {
   readonly cgroupLeaf: string;
 }
 
-/** Of these the configs say nothing that can be followed: they stay as they were. */
+/** Processes without a usable config. They keep their previous state. */
 export interface Refusal {
   readonly sandbox: string;
   /** Null: all processes of the sandbox. */
   readonly process: string | null;
 }
 
-/** What the files ask for at one moment. */
+/** The state that the config files describe at one point in time. */
 export interface DesiredState {
   readonly instances: readonly DesiredInstance[];
   readonly problems: readonly ConfigProblem[];
-  /** Sandboxes with any problem, for people. */
+  /** Sandboxes with any problem, for display. */
   readonly brokenSandboxes: readonly string[];
   readonly refusals: readonly Refusal[];
 }

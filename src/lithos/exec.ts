@@ -7,7 +7,7 @@ import { loadSandbox } from './config/sandbox.ts';
 import { knotProgram } from './knots.ts';
 import type { TreeLog } from './tree-log.ts';
 
-/** A running container, as far as a further program in it needs to know. */
+/** The information needed to run an additional program in a running container. */
 export interface ExecTarget {
   readonly sandbox: string;
   /** The plan of its knot. */
@@ -24,11 +24,11 @@ export interface ExecRefusal {
 
 export interface Execs {
   /**
-   * Hands the connection over to a new process, which runs a program in the container (native/knot/session.hpp). The
-   * tree has nothing to do with what follows.
+   * Hands the connection to a new process, which runs a program in the container (native/knot/session.hpp). The tree
+   * takes no further part in the session.
    */
   open(name: string, by: string, socket: Socket): ExecRefusal | null;
-  /** Of the processes that have connections. */
+  /** Returns the pids of the processes that serve sessions. */
   pids(): readonly number[];
 }
 
@@ -54,7 +54,7 @@ export function execs({ master, log, entranceOf }: ExecsOptions): Execs {
         log.warn(`${name}: exec for ${by} refused: ${refused}`);
         return { status: 403, error: refused };
       }
-      if (running.size >= mostAtOnce) return { status: 503, error: `${mostAtOnce} programs run by exec already` };
+      if (running.size >= mostAtOnce) return { status: 503, error: `${mostAtOnce} exec sessions are already open` };
       const { plan, knotPid, knotStartTime, secrets } = target;
       const helper = spawn(knotProgram(), ['--exec', plan, `${knotPid}`, `${knotStartTime}`], {
         detached: true,

@@ -3,13 +3,13 @@ import type { DesiredInstance, Preparation } from './desired.ts';
 
 type FilePreparation = Preparation & { readonly kind: 'file' };
 
-/** What the host resolves without these files. A minimal Debian has none of them. */
+/** Content equivalent to the host's defaults if these files are missing, as on a minimal Debian. */
 const withoutFile: Readonly<Record<string, string>> = {
   '/etc/hosts': '127.0.0.1 localhost\n::1 localhost\n',
   '/etc/resolv.conf': '',
 };
 
-/** What a file of a container holds: a copy of the host's, and lines of its own. */
+/** Returns the content of a container's file: a copy of the host's file plus the container's own lines. */
 export function contentOf({ copyFrom, append }: FilePreparation): string {
   const copied = copyFrom === null ? '' : readHostFile(copyFrom);
   return copied + (copied === '' || copied.endsWith('\n') ? '' : '\n') + append;
@@ -26,8 +26,8 @@ function readHostFile(path: string): string {
 }
 
 /**
- * Brings copies of host files up to date that running containers have mounted, such as resolv.conf after a change of
- * network. Call it at intervals; files are only read after their originals have changed.
+ * Updates the copies of host files that running containers have mounted, such as resolv.conf after a network change.
+ * Call it periodically. It reads files only if their originals have changed.
  */
 export function fileFollower(): (running: readonly Pick<DesiredInstance, 'preparations'>[]) => void {
   let seen: ReadonlyMap<string, string> = new Map();
@@ -41,7 +41,7 @@ export function fileFollower(): (running: readonly Pick<DesiredInstance, 'prepar
     seen = now;
     for (const copy of copies) {
       const source = copy.copyFrom ?? '';
-      // A file that is being replaced is there again at the next look.
+      // A file that is being replaced will exist again at the next check.
       if (now.get(source) !== '' && now.get(source) !== before.get(source)) update(copy);
     }
   };
@@ -52,7 +52,7 @@ function identityOf(path: string): string {
   return stats === undefined ? '' : `${stats.dev}:${stats.ino}:${stats.size}:${stats.mtimeMs}`;
 }
 
-/** In place: the container has this very file mounted, not its name. */
+/** Writes in place, because the container's mount refers to the inode and not to the name. */
 function update(copy: FilePreparation): void {
   try {
     const text = contentOf(copy);
@@ -64,6 +64,6 @@ function update(copy: FilePreparation): void {
       closeSync(fd);
     }
   } catch {
-    // The container has just ended, or the original is gone: the next start prepares the file anew.
+    // The container has just exited, or the original is gone. The next start recreates the file.
   }
 }

@@ -121,7 +121,7 @@ export async function runOneKnot(options: KnotOptions): Promise<number> {
   return runKnot('knot', master, instance, options, []);
 }
 
-/** The instance JSON is an entry of a process config, but for its one address. */
+/** The instance JSON has the form of a process config entry, except that it has a single address. */
 function readInstanceJson(name: string, text: string) {
   let value: unknown;
   try {
@@ -167,7 +167,7 @@ async function runKnot(
     return fail(who, [error instanceof Error ? error.message : String(error)]);
   } finally {
     forgetInstance(master.stateDir, instance.name);
-    // The kernel takes a moment to bury the last process.
+    // The kernel needs a moment to remove the last process from the cgroup.
     for (let round = 0; cgroups !== null && !cgroups.remove(instance.cgroupLeaf) && round < removalRounds; round++) {
       await sleep(removalMs);
     }
@@ -177,7 +177,7 @@ async function runKnot(
 const removalRounds = 50;
 const removalMs = 20;
 
-/** Beside the containers of the tree, where one runs. */
+/** If a tree is running, the cgroup is created next to those of its containers. */
 function cgroupsOf(master: MasterConfig, who: string): Cgroups | null {
   const { cgroupName: name, cgroupControllers: controllers } = master;
   if (name === null) return null;
@@ -195,7 +195,7 @@ function treePid(master: MasterConfig): number | null {
   }
 }
 
-/** The plan tells the knot where to log; the words stand before any that a config could choose. */
+/** Overrides the log settings in the plan. Their keys precede any word that a config could supply. */
 function withLog(instance: DesiredInstance, logStderr: boolean, logLevel: LogLevel | null): DesiredInstance {
   const words = [...instance.planWords];
   const at = words.indexOf('log-file');

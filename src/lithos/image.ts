@@ -22,7 +22,9 @@ function fail(messages: readonly string[], code = 1): number {
   return code;
 }
 
-/** Prints the name of the image, for `image:` of a process config. 0: it is there; 1: it is not; 2: wrong options. */
+/**
+ * Prints the image name to use for `image:` in a process config. Exit code: 0 success, 1 failure, 2 invalid options.
+ */
 export async function importImage(options: ImageOptions): Promise<number> {
   const mostBytes = parseInteger(options.maxBytes);
   if (mostBytes === null || mostBytes < 1n)
@@ -42,7 +44,7 @@ export async function importImage(options: ImageOptions): Promise<number> {
     const notes = [
       ...(existed ? ['it is there already'] : []),
       ...(losses.owners > 0
-        ? [`${losses.owners} files belong to you instead of their owners: only root can give them`]
+        ? [`${losses.owners} files belong to you instead of their owners: only root can set owners`]
         : []),
       ...(losses.devices > 0
         ? [`${losses.devices} device files and FIFOs left out: containers have a /dev of their own`]
@@ -78,7 +80,7 @@ function imageDirOf(
   return { imageDir: box.value.imageDir };
 }
 
-/** On a terminal one line that changes; elsewhere a line per layer. */
+/** Updates a single line on a terminal. Otherwise prints one line per layer. */
 function progressLine(): { progress(text: string): void; end(): void } {
   const isTerminal = process.stderr.isTTY === true;
   let last = '';

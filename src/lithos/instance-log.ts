@@ -19,8 +19,8 @@ export function sharedLogOf(stdioLogDir: string, sandbox: string): string {
 }
 
 /**
- * What a knot is told about logs at its start. It is not part of the instance's definition, so that no container has to
- * be restarted for it.
+ * The log settings passed to a knot at start. They are not part of the instance's definition, so changing them restarts
+ * no container.
  */
 export function logWords({ stdioLogDir, logLimit }: LogPlace, name: string): readonly string[] {
   const file = instanceLogOf(stdioLogDir, name);
@@ -31,7 +31,7 @@ function limitWords({ bytes, files }: LogLimit): readonly string[] {
   return bytes === null ? [] : ['output-most-bytes', `${bytes}`, 'output-files', `${files}`];
 }
 
-/** Never throws: a knot reports a log that it cannot open, and runs its container all the same. */
+/** Never throws: a knot reports a log that it cannot open, and still runs its container. */
 export function makeLogFolder(stdioLogDir: string, name: string): void {
   const file = instanceLogOf(stdioLogDir, name);
   if (file === null) return;

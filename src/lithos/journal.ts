@@ -5,9 +5,9 @@ import { parseEnd } from './status.ts';
 import { parseFailing } from './supervise/failing.ts';
 import { type Counts, noCounts, type Remembered, type State } from './supervise/state.ts';
 
-/** What a tree remembers over its own restarts: how often things were started, and how they ended. */
+/** State that survives restarts of the tree: start counts and last exits. */
 export interface Journal {
-  /** Starts of the tree, this one not counted. */
+  /** Number of previous starts of the tree. */
   readonly treeStarts: number;
   readonly counts: ReadonlyMap<string, Counts>;
   readonly instances: ReadonlyMap<string, Remembered>;
@@ -30,7 +30,7 @@ export function encodeJournal(state: State, treeStarts: number): string {
   })}\n`;
 }
 
-/** Null where the text is no journal that we know: then nothing is remembered. */
+/** Returns null for an unrecognised format. The tree then starts without history. */
 export function parseJournal(text: string): Journal | null {
   let value: unknown;
   try {
@@ -91,7 +91,7 @@ export function readJournal(path: string): Journal {
   }
 }
 
-/** Whole or not at all. */
+/** Replaces the file atomically. */
 export function writeJournal(path: string, text: string): void {
   replaceFile(path, text, { mode: 0o644, temporary: `${path}.new`, durable: false });
 }

@@ -17,7 +17,7 @@ export interface KnotStatus {
   readonly failure: StartFailure | null;
   /** Starts of the program in the same container. */
   readonly restarts: number;
-  /** Kills for want of memory in its cgroup, since its start. */
+  /** OOM kills in its cgroup since its start. */
   readonly oomKills: number;
   readonly memoryPressure: string | null;
 }
@@ -25,7 +25,7 @@ export interface KnotStatus {
 const phases = ['starting', 'running', 'stopping', 'ended'] as const;
 const numbers = ['knotPid', 'knotStartTime', 'pid', 'startTime', 'startedAtMs', 'endedAtMs'] as const;
 
-/** Null where the text is no status of a version that we know: then nothing is known of that knot. */
+/** Returns null unless the text is a status of a known version. */
 export function parseKnotStatus(text: string): KnotStatus | null {
   let value: unknown;
   try {
@@ -50,7 +50,7 @@ export function parseKnotStatus(text: string): KnotStatus | null {
     exitCode: integerOrNull(fields.exitCode),
     signal: integerOrNull(fields.signal),
     failure: parseFailure(fields.failure),
-    // A knot of before these were written has none.
+    // Older knots do not write these fields.
     restarts: integerOrNull(fields.restarts) ?? 0,
     oomKills: integerOrNull(fields.oomKills) ?? 0,
     memoryPressure: typeof fields.memoryPressure === 'string' ? fields.memoryPressure : null,

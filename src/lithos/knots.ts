@@ -3,13 +3,13 @@ import { closeSync, existsSync, openSync } from 'node:fs';
 import { containerAddon, isFailure, type ListeningSocket } from '../native/container.ts';
 import { nativeFile } from '../native/load.ts';
 
-/** A knot that can be signalled and waited for. Started here or found: the tree treats both alike. */
+/** A knot that can be signalled and waited for. The tree treats started and adopted knots alike. */
 export interface Knot {
   readonly pid: number;
   signal(name: KnotSignal): void;
 }
 
-/** SIGUSR1: it opens its logs anew. */
+/** SIGUSR1 makes the knot reopen its logs. */
 export type KnotSignal = 'SIGTERM' | 'SIGKILL' | 'SIGUSR1';
 
 export type Spawned =
@@ -18,7 +18,7 @@ export type Spawned =
 
 const signalNumbers = { SIGTERM: 15, SIGKILL: 9, SIGUSR1: 10 } as const;
 
-/** exit code of a knot that found another one in its state dir (native/knot/supervise.hpp). */
+/** Exit code of a knot that found another one in its state dir (native/knot/supervise.hpp). */
 export const alreadyRunning = 75;
 
 export function knotProgram(): string {
@@ -30,8 +30,9 @@ export function knotMissing(): string | null {
 }
 
 /**
- * Starts a knot in a session of its own: it has to outlive this process, and signals of a terminal are not for it. Its
- * first messages, before it has read its plan, go to `messagesFile`; `fds` are its descriptors from 3 on. `ended` is called once, with its exit code, null where a signal ended it.
+ * Starts a knot in a new session, so that it outlives this process and gets no terminal signals. Its messages go to
+ * `messagesFile` until it has read its plan. `fds` become its descriptors from 3 on. `ended` is called once with the
+ * exit code, or with null if a signal killed the knot.
  */
 export function startKnot(
   plan: string,
@@ -47,7 +48,7 @@ export function startKnot(
       env: {},
       cwd: '/',
     });
-    // A reason that comes as an event comes too late for an answer; unheard it would end this process.
+    // The error event arrives too late to be returned, but would crash this process without a listener.
     child.on('error', () => {});
     const { pid } = child;
     if (pid === undefined)
@@ -60,8 +61,8 @@ export function startKnot(
 }
 
 /**
- * A knot of an earlier tree, held by a pidfd (pidfd_open(2)), which no reuse of its pid can deceive once `isStill` has
- * said that the pidfd is of the right process; and copies of the listening sockets that it was given.
+ * Adopts a knot of an earlier tree and duplicates its listening sockets. The knot is held by a pidfd (pidfd_open(2)),
+ * which is safe against pid reuse once `isStill` confirms that it refers to the right process.
  */
 export function adoptKnot(
   pid: number,

@@ -4,8 +4,8 @@ import { containerAddon, isFailure } from '../native/container.ts';
 import type { LogLimit } from './config/master-config.ts';
 
 /**
- * Replaces a log by a new one if it has reached its limit. Knots do the same with the files that they write; the tree
- * does it for files that nobody else limits. Returns whether it was replaced.
+ * Rotates a log that has reached its limit, and returns whether it did. Knots rotate the files that they write. The
+ * tree rotates the remaining ones.
  */
 export function limitLog(path: string, { bytes, files }: LogLimit): boolean {
   if (bytes === null || sizeOf(path) < bytes) return false;
@@ -26,7 +26,7 @@ export function limitLog(path: string, { bytes, files }: LogLimit): boolean {
   }
 }
 
-/** -1: there is no such file, or it is something else. */
+/** Returns -1 if the path is missing or not a regular file. */
 function sizeOf(path: string): number {
   const found = lstatSync(path, { throwIfNoEntry: false });
   return found?.isFile() === true ? found.size : -1;
@@ -95,7 +95,7 @@ export function instanceLogs(stdioLogDir: string, sandboxes?: readonly string[])
   });
 }
 
-/** Removes the logs of instances that no longer exist, as far as they are too many. */
+/** Removes the surplus logs of instances that no longer exist. */
 export function removeOldLogs(stdioLogDir: string, isWanted: (name: string) => boolean, limit: LogLimit): void {
   for (const { paths } of surplusLogs(instanceLogs(stdioLogDir), isWanted, limit)) {
     // Other programs may have folders there too, if the operator has chosen a folder such as /var/log.

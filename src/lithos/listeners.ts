@@ -3,20 +3,20 @@ import { containerAddon, isFailure, type ListeningSocket } from '../native/conta
 import type { TreeSocket } from './plan.ts';
 
 /**
- * The listening sockets that a tree keeps for its containers, by address. They stay open while anybody wants
- * them, so that no connection is refused while a program is started again; connections wait in the backlog meanwhile.
+ * The listening sockets that a tree keeps for its containers, by address. They stay open while any instance needs them.
+ * During a restart, connections therefore wait in the backlog and are not refused.
  */
 export interface Listeners {
-  /** Descriptors in the order of `sockets`; those that are open already are as they were first asked for. */
+  /** Returns descriptors in the order of `sockets`. Sockets that are already open keep their original options. */
   open(sockets: readonly TreeSocket[]): { readonly fds: readonly number[] } | { readonly message: string };
-  /** Of the image before this one, or of knots that have them: one per address is kept, the others are closed. */
+  /** Takes over sockets from knots or from before a re-exec. Keeps one per address and closes the rest. */
   adopt(found: readonly ListeningSocket[]): void;
-  /** Closes what nobody wants any more. */
+  /** Closes the sockets that are no longer needed. */
   keepOnly(wanted: Iterable<TreeSocket>): void;
   addresses(): readonly string[];
 }
 
-/** `inet_ntop`'s wording, so that `::` and `0::0` are one address. */
+/** Normalises like `inet_ntop`, so that `::` and `0::0` are one address. */
 export function addressOf({ host, port }: Pick<TreeSocket, 'host' | 'port'>): string {
   const text = isIPv6(host) ? new SocketAddress({ address: host, family: 'ipv6' }).address : host;
   return isIPv6(host) ? `[${text}]:${port}` : `${text}:${port}`;

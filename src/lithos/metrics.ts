@@ -15,11 +15,11 @@ export interface Totals {
   readonly containers: number;
   /** Starts of the tree, and reloads in place. */
   readonly restarts: number;
-  /** Knots that are no part of any config any more, and children that nobody here started. */
+  /** Knots that are no longer configured, and children that this tree did not start. */
   readonly unknown: number;
 }
 
-/** `node`: a label that tells apart several trees on one host; null: none. */
+/** `node` is an optional label that distinguishes several trees on one host. */
 export function metricsOf(state: State, totals: Totals, node: string | null): readonly Metric[] {
   const label = (metric: string): Readonly<Record<string, string>> =>
     node === null ? { group: 'lithos', metric } : { group: 'lithos', metric, node };

@@ -28,8 +28,8 @@ const deviceMode = 0o666;
 const folderMode = 0o755;
 
 /**
- * Fills DIR with what a /dev of a container needs; makes DIR itself where it is not there. What is there already and
- * right is left. Exit code 0; 1 where something is there that is wrong (then nothing is made), or cannot be made.
+ * Creates the entries of a container's /dev in DIR, and DIR itself if needed. Keeps correct existing entries. Returns
+ * exit code 1 if an entry cannot be created, or if an existing one is wrong (nothing is created then).
  */
 export async function mkdev(dir: string): Promise<number> {
   try {
@@ -68,7 +68,7 @@ function whatIsWrong(path: string, stats: Stats, entry: Entry): string | null {
   switch (entry.kind) {
     case 'device': {
       const expected = `character device ${entry.major}:${entry.minor}`;
-      if (!stats.isCharacterDevice()) return `is no device; expected ${expected}`;
+      if (!stats.isCharacterDevice()) return `is not a device; expected ${expected}`;
       const { major, minor } = deviceNumbers(stats.rdev);
       if (major !== entry.major || minor !== entry.minor) return `is device ${major}:${minor}; expected ${expected}`;
       const mode = stats.mode & 0o7777;
@@ -77,7 +77,7 @@ function whatIsWrong(path: string, stats: Stats, entry: Entry): string | null {
     case 'folder':
       return stats.isDirectory() ? null : 'is not a folder';
     case 'link': {
-      if (!stats.isSymbolicLink()) return `is no symbolic link; expected one to ${entry.target}`;
+      if (!stats.isSymbolicLink()) return `is not a symbolic link; expected one to ${entry.target}`;
       const target = readlinkSync(path);
       return target === entry.target ? null : `leads to ${target}; expected ${entry.target}`;
     }
@@ -86,7 +86,7 @@ function whatIsWrong(path: string, stats: Stats, entry: Entry): string | null {
   }
 }
 
-/** Of a dev_t as stat(2) gives it: Linux has majors of 12 and minors of 20 bits, makedev(3). */
+/** Splits a dev_t from stat(2). Linux has 12-bit majors and 20-bit minors (makedev(3)). */
 export function deviceNumbers(rdev: number): { readonly major: number; readonly minor: number } {
   return { major: (rdev >>> 8) & 0xfff, minor: (rdev & 0xff) | ((rdev >>> 12) & 0xfff00) };
 }
@@ -110,7 +110,7 @@ function make(path: string, entry: Entry): string | null {
   }
 }
 
-/** By mknod(1): node:fs makes no devices. Null after success. */
+/** Runs mknod(1), because node:fs cannot create devices. Returns null on success. */
 function makeDevice(path: string, major: number, minor: number): string | null {
   const mode = octal(deviceMode);
   const made = spawnSync('mknod', ['-m', mode, '--', path, 'c', String(major), String(minor)], { encoding: 'utf8' });

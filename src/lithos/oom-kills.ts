@@ -4,7 +4,7 @@ import { join } from 'node:path';
 /** v2 and v1 (cgroup-v2.rst, cgroup-v1/memory.rst): both have a line `oom_kill N`. */
 const files = ['memory.events', 'memory.oom_control'];
 
-/** How many processes of a cgroup the kernel has killed for want of memory since it was made; null: it does not tell. */
+/** Returns the number of OOM kills since the cgroup was created, or null if the kernel does not report it. */
 export function oomKillsOf(folder: string): number | null {
   for (const file of files) {
     try {

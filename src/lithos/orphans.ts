@@ -2,9 +2,8 @@ import { readFileSync } from 'node:fs';
 import { containerAddon } from '../native/container.ts';
 
 /**
- * Children that nobody here has started: orphans, which come to process 1 of a pid namespace, and what an earlier image of
- * this process had started. Those that have ended are reaped, which nobody else would do (Node waits for its own children
- * only); the number of those that live is returned.
+ * Reaps exited children that this program did not start, and returns the number still running. These are orphans
+ * reparented to pid 1 of a namespace, and children from before a re-exec. Node waits only for its own children.
  */
 export function reapOrphans(known: ReadonlySet<number>): number {
   let living = 0;
@@ -14,7 +13,7 @@ export function reapOrphans(known: ReadonlySet<number>): number {
   return living;
 }
 
-/** proc_pid_task_children(5): of the main thread, to which orphans come and which starts all processes. */
+/** Lists the children of the main thread, which adopts orphans and starts all processes (proc_pid_task_children(5)). */
 function children(): readonly number[] {
   try {
     const text = readFileSync(`/proc/self/task/${process.pid}/children`, 'utf8');

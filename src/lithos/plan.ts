@@ -21,11 +21,11 @@ export type TreeSocket = ListeningWords;
 export interface NetworkPlan {
   /** Null: only `lo`. */
   readonly bridge: BridgeWords | null;
-  /** Run on the host's files and as the host's root, but in the container's network; empty: nothing. */
+  /** An optional command that runs as the host's root on the host's file system, but in the container's network. */
   readonly afterSetup: readonly string[];
 }
 
-/** What a knot is told, without `state-dir` and `cgroup`, which the tree adds; native/knot/plan.cc reads it. */
+/** The input of a knot, except `state-dir` and `cgroup`, which the tree adds. native/knot/plan.cc reads it. */
 export interface KnotPlan {
   /** `SANDBOX/PROCESS.N`. */
   readonly name: string;
@@ -37,7 +37,7 @@ export interface KnotPlan {
   readonly output: OutputPlan;
   /** The program gets the caller's terminal; only for commands. */
   readonly interactive: boolean;
-  /** Least time between two starts of the program in one container; null: the container ends with its program. */
+  /** Minimum interval between starts of the program in one container. If null, the container exits with its program. */
   readonly restartInPlaceMs: number | null;
   /** Host folder that becomes `/`, read-only. */
   readonly root: string;
@@ -68,7 +68,7 @@ export interface KnotPlan {
 
 const firstPassedFd = 3;
 
-/** The plan as words; joined by NUL they are the plan file. No word may hold a NUL: the config readers see to it. */
+/** Encodes the plan as words, which the plan file separates with NUL. The config readers reject NUL in values. */
 export function encodePlan(plan: KnotPlan): readonly string[] {
   const { output, restartInPlaceMs, network } = plan;
   return [

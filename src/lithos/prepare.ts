@@ -6,8 +6,8 @@ import type { DesiredInstance, Preparation } from './desired.ts';
 import { contentOf } from './follow-files.ts';
 
 /**
- * Makes what an instance needs on the host, before each start and after its state dir was made: copies of hosts and
- * resolv.conf, folders of volumes. Null when all is there; otherwise the start has to wait, and the message says why.
+ * Creates the host files that an instance needs: copies of hosts and resolv.conf, and volume folders. Call it before
+ * each start, after creating the state dir. Returns null on success, or the reason why the start must wait.
  */
 export function prepareInstance({ preparations }: Pick<DesiredInstance, 'preparations'>): { message: string } | null {
   for (const preparation of preparations) {
@@ -26,7 +26,7 @@ function prepare(preparation: Preparation): string | null {
   switch (preparation.kind) {
     case 'file': {
       const { path, mode } = preparation;
-      // A running neighbour may have the old file mounted: it keeps that one whole.
+      // Another running container may have the old file mounted. Renaming leaves that file intact.
       const next = `${path}.new`;
       rmSync(next, { force: true });
       writeFileSync(next, contentOf(preparation), { flag: 'wx' });
@@ -43,7 +43,7 @@ function prepare(preparation: Preparation): string | null {
       if (fresh) rmSync(path, { recursive: true, force: true });
       const link = symlinkBetween(base, path);
       if (link !== null) return `prepare: ${link} is a symbolic link`;
-      // The look above words it; what holds against a container that is quicker is in the call.
+      // The check above only provides a clear message. This call guards against a race with a container.
       const made = containerAddon().makeFolder(base, path, mode, uid, gid);
       return isFailure(made) ? `prepare: ${made.message}` : null;
     }

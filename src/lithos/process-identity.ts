@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 
 /**
- * When a process started, in clock ticks since boot: proc_pid_stat(5) field 22. With the pid it names a process for as
- * long as the host is up. Null where there is none, or only a zombie.
+ * Returns the start time of a process in clock ticks since boot (proc_pid_stat(5), field 22). Together with the pid, it
+ * identifies a process until the next boot. Returns null for a missing process or a zombie.
  */
 export function startTimeOf(pid: number): number | null {
   try {

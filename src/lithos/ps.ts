@@ -16,23 +16,23 @@ export interface PsOptions {
   readonly config: string | null;
   /** Prints one JSON document with data from /proc. */
   readonly json: boolean;
-  /** The status document of the tree itself instead. */
+  /** Prints the tree's own status document instead. */
   readonly status: boolean;
   readonly monitor: boolean;
   readonly color: ColorOption;
 }
 
-/** A tree that hangs must not keep from showing what /proc knows. */
+/** A hung tree must not prevent showing the data from /proc. */
 const answerMs = 500;
 const refreshMs = 1_000;
 
 /** Exit code for invalid options. */
 const usageError = 2;
 
-/** Exit code 0, 1 where /proc cannot be read or no tree runs with the config that was asked for, 2 for wrong options. */
+/** Exit code: 0 on success, 1 if /proc is unreadable or no tree runs with the given config, 2 for invalid options. */
 export async function printProcesses(options: PsOptions): Promise<number> {
   if (options.monitor && (options.json || options.status)) {
-    fail(`--monitor is a table for people: leave it out, or ${options.json ? '--json' : '--status'}`);
+    fail(`--monitor cannot be combined with ${options.json ? '--json' : '--status'}`);
     return usageError;
   }
   try {
@@ -61,7 +61,7 @@ async function ask({ pid, socket }: SurveyedTree): Promise<Answer> {
   if (pid === null || socket === null) return null;
   try {
     const told = parseTold(await treeClient(socket, answerMs).status());
-    return told === null ? { kind: 'silent', reason: `${socket}: its answer is no status` } : { kind: 'told', told };
+    return told === null ? { kind: 'silent', reason: `${socket}: its answer is not a status` } : { kind: 'told', told };
   } catch (error) {
     return { kind: 'silent', reason: error instanceof Error ? error.message : String(error) };
   }

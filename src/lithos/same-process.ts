@@ -6,7 +6,7 @@ import type { TreeLog } from './tree-log.ts';
 
 type Environment = Readonly<Record<string, string>>;
 
-/** Keeps signals waiting until the next image has handlers (native/knot/early_signals.cc). */
+/** Defers signals until the re-executed program has installed its handlers (native/knot/early_signals.cc). */
 function earlySignals(): Environment {
   const file = nativeFile('early-signals.so');
   return existsSync(file) ? { LD_PRELOAD: file } : {};
@@ -22,21 +22,21 @@ function assignments(more: Environment): readonly string[] {
 }
 
 /**
- * Executes this program anew in this process: the pid, its children and the descriptors of keepFd stay; what
- * was replaced on disk counts from now on. Returns only what went wrong.
+ * Re-executes this program, which picks up any new version on disk. The pid, the children and the descriptors passed to
+ * keepFd are preserved. Returns only on failure, with the error message.
  */
 export function startAgain(more: Environment): string {
   return containerAddon().replaceImage(process.execPath, words(), assignments(more)).message;
 }
 
-/** The same after a memory fault or a mistake of ours, so that no bug takes the supervisor away. */
+/** Re-executes after a memory fault or an uncaught error, so that a bug cannot stop the supervisor. */
 export function watchCrashes(more: Environment, log: TreeLog): void {
   const watched = containerAddon().replaceOnCrash(process.execPath, words(), assignments(more));
   if (isFailure(watched)) log.warn(`crashes end this process: ${watched.message}`);
   const startedMs = Date.now();
   const crashed = (error: unknown): void => {
-    log.error(`a mistake of ours, starting again: ${error instanceof Error ? (error.stack ?? error.message) : error}`);
-    // A mistake at every start must not keep a core busy.
+    log.error(`internal error, restarting: ${error instanceof Error ? (error.stack ?? error.message) : error}`);
+    // The delay keeps a crash loop from occupying a core.
     setTimeout(() => log.error(startAgain(more)), Math.max(0, startedMs + leastLifeMs - Date.now()));
   };
   process.on('uncaughtException', crashed);
@@ -46,7 +46,7 @@ export function watchCrashes(more: Environment, log: TreeLog): void {
 const leastLifeMs = 1_000;
 
 const program = process.argv[1] ?? process.execPath;
-/** What this process runs: the program, the bundle that it loads, the addon. */
+/** The files that this process runs: the program, its bundle and the addon. */
 function parts(): readonly string[] {
   return [process.execPath, program, join(packageRoot(), 'dist', 'main.js'), nativeFile('container.node')];
 }
@@ -59,7 +59,7 @@ function identities(): string {
 }
 const atStart = identities();
 
-/** Whether what is installed is another program than the one that runs, and complete. */
+/** Whether the installed program is complete and differs from the running one. */
 export function programChanged(): boolean {
   return identities() !== atStart && parts().every((path) => identityOf(path) !== 'none');
 }

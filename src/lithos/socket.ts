@@ -16,8 +16,8 @@ export interface SocketHandlers {
 }
 
 /**
- * Listens on `path`, which must be of nobody else any more: the caller holds tree.lock. Who may ask is decided by
- * SO_PEERCRED, unix(7); the mode keeps others away before that where nobody else is to be let in.
+ * Listens on `path`. The caller must hold tree.lock, so that no other tree uses it. SO_PEERCRED (unix(7)) decides
+ * access. If there are no control users, the file mode also keeps other users from connecting.
  */
 export function serveSocket(path: string, controlUsers: readonly number[], handlers: SocketHandlers): Promise<Server> {
   const allowed = new Set([0, process.geteuid?.() ?? 0, ...controlUsers]);
@@ -38,7 +38,7 @@ export function serveSocket(path: string, controlUsers: readonly number[], handl
     const methods = routes(handlers)[asked.url ?? ''];
     if (methods === undefined) return answer(404, { error: `there is no ${asked.url}` });
     const handler = methods[asked.method ?? ''];
-    if (handler === undefined) return answer(405, { error: `${asked.method} is none of ${Object.keys(methods)}` });
+    if (handler === undefined) return answer(405, { error: `${asked.method} is not one of ${Object.keys(methods)}` });
     answer(200, handler());
   });
   server.on('upgrade', (asked: IncomingMessage, socket: Socket, head: Buffer) => {
@@ -53,7 +53,7 @@ export function serveSocket(path: string, controlUsers: readonly number[], handl
     const [path = '', query = ''] = (asked.url ?? '').split('?', 2);
     const name = /^\/v1\/exec\/(.+)$/.exec(path)?.[1];
     if (name === undefined) return refuse(404, `there is no connection of this kind at ${path}`);
-    // The client must wait for the answer: what arrives earlier would be lost.
+    // The client must wait for the response, because data sent earlier would be lost.
     if (head.length > 0) return refuse(400, 'data before the answer');
     const refusal = handlers.exec(name, senderOf(query), socket);
     if (refusal !== null) refuse(refusal.status, refusal.error);
@@ -64,7 +64,7 @@ export function serveSocket(path: string, controlUsers: readonly number[], handl
   rmSync(path, { force: true });
   return new Promise((resolve, reject) => {
     server.once('error', reject);
-    // Between bind and chmod there must be no moment in which others may connect.
+    // Other users must not be able to connect between bind and chmod.
     const before = process.umask(0o177);
     server.listen(path, () => {
       if (controlUsers.length > 0) chmodSync(path, 0o666);
@@ -83,12 +83,12 @@ function routes(handlers: SocketHandlers): Readonly<Record<string, Readonly<Reco
   };
 }
 
-/** Whom the agent names as the sender. It goes into the log, where it must stay one line. */
+/** Returns the sender named by the agent, sanitised to a single line for the log. */
 export function senderOf(query: string): string {
   return (new URLSearchParams(query).get('by') ?? 'unknown').replace(/[^\w.@ -]/g, '?').slice(0, 100);
 }
 
-/** Node shows the descriptor of a socket nowhere but on its handle. */
+/** Node exposes the descriptor of a socket only on its handle. */
 function peerOf(socket: Socket): number | null {
   const { _handle: handle } = socket as unknown as { readonly _handle?: { readonly fd?: number } };
   if (typeof handle?.fd !== 'number' || handle.fd < 0) return null;

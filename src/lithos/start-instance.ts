@@ -8,20 +8,20 @@ import type { Listeners } from './listeners.ts';
 import { prepareInstance } from './prepare.ts';
 import { stateDirOf, writeInstance } from './state-dirs.ts';
 
-/** Where an instance is made ready. */
+/** The host resources used to prepare an instance. */
 export interface StartPlace {
   readonly stateDir: string;
   /** Null: without cgroups. */
   readonly cgroups: Cgroups | null;
   readonly listeners: Listeners;
-  /** No start without the limits that were asked for. */
+  /** Do not start unless all requested limits can be set. */
   readonly limitsRequired: boolean;
   readonly logs: LogPlace;
 }
 
 /**
- * Makes all that a knot needs, before each start: state dir, cgroup, plan, files and folders of the host, sockets,
- * secrets. `words` are added to the plan. A message says why the start has to wait.
+ * Prepares everything that a knot needs before each start: state dir, cgroup, plan, host files and folders, sockets and
+ * secrets. `words` are added to the plan. Returns a message if the start must wait.
  */
 export function readyInstance(
   { stateDir, cgroups, listeners, limitsRequired, logs }: StartPlace,
@@ -33,7 +33,9 @@ export function readyInstance(
   const sealed = instance.secrets === null ? [] : ['secrets-file', secrets];
   const { folders, missing } = cgroups?.create(instance.cgroupLeaf, instance.limits) ?? { folders: [], missing: [] };
   if (limitsRequired && cgroups !== null && missing.length > 0) {
-    return { message: `limits do not hold: ${missing.join(', ')}; limits-required of master.yaml can let that be` };
+    return {
+      message: `limits do not hold: ${missing.join(', ')}; to start anyway, set limits-required: false in master.yaml`,
+    };
   }
   makeLogFolder(logs.stdioLogDir, instance.name);
   const plan = writeInstance(dir, instance, folders, [...sealed, ...words, ...logWords(logs, instance.name)]);
@@ -47,7 +49,7 @@ export function readyInstance(
       const texts = unsealed.problems.map(({ name, message }) => (name === null ? message : `${name}: ${message}`));
       return { message: `secrets: ${texts.join('; ')}` };
     }
-    // The knot takes it away as soon as it has read it.
+    // The knot deletes this file as soon as it has read it.
     rmSync(secrets, { force: true });
     const text = unsealed.opened.map(([name, value]) => `${name}=${value}`).join('\0');
     writeFileSync(secrets, text, { mode: 0o600, flag: 'wx' });

@@ -17,8 +17,8 @@ export function stateDirOf(stateDir: string, name: string): string {
 }
 
 /**
- * Writes what the knot reads and what the next tree recognises it by. The status of an earlier run goes first, so that
- * it cannot be taken for this one's.
+ * Writes the knot's input and the files that identify it to the next tree. Removes the status of an earlier run first,
+ * so that it is not mistaken for that of this run.
  */
 export function writeInstance(
   dir: string,
@@ -48,7 +48,7 @@ export function readStatus(dir: string): KnotStatus | null {
 const lastLines = 10;
 const longestLine = 300;
 
-/** The last lines that the program printed in its last run that has ended. */
+/** Returns the last lines that the program printed in its most recent finished run. */
 export function readLastOutput(dir: string): readonly string[] {
   const lines = stripVTControlCharacters(readIfThere(join(dir, 'last-output')) ?? '')
     // biome-ignore lint/suspicious/noControlCharactersInRegex: a terminal would obey them.
@@ -67,11 +67,11 @@ export function normalExitCodesOf(words: readonly string[]): readonly number[] {
   return planValues(words, 'normal-exit-code').map(Number);
 }
 
-/** What lies in the state dir: knots that live, and names of which nothing lives. */
+/** The contents of the state dir: running knots, and names without a running knot. */
 export interface Found {
   readonly knots: readonly FoundKnot[];
   readonly dead: readonly string[];
-  /** Held by a knot that has not told about itself yet: look again. */
+  /** Locked by a knot that has not written its status yet. Check again later. */
   readonly unclear: readonly string[];
 }
 
@@ -87,7 +87,7 @@ export function findKnots(stateDir: string): Found {
   const dead: string[] = [];
   const unclear: string[] = [];
   for (const name of instanceNames(stateDir)) {
-    // A name has no dots: `cmd.NAME.PID` of a command is none, and lives without us.
+    // Process names have no dots. This excludes commands (`cmd.NAME.PID`), which the tree does not supervise.
     const { sandbox, process, instance } =
       /^(?<sandbox>[^/]+)\/(?<process>[\w-]+)\.(?<instance>\d+)$/.exec(name)?.groups ?? {};
     const knot = process === undefined ? null : findKnot(stateDir, name);
@@ -99,7 +99,7 @@ export function findKnots(stateDir: string): Found {
   return { knots, dead, unclear };
 }
 
-/** A knot is alive where the process with its pid started when it says that it did. */
+/** A knot is alive if the process with its pid has the start time recorded in its status. */
 export function findKnot(stateDir: string, name: string): Pick<FoundKnot, 'knot' | 'status'> | null {
   const dir = stateDirOf(stateDir, name);
   const status = readStatus(dir);
@@ -117,7 +117,7 @@ export function findKnot(stateDir: string, name: string): Pick<FoundKnot, 'knot'
   };
 }
 
-/** Whether a knot lives there, known or not: it holds a flock(2) for its whole life. */
+/** Whether any knot, known or not, runs in this folder. A knot holds a flock(2) until it exits. */
 export function knotHolds(dir: string): boolean {
   const addon = containerAddon();
   const lock = addon.tryLock(join(dir, 'lock'));
@@ -127,14 +127,14 @@ export function knotHolds(dir: string): boolean {
   return false;
 }
 
-/** Removes the state of an instance; the folder of its sandbox goes with the last one. */
+/** Removes the state of an instance, and the folder of its sandbox if that becomes empty. */
 export function forgetInstance(stateDir: string, name: string): void {
   const dir = stateDirOf(stateDir, name);
   rmSync(dir, { recursive: true, force: true });
   try {
     rmdirSync(dirname(dir));
   } catch {
-    // Others are still in it.
+    // The sandbox still has other instances.
   }
 }
 

@@ -7,7 +7,7 @@ export interface TreeStatus {
   readonly startTimeMs: number;
   readonly version: string;
   readonly containers: readonly ContainerStatus[];
-  /** Of the configs, as they were read last. */
+  /** Problems in the last loaded configs. */
   readonly problems: readonly ConfigProblem[];
   /** Listening sockets that the tree keeps open. */
   readonly sockets: readonly string[];
@@ -17,11 +17,11 @@ export interface TreeStatus {
 export interface RestartAnswer {
   /** Before the restart. */
   readonly before: ContainerStatus;
-  /** Until the new program must run, if all its time limits are used up. */
+  /** The longest time until the new program runs, assuming that all timeouts expire. */
   readonly withinMs: number;
 }
 
-/** waiting: for the time of its next start. */
+/** `waiting` means that the next start is not due yet. */
 export type ContainerPhase = 'waiting' | 'starting' | 'running' | 'stopping';
 
 export interface ContainerStatus {
@@ -31,31 +31,31 @@ export interface ContainerStatus {
   readonly process: string;
   readonly instance: number;
   readonly phase: ContainerPhase;
-  /** The program, as the host sees it. */
+  /** The program's pid on the host. */
   readonly pid: number | null;
   readonly knotPid: number | null;
-  /** Of the program, clock ticks since boot, proc_pid_stat(5) field 22. */
+  /** The program's start time in clock ticks since boot (proc_pid_stat(5), field 22). */
   readonly startTime: number | null;
   readonly startedAtMs: number | null;
-  /** Starts after an end, counted by this tree. */
+  /** Restarts counted by this tree. */
   readonly restarts: number;
   /** Started by an earlier tree. */
   readonly adopted: boolean;
   readonly lastEnd: ContainerEnd | null;
-  /** It keeps failing, or has not run for long enough since. Null: it has not. Absent: an older tree. */
+  /** Set while it keeps failing or has not yet run long enough since. Otherwise null. Older trees omit the field. */
   readonly failing?: { readonly sinceMs: number; readonly ends: number } | null;
   /** What the program printed last before it failed. */
   readonly lastOutput?: readonly string[];
   readonly nextStartAtMs: number | null;
-  /** Empty where it only runs on because its config cannot be read any more. */
+  /** Empty if the container keeps running only because its config is unreadable. */
   readonly image: string;
-  /** Processes of the running container that the kernel has killed for want of memory. */
+  /** Number of OOM kills in the running container. */
   readonly oomKills: number;
-  /** Its config is refused: it runs, and is started again, by its last valid definition. */
+  /** Its config is refused, so it runs and restarts with its last valid definition. */
   readonly configRefused: boolean;
-  /** Its sandbox has `allow-exec`, as it was read last; absent in trees that do not know the key. */
+  /** Whether its sandbox had `allow-exec` when last loaded. Older trees omit the field. */
   readonly allowsExec?: boolean;
-  /** A folder of its own cgroup, of v1 one of several; null: none. */
+  /** The folder of its cgroup (one of several on v1), or null. */
   readonly cgroup: string | null;
 }
 
@@ -65,13 +65,13 @@ export interface ContainerEnd {
   readonly signal: number | null;
   /** Why it could not be started. */
   readonly failure: StartFailure | null;
-  /** The kernel has killed in its cgroup for want of memory, since its start. */
+  /** Whether an OOM kill occurred in its cgroup since its start. */
   readonly oomKilled: boolean;
   /** `some` line of its memory.pressure at that moment (psi.rst); null: not measured. */
   readonly memoryPressure: string | null;
 }
 
-/** An end as it was written down; null where it is none. */
+/** Parses a stored ContainerEnd. Returns null if it is invalid. */
 export function parseEnd(value: unknown): ContainerEnd | null {
   if (typeof value !== 'object' || value === null) return null;
   const { atMs, exitCode, signal, failure, oomKilled, memoryPressure } = value as Readonly<Record<string, unknown>>;
@@ -92,6 +92,6 @@ export interface StartFailure {
   readonly call: string;
   readonly subject: string;
   readonly errno: number;
-  /** All of it in words. */
+  /** The complete error message. */
   readonly message: string;
 }

@@ -44,67 +44,67 @@ export interface SupervisorOptions {
   readonly log: TreeLog;
   readonly metrics: MetricsFile;
   readonly listeners: Listeners;
-  /** Of the tree before this one; an empty one where there was none. */
+  /** The previous tree's journal, or an empty one. */
   readonly journal: Journal;
   readonly node: string | null;
   readonly nowMs: () => number;
-  /** Pids of further children of this process, which others wait for. */
+  /** Pids of children that other parts of this process wait for. */
   readonly otherChildren: () => readonly number[];
-  /** After a shutdown: the last container has ended. */
+  /** Called after a shutdown, when the last container has exited. */
   readonly stopped: () => void;
 }
 
-/** The shell around step(): clock, files, knots. */
+/** Connects step() to the clock, files and knots. */
 export interface Supervisor {
   status(): TreeStatus;
-  /** The master config and what the others come to. */
+  /** Returns the master config and the state derived from the other configs. */
   config(): unknown;
   reload(): ReloadAnswer;
-  /** Stops an instance, which is then started again. Null: there is none, or it could not be started again. */
+  /** Stops an instance so that it restarts. Returns null if it does not exist or could not be started again. */
   restart(name: string, by: string): RestartAnswer | null;
-  /** Where a further program can enter a running container. */
+  /** Returns the target for running an additional program in a container. */
   entranceOf(name: string): ExecTarget | { readonly refusal: string };
-  /** Stops all containers; `stopped` tells when they have ended. */
+  /** Stops all containers. `stopped` is called when they have exited. */
   shutdown(): void;
-  /** Adopts what runs, reads the configs and starts what is missing. */
+  /** Adopts running knots, reads the configs and starts missing instances. */
   start(): void;
-  /** Writes down what the next tree is to remember. */
+  /** Writes the journal for the next tree. */
   remember(): void;
-  /** Opens all logs anew, the knots' included. */
+  /** Reopens all logs, including those of the knots. */
   reopenLogs(): void;
-  /** Buries orphans that have ended. */
+  /** Reaps exited orphans. */
   reap(): void;
-  /** Removes what is left of cgroups and metrics; only after `stopped`. */
+  /** Removes the remaining cgroups and metrics. Call only after `stopped`. */
   clean(): void;
-  /** Stops the clock. Containers are left alone. */
+  /** Stops the timers. Containers keep running. */
   close(): void;
 }
 
-/** A knot takes milliseconds from its start to its status; a cgroup is empty as soon after the end. */
+/** A knot writes its status within milliseconds of its start. A cgroup empties equally fast after an exit. */
 const busyTickMs = 50;
 const idleTickMs = 1_000;
-/** How long a tree waits for knots that its predecessor has started in its last moment. */
+/** How long a tree waits for knots that its predecessor started just before exiting. */
 const unclearMs = 1_000;
 /** The longest time that a busy host needs to start a container. */
 const startMs = 15_000;
-/** How often missing images and folders are looked for, and how much longer than one look takes. */
+/** The interval between checks for missing images and folders, and its minimum ratio to the duration of a check. */
 const lookAgainMs = 2_000;
 const lookAgainShare = 20;
-/** How often logs of instances that no longer exist are looked for. */
+/** The interval between checks for logs of instances that no longer exist. */
 const oldLogsMs = 60_000;
 
 export function supervisor(options: SupervisorOptions): Supervisor {
   const { master, log, metrics, node, nowMs, listeners, journal } = options;
   const startTimeMs = nowMs();
   const knots = new Map<string, Knot>();
-  /** Leaves whose processes have not gone yet. */
+  /** Leaf cgroups that still have processes. */
   const cgroupsToRemove = new Set<string>();
   const recordConfig = master.configLogDir === null ? null : configLog(master.configLogDir);
   let cgroups: Cgroups | null = null;
   let state: State = { ...initialState, counts: journal.counts, remembered: journal.instances };
   let desired: DesiredState = { instances: [], problems: [], brokenSandboxes: [], refusals: [] };
   let configs: LoadedConfigs = { desired, problems: [], sandboxes: [] };
-  /** Names of instances that are wanted by their last valid definition. */
+  /** Names of instances that run with their last valid definition. */
   let kept: ReadonlySet<string> = new Set();
   let lookAgainAtMs = 0;
   const seenKills = new Map<string, number>();
@@ -115,7 +115,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
   let timer: NodeJS.Timeout | null = null;
   let closed = false;
 
-  /** What effects bring about waits until all effects of one step are done. */
+  /** Events caused by effects are queued until all effects of the step are done. */
   const waiting: Event[] = [];
   let stepping = false;
   const dispatch = (event: Event): void => {
@@ -131,7 +131,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     if (state.stopping && state.instances.size === 0) options.stopped();
   };
 
-  /** A full disk and the like hinder one effect, not the supervision of the others. */
+  /** An error such as a full disk must fail only this effect, not the supervision of other instances. */
   const attempt = (effect: Effect): void => {
     try {
       perform(effect);
@@ -178,7 +178,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       };
       dispatch({ kind: 'not-spawned', name, end, nowMs: nowMs() });
     };
-    // A knot that this tree knows nothing of holds the place: its files must stay as they are.
+    // An unknown knot has locked the state dir. Its files must not be changed.
     if (knotHolds(dirOf(name))) {
       if (!adopt([name])) fail('another knot of this name is starting');
       return;
@@ -213,20 +213,20 @@ export function supervisor(options: SupervisorOptions): Supervisor {
   const ended = (name: string, exitCode: number | null): void => {
     const pid = knots.get(name)?.pid;
     knots.delete(name);
-    // A predecessor's knot has the place: its state dir tells about it.
+    // A predecessor's knot is running. Adopt it from its state dir.
     if (exitCode === alreadyRunning && adopt([name])) return;
     const status = readStatus(dirOf(name));
-    // The cgroup counts on in the next run; what ended this one is in its status.
+    // The cgroup's counter carries over to the next run. The status already says why this run ended.
     seenKills.set(name, killsOf(name) ?? 0);
     dispatch({ kind: 'ended', name, status: status?.knotPid === pid ? status : null, nowMs: nowMs() });
     schedule();
   };
 
-  /** True where at least one of them was alive. */
+  /** Returns true if at least one of the knots was alive. */
   const adopt = (names: readonly string[]): boolean => {
     const found = findKnots(master.stateDir).knots.filter(({ name }) => names.includes(name));
     const held = found.filter(({ name, knot }) => {
-      // Between the look and the pidfd the pid could go to another process: hence the second look.
+      // The pid could be reused before the pidfd is opened, so check again afterwards.
       const isStill = (): boolean => findKnot(master.stateDir, name)?.knot.pid === knot.pid;
       const adopted = adoptKnot(knot.pid, isStill, () => ended(name, null));
       if (adopted === null) return false;
@@ -246,7 +246,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     cgroupsToRemove.add(leafOf(name));
   };
 
-  /** What a knot tells about itself reaches us through its state dir. */
+  /** Knots report their status through their state dirs. */
   const readReports = (): void => {
     for (const instance of state.instances.values()) {
       const { program, knot, desired: wanted, inPlace } = instance;
@@ -258,12 +258,12 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     }
   };
 
-  /** The kernel may kill a child of a program that lives on: only the counters of the cgroup tell. */
+  /** The kernel may kill a child while the program survives. Only the cgroup's counters show this. */
   const lookForKills = (): void => {
     for (const { name, phase, adopted } of [...state.instances.values()]) {
       const kills = phase === 'running' ? killsOf(name) : null;
       if (kills === null) continue;
-      // What a cgroup counted before this tree has been told by the one before it.
+      // The previous tree already reported the kills from before the adoption.
       const before = seenKills.get(name) ?? (adopted ? kills : 0);
       seenKills.set(name, kills);
       if (kills > before) dispatch({ kind: 'out-of-memory', name, kills: kills - before });
@@ -286,7 +286,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       }
       const messages = new Set([master.logFile, ...instances.flatMap((each) => each.desired?.logFile ?? [])]);
       if ([...messages].filter((path) => limitLog(path, logLimit)).length > 0) reopenLogs();
-      // A knot has one limit for all that it writes, and here it has none.
+      // A knot applies one limit to all its files, and here that limit is unset.
       if (logLimit.bytes === null) {
         for (const { name } of instances) limitLog(instanceLogOf(stdioLogDir, name) ?? '', instanceLogLimit);
       }
@@ -346,7 +346,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     orphans = reapOrphans(new Set([...[...knots.values()].map(({ pid }) => pid), ...options.otherChildren()]));
   };
 
-  /** A socket is wanted as long as somebody may be started with it. */
+  /** A socket is needed as long as an instance may be started with it. */
   const closeUnwanted = (): void =>
     listeners.keepOnly([...state.instances.values()].flatMap((each) => each.desired?.sockets ?? []));
 
@@ -379,7 +379,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     follow([]);
   };
 
-  /** An image that is being copied, a disk that is mounted late: no signal tells of them. */
+  /** Polls, because no signal announces that an image has been copied or a disk has been mounted. */
   const lookAgain = (): void => {
     const since = performance.now();
     if (configs.desired.refusals.length === 0 || state.stopping || since < lookAgainAtMs) return;
@@ -391,7 +391,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     if (again.desired !== before) follow(before.problems);
   };
 
-  /** Last valid definitions: this tree's own, or at its start those that instances were started with. */
+  /** Returns the last valid definitions. At startup, these are the saved ones that instances were started with. */
   const lastDefinitions = (): readonly DesiredInstance[] =>
     state.instances.size === 0 || [...state.instances.values()].every((each) => each.desired === null)
       ? instanceNames(master.stateDir).flatMap((name) =>
@@ -510,7 +510,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       const status = readStatus(dirOf(name));
       if (knot === null || phase !== 'running' || status?.knotPid !== knot.pid)
         return { refusal: `${name} does not run` };
-      // After a change of its definition, what runs may have had other secrets.
+      // If the definition has changed, the running container may have different secrets.
       const secrets = wanted?.instanceJson === knot.instanceJson ? wanted.secrets : null;
       const unsealed = secrets === null ? { opened: [] } : openSecrets(secrets);
       if ('problems' in unsealed) return { refusal: `${name}: its secrets cannot be opened` };
@@ -541,7 +541,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
   };
 }
 
-/** Whether it is a process to start again. Runs of commands are called `SANDBOX/cmd.NAME.PID`. */
+/** Whether the instance is restarted after an exit. Commands, named `SANDBOX/cmd.NAME.PID`, are not. */
 function isDaemon(name: string): boolean {
   return /\/[\w-]+\.\d+$/.test(name);
 }
@@ -555,7 +555,7 @@ function byName(a: ContainerStatus, b: ContainerStatus): number {
   return a.sandbox.localeCompare(b.sandbox) || a.process.localeCompare(b.process) || a.instance - b.instance;
 }
 
-/** What is wanted of each instance, for telling what a reload has changed. */
+/** The desired definition of each instance, used to report what a reload changed. */
 function snapshotOf(state: State): ReadonlyMap<string, string> {
   return new Map(
     [...state.instances.values()].map(({ name, desired, phase }) => [

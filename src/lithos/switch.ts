@@ -44,7 +44,7 @@ export async function switchConfig(options: SwitchOptions): Promise<number> {
 
 function targetOf(master: MasterConfig, sandbox: string): string | null {
   const loaded = loadSandbox(join(master.sandboxesDir, `${sandbox}.yaml`));
-  // The check has just read it: only a race ends here.
+  // The check has just read the file, so only a race can cause a refusal here.
   return loaded.kind === 'refused' ? null : resolve(master.processesDir, loaded.value.configFile ?? `${sandbox}.yaml`);
 }
 
@@ -53,7 +53,7 @@ function replaceDurably(file: string, target: string, sandbox: string): void {
   replaceFile(target, readFileSync(file), { mode: 0o644, temporary, durable: true });
 }
 
-/** Beside what the tree wants now; where none runs, all would be started. */
+/** Compares with the tree's current desired state. If no tree runs, all instances count as new. */
 async function tellPlan(master: MasterConfig, sandbox: string, file: string): Promise<number> {
   const { instances } = loadOneSandbox(master, sandbox, {
     starter: treeStarter(master),
@@ -81,7 +81,7 @@ async function tellPlan(master: MasterConfig, sandbox: string, file: string): Pr
   return 0;
 }
 
-/** No tree is a warning: it reads the file when it starts. */
+/** A missing tree is only a warning, because the tree reads the file when it starts. */
 async function tell(master: MasterConfig, verbose: boolean): Promise<number> {
   try {
     const { changed } = await treeClient(join(master.runtimeDir, 'tree.sock')).reload();

@@ -9,7 +9,7 @@ export interface TreeLog {
   warn(text: string): void;
   info(text: string): void;
   debug(text: string): void;
-  /** After the file was moved away. */
+  /** Call after the file has been rotated. */
   reopen(): void;
 }
 
@@ -18,11 +18,11 @@ export type LogPlace =
   | { readonly kind: 'file'; readonly path: string }
   | { readonly kind: 'syslog'; readonly facility: number; readonly name: string };
 
-/** syslog(3): LOG_ERR, LOG_WARNING, LOG_INFO, LOG_DEBUG, and once more. */
+/** syslog(3): LOG_ERR, LOG_WARNING, LOG_INFO, and LOG_DEBUG for the last two levels. */
 const priorities = [3, 4, 6, 7, 7] as const;
 const standardError = 2;
 
-/** Throws where the file cannot be opened at first; later a message is lost rather than the supervisor. */
+/** Throws if the file cannot be opened initially. Later errors drop the message so that the supervisor survives. */
 export function treeLog(place: LogPlace, most: LogLevel, now: () => Date = () => new Date()): TreeLog {
   let fd = place.kind === 'file' ? openLog(place.path) : standardError;
   if (place.kind === 'syslog') containerAddon().openSyslog(place.name, place.facility);
@@ -38,7 +38,7 @@ export function treeLog(place: LogPlace, most: LogLevel, now: () => Date = () =>
       try {
         writeSync(fd, `[${now().toISOString()}][${level.toUpperCase()}] ${text}\n`);
       } catch {
-        // A full disk.
+        // The disk may be full.
       }
     };
   return {
@@ -53,7 +53,7 @@ export function treeLog(place: LogPlace, most: LogLevel, now: () => Date = () =>
         closeSync(fd);
         fd = next;
       } catch {
-        // The old one stays.
+        // Keep using the old file.
       }
     },
   };

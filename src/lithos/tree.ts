@@ -29,13 +29,16 @@ export interface TreeOptions {
 const fatal = 1;
 /** Exit code if the program `knot` is missing. */
 const missingBinary = 127;
-/** Descriptor of tree.lock, handed over from image to image. */
+/** Holds the descriptor of tree.lock across a re-exec. */
 const lockVariable = 'STELLWERK_TREE_LOCK';
 
 /**
- * Runs the supervisor of this host. Exit code 0 after an orderly shutdown (SIGTERM, SIGINT: containers are stopped;
- * SIGUSR2: they run on), 1 where it cannot start, 127 where the knot binary is missing. SIGHUP and SIGQUIT: it starts
- * again in the same process, from the program that is on disk by then. SIGUSR1: logs are opened anew.
+ * Runs the supervisor of this host. Returns exit code 0 after an orderly shutdown, 1 if it cannot start, and 127 if the
+ * knot binary is missing.
+ * - SIGTERM, SIGINT: stops the containers and exits.
+ * - SIGUSR2: exits and leaves the containers running.
+ * - SIGHUP, SIGQUIT: re-executes the program that is now on disk, in the same process.
+ * - SIGUSR1: reopens the logs.
  */
 export async function runTree(options: TreeOptions): Promise<number> {
   const loaded = loadMaster(resolve(options.config), (text) => process.stderr.write(`${text}\n`));
@@ -63,7 +66,7 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
   if (wrong.length > 0) throw new Error(wrong.map(formatProblem).join('\n'));
   for (const [, folder] of foldersOf(master)) mkdirSync(folder, { recursive: true });
   const lock = takeLock(master.runtimeDir);
-  // Cantal finds the metrics by the environment of this process, which only a new image can have changed.
+  // Cantal finds the metrics through the initial environment of this process, which only a re-exec can change.
   if (process.env.CANTAL_PATH === undefined) {
     const failure = startAgain({ CANTAL_PATH: join(master.runtimeDir, 'metrics'), [lockVariable]: `${lock}` });
     throw new Error(failure);
@@ -81,7 +84,7 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
   const before = readJournal(join(master.runtimeDir, 'journal.json'));
   const sockets = listeners();
   sockets.adopt(containerAddon().ownSockets());
-  // From here on there are cgroups to remove. The handler runs after the start, which does not wait for anything.
+  // From here on, cgroups need cleanup. The start is synchronous, so the handler runs after it.
   for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => tree.shutdown());
   const programs = execs({ master, log, entranceOf: (name) => tree.entranceOf(name) });
   const tree = supervisor({
@@ -95,14 +98,14 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
     otherChildren: () => programs.pids(),
     stopped: () => finish('stopped'),
   });
-  // A tree has nothing to tell at intervals: its unit has no watchdog.
+  // The tree's unit has no watchdog, so no periodic notification is needed.
   const manager = serviceManager(process.env, 0, (text) => log.warn(text));
   const again = (): void => {
     log.info('starts again in place');
     manager.reloading('starts again in place');
     tree.remember();
     const failure = startAgain(environment);
-    log.error(`${failure}; the configs are read all the same`);
+    log.error(`${failure}; reloading the configs anyway`);
     tree.reload();
     manager.ready(greeting);
   };
@@ -143,7 +146,7 @@ function socketHandlers(tree: Supervisor, again: () => void) {
     ...tree,
     reload() {
       const answer = tree.reload();
-      // Whoever changes the configs expects them to be read by the program that is installed.
+      // Users expect the installed version of the program to read changed configs.
       if (programChanged()) setTimeout(again, answerMs);
       return answer;
     },
@@ -154,13 +157,13 @@ function socketHandlers(tree: Supervisor, again: () => void) {
   };
 }
 
-/** Which of the two is to go, a person has to say. */
+/** Another tree is running. The operator must decide which one to stop. */
 class OtherTree extends Error {}
 
-/** Until an answer has left this process. */
+/** Time allowed for a response to be sent. */
 const answerMs = 100;
 
-/** One tree per runtime dir: flock(2), which ends with the process that holds it. */
+/** Allows one tree per runtime dir. The flock(2) is released when the process exits. */
 function takeLock(runtimeDir: string): number {
   const path = join(runtimeDir, 'tree.lock');
   const handed = Number(process.env[lockVariable] ?? Number.NaN);

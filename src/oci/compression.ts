@@ -7,7 +7,7 @@ import { Refusal } from './refusal.ts';
 const gzipMagic = Buffer.from([0x1f, 0x8b]);
 const zstdMagic = Buffer.from([0x28, 0xb5, 0x2f, 0xfd]);
 
-/** By its first bytes: gzip (RFC 1952), zstd (RFC 8878) or plain. Media types are often wrong, these never. */
+/** Detects gzip (RFC 1952), zstd (RFC 8878) or plain data by the first bytes, because media types are often wrong. */
 export async function decompressed(bytes: AsyncIterable<Buffer>): Promise<Readable> {
   const rest = bytes[Symbol.asyncIterator]();
   let head = Buffer.alloc(0);
@@ -18,7 +18,7 @@ export async function decompressed(bytes: AsyncIterable<Buffer>): Promise<Readab
   const plain = Readable.from(startingWith(head, rest), { objectMode: false });
   if (head.subarray(0, zstdMagic.length).equals(zstdMagic)) return unpackedByZstd(plain);
   if (!head.subarray(0, gzipMagic.length).equals(gzipMagic)) return plain;
-  // Errors of either destroy the decoder, which is what is read.
+  // An error in either stream destroys the decoder, so the reader sees it.
   return pipeline(plain, zlib.createGunzip(), () => {});
 }
 
@@ -36,7 +36,7 @@ async function unpackedByZstd(plain: Readable): Promise<Readable> {
   } catch {
     throw new Refusal(`compressed by zstd, which needs the program zstd, or Node 22.15 (this is ${process.version})`);
   }
-  // That it ended too early the digest of the content tells.
+  // The digest of the content detects a premature end.
   pipeline(plain, child.stdin, (error) => {
     if (error) child.stdout.destroy(new Error(`zstd: ${error.message}`));
   });

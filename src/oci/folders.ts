@@ -1,11 +1,11 @@
 import { chmodSync, lstatSync, lutimesSync, realpathSync } from 'node:fs';
 
-/** Modes and times that folders of an image get once nothing is written into them any more. */
+/** Defers setting the modes and times of an image's folders until all files are written. */
 export interface Folders {
   record(path: string, mode: number, mtime: Date): void;
-  /** Whatever was at this path, or below it, is gone. */
+  /** Call when this path and everything below it has been removed. */
   forget(path: string): void;
-  /** Sets them all, inner folders first: a mode can close the way to them. Never follows a link that the image brought. */
+  /** Applies them, innermost first, because a mode can deny access to subfolders. Never follows links in the image. */
   settle(): void;
 }
 
@@ -21,7 +21,7 @@ export function recordedFolders(root: string): Folders {
       const realRoot = realpathSync(root);
       for (const [path, { mode, mtime }] of [...folders].reverse()) {
         if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) continue;
-        // The last line of defence against a link on the way to it: such a path is somebody else's folder.
+        // Last defence against a symbolic link in the path, which could lead to a folder outside the image.
         if (realpathSync(path) !== realRoot + path.slice(root.length)) continue;
         chmodSync(path, mode);
         lutimesSync(path, mtime, mtime);

@@ -20,7 +20,7 @@ import { partsOf, placeIn } from './place.ts';
 import { Refusal } from './refusal.ts';
 import { wholeTar } from './whole-tar.ts';
 
-/** What could not be kept, and how often. */
+/** Counts of items that could not be preserved. */
 export interface Losses {
   owners: number;
   devices: number;
@@ -29,24 +29,24 @@ export interface Losses {
 
 export interface LayerContext {
   readonly root: string;
-  /** May give files to others, as far as this process's user namespace has their ids. */
+  /** Whether files may be chowned to any id that is mapped in this process's user namespace. */
   readonly isRoot: boolean;
   readonly losses: Losses;
   readonly folders: Folders;
-  /** Told how many bytes were unpacked; throws when they are too many. */
+  /** Called with the number of unpacked bytes. Throws if the limit is exceeded. */
   readonly count: (bytes: number) => void;
 }
 
 const whiteout = '.wh.';
 const opaque = '.wh..wh..opq';
 
-/** Lays the changes of one layer over what is there (OCI image-spec, layer.md). `tar` is the plain archive. */
+/** Applies one layer to the existing files (OCI image-spec, layer.md). `tar` is the uncompressed archive. */
 export async function applyLayer(tar: Readable, context: LayerContext): Promise<void> {
   const unpack = extract();
   const written = new Set<string>();
   const aboveWritten = new Set<string>();
   const feeding = pipeline(Readable.from(wholeTar(tar, false), { objectMode: false }), unpack);
-  feeding.catch(() => {}); // told below, where the reading ends
+  feeding.catch(() => {}); // the error is reported below, after reading
   for await (const entry of unpack) {
     const { header } = entry;
     const parts = partsOf(header.name);
@@ -76,7 +76,7 @@ export async function applyLayer(tar: Readable, context: LayerContext): Promise<
   await feeding;
 }
 
-/** Whiteouts concern what lower layers brought, whatever stands first in this one. */
+/** Whiteouts apply only to lower layers, regardless of the order of entries in this layer. */
 function hide(
   { root, folders }: LayerContext,
   parts: readonly string[],
@@ -102,12 +102,13 @@ function hide(
     return;
   }
   const hidden = name.slice(whiteout.length);
-  if (hidden === '' || hidden === '.' || hidden === '..') throw new Refusal(`${parts.join('/')}: hides no file`);
+  if (hidden === '' || hidden === '.' || hidden === '..')
+    throw new Refusal(`${parts.join('/')}: invalid whiteout name`);
   const path = join(folder, hidden);
   if (!isWritten(path)) remove(path);
 }
 
-/** Ids of user namespaces end below the last of 32 bits, which means none (chown(2)). */
+/** The highest 32-bit value is not a valid id: it means "unchanged" (chown(2)). */
 const greatestId = 2 ** 32 - 2;
 
 function refuseDamaged({ name, uid = 0, gid = 0, mode = 0, mtime }: Header): void {
@@ -148,7 +149,7 @@ async function put(context: LayerContext, header: Header, path: string, content:
       content.on('data', (chunk: Buffer) => context.count(chunk.length));
       await pipeline(content, createWriteStream(path, { mode: 0o600, flags: 'wx' }));
       own(context, header, path);
-      // After the change of owner, which clears setuid bits.
+      // Must follow the change of owner, which clears setuid bits.
       chmodSync(path, mode);
       break;
     case 'symlink':
@@ -189,7 +190,7 @@ function own({ isRoot, losses }: LayerContext, { uid = 0, gid = 0 }: Header, pat
   try {
     lchownSync(path, uid, gid);
   } catch (error) {
-    // An id that the user namespace has not (user_namespaces(7)).
+    // EINVAL means that the id is not mapped in the user namespace (user_namespaces(7)).
     if ((error as NodeJS.ErrnoException).code !== 'EINVAL') throw error;
     losses.owners += 1;
   }
@@ -197,12 +198,15 @@ function own({ isRoot, losses }: LayerContext, { uid = 0, gid = 0 }: Header, pat
 
 const attributePrefix = 'SCHILY.xattr.';
 
-/** PAX records (pax(1), star(5)); those of the file system's own and of the kernel's security need root, and help nobody. */
+/**
+ * Sets extended attributes from PAX records (pax(1), star(5)). Skips file system and security attributes, which need
+ * root and are of no use here.
+ */
 function attributes({ losses }: LayerContext, header: Header, path: string): void {
   for (const [key, value] of Object.entries(header.pax ?? {})) {
     if (!key.startsWith(attributePrefix) || typeof value !== 'string') continue;
     const name = key.slice(attributePrefix.length);
-    // What is no text was damaged on the way here. File capabilities give nothing on a nosuid mount.
+    // Binary values were corrupted by decoding. File capabilities have no effect on a nosuid mount.
     const lost = !name.startsWith('user.') || value.includes('\ufffd');
     if (lost || isFailure(containerAddon().setXattr(path, name, Buffer.from(value)))) losses.attributes += 1;
   }

@@ -3,12 +3,12 @@ import { isFor, type Platform, platformName, type Wanted } from './platform.ts';
 import { Refusal } from './refusal.ts';
 import { type Source, sha256 } from './source.ts';
 
-/** One layer, from the lowest. */
+/** One layer. Layers are listed lowest first. */
 export interface Layer {
   readonly name: string;
-  /** sha256 of the blob as it is stored; null where the archive does not say (docker save). */
+  /** sha256 of the stored blob. Null if the archive does not record it (docker save). */
   readonly digest: string | null;
-  /** Of the blob as it is stored, as the manifest says; null where the archive does not say. */
+  /** Size of the stored blob according to the manifest. Null if the archive does not record it. */
   readonly size: number | null;
   /** sha256 of the plain tar (`rootfs.diff_ids`). */
   readonly diffId: string;
@@ -26,9 +26,9 @@ export interface ImageConfig {
 export interface Image {
   /** sha256 of the config: the image's id. */
   readonly id: string;
-  /** sha256 of what its name leads to, an index or a manifest; of docker save the image's id. */
+  /** sha256 of the index or manifest that the name resolves to. For docker save, the image id. */
   readonly digest: string;
-  /** What its config says that it is for; null: it does not say. */
+  /** The platform in its config, or null if unspecified. */
   readonly platform: Platform | null;
   readonly config: ImageConfig;
   readonly layers: readonly Layer[];
@@ -44,12 +44,11 @@ const manifestTypes = [
   'application/vnd.oci.image.manifest.v1+json',
   'application/vnd.docker.distribution.manifest.v2+json',
 ];
-/** An index of indexes of …: nobody needs more. */
+/** Maximum nesting depth of indexes. */
 const deepest = 4;
 
 /**
- * The image of an OCI layout (image-layout.md) or a docker-save archive: the one that is wanted, of several platforms
- * that for the wanted one. Throws a Refusal.
+ * Finds the wanted image and platform in an OCI layout (image-layout.md) or a docker-save archive. Throws a Refusal.
  */
 export async function findImage(source: Source, wanted: Wanted): Promise<Image> {
   if (source.has('index.json')) {
@@ -61,14 +60,14 @@ export async function findImage(source: Source, wanted: Wanted): Promise<Image> 
   throw new Refusal('neither index.json (an OCI layout) nor manifest.json (docker save) is in it');
 }
 
-/** sha256 of what is wanted of an OCI layout, an index or a manifest: what a lock pins. Throws a Refusal. */
+/** Returns the sha256 of the wanted index or manifest in an OCI layout, for pinning in a lock. Throws a Refusal. */
 export async function findDigest(source: Source, wanted: Wanted): Promise<string> {
   return source.has('index.json')
     ? digestOf((await choose(source, wanted)).digest)
     : (await findImage(source, wanted)).id;
 }
 
-/** What of index.json is wanted. */
+/** Selects the wanted entry of index.json. */
 async function choose(source: Source, { platform, tag, digest }: Wanted): Promise<Fields> {
   if (digest !== null) return { digest: `sha256:${digest}` };
   const all = manifestsOf(await json(source, 'index.json'));
@@ -84,7 +83,7 @@ function fitting(all: readonly Fields[], platform: Platform): Fields {
   const fits = all.filter(
     (each) => (each.platform ?? null) === null || isFor(record(each.platform, 'platform'), platform),
   );
-  // Of several the first counts (image-index.md). Other tags are other images: there nobody can know which is meant.
+  // The first match wins (image-index.md). Different tags are different images, so the choice would be ambiguous.
   const [chosen] = fits;
   const name = platformName(platform);
   if (chosen === undefined) throw new Refusal(`no manifest for ${name} in it`);
@@ -97,13 +96,13 @@ function fitting(all: readonly Fields[], platform: Platform): Fields {
   return chosen;
 }
 
-/** The manifest that a descriptor leads to, through indexes. */
+/** Resolves a descriptor to its manifest, following indexes. */
 async function manifestOf(source: Source, chosen: Fields, platform: Platform, depth: number): Promise<Fields> {
   const manifest = await json(source, blobName(chosen.digest), digestOf(chosen.digest));
   const nested =
     indexTypes.includes(String(chosen.mediaType ?? manifest.mediaType)) || manifest.manifests !== undefined;
   if (!nested) return manifest;
-  if (depth === 0) throw new Refusal('its indexes name each other');
+  if (depth === 0) throw new Refusal('its indexes are nested too deeply');
   return manifestOf(source, fitting(manifestsOf(manifest), platform), platform, depth - 1);
 }
 
@@ -113,7 +112,7 @@ function manifestsOf(index: Fields): readonly Fields[] {
   return all;
 }
 
-/** What else an index may name is to be ignored (image-index.md). */
+/** Other media types in an index must be ignored (image-index.md). */
 function isImage({ mediaType }: Fields): boolean {
   return mediaType === undefined || [...indexTypes, ...manifestTypes].includes(String(mediaType));
 }
@@ -123,7 +122,7 @@ function tagOf({ annotations }: Fields): string | null {
   return typeof name === 'string' ? name : null;
 }
 
-/** Some write the whole reference where the tag alone should be. */
+/** Some tools write the whole reference instead of only the tag. */
 function hasTag(descriptor: Fields, tag: string): boolean {
   return tagOf(descriptor) === tag || tagOf(descriptor)?.endsWith(`:${tag}`) === true;
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { resolveInView } from '../config/view.ts';
 import { Refusal } from './refusal.ts';
 
-/** The parts of a name in an archive; null where it could lead out (zip slip). */
+/** Splits the name of an archive entry. Returns null if it could escape the root (zip slip). */
 export function partsOf(name: string): readonly string[] | null {
   if (name.includes('\0')) return null;
   const parts = name.split('/').filter((part) => part !== '' && part !== '.');
@@ -11,8 +11,8 @@ export function partsOf(name: string): readonly string[] | null {
 }
 
 /**
- * Where an entry goes on the host. Links on the way to it are followed as a program inside would follow them; missing
- * folders are made. Whatever the archive holds, the place is below `root`, and its last part is not followed.
+ * Returns the host path of an entry. Resolves links in parent folders as inside the container, and creates missing
+ * folders if `make` is set. The result is always below `root`, and its last component is not followed.
  */
 export function placeIn(root: string, parts: readonly string[], make: boolean): string | null {
   let folder = '/';

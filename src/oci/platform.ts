@@ -1,16 +1,16 @@
-/** What an image is for (OCI image-spec, image-index.md); the operating system is always linux. */
+/** The platform of an image (OCI image-spec, image-index.md). The operating system is always linux. */
 export interface Platform {
-  /** As Go names it. */
+  /** A GOARCH name. */
   readonly architecture: string;
-  /** `v7` of arm; null: any. */
+  /** For example `v7` for arm. Null matches any variant. */
   readonly variant: string | null;
 }
 
-/** Which image of a layout. */
+/** Selects an image in a layout. */
 export interface Wanted {
   readonly platform: Platform;
   readonly tag: string | null;
-  /** sha256 in hex of an index or a manifest; what it says holds, whatever the tag leads to. */
+  /** Hex sha256 of an index or manifest. It takes precedence over the tag. */
   readonly digest: string | null;
 }
 
@@ -27,7 +27,7 @@ export function anyOf(platform: Platform): Wanted {
   return { platform, tag: null, digest: null };
 }
 
-/** `linux/arm/v7`, `linux/amd64` or `amd64`; null: neither. */
+/** Parses forms such as `linux/arm/v7`, `linux/amd64` and `amd64`. Returns null for invalid text. */
 export function parsePlatform(text: string): Platform | null {
   const [, architecture, variant] = /^(?:linux\/)?([a-z0-9_]+)(?:\/(v\d+))?$/.exec(text) ?? [];
   return architecture === undefined || architecture === 'linux' ? null : { architecture, variant: variant ?? null };
@@ -37,7 +37,7 @@ export function platformName({ architecture, variant }: Platform): string {
   return `linux/${architecture}${variant === null ? '' : `/${variant}`}`;
 }
 
-/** Every arm64 is v8: many leave that out. */
+/** arm64 implies v8, which many images omit. */
 function variantOf(architecture: string, variant: unknown): unknown {
   return architecture === 'arm64' ? (variant ?? 'v8') : variant;
 }

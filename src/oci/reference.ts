@@ -1,17 +1,17 @@
-// How an image is named: as distribution/reference has it for registries, as skopeo's transports for files.
+// Image references. The syntax follows distribution/reference for registries and skopeo's transports for files.
 
 export type ImageReference =
-  /** By the HTTP API of a registry (OCI distribution-spec). */
+  /** Fetched through the HTTP API of a registry (OCI distribution-spec). */
   | {
       readonly kind: 'registry';
       readonly scheme: 'http' | 'https';
-      /** With the port, where there is one. */
+      /** Includes the port, if any. */
       readonly host: string;
       readonly repository: string;
       readonly tag: string | null;
       readonly digest: string | null;
     }
-  /** A folder (image-layout.md) or an archive of one; `any`: whichever it is. */
+  /** A layout folder (image-layout.md) or an archive of one. `any` accepts both. */
   | {
       readonly kind: 'files';
       readonly form: 'layout' | 'archive' | 'any';
@@ -21,7 +21,7 @@ export type ImageReference =
       readonly digest: string | null;
     };
 
-/** The registry that images without one come from, and where its API is. */
+/** The default registry and the address of its API. */
 const hub = {
   name: 'docker.io',
   others: ['index.docker.io'] as readonly string[],
@@ -57,13 +57,13 @@ export function parseReference(text: string): ImageReference | { readonly proble
   const slash = name.indexOf('/');
   const first = name.slice(0, Math.max(slash, 0));
   const hasHost = scheme === 'http' || /[.:]/.test(first) || first === 'localhost' || named !== rest;
-  if (hasHost && slash < 0) return bad('expected a repository behind the registry');
+  if (hasHost && slash < 0) return bad('expected a repository after the registry');
   const host = hasHost && !hub.others.includes(first) ? first : hub.name;
   const path = hasHost ? name.slice(slash + 1) : name;
   const repository = host === hub.name && !path.includes('/') ? `library/${path}` : path;
-  if (!hostPattern.test(host)) return bad(`${JSON.stringify(host)} is no registry`);
+  if (!hostPattern.test(host)) return bad(`${JSON.stringify(host)} is not a valid registry`);
   if (!repositoryPattern.test(repository) || repository.length > longestRepository) {
-    return bad(`${JSON.stringify(repository)} is no repository: expected lower-case letters, digits, . _ - and /`);
+    return bad(`${JSON.stringify(repository)} is not a repository: expected lower-case letters, digits, . _ - and /`);
   }
   return {
     kind: 'registry',
@@ -75,7 +75,7 @@ export function parseReference(text: string): ImageReference | { readonly proble
   };
 }
 
-/** A colon behind the last slash begins a tag. */
+/** A colon after the last slash starts a tag. */
 function splitTag(text: string): { readonly name: string; readonly tag: string | null } {
   const [, name, tag] = /^(.*?):([\w][\w.-]{0,127})$/s.exec(text) ?? [];
   const isTag =
@@ -83,12 +83,12 @@ function splitTag(text: string): { readonly name: string; readonly tag: string |
   return isTag ? { name, tag } : { name: text, tag: null };
 }
 
-/** Whether it comes from another machine, and so may be another one tomorrow. */
+/** Whether the image comes from another machine, where it may change over time. */
 export function isRemote(reference: ImageReference): boolean {
   return reference.kind === 'registry' || /^https?:\/\//.test(reference.place);
 }
 
-/** The same reference, at this digest. */
+/** Returns the reference pinned to a digest. */
 export function atDigest(text: string, digest: string): string {
   return text.includes('@') ? text : `${text}@sha256:${digest}`;
 }

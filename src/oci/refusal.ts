@@ -1,2 +1,2 @@
-/** Why an image is not taken; the text is for people. Thrown from within streams, caught where the import ends. */
+/** Rejects an image with a message for the user. Thrown inside streams and caught at the top of the import. */
 export class Refusal extends Error {}

@@ -10,7 +10,7 @@ import { Refusal } from './refusal.ts';
 /** The files of a layout or an archive, by their names in it. */
 export interface Source {
   has(name: string): boolean;
-  /** A small file, as JSON texts are. */
+  /** Reads a small file, such as a JSON document. */
   read(name: string): Buffer | Promise<Buffer>;
   open(name: string): Readable;
   sizeOf(name: string): number;
@@ -18,7 +18,7 @@ export interface Source {
 
 const mostJsonBytes = 16 * 1024 ** 2;
 
-/** A folder is read where it is; an archive is unpacked into `scratch`, files only, under names that cannot leave it. */
+/** Reads a folder in place. For an archive, unpacks only its files into `scratch`, under names that cannot escape. */
 export async function openSource(path: string, scratch: string): Promise<Source> {
   const stats = statSync(path, { throwIfNoEntry: false });
   if (stats === undefined) throw new Refusal(`${path} is not there`);
@@ -28,11 +28,11 @@ export async function openSource(path: string, scratch: string): Promise<Source>
   try {
     const unpack = extract();
     const feeding = pipeline(await decompressed(createReadStream(path)), unpack);
-    feeding.catch(() => {}); // told below, where the reading ends
+    feeding.catch(() => {}); // the error is reported below, after reading
     for await (const entry of unpack) {
       const name = posix.normalize(`/${entry.header.name}`).slice(1);
       if (entry.header.type === 'symlink' || entry.header.type === 'link') {
-        // docker save of old: a layer that another image has too.
+        // Old versions of docker save store a layer shared with another image as a link.
         const from = entry.header.type === 'symlink' ? posix.dirname(name) : '';
         links.set(name, posix.normalize(`/${from}/${entry.header.linkname ?? ''}`).slice(1));
       }

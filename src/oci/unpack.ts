@@ -6,7 +6,7 @@ import type { Layer } from './layout.ts';
 import { Refusal } from './refusal.ts';
 import type { Source } from './source.ts';
 
-/** Unpacks a layer over what is there; its bytes are hashed on both sides of the decompression. `part`: from 0 to 1. */
+/** Unpacks a layer over the existing files and hashes it before and after decompression. `part` runs from 0 to 1. */
 export async function unpackLayer(
   source: Source,
   { name, digest, diffId }: Layer,
@@ -24,7 +24,7 @@ export async function unpackLayer(
     const tar = padded(hashed(await decompressed(blob), plain, () => {}));
     await applyLayer(Readable.from(tar, { objectMode: false }), context);
   } catch (error) {
-    // Those of the file system have a path; the others are about what was read.
+    // File system errors have a path. All other errors concern the input.
     if (error instanceof Refusal || (error as NodeJS.ErrnoException).path !== undefined) throw error;
     throw new Refusal(`${name}: damaged: ${(error as Error).message}`);
   }
@@ -34,7 +34,7 @@ export async function unpackLayer(
 
 const tarBlock = 512;
 
-/** Some writers leave out the end of the last block (tar(5)); whether anything is missing the digests tell. */
+/** Some writers omit the padding of the last block (tar(5)). The digests still detect missing data. */
 async function* padded(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let bytes = 0;
   for await (const chunk of chunks) {

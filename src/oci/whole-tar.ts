@@ -1,14 +1,15 @@
 import { Refusal } from './refusal.ts';
 
-// What the library that reads tar archives lacks: it takes an archive for complete that is empty or has no end, and does not
-// know GNU's sparse files. Those become plain ones here, on their way to it (GNU tar manual, "Storing Sparse Files").
+// A filter in front of the tar library. The library accepts empty and unterminated archives, and does not support GNU
+// sparse files. This filter detects such archives and converts sparse files to regular ones (GNU tar manual, "Storing
+// Sparse Files").
 
 const block = 512;
 /** A map of that size has a million pieces. */
 const mostHeaderBytes = 16 * 1024 ** 2;
 const nothing: Buffer = Buffer.alloc(0);
 
-/** Bytes that are there: `length` of them from `offset` on; all others are zeros. */
+/** A stored region of a sparse file. All bytes outside these regions are zero. */
 interface Piece {
   readonly offset: number;
   readonly length: number;
@@ -16,17 +17,17 @@ interface Piece {
 
 interface PaxSparse {
   readonly realSize: number;
-  /** Null: the map stands before the data (format 1.0). */
+  /** Null if the map precedes the data (format 1.0). */
   readonly pieces: readonly Piece[] | null;
 }
 
-/** What a PAX header says of the entry behind it. */
+/** The fields that a PAX header sets for the next entry. */
 interface Extended {
   readonly size: number | null;
   readonly sparse: PaxSparse | null;
 }
 
-/** `needsEnd`: an archive without the mark of its end is refused. Throws a Refusal. */
+/** With `needsEnd`, an archive without an end marker is refused. Throws a Refusal. */
 export async function* wholeTar(chunks: AsyncIterable<Uint8Array>, needsEnd: boolean): AsyncGenerator<Buffer> {
   const input = byteReader(chunks);
   let hasEnd = false;
@@ -66,12 +67,12 @@ export async function* wholeTar(chunks: AsyncIterable<Uint8Array>, needsEnd: boo
   }
 }
 
-/** Long names and attributes, which may stand between a PAX header and its entry. */
+/** Long names and attributes, which may appear between a PAX header and its entry. */
 function isAboutNext(type: string): boolean {
   return 'LKxg'.includes(type);
 }
 
-/** Folders have no data, whatever size they tell; older archives mark them by their names only. */
+/** Folders have no data, regardless of their size field. Older archives mark them only by their names. */
 function isFolder(header: Buffer, type: string): boolean {
   return type === '5' || ((type === '0' || type === '\0') && /\/\0|\/$/.test(header.toString('latin1', 0, 100)));
 }
@@ -116,7 +117,7 @@ async function* expandPax(
   let { pieces } = sparse;
   let left = stored;
   if (pieces === null) {
-    // Decimal numbers, one a line, filled up to a block: how many pieces there are, then offset and length of each.
+    // One decimal number per line, padded to a block: the number of pieces, then the offset and length of each.
     let text = '';
     let numbers: readonly string[] = [];
     do {
@@ -158,10 +159,10 @@ function* zeros(count: number): Generator<Buffer> {
     yield zeroBytes.subarray(0, Math.min(left, zeroBytes.length));
 }
 
-/** The same header for another type and size. */
+/** Copies a header with a new type and size. */
 function plainHeader(header: Buffer, type: string, size: number): Buffer {
   const result = Buffer.from(header);
-  // Behind the magic of ustar that place is the beginning of the name; GNU's magic has other fields there.
+  // In ustar, this offset holds the name prefix. The GNU format has other fields there.
   if (header[156] === 'S'.charCodeAt(0)) result.fill(0, 345);
   result.write(type, 156, 'latin1');
   if (size < 8 ** 11) result.write(`${size.toString(8).padStart(11, '0')}\0`, 124, 'latin1');
@@ -176,7 +177,7 @@ function plainHeader(header: Buffer, type: string, size: number): Buffer {
   return result;
 }
 
-/** Octal digits, or a binary number behind a set highest bit. */
+/** Reads octal digits, or a binary number if the highest bit is set. */
 function numberAt(from: Buffer, at: number, length: number): number {
   const field = from.subarray(at, at + length);
   if ((field[0] ?? 0) & 0x80) return Number(field.readBigUInt64BE(length - 8));
@@ -190,7 +191,7 @@ interface PaxRecord {
   readonly whole: Buffer;
 }
 
-/** `LENGTH KEY=VALUE\n`, where the length counts all of it. */
+/** Each record is `LENGTH KEY=VALUE\n`, and LENGTH covers the whole record. */
 function* recordsOf(body: Buffer): Generator<PaxRecord> {
   for (let at = 0; at < body.length; ) {
     const blank = body.indexOf(' ', at);
@@ -230,7 +231,7 @@ function piecesOf(numbers: readonly string[]): readonly Piece[] {
   return pieces;
 }
 
-/** The records of a plain file: with its own name and size. */
+/** Rewrites the records as those of a regular file with its real name and size. */
 function withoutSparse(body: Buffer, size: number): Buffer {
   const records = [...recordsOf(body)];
   const name = records.find(({ key }) => key === `${sparseKey}name`)?.value;
@@ -250,9 +251,9 @@ function paxRecord(key: string, value: Buffer): Buffer {
 }
 
 interface ByteReader {
-  /** Fewer only at the end. */
+  /** Returns fewer bytes only at the end of the input. */
   take(count: number): Promise<Buffer>;
-  /** Throws a Refusal where there are fewer. */
+  /** Throws a Refusal if fewer bytes remain. */
   whole(count: number): Promise<Buffer>;
   pass(count: number): AsyncGenerator<Buffer>;
   total(): number;

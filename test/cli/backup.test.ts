@@ -48,7 +48,7 @@ function put(base: string, files: Readonly<Record<string, string>>): string {
   return join(dir, base);
 }
 
-/** A host with everything that an agent leaves. */
+/** Creates a host with all the files that an agent writes. */
 function host(base: string, more: Readonly<Record<string, string>> = {}): string {
   const root = put(base, {
     'etc/machine-id': `${own}\n`,

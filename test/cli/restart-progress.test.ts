@@ -6,7 +6,7 @@ const before: Seen = { phase: 'running', pid: 10, startTime: 1, restarts: 4, las
 const back: Seen = { phase: 'running', pid: 20, startTime: 9, restarts: 5, lastEnd: null };
 const end = { atMs: 0, exitCode: 3, signal: null, failure: null, oomKilled: false, memoryPressure: null };
 
-/** What comes of these looks at a container, the times in ms since the request. */
+/** Evaluates a series of samples of a container. Times are in ms since the request. */
 function judge(...looks: readonly (readonly [atMs: number, seen: Seen | null])[]): Progress {
   let progress: Progress = { kind: 'waits', watched: { before, untilMs: 10_000, running: null } };
   for (const [atMs, seen] of looks) {
@@ -15,14 +15,14 @@ function judge(...looks: readonly (readonly [atMs: number, seen: Seen | null])[]
   return progress;
 }
 
-describe('a restart that is followed', () => {
+describe('the progress of a restart', () => {
   it('is complete when the new program has run for a while', () => {
     expect(judge([10, before], [50, { ...before, phase: 'stopping' }], [100, back])).toMatchObject({ kind: 'waits' });
     expect(judge([100, back], [99 + settledMs, back])).toMatchObject({ kind: 'waits' });
     expect(judge([100, back], [100 + settledMs, back])).toEqual({ kind: 'back', pid: 20 });
   });
 
-  it('has failed when the new program ends, even between two looks', () => {
+  it('has failed when the new program exits, even between two polls', () => {
     const reason = 'its program has ended again: exit code 3';
     const waiting: Seen = { phase: 'waiting', pid: null, startTime: null, restarts: 5, lastEnd: end };
     expect(judge([100, back], [300, waiting])).toEqual({ kind: 'failed', reason });

@@ -47,7 +47,7 @@ describe('stellwerk status', () => {
     rmSync(folder, { recursive: true });
   });
 
-  /** Asks a server of this test that gives the answer; null: it hangs up. */
+  /** Queries a test server that gives this answer, or closes the connection if it is null. */
   async function ask(answer: Partial<Overview> | null, ...words: string[]) {
     const server = createServer((request, reply) => {
       if (answer === null) return request.socket.destroy();
@@ -69,7 +69,7 @@ describe('stellwerk status', () => {
     return { code: process.exitCode, ...said };
   }
 
-  it('ends with 0, 1 or 3', async () => {
+  it('exits with 0, 1 or 3', async () => {
     expect(await ask({ ...overview, problems: [] })).toMatchObject({ code: 0, err: '' });
     expect(await ask(overview)).toMatchObject({ code: 1, err: '' });
     expect(await ask(null)).toMatchObject({ code: 3, out: '', err: expect.stringContaining('stellwerk status: ') });
@@ -80,7 +80,7 @@ describe('stellwerk status', () => {
     expect(JSON.parse(out)).toMatchObject({ leader: 'node2', problems: overview.problems });
   });
 
-  it('is not fine where an agent of version 0.1.0 answers', async () => {
+  it('does not report success if an agent of version 0.1.0 answers', async () => {
     const { problems: _, ...old } = overview;
     expect(await ask(old)).toMatchObject({ code: 1, err: expect.stringContaining('ask another node') });
   });

@@ -67,7 +67,7 @@ describe('a config', () => {
     expect(valueIn('{\n\t"name": "x",\n\t"open-hours": [8, 9]\n}\n')).toMatchObject({ name: 'x', openHours: [8, 9] });
   });
 
-  it('keeps text as it is written, whatever YAML would make of it', () => {
+  it('keeps text as written, without the type conversions of YAML', () => {
     for (const [written, meant] of [
       ['1.10', '1.10'],
       ['007', '007'],
@@ -81,7 +81,7 @@ describe('a config', () => {
     }
   });
 
-  it('knows nothing from a value: null disables where null is a value, and is a default elsewhere', () => {
+  it('reads null as "disabled" for nullable keys and as the default for others', () => {
     expect(valueIn('name: x\nfolder: null\nopen-hours:\nkind: ~\n')).toMatchObject({
       folder: null,
       openHours: [],
@@ -103,7 +103,7 @@ describe('a config', () => {
     expect(problemsOf('name: !Card [x]\n')).toEqual(['shop.yaml:1:13: name: tag !Card; expected a text']);
   });
 
-  it('tells all mistakes at once, each where it stands', () => {
+  it('reports all errors at once, each with its position', () => {
     const source = `name: [a]
 open-hours: [8, 25, nine]
 kidn: bakery
@@ -129,7 +129,7 @@ loans: 5
     ]);
   });
 
-  it('refuses a key that does nothing here, unless its value says what happens anyway', () => {
+  it('refuses an unsupported key unless its value matches the actual behaviour', () => {
     expect(valueIn('name: x\nloans: 0\n')).not.toHaveProperty('loans');
     expect(problemsOf('name: x\nloans: ~\n')).toHaveLength(1);
   });
@@ -156,7 +156,7 @@ loans: 5
     expect(loaded.kind === 'refused' && loaded.problems.map(formatProblem)).toEqual(['shop.yaml:2:1: not UTF-8 text']);
   });
 
-  it('reads a tagged value again where an alias comes back to it', () => {
+  it('reads a tagged value again through an alias', () => {
     const both = record('two', {
       a: required(tagged({ Cash: bare, Card: record('a card', { pin: optional(boolean, true) }) })),
       b: required(tagged({ Cash: bare, Card: record('a card', { pin: optional(boolean, true) }) })),
@@ -164,13 +164,13 @@ loans: 5
     expect(problemsOf('a: &x !Card { pin: false }\nb: *x\n', both)).toEqual([]);
   });
 
-  it('follows aliases to the anchor last before them', () => {
+  it('resolves an alias to the last preceding anchor', () => {
     const hours = '_a: &h [8]\n_b: &h [9]\n';
     expect(valueIn(`${hours}name: x\nopen-hours: *h\n`).openHours).toEqual([9]);
     expect(problemsOf('name: *who\n')).toEqual(['shop.yaml:1:7: name: unknown anchor who']);
   });
 
-  it('remembers where keys stand for what shows only later', () => {
+  it('records the positions of keys for later errors', () => {
     const loaded = read('name: x\nstock:\n  bread: 3\n', shop);
     if (loaded.kind === 'refused') throw new Error('refused');
     expect(formatProblem(loaded.problemAt('stock.bread', 'sold out'))).toBe('shop.yaml:3:3: stock.bread: sold out');
@@ -184,7 +184,7 @@ loans: 5
     expect(problem).not.toMatch(/\p{Cc}/u);
   });
 
-  it('keeps prototypes of objects out of it', () => {
+  it('is not affected by object prototypes', () => {
     expect(problemsOf('name: x\n__proto__: {polluted: 1}\n')).toEqual([]);
     expect(problemsOf('name: x\nconstructor: 1\ntoString: 2\n')).toHaveLength(2);
     expect(problemsOf('name: x\npayment: !toString {}\n')).toHaveLength(1);
@@ -231,7 +231,7 @@ describe('numbers', () => {
     }
   });
 
-  it('are nothing else', () => {
+  it('are refused in any other form', () => {
     for (const written of ['', '0755', '1.5', '1e3', '1m', '1KB', '1K', '٣', ' 1', '1__000', '1_', '9'.repeat(50)]) {
       expect(parseInteger(written)).toBeNull();
     }
@@ -243,7 +243,7 @@ describe('numbers', () => {
 });
 
 describe('a suggestion', () => {
-  it('is made only where a name is near', () => {
+  it('is made only for a similar name', () => {
     expect(closest('uid-mpa', ['uid-map', 'gid-map'])).toBe('uid-map');
     expect(closest('colour', ['uid-map', 'gid-map'])).toBeNull();
   });

@@ -15,7 +15,7 @@ it.each([
   expect(parseHumanDuration(text)).toEqual({ ms });
 });
 
-it('anything else is told what one looks like', () => {
+it('other text is refused with an example of a duration', () => {
   for (const text of ['', 'hour', '1', '1 fortnight', '-1h', '1h!', '1.5h', '99999999999999h']) {
     expect(parseHumanDuration(text), text).toEqual({ problem: expect.stringContaining('expected a duration such as') });
   }

@@ -5,7 +5,7 @@ import { list, mapping, optional, record, required } from '../../src/config/reco
 import { integer, type Schema, text } from '../../src/config/schema.ts';
 import { tagged } from '../../src/config/tagged.ts';
 
-// Files of the original tools use more than YAML 1.2 has, or read it in another way.
+// Files of the original tools extend YAML 1.2 or interpret it differently.
 
 const table = mapping(text, text);
 const step = tagged({
@@ -34,7 +34,7 @@ const problemsOf = (source: string | Uint8Array): readonly string[] => {
   return loaded.kind === 'refused' ? loaded.problems.map(formatProblem) : [];
 };
 
-describe('as the original tools read it', () => {
+describe('the syntax of the original tools', () => {
   it('a tag before a mapping on its line is the tag of the mapping', () => {
     expect(read('steps:\n- !Env A: b\n  C: d\n- !Sh x\n').steps).toEqual([
       {
@@ -53,11 +53,11 @@ describe('as the original tools read it', () => {
     expect(read('folders: run: { mode: 1 }\n').folders).toEqual(new Map([['run', new Map([['mode', '1']])]]));
   });
 
-  it('the keys behind an anchor are its mapping, indented or not', () => {
+  it('the keys after an anchor are its mapping, indented or not', () => {
     expect(read('_t:\n  vars: &v\n  A: b\n  C: d\nenviron: *v\n').environ.size).toBe(2);
   });
 
-  it('an alias of a tagged value stands also where no tag is expected', () => {
+  it('an alias of a tagged value is accepted where no tag is expected', () => {
     expect(read('steps:\n- &e !Env\n  PORT: 5433\nenviron: *e\n').environ).toEqual(new Map([['PORT', '5433']]));
   });
 
@@ -74,7 +74,7 @@ describe('as the original tools read it', () => {
     ]);
   });
 
-  it('nothing is an empty list or mapping', () => {
+  it('an empty value is an empty list or mapping', () => {
     expect(read('steps:\n- !Install\n- !Env\nwords:\n').steps).toEqual([
       { tag: 'Install', value: [] },
       { tag: 'Env', value: new Map() },
@@ -89,7 +89,7 @@ describe('as the original tools read it', () => {
   });
 });
 
-describe('a mistake is told by its cause', () => {
+describe('an error message names the cause', () => {
   it('a tag before an alias', () => {
     expect(problemsOf('_a: &a [x]\nwords: !Install *a\n')).toEqual([
       expect.stringMatching(/^f\.yaml:2:\d+: a tag or an anchor before an alias; remove it$/),
@@ -105,7 +105,7 @@ describe('a mistake is told by its cause', () => {
     expect(read('environ: { A: "b:\u00a0c" }\n').environ).toEqual(new Map([['A', 'b:\u00a0c']]));
   });
 
-  it('a tag that stands before a key', () => {
+  it('a tag before a key', () => {
     expect(problemsOf('environ: { !Env A: b }\n')).toEqual([
       'f.yaml:1:17: environ: tag !Env of a key; expected it behind the colon, before the value',
     ]);

@@ -17,7 +17,7 @@ const schema = record('outer', {
   later: refused('later'),
 });
 
-/** Of the processor, however busy the machine is; the bound is against work without end, not a measurement. */
+/** CPU time, so machine load does not matter. The limit detects runaway work and is not a benchmark. */
 const deadlineMs = 10_000;
 
 function read(bytes: Uint8Array | string, by: Schema<unknown> = schema): readonly string[] {
@@ -35,7 +35,7 @@ function read(bytes: Uint8Array | string, by: Schema<unknown> = schema): readonl
   return loaded.problems.map(formatProblem);
 }
 
-describe('whatever the bytes are', () => {
+describe('arbitrary input', () => {
   it('random bytes give a value or problems', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => void read(bytes)),
@@ -95,7 +95,7 @@ describe('whatever the bytes are', () => {
     );
   });
 
-  it('what was written as JSON is read as it was', () => {
+  it('JSON round-trips', () => {
     const names = fc.string({ unit: 'grapheme', minLength: 1 }).filter((name) => !/[\0\ud800-\udfff]/.test(name));
     fc.assert(
       fc.property(fc.dictionary(names, names, { noNullPrototype: true }), (table) => {
@@ -108,7 +108,7 @@ describe('whatever the bytes are', () => {
   });
 });
 
-describe('a file made to hurt', () => {
+describe('a malicious file', () => {
   it('is refused when it is nested too deeply, in every style', () => {
     const times = 60_000;
     for (const piece of ['[', '{a: ', '- ', '? ', 'a: ', '[{', '!x [', '&a [']) {
@@ -130,7 +130,7 @@ describe('a file made to hurt', () => {
     expect(read('name: &n *n\n')).not.toEqual([]);
   });
 
-  it('takes a time that grows with its length only', () => {
+  it('is read in linear time', () => {
     const size = 200_000;
     for (const text of [
       Array.from({ length: size / 12 }, (_, index) => `key${index}: 1\n`).join(''),
@@ -148,7 +148,7 @@ describe('a file made to hurt', () => {
     }
   }, 60_000);
 
-  it('is looked at for duplicate keys without comparing each with each', () => {
+  it('is checked for duplicate keys in less than quadratic time', () => {
     const text = `${Array.from({ length: 40_000 }, (_, index) => `k${index}: 1\n`).join('')}k0: 2\n`;
     expect(parseYaml('f', Buffer.from(text)).problems).toMatchObject([
       { line: 40_001, message: 'the key is there twice' },

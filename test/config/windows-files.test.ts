@@ -28,7 +28,7 @@ describe.each([
   ['UTF-8 with a byte order mark', 'utf-8', marked],
   ['UTF-16', 'utf-16', utf16],
 ] as const)('files saved as %s', (_, folder, saved) => {
-  it('are templates and render files', () => {
+  it('work as templates and render files', () => {
     put(`${folder}/t/a.hbs`, saved('port={{port}}\r\n'));
     put(`${folder}/t/a.render.yaml`, saved('templates: { a: a.hbs }\r\ncommands: []\r\n'));
     const { templates, renderFiles } = readTemplateTree(join(root, folder, 't'));
@@ -36,12 +36,12 @@ describe.each([
     expect(templates.render('a.hbs', { port: 80 }, {})).toBe('port=80\r\n');
   });
 
-  it('are modules of a scheduler', () => {
+  it('work as scheduler modules', () => {
     put(`${folder}/scheduler/v1/main.lua`, saved('return {}'));
     expect(readSources(join(root, folder)).files).toEqual({ 'main.lua': 'return {}' });
   });
 
-  it('are variables, keys and tokens', () => {
+  it('work as variables, keys and tokens', () => {
     put(`${folder}/dev.env`, saved('COLOUR=blue\r\n'));
     expect(readEnvironFile('/none', join(root, folder), '/work/dev.env')).toMatchObject({
       value: new Map([['COLOUR', 'blue']]),

@@ -141,7 +141,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('sockets of a knot'
     await run.until('both', () => (run.output().match(/:0050 \S+ 0A/g) ?? []).length === 2);
   });
 
-  it('report what prevents them', async () => {
+  it('report why they cannot be opened', async () => {
     const line = ['listen', '127.0.0.1', '80', '3', '128', 'reuse-addr', 'no-reuse-port', 'block'];
     const { ended, messages } = run.start(shell('true'), [...line, ...line]);
     expect(await ended).toBe(1);

@@ -62,7 +62,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('knot', () => {
     expect(run.status()).toMatchObject({ phase: 'ended', exitCode: null, signal: 9 });
   });
 
-  it('calls an exit code normal only when it is listed', async () => {
+  it('treats an exit code as normal only if it is listed', async () => {
     expect(await run.start(['/bin/sh', '-c', 'exit 0']).ended).toBe(2);
     expect(run.status()).toMatchObject({ phase: 'ended', exitCode: 0 });
     expect(await run.start(['/bin/sh', '-c', 'exit 5'], ['normal-exit-code', '0', 'normal-exit-code', '5']).ended).toBe(
@@ -71,7 +71,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('knot', () => {
     expect(run.status()).toMatchObject({ phase: 'ended', exitCode: 5 });
   });
 
-  it('leaves a folder to the knot that has it', async () => {
+  it('refuses a state folder that another knot has locked', async () => {
     run.start(['/bin/sleep', '1000']);
     const before = await run.running();
     const second = spawnSync(knotProgram, ['--plan', join(run.state(), 'plan')], { encoding: 'utf8' });

@@ -20,7 +20,7 @@ beforeEach(() => {
 afterEach(() => host.remove());
 
 describe('deleting', () => {
-  it('goes on with what an earlier run has left half deleted', async () => {
+  it('finishes a deletion that an earlier run left incomplete', async () => {
     host.write('images/.deleting.v0/usr/file', '');
     expect((await host.run({ mode: 'unused' })).out).toEqual(['/images/.deleting.v0', '/images/v1']);
     expect(await host.run()).toEqual({ code: 0, out: ['/images/.deleting.v0', '/images/v1'], err: '' });
@@ -41,13 +41,13 @@ describe('deleting', () => {
     expect(host.left()).toEqual(['v1', 'v2', 'v3']);
   });
 
-  it('takes the name of the image first, so that no half of it passes for whole', () => {
+  it('renames the image first, so that a partial one never looks complete', () => {
     host.write('images/.deleting.v1', 'in the way');
     expect(deleteImage(join(dir, 'images/v1'))).toMatch(/cannot be renamed to .*\.deleting\.v1 \(ENOTDIR\)/);
     expect(existsSync(join(dir, 'images/v1/bin/program'))).toBe(true);
   });
 
-  it('removes files whose names are no UTF-8, and leaves images of such names alone', async () => {
+  it('removes files with non-UTF-8 names, but keeps images with such names', async () => {
     writeFileSync(Buffer.from(`${dir}/images/v1/\xff`, 'latin1'), '');
     mkdirSync(Buffer.from(`${dir}/images/\xfe`, 'latin1'));
     const { code, out, err } = await host.run();
@@ -55,7 +55,7 @@ describe('deleting', () => {
     expect(err).toMatch(/expected a name in UTF-8/);
   });
 
-  it('leaves an image alone in which something is mounted', async (context) => {
+  it('keeps an image that contains a mount', async (context) => {
     const target = join(dir, 'images/v1/etc');
     const mounted = isRoot && spawnSync('mount', ['-t', 'tmpfs', 'none', target]).status === 0;
     if (skipped(mounted, 'clean beside mounts', 'it needs root and the right to mount')) context.skip();
@@ -70,7 +70,7 @@ describe('deleting', () => {
     }
   });
 
-  it('knows mounts with blanks in their names', () => {
+  it('recognises mounts with blanks in their names', () => {
     const mountinfo = '1 0 0:1 / / rw - ext4 /dev/a rw\n2 1 0:2 / /i/a\\040b/c rw - tmpfs none rw\n';
     expect(mountsBelow(mountinfo, '/i/a b')).toEqual(['/i/a b/c']);
     expect(mountsBelow(mountinfo, '/i/a')).toEqual([]);
@@ -86,7 +86,7 @@ describe('--clean-logs', () => {
   const rolled = (days: number): string => `shop.log.${daysAgo(days)}`;
   const lineOf = (days: number, used: string): string => `${daysAgo(days)} {"web":{"image":"${used}"}}\n`;
 
-  it('removes rolled logs older than history-days, unless they tell of an image that is kept', async () => {
+  it('removes rotated logs older than history-days, unless they mention a retained image', async () => {
     host.write(`log/config/${rolled(100)}`, lineOf(120, 'v0'));
     host.write(`log/config/${rolled(50)}`, lineOf(100, 'v1'));
     host.write(`log/config/${rolled(5)}`, lineOf(50, 'v2'));
@@ -100,7 +100,7 @@ describe('--clean-logs', () => {
     expect(readdirSync(join(dir, 'log/config'))).toHaveLength(3);
   });
 
-  it('keeps the logs of a sandbox of which too little is known', async () => {
+  it('keeps the logs of a sandbox whose used images are unknown', async () => {
     host.write(`log/config/${rolled(100)}`, 'broken');
     expect((await host.run({ historyDays: 30, cleanLogs: true })).code).toBe(1);
     expect(readdirSync(join(dir, 'log/config'))).toHaveLength(2);
@@ -165,7 +165,7 @@ describe('a duration', () => {
     expect(parseDuration(text)).toEqual({ problem: expect.any(String) });
   });
 
-  it('is a safe count of ms or a problem, whatever the text', () => {
+  it('yields a safe integer of ms or a problem for any text', () => {
     const likely = fc
       .array(fc.constantFrom('1', '20', 'd', 'h', 'm', 's', ' ', '9'.repeat(30)))
       .map((all) => all.join(''));

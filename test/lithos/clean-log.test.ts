@@ -62,8 +62,8 @@ describe('a line of a config log', () => {
     ['', /RFC 3339/],
     ['yesterday {}', /RFC 3339/],
     ['2026-13-01T00:00:00Z {}', /RFC 3339/],
-    [at(0), /not whole JSON/],
-    [`${at(0)} {"web":{"image":"a"`, /not whole JSON/],
+    [at(0), /invalid JSON/],
+    [`${at(0)} {"web":{"image":"a"`, /invalid JSON/],
     [`${at(0)} []`, /object of processes/],
     [`${at(0)} null`, /object of processes/],
     [`${at(0)} {"web":"a"}`, /process web has no image/],
@@ -71,7 +71,7 @@ describe('a line of a config log', () => {
     [`${at(0)} {"web":{"image":"../a"}}`, /process web: .*none of them empty/],
     [`${at(0)} {"web":{"image":"/a"}}`, /process web: .*none of them empty/],
     [`${at(0)} {"web":{"image":"a\\nb"}}`, /control characters/],
-    [`${at(0)} {"a b":{"image":"a"}}`, /no name of a process/],
+    [`${at(0)} {"a b":{"image":"a"}}`, /not a valid process name/],
   ])('is refused as %j', (text, message) => {
     expect(parseConfigLogLine(text)).toEqual({ problem: expect.stringMatching(message) });
   });
@@ -104,7 +104,7 @@ describe('a line of a config log', () => {
 });
 
 describe('the history of a sandbox', () => {
-  it('has the newest version first, by when it was last asked for and not by when it came', () => {
+  it('sorts versions by last use, not first use, newest first', () => {
     const text = line(0, { web: 'v1' }) + line(1, { web: 'v2' }) + line(2, { web: 'v1' }) + line(3, { web: 'v3' });
     expect(
       historyIn(text)
@@ -119,7 +119,7 @@ describe('the history of a sandbox', () => {
     expect(names(history, { historyDays: 3 }, 93.5)).toEqual(['v3', 'v2']);
   });
 
-  it('counts what the last line asks for as used today, however old the line is', () => {
+  it('counts the images of the last line as used today, however old the line is', () => {
     expect(names(historyIn(line(0, { web: 'v1' })), { historyDays: 1 }, 4000)).toEqual(['v1']);
   });
 
@@ -152,7 +152,7 @@ describe('the history of a sandbox', () => {
     );
   });
 
-  it('is not known where one line is broken, and says which', () => {
+  it('is unknown if one line is invalid, and names that line', () => {
     const text = `${line(0, { web: 'v1' })}garbage\n${line(1, { web: 'v2' })}`;
     expect(historyOf([{ file: '/log/shop.log', text }])).toEqual({
       kind: 'broken',
@@ -166,7 +166,7 @@ describe('the history of a sandbox', () => {
 });
 
 describe('config logs on disk', () => {
-  it('that the tree has written are read, the rolled ones before the newest', () => {
+  it('are read as the tree wrote them, rotated ones first', () => {
     const host = makeHost();
     const write = configLog(dir);
     const ask = (image: string, days: number): void => {
@@ -192,14 +192,14 @@ describe('config logs on disk', () => {
     ]);
   });
 
-  it('that are missing or empty are no history', () => {
+  it('yield no history if they are missing or empty', () => {
     expect(readHistory(dir, 'shop')).toMatchObject({ kind: 'none', problem: `${dir}/shop.log is not there` });
     expect(readHistory(join(dir, 'absent'), 'shop').kind).toBe('none');
     writeFileSync(join(dir, 'shop.log'), '');
     expect(readHistory(dir, 'shop').kind).toBe('none');
   });
 
-  it('that cannot be read, are no UTF-8, or were packed, are broken and named', () => {
+  it('are reported as broken if they are unreadable, not UTF-8 or compressed', () => {
     const broken = (message: RegExp): void =>
       expect(readHistory(dir, 'shop')).toEqual({ kind: 'broken', problem: expect.stringMatching(message) });
     mkdirSync(join(dir, 'shop.log'));
@@ -216,7 +216,7 @@ describe('config logs on disk', () => {
     broken(/shop\.log: cannot be read \(not UTF-8\)/);
   });
 
-  it('are known as rolled by their names', () => {
+  it('are recognised as rotated by their names', () => {
     expect(parseRolledName(`shop.log.${at(1)}`)).toEqual({ sandbox: 'shop', timeMs: start + day });
     for (const name of ['shop.log', 'shop.log.1', 'shop.log.', `a.b.log.${at(1)}`, `shop.txt.${at(1)}`]) {
       expect(parseRolledName(name)).toBeNull();
@@ -234,7 +234,7 @@ describe('a used-images-list', () => {
     expect(problems).toEqual([]);
   });
 
-  it('tells each line that is no image, with its number', () => {
+  it('reports each invalid line with its number', () => {
     const { problems } = parseUsedImages('v1\na/../b\n/a/b\nshop/v1\n', 2, '/l');
     expect(problems.map((problem) => problem.slice(0, 5))).toEqual(['/l:1:', '/l:2:', '/l:3:']);
   });
@@ -256,7 +256,7 @@ describe('a used-images-list', () => {
 });
 
 describe('an instance.json', () => {
-  it('gives a plain image name or a reason, whatever it holds', () => {
+  it('yields a plain image name or a reason for any content', () => {
     expect(parseInstanceImage('{"instances":1,"image":"shop/v1","config":"/c"}')).toBe('shop/v1');
     expect(parseInstanceImage('{"image":"../etc"}')).toEqual({ problem: expect.stringMatching(/none of them empty/) });
     fc.assert(

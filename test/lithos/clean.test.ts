@@ -30,17 +30,17 @@ describe('clean', () => {
     expect(await host.run()).toEqual({ code: 0, out: [], err: '' });
   });
 
-  it('tells its reasons with -v, on stderr', async () => {
+  it('prints its reasons to stderr with -v', async () => {
     host.write('images/README', 'text');
     const { out, err } = await host.run({ mode: 'unused', verbose: true });
     expect(out).toEqual(['/images/v1']);
     expect(err).toMatch(/\/images\/v1: unused/);
     expect(err).toMatch(/\/images\/v2: kept, shop: \/log\/config\/shop\.log/);
     expect(err).toMatch(/\/images\/v3: kept, shop: process web/);
-    expect(err).toMatch(/\/images\/README: no image, left alone/);
+    expect(err).toMatch(/\/images\/README: not an image, left alone/);
   });
 
-  it('takes of the history what the days and versions ask for, and never a current image', async () => {
+  it('applies the day and version limits to the history, and always keeps current images', async () => {
     expect((await host.run({ mode: 'unused', historyDays: 0.5 })).out).toEqual(['/images/v1', '/images/v2']);
     expect((await host.run({ mode: 'unused', versionsMax: 1 })).out).toEqual(['/images/v1', '/images/v2']);
     expect((await host.run({ mode: 'unused', historyDays: 0.5, versionsMin: 2 })).out).toEqual(['/images/v1']);
@@ -56,14 +56,14 @@ describe('clean', () => {
     expect((await host.run({ versionsMax: 0 })).out).toEqual(['/images/v2']);
   });
 
-  it('looks into the used-images-list instead of the log where there is one', async () => {
+  it('prefers the used-images-list to the log', async () => {
     host.sandbox('shop', 'used-images-list: used.txt\n');
     host.write('sandboxes/used.txt', 'v1\n');
     host.write('log/config/shop.log', 'broken');
     expect(await host.run()).toEqual({ code: 0, out: ['/images/v2'], err: '' });
   });
 
-  it('keeps what containers run on, also those of a sandbox that is configured no more', async () => {
+  it('keeps the images of containers, even if their sandbox is no longer configured', async () => {
     host.write('run/state/gone/web.0/instance.json', '{"instances":1,"image":"v1","config":"/c.yaml"}');
     host.write('run/state/shop/old.0/plan', ['state-dir', '/x', 'root', `${dir}/images/v2`].join('\0'));
     expect(await host.run({ versionsMax: 0 })).toEqual({ code: 0, out: [], err: '' });
@@ -103,7 +103,7 @@ describe('clean', () => {
     expect(host.left()).toEqual(['v1', 'v2', 'v3']);
   });
 
-  it('keeps what another sandbox uses of the same image-dir, by whatever way it gets there', async () => {
+  it('keeps images that another sandbox uses through any path to the same image-dir', async () => {
     symlinkSync('images', join(dir, 'also'));
     host.sandbox('blog', '', `${dir}/also`);
     host.processes('blog', { web: 'v1' });
@@ -125,7 +125,7 @@ describe('clean', () => {
 });
 
 describe('symbolic links', () => {
-  it('are named, neither followed nor removed', async () => {
+  it('are reported, but neither followed nor removed', async () => {
     host.image('precious', 'elsewhere');
     symlinkSync('../elsewhere/precious', join(dir, 'images/linked'));
     symlinkSync('/', join(dir, 'images/v1/root'));
@@ -139,7 +139,7 @@ describe('symbolic links', () => {
     expect(lstatSync(join(dir, 'images/linked')).isSymbolicLink()).toBe(true);
   });
 
-  it('as the names of used images keep what they lead to', async () => {
+  it('protect their targets if they name used images', async () => {
     host.processes('shop', { web: 'current' });
     symlinkSync('v1', join(dir, 'images/current'));
     expect((await host.run({ versionsMax: 0 })).out).toEqual(['/images/v2', '/images/v3']);
@@ -187,7 +187,7 @@ describe('an image-dir is left alone', () => {
     await expectUntouched(/sandboxes differ in image-dir-levels \(blog: 2, shop: 1\)/);
   });
 
-  it('when another image-dir lies in it', async () => {
+  it('when it contains another image-dir', async () => {
     host.sandbox('blog', '', `${dir}/images/v1`);
     host.processes('blog', {});
     host.log('blog', [[1, { web: 'x' }]]);
@@ -229,10 +229,10 @@ describe('all image-dirs are left alone', () => {
     await expectUntouched(/master\.yaml:1/);
   });
 
-  it('where one is the root folder', async () => {
+  it('when one is the root folder', async () => {
     host.sandbox('shop', '', '/');
     const result = await host.run({ mode: 'unused' });
     expect(result).toMatchObject({ code: 1, out: [] });
-    expect(result.err).toMatch(/the root folder is no image-dir/);
+    expect(result.err).toMatch(/the root folder cannot be an image-dir/);
   });
 });

@@ -36,7 +36,7 @@ afterEach(() => host.remove());
 const words = (...lines: readonly string[]) => lines.flatMap((line) => line.split(' '));
 
 describe('the plan of an instance', () => {
-  it('says word by word what the configs say', () => {
+  it('has exactly the words that the configs imply', () => {
     host.write('images/app/etc/hosts', '');
     host.write('sandboxes/shop.yaml', sandboxText(host.dir, 'additional-hosts: {db: 10.0.0.1}\n'));
     host.write('processes/shop.yaml', `${processText}  instances: 2\n  variables: {port: 8080}\n`);
@@ -138,7 +138,7 @@ resolv-conf: { mount: false }
     expect(host.problems()).toEqual(['/images/app/config/web.yaml:1:13: executable: ../run: .. is refused']);
   });
 
-  it('gives host names that a host may have', () => {
+  it('has a valid host name', () => {
     expect(hostnameOf('my_shop', 'web_1', 3)).toBe('web-1-3.my-shop');
     expect(hostnameOf('__', '-', 0)).toBe('x-0.x');
     const long = hostnameOf('s'.repeat(100), 'p'.repeat(100), 9999);
@@ -147,7 +147,7 @@ resolv-conf: { mount: false }
   });
 });
 
-describe('files of the network', () => {
+describe('network files', () => {
   const container = (more: string) =>
     host.write('images/app/config/web.yaml', `executable: /bin/sh\nvolumes: {/usr: !Readonly /usr}\n${more}`);
   const planned = () => host.load().instances[0]?.planWords.join(' ') ?? '';
@@ -164,7 +164,7 @@ describe('files of the network', () => {
     expect(planned()).not.toContain('/etc/resolv.conf');
   });
 
-  it('name the container itself, and are made where the image has none', () => {
+  it('name the container itself, and are created if the image lacks them', () => {
     container('');
     const preparations = host.load().instances[0]?.preparations ?? [];
     const [hosts] = preparations.filter((each) => each.kind === 'file' && each.path.endsWith('/hosts'));
@@ -178,7 +178,7 @@ describe('files of the network', () => {
     expect(JSON.stringify(host.load().instances)).not.toContain('web-0.shop\\n');
   });
 
-  it('follow changes of the host in the very file that is mounted', () => {
+  it('are updated in place when the host files change', () => {
     const from = host.write('resolv.conf', 'nameserver 10.0.0.1\n# a long comment\n');
     const copy = { kind: 'file', path: join(host.dir, 'copy'), copyFrom: from, append: '', mode: 0o644 } as const;
     const running = [{ preparations: [copy] }];
@@ -194,7 +194,7 @@ describe('files of the network', () => {
     expect(statSync(copy.path).ino).toBe(ino);
   });
 
-  it('are refused where they are asked for and there is no place for them', () => {
+  it('are refused if they are requested but have no mount point', () => {
     symlinkSync('/run/hosts', join(host.dir, 'images/app/etc/hosts'));
     symlinkSync('/run/resolv.conf', join(host.dir, 'images/app/etc/resolv.conf'));
     container('hosts-file: {mount: true}\nresolv-conf: {mount: true}\n');
@@ -205,8 +205,8 @@ describe('files of the network', () => {
   });
 });
 
-describe('what is prepared before a start', () => {
-  it('copies, makes folders once, and empties those that die with the container', () => {
+describe('the preparation of a start', () => {
+  it('copies files, creates folders once, and empties temporary folders', () => {
     const state = host.folder('state');
     const disk = host.folder('disk');
     const from = host.write('hosts', '1.2.3.4 a');
@@ -228,7 +228,7 @@ describe('what is prepared before a start', () => {
     expect(existsSync(`${state}/volume/gone`)).toBe(false);
   });
 
-  it('says what cannot be done, and follows no link that was planted', () => {
+  it('reports failures and follows no planted link', () => {
     const disk = host.folder('disk');
     const victim = host.folder('victim');
     symlinkSync(victim, join(disk, 'a'));

@@ -49,14 +49,14 @@ const damaged = (good: string) => {
     );
 };
 
-describe('configs with damage', () => {
+describe('damaged configs', () => {
   const files = () => [
     ['sandboxes/shop.yaml', sandboxText(host.dir)] as const,
     ['processes/shop.yaml', `${processText}  instances: 2\n  variables: {a: b}\n`] as const,
     ['images/app/config/web.yaml', containerText] as const,
   ];
 
-  it('give instances or problems with a place, and a refused sandbox counts as broken', () => {
+  it('yield instances or problems with a position, and a refused sandbox counts as broken', () => {
     for (const [path, good] of files()) {
       fc.assert(
         fc.property(damaged(good), (bytes) => {

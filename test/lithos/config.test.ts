@@ -35,7 +35,7 @@ const specified = {
 } as const;
 
 describe('the keys of the configuration files', () => {
-  it('are all known by name, and ours beside them', () => {
+  it('include all original keys and our extensions', () => {
     const names = (text: string) => text.split(/\s+/).sort();
     expect(Object.keys(masterSchema.fields).sort()).toEqual(
       names(`${specified.master} control-users limits-required stdio-log-size stdio-log-files`),
@@ -52,7 +52,7 @@ describe('the keys of the configuration files', () => {
     );
   });
 
-  it('with a value that they cannot have are told where they stand', () => {
+  it('are reported with their position if their value is invalid', () => {
     sandbox('bridged-network: {bridge: br0}\nsecrets_namespaces: [a/b]\nseccomp: maybe\n');
     expect(host.problems()).toEqual([
       '/sandboxes/shop.yaml:11:18: bridged-network.network: missing; a bridged network needs a network as 10.0.0.0/24',
@@ -92,11 +92,11 @@ describe('master.yaml', () => {
     });
   });
 
-  it('has to be there', () => {
+  it('must exist', () => {
     expect(loadMaster(join(host.dir, 'no.yaml'))).toMatchObject({ kind: 'refused', problems: [{ line: 0 }] });
   });
 
-  it('limits logs unless they are to have no limit, and those of instances always', () => {
+  it('limits logs unless disabled, and always limits instance logs', () => {
     const load = (text: string) => loadMaster(host.write('m.yaml', text));
     const usual = 10 * 1024 * 1024;
     // `stdioLogBytes` is part of the plans of running containers.
@@ -108,7 +108,7 @@ describe('master.yaml', () => {
     });
   });
 
-  it('turns cgroups off with null, and takes no name that leads elsewhere', () => {
+  it('disables cgroups with null, and refuses a name that escapes its folder', () => {
     const load = (text: string) => loadMaster(host.write('m.yaml', text));
     expect(load('cgroup-name: null\ncontrol-users: [1000, 1001]\n')).toMatchObject({
       master: { cgroupName: null, controlUsers: [1000, 1001] },
@@ -135,7 +135,7 @@ describe('a runtime-dir', () => {
 });
 
 describe('a sandbox', () => {
-  it('that is broken does not stop the others, and is named', () => {
+  it('that is broken is reported and does not stop the others', () => {
     host.write('sandboxes/other.yaml', 'image-dri: /x\n');
     host.write('sandboxes/README.txt', 'not ours: [');
     host.write('sandboxes/.shop.yaml.swp.yaml', '{');
@@ -160,7 +160,7 @@ describe('a sandbox', () => {
     expect(host.load()).toMatchObject({ instances: [], refusals: [{ sandbox: 'shop', process: null }] });
   });
 
-  it('tells all mistakes of a process in one run', () => {
+  it('reports all errors of a process in one run', () => {
     host.write('master.yaml', `runtime-dir: ${host.dir}/master.yaml/run\ndefault-log-dir: ${host.dir}/log\n`);
     host.write(
       'images/app/config/web.yaml',
@@ -189,7 +189,7 @@ tcp-ports: {"70000": {fd: 3}}
     expect(checkAll(join(host.dir, 'master.yaml'))).toMatchObject({ problems: [{ line: 0 }], warnings: [] });
   });
 
-  it('keeps all that runs when not even the list of sandboxes can be read', () => {
+  it('keeps its containers if the sandboxes cannot be listed', () => {
     host.folder('run/state/shop/web.0');
     const master = { ...host.master(), sandboxesDir: '/nowhere' };
     expect(loadDesired(master)).toMatchObject({ instances: [], brokenSandboxes: ['shop'], problems: [{ line: 0 }] });
@@ -233,7 +233,7 @@ describe('a process', () => {
     ]);
   });
 
-  it('names no image outside of image-dir, however it tries', () => {
+  it('cannot name an image outside image-dir', () => {
     host.folder('outside/config');
     symlinkSync('../outside', join(host.dir, 'images/link'));
     for (const [image, message] of [
@@ -279,14 +279,14 @@ describe('a process', () => {
     expect(host.load()).toEqual({ instances: [], problems: [], brokenSandboxes: [], refusals: [] });
   });
 
-  it('does not stop its neighbours when it is refused', () => {
+  it('does not stop other processes when it is refused', () => {
     process(`${processText}bad:\n  image: gone\n  config: /x\n`);
     const { instances, brokenSandboxes } = host.load();
     expect(instances.map(({ name }) => name)).toEqual(['shop/web.0']);
     expect(brokenSandboxes).toEqual(['shop']);
   });
 
-  it('is known by a JSON whose bytes do not depend on the order of the file', () => {
+  it('is identified by JSON that does not depend on the key order in the file', () => {
     const base = {
       kind: 'Daemon',
       image: 'app',
@@ -357,7 +357,7 @@ describe('variables', () => {
     }
   });
 
-  it('are put into texts, and an unclosed one stays', () => {
+  it('are substituted, except for an unclosed one', () => {
     const values = new Map([
       ['x', '@{y}'],
       ['y', '2'],
@@ -366,7 +366,7 @@ describe('variables', () => {
     expect(substitute('@{a}@{x}@{b}', values).unknown).toEqual(['a', 'b']);
   });
 
-  it('that are missing, of a wrong type or unknown are told in their own files', () => {
+  it('that are missing, mistyped or unknown are reported in the right file', () => {
     container(`variables: {port: !TcpPort, tier: !Choice [gold, tin]}
 executable: /bin/sh
 arguments: ["@{port}", "@{prot}", "@{lithos:pid}"]
@@ -386,7 +386,7 @@ volumes: {/usr: !Readonly /usr}
   });
 });
 
-describe('who runs', () => {
+describe('the user of a container', () => {
   const user = (lines: string) => container(`${containerText}${lines}`);
 
   it('is refused outside of what the sandbox allows', () => {
@@ -399,7 +399,7 @@ describe('who runs', () => {
     expect(host.problems()[0]).toContain('No user id specified and no default is found');
   });
 
-  it('is refused where sandbox and container both map', () => {
+  it('is refused if both sandbox and container have id maps', () => {
     user('uid-map: [{inside: 0, outside: 1000, count: 1}]\ngid-map: [{inside: 0, outside: 1000, count: 1}]\n');
     expect(host.problems()[0]).toContain('uid-map: /sandboxes/shop.yaml has an uid-map too');
   });
@@ -417,12 +417,12 @@ describe('who runs', () => {
     ]);
   });
 
-  it('can, without privileges and maps, only be the one who starts', () => {
+  it('must be the starting user if there are no privileges and no maps', () => {
     sandbox('', /^[ug]id-map.*\n[ug]id-map.*\n/m);
     expect(host.problems({ uid: 1000, gid: 1000 })).toEqual([]);
     expect(host.load({ uid: 1000, gid: 1000 }).instances[0]?.planWords.join(' ')).toContain('uid-map 1000 1000 1');
     expect(host.problems({ uid: 1001, gid: 1000 })).toEqual([
-      expect.stringContaining('user-id: uid 1000 is not the own one, 1001: as an ordinary user this needs uid-map'),
+      expect.stringContaining('user-id: uid 1000 differs from yours, 1001: as an ordinary user this needs uid-map'),
     ]);
   });
 });
@@ -457,7 +457,7 @@ describe('volumes', () => {
     expect(told()).toEqual(['4:3: volumes./data: /disk/trap is a symbolic link; below /disk none is followed']);
   });
 
-  it('need a mount point that is there: in the image, or in an outer volume', () => {
+  it('need an existing mount point in the image or in an outer volume', () => {
     host.write('images/app/etc/file', '');
     symlinkSync('nowhere', join(host.dir, 'images/app/dangling'));
     volumes(
@@ -466,7 +466,7 @@ describe('volumes', () => {
     expect(told()).toEqual([
       '4:3: volumes./cache: mount point /cache is missing (/cache is not there)',
       '5:3: volumes./etc/file: mount point /etc/file is not a folder',
-      '7:3: volumes./tmp/in: mount point /tmp/in lies in /tmp, which is made at the start',
+      '7:3: volumes./tmp/in: mount point /tmp/in is in /tmp, which is made at the start',
       '8:3: volumes./dangling: mount point /dangling is missing (/nowhere is not there)',
     ]);
     volumes('  /usr/share: !Tmpfs {}\n  /dev/shm: !Tmpfs {}\n');
@@ -480,17 +480,17 @@ describe('volumes', () => {
     expect(told()).toEqual(['4:3: volumes./proc: /proc is mounted for every container']);
   });
 
-  it('are never executable unless the operator says so, whatever the image wants', () => {
+  it('are executable only if the operator allows it, regardless of the image', () => {
     sandbox('', /^executable-paths.*\n/m);
     expect(told()).toEqual([
-      "1:1: executable: /usr/bin/dash lies in the volume /usr, from which nothing may be executed; the sandbox's executable-paths can allow it",
+      "1:1: executable: /usr/bin/dash is in the volume /usr, from which nothing may be executed; the sandbox's executable-paths can allow it",
     ]);
     sandbox(`writable-paths: {/w: /usr}\n`);
     volumes('  /data: !Persistent /w/share\n');
     expect(host.load().instances[0]?.planWords.join(' ')).toContain('/usr/share /data rw noexec');
   });
 
-  it('are made by the operator’s ids, as the active map has them', () => {
+  it('are created with the configured ids, translated by the active map', () => {
     host.folder('disk');
     sandbox(`writable-paths: {/d: ${host.dir}/disk}\n`);
     volumes(
@@ -542,14 +542,14 @@ describe('an image', () => {
     ]);
   });
 
-  it('has to let the mapped ids through its folders', () => {
+  it('must have folders that the mapped ids can search', () => {
     chmodSync(join(host.dir, 'images/app'), 0o750);
     expect(host.problems()).toEqual([
       '/images/app/config/web.yaml: folder / of the container (on the host in /images/app) may not be searched by uid 231000, gid 231000; expected mode a+x',
     ]);
   });
 
-  it('has to hold the program and its working folder', () => {
+  it('must contain the program and its working folder', () => {
     container('executable: /bin/nothing\nworkdir: /nowhere\nvolumes: {/usr: !Readonly /usr}\n');
     expect(host.problems()).toEqual([
       '/images/app/config/web.yaml:1:1: executable: /usr/bin/nothing is not there',

@@ -23,7 +23,7 @@ beforeEach(() => {
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 describe('a log at its limit', () => {
-  it('is replaced, and so many old ones are kept', () => {
+  it('is rotated, and the configured number of old files is kept', () => {
     const path = join(dir, 'shop.log');
     for (const text of ['first', 'second', 'third', 'fourth']) {
       writeFileSync(path, text);
@@ -38,7 +38,7 @@ describe('a log at its limit', () => {
     expect(existsSync(path)).toBe(false);
   });
 
-  it('is left to a knot that is replacing it', () => {
+  it('is skipped while a knot rotates it', () => {
     const path = join(dir, 'shop.log');
     writeFileSync(path, 'full');
     const lock = containerAddon().tryLock(path);
@@ -71,7 +71,7 @@ describe('logs of instances that no longer exist', () => {
     expect(names({ bytes: null, files: 2 })).toEqual([]);
   });
 
-  it('are removed, but no files of other programs', () => {
+  it('are removed, but files of other programs are kept', () => {
     const line = `2026-01-31T23:59:59.123Z ${'x'.repeat(100_000)}\n`;
     mkdirSync(join(dir, 'shop'));
     const write = (name: string, text: string, at: number): void => {

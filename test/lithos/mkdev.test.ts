@@ -70,7 +70,7 @@ describe.skipIf(without)('mkdev with devices', () => {
     expect(lstatSync(join(into, 'urandom')).rdev).toBe(lstatSync('/dev/urandom').rdev);
   });
 
-  it('leaves what is right, and makes what is missing', async () => {
+  it('keeps correct entries and creates missing ones', async () => {
     expect((await run()).code).toBe(0);
     const { ino } = lstatSync(join(dir, 'null'));
     rmSync(join(dir, 'zero'));
@@ -92,7 +92,7 @@ describe.skipIf(without)('mkdev with devices', () => {
 });
 
 describe('mkdev', () => {
-  it('tells everything that is wrong, and then makes nothing', async () => {
+  it('reports all wrong entries and creates nothing', async () => {
     writeFileSync(join(dir, 'null'), 'no device');
     writeFileSync(join(dir, 'shm'), '');
     symlinkSync('/dev/ptmx', join(dir, 'ptmx'));
@@ -100,16 +100,16 @@ describe('mkdev', () => {
     const { code, err } = await run();
     expect(code).toBe(1);
     expect(err.split('\n').slice(0, -1)).toEqual([
-      'lithos mkdev: /null is no device; expected character device 1:3; remove it',
+      'lithos mkdev: /null is not a device; expected character device 1:3; remove it',
       'lithos mkdev: /shm is not a folder; remove it',
       'lithos mkdev: /ptmx leads to /dev/ptmx; expected pts/ptmx; remove it',
-      'lithos mkdev: /fd is no symbolic link; expected one to /proc/self/fd; remove it',
+      'lithos mkdev: /fd is not a symbolic link; expected one to /proc/self/fd; remove it',
     ]);
     expect(readdirSync(dir).sort()).toEqual(['fd', 'null', 'ptmx', 'shm']);
     expect(readFileSync(join(dir, 'null'), 'utf8')).toBe('no device');
   });
 
-  it('says what to install where mknod is missing', async () => {
+  it('says what to install if mknod is missing', async () => {
     vi.stubEnv('PATH', dir);
     expect(await run()).toEqual({
       code: 1,
@@ -117,7 +117,7 @@ describe('mkdev', () => {
     });
   });
 
-  it('tells why the folder cannot be made', async () => {
+  it('reports why the folder cannot be created', async () => {
     writeFileSync(join(dir, 'file'), '');
     const { code, err } = await run(join(dir, 'file/dev'));
     expect(code).toBe(1);

@@ -7,7 +7,7 @@ import { parseKnotStatus } from '../../src/lithos/knot-status.ts';
 
 const nested = (depth: number): string => '['.repeat(depth) + ']'.repeat(depth);
 
-describe('JSON that is nested without end', () => {
+describe('very deeply nested JSON', () => {
   it('is refused before anything recursive sees it', () => {
     expect(parseShallowJson(nested(200))).toBeInstanceOf(Array);
     expect(() => parseShallowJson(nested(201))).toThrow('nested more than 200 deep');
@@ -15,7 +15,7 @@ describe('JSON that is nested without end', () => {
     expect(parseShallowJson(text)).toEqual(JSON.parse(text));
   });
 
-  it('is a mistake of the request, and no status and no journal', () => {
+  it('is rejected as a request, a status and a journal', () => {
     const body = Buffer.from(`{"rules":{"a":${nested(30_000)}}}`);
     expect(parseBody(body, 'application/json', false)).toEqual({
       kind: 'refused',

@@ -186,7 +186,7 @@ describe('an image', () => {
     expect(existsSync(join(imageDir, name, 'null'))).toBe(false);
   });
 
-  it('that is there already is left as it is', async () => {
+  it('that already exists is not changed', async () => {
     const source = await layout([[file('a', '1')]]);
     const { name } = await run(source);
     writeFileSync(join(imageDir, name, 'mark'), '');
@@ -194,7 +194,7 @@ describe('an image', () => {
     expect(existsSync(join(imageDir, name, 'mark'))).toBe(true);
   });
 
-  it('gets a container config from what it says of itself', async () => {
+  it('gets a container config generated from its own configuration', async () => {
     const config = {
       Entrypoint: ['serve'],
       Cmd: ['--port', '80'],
@@ -230,7 +230,7 @@ describe('an image', () => {
     }
   });
 
-  it('is refused where its user or group is not in it, and leaves nothing', async () => {
+  it('is refused without leftovers if it lacks its user or group', async () => {
     const layers = [[file('bin/run', '', { mode: 0o755 }), file('etc/passwd', 'root:x:0:0::/:\n')]];
     const from = async (User: string) => run(await layout(layers, { Cmd: ['/bin/run'], User }));
     await expect(from('web')).rejects.toThrow('its user web is not in its /etc/passwd');
@@ -239,7 +239,7 @@ describe('an image', () => {
     expect((await from('33')).withoutService).toBeNull();
   });
 
-  it('of docker save is taken too, whole or gzipped', async () => {
+  it('from docker save is accepted, plain or gzipped', async () => {
     const tar = await tarOf([file('hello', 'world')]);
     const config = Buffer.from(JSON.stringify({ rootfs: { diff_ids: [`sha256:${sha(tar)}`] }, config: {} }));
     const entries = (layer: Buffer): Promise<Buffer> =>
@@ -261,7 +261,7 @@ describe('an image', () => {
   });
 
   it.skipIf(skipped(hasUmoci, 'a layout of umoci', 'umoci is missing (apt-get install umoci)'))(
-    'made by umoci is taken',
+    'made by umoci is accepted',
     async () => {
       const made = join(dir, 'made');
       const umoci = (...words: string[]): void => expect(spawnSync('umoci', words).status).toBe(0);
@@ -277,7 +277,7 @@ describe('an image', () => {
   );
 });
 
-describe('an image that wants out', () => {
+describe('an image that tries to escape', () => {
   const victim = (): string => {
     const path = join(dir, 'victim');
     mkdirSync(path, { recursive: true });
@@ -329,7 +329,7 @@ describe('an image that wants out', () => {
       [file('out/.wh.file', ''), file('out/.wh..wh..opq', '')],
     );
     rmSync(root, { recursive: true });
-    expect(await refusal(layout([[file('.wh...', '')]]))).toContain('hides no file');
+    expect(await refusal(layout([[file('.wh...', '')]]))).toContain('invalid whiteout name');
     untouched();
   });
 
@@ -363,14 +363,14 @@ describe('an image that wants out', () => {
     expect(withoutService).toBe('its /config/image.yaml is a link that leads nowhere');
   });
 
-  it('by links in the place of mount points makes nothing of the host', async () => {
+  it('by links in place of mount points creates nothing on the host', async () => {
     const target = join(dir, 'made-by-image');
     const root = await unpacked([[link('tmp', target), link('dev', '/')]].flat());
     expect(existsSync(target)).toBe(false);
     expect(readlinkSync(join(root, 'tmp'))).toBe(target);
   });
 
-  it('has no name that leads anywhere else', () => {
+  it('cannot use any name to leave the root', () => {
     fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom('a', '.', '/', '\0', '..') }), (name) => {
         const parts = partsOf(name);
@@ -383,7 +383,7 @@ describe('an image that wants out', () => {
 });
 
 describe('a damaged image', () => {
-  it('is refused with what does not fit, and leaves nothing', async () => {
+  it('is refused with the mismatch and leaves nothing behind', async () => {
     expect(await refusal(join(dir, 'none'))).toContain('is not there');
     mkdirSync(join(dir, 'empty'));
     expect(await refusal(join(dir, 'empty'))).toContain('neither index.json (an OCI layout) nor manifest.json');
@@ -404,7 +404,7 @@ describe('a damaged image', () => {
     expect(await refusal(layout([[file('a', 'x'.repeat(5000))]]), 4000)).toContain('unpacks to more than 4000 bytes');
   });
 
-  it('of any bytes gets a reason', async () => {
+  it('with arbitrary bytes is refused with a reason', async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 2000 }), fc.boolean(), async (bytes, gzipped) => {
         const archive = join(dir, 'fuzz');
@@ -429,7 +429,7 @@ describe('a damaged image', () => {
 describe('lithos image import', () => {
   const program = join(process.cwd(), 'bin', 'stellwerk.js');
 
-  it('leaves nothing that looks whole when it is killed at any moment, and cleans up the next time', async () => {
+  it('leaves no partial image when it is killed at any moment, and cleans up on the next run', async () => {
     const source = await layout([Array.from({ length: 3000 }, (_, index) => file(`f${index}`, 'x'.repeat(100)))]);
     for (let kill = 0; kill < 6; kill++) {
       const child = spawn(process.execPath, [program, 'lithos', 'image', 'import', '--image-dir', imageDir, source], {

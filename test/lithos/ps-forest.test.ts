@@ -40,11 +40,11 @@ describe('the command line of a tree', () => {
     'vi /x/lithos tree',
     'node',
     'node --version',
-  ])('%s: is of none', (line) => expect(treeConfigOf(line.split(' '))).toBeNull());
+  ])('%s: is not a tree', (line) => expect(treeConfigOf(line.split(' '))).toBeNull());
 
-  it('of no words is of none', () => expect(treeConfigOf([])).toBeNull());
+  it('is not recognised if it is empty', () => expect(treeConfigOf([])).toBeNull());
 
-  it('names a config from its own working folder', () => {
+  it('has a config relative to its working folder', () => {
     expect(absoluteConfig('a.yaml', '/srv')).toBe('/srv/a.yaml');
     expect(absoluteConfig('../a.yaml', '/srv/x')).toBe('/srv/a.yaml');
     expect(absoluteConfig('/etc/../a.yaml', null)).toBe('/a.yaml');
@@ -72,7 +72,7 @@ describe('the command line of a knot', () => {
     'knot --plan /run/state/box/web.0/plan more',
     'knots --plan /run/state/box/web.0/plan',
     'knot /run/state/box/web.0/plan',
-  ])('%s: is of none', (line) => expect(planOf(line.split(' '))).toBeNull());
+  ])('%s: is not a knot', (line) => expect(planOf(line.split(' '))).toBeNull());
 });
 
 describe('a forest', () => {
@@ -94,7 +94,7 @@ describe('a forest', () => {
     expect(knots[0]?.heads).toEqual([]);
   });
 
-  it('does not take forks that have not called exec for trees, knots or programs', () => {
+  it('does not mistake forks before exec for trees, knots or programs', () => {
     const { trees, knots } = findForest([
       row(10, 1, tree),
       row(11, 10, tree),
@@ -106,12 +106,12 @@ describe('a forest', () => {
     expect(knots.map((each) => [each.row.pid, each.heads])).toEqual([[20, []]]);
   });
 
-  it('does not take an init for a knot when its own has been killed', () => {
+  it('does not mistake an init for a knot after its knot was killed', () => {
     const orphan = row(21, 1, knot('box/web.0'), { comm: 'init' });
     expect(findForest([orphan, row(22, 21, 'nginx')]).knots).toEqual([]);
   });
 
-  it('has the oldest child of an init for the program, and counts what was left to the init', () => {
+  it('treats the oldest child of an init as the program, and counts orphans', () => {
     const { knots } = findForest([
       row(20, 1, knot('box/web.0')),
       row(21, 20, knot('box/web.0')),
@@ -131,7 +131,7 @@ describe('a forest', () => {
     expect(knots.map(({ name }) => name)).toEqual(['ant/z.0', 'box/a.3', 'box/b.9', 'box/b.10']);
   });
 
-  it('of any rows, circles among them, has each process in a container at most once', () => {
+  it('lists each process of a container at most once for any rows, even with cycles', () => {
     const lines = fc.constantFrom('', tree, 'sh', knot('a/b.0'), knot('a/b.1'), 'node lithos tree', 'knot --plan /x');
     const rows = fc.array(
       fc
@@ -153,7 +153,7 @@ describe('a forest', () => {
     );
   });
 
-  it('of any command lines never throws', () => {
+  it('never throws for any command lines', () => {
     fc.assert(
       fc.property(fc.array(fc.array(fc.string({ unit: 'binary' }))), (lines) => {
         const { trees, knots } = findForest(lines.map((words, index) => row(index + 1, index, '', { words })));

@@ -55,7 +55,7 @@ describe('the table', () => {
     ]);
   });
 
-  it('does not know the CPU of what it sees for the first time', () => {
+  it('shows no CPU usage for the first sample of a program', () => {
     const cpu = (now: Look, before: Look | null): string => monitorLines(now, before, paint)[2]?.split(/ +/)[3] ?? '';
     expect(cpu(look(2000, web(600)), null)).toBe('-');
     expect(cpu(look(2000, web(600)), look(2000, web(600)))).toBe('-');
@@ -66,7 +66,7 @@ describe('the table', () => {
     expect(cpu(look(2000, web(100)), look(1000, web(600)))).toBe('0.0%');
   });
 
-  it('says where there is none', () => {
+  it('reports that nothing is running', () => {
     expect(monitorLines({ survey: { trees: [], problems: [] }, atMs: 1 }, null, paint)).toEqual(['no tree runs']);
   });
 });
@@ -124,7 +124,7 @@ describe('the monitor', () => {
     ]);
   });
 
-  it('writes block after block where no terminal is, without control characters', async () => {
+  it('prints successive tables without control characters if there is no terminal', async () => {
     const { output, ended, running, looks } = shell(false);
     await until(() => looks() >= 2);
     ended.abort();
@@ -134,14 +134,14 @@ describe('the monitor', () => {
     expect(blocks.join('').replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);
   });
 
-  it('ends when nobody reads any more', async () => {
+  it('ends when its output is closed', async () => {
     const { output, running, looks } = shell(false);
     await until(() => looks() >= 1);
     output.destroy(new Error('EPIPE'));
     await running;
   });
 
-  it('gives the terminal back when a look fails', async () => {
+  it('restores the terminal when sampling fails', async () => {
     const keys = new Terminal();
     const output = new PassThrough();
     const failed = monitor({

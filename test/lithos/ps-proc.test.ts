@@ -20,7 +20,7 @@ function put(pid: string, files: Readonly<Record<string, string>>): void {
 }
 
 describe('a stat line', () => {
-  it('gives the numbers of the man page, whatever the name holds', () => {
+  it('yields the fields of the man page for any process name', () => {
     for (const comm of ['node', '', 'a) S 1 (b', ') ) R 1', 'two words', 'line\nend']) {
       expect(parseStat(stat(comm))).toEqual({
         pid: 42,
@@ -36,13 +36,13 @@ describe('a stat line', () => {
     }
   });
 
-  it('of the dead is nothing, of a process whose first thread alone has ended it is', () => {
+  it('is ignored for a dead process, but not if only the main thread has exited', () => {
     expect(parseStat(stat('x', 'Z', 1))).toBeNull();
     expect(parseStat(stat('x', 'X', 1))).toBeNull();
     expect(parseStat(stat('x', 'Z', 2))).not.toBeNull();
   });
 
-  it('that is cut off or damaged gives whole numbers or nothing, and never throws', () => {
+  it('that is truncated or damaged yields integers or null, and never throws', () => {
     const good = stat('node');
     fc.assert(
       fc.property(fc.nat({ max: good.length }), fc.nat({ max: 9 }), fc.string({ unit: 'binary' }), (at, gone, put) => {
@@ -60,7 +60,7 @@ describe('a stat line', () => {
 });
 
 describe('a command line', () => {
-  it('comes back as the words that were put in', () => {
+  it('round-trips', () => {
     const word = fc.string({ unit: 'binary' }).filter((text) => !text.includes('\0'));
     fc.assert(
       fc.property(fc.array(word, { minLength: 1 }), (words) => {
@@ -81,7 +81,7 @@ describe('a status', () => {
     expect(parseDetail('Name:\tx\n')).toBeNull();
   });
 
-  it('of any text is numbers or nothing', () => {
+  it('yields numbers or null for any text', () => {
     const line = fc.oneof(fc.string(), fc.constantFrom('Uid:\t1\t2', 'VmRSS:\t9 kB', 'VmRSS: x kB', 'VmSwap:\t1 kB'));
     fc.assert(
       fc.property(fc.array(line), (lines) => {
@@ -93,7 +93,7 @@ describe('a status', () => {
 });
 
 describe('the boot time', () => {
-  it('is read, or missed', () => {
+  it('is parsed, or null if it is missing', () => {
     expect(parseBoot('cpu 1 2\nbtime 1700000000\n', '12.34 99.9\n')).toEqual({
       bootedAtMs: 1_700_000_000_000,
       uptimeMs: 12_340,
@@ -104,7 +104,7 @@ describe('the boot time', () => {
 });
 
 describe('a /proc', () => {
-  it('leaves out what has vanished between two reads', () => {
+  it('omits processes that vanish between two reads', () => {
     put('42', { stat: stat('node'), cmdline: 'node\0x.js\0' });
     put('43', { stat: stat('gone') });
     put('44', {});
@@ -116,11 +116,11 @@ describe('a /proc', () => {
     expect([proc.folder(42), proc.folder(43)]).toEqual(['/srv/cell', null]);
   });
 
-  it('that is none is named', () => {
+  it('that is invalid is named in the error', () => {
     expect(() => openProc(root).boot()).toThrow(`${root}: stat or uptime cannot be read there`);
   });
 
-  it('of this host tells of this process', () => {
+  it('of this host lists this process', () => {
     const proc = openProc('/proc');
     const own = proc.processes().find(({ pid }) => pid === process.pid);
     expect(own?.ppid).toBe(process.ppid);

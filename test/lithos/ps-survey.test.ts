@@ -64,7 +64,7 @@ const short = (trees: readonly SurveyedTree[]) =>
   trees.map(({ pid, config, containers }) => [pid, config, containers.map(({ name }) => name)]);
 
 describe('a survey', () => {
-  it('sums what is in a container, its init and its knot left out', () => {
+  it('sums the processes of a container, except its init and its knot', () => {
     run({ pid: 10, ppid: 1, words: treeWords(master('a')) });
     runContainer(20, 10, knotWords('a', 'box/web.0'));
     run({ pid: 30, ppid: 22, words: ['worker'] });
@@ -134,7 +134,7 @@ describe('a survey', () => {
     }
   });
 
-  it('says what is wrong with a config that no tree runs with', () => {
+  it('reports the problems of a config that no tree uses', () => {
     const { trees, problems } = survey(proc(), join(dir, 'absent.yaml'));
     expect(trees).toEqual([]);
     expect(problems[0]?.file).toBe(join(dir, 'absent.yaml'));
@@ -158,7 +158,7 @@ describe('a survey', () => {
     ]);
   });
 
-  it('has JSON whatever vanishes, and whenever', () => {
+  it('yields JSON even if processes vanish at any moment', () => {
     run({ pid: 10, ppid: 1, words: treeWords(master('a')) });
     for (const pid of [20, 30, 40]) runContainer(pid, 10, knotWords('a', `box/web.${pid}`));
     const whole = proc();

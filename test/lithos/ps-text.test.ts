@@ -47,8 +47,8 @@ function told(containers: readonly unknown[], problems: readonly unknown[] = [])
 const text = (trees: Parameters<typeof treesText>[0], coloured = false): string =>
   treesText(trees, 1_000_000, painter(coloured));
 
-describe('the tree for people', () => {
-  it('is what /proc shows where nobody was asked', () => {
+describe('the tree as text', () => {
+  it('shows the data from /proc if the tree was not queried', () => {
     expect(text([{ tree, answer: null }])).toBe(`tree 10  /etc/a.yaml  up 1 h
   box
     web
@@ -57,7 +57,7 @@ describe('the tree for people', () => {
 `);
   });
 
-  it('says more where the tree answers', () => {
+  it('shows more if the tree answers', () => {
     const answer = {
       kind: 'told',
       told: told(
@@ -90,26 +90,26 @@ problem: /etc/p.yaml:3:1: web.image: missing
     expect(lines).toHaveLength(7);
   });
 
-  it('lists containers whose tree has gone, and says where nothing runs', () => {
+  it('lists containers without a tree, and reports if nothing runs', () => {
     const left = { ...tree, pid: null, config: null, upMs: null };
     expect(text([{ tree: left, answer: null }])).toMatch(/^no tree runs {2}\/run\/a\n {2}box\n/);
     expect(text([{ tree: { ...tree, containers: [] }, answer: null }])).toContain('\n  nothing runs\n');
     expect(text([])).toBe('no tree runs\n');
   });
 
-  it('shows swap only where there is some', () => {
+  it('shows swap only if it is used', () => {
     const swapped = { ...tree, containers: [container('box/web.0', [{ ...program, swapBytes: 2048 }])] };
     expect(text([{ tree: swapped, answer: null }])).toContain('3.0 MiB + 2.0 KiB swap\n');
   });
 
-  it('is the same with colour, but for the colour', () => {
+  it('has the same text with and without colour', () => {
     const coloured = text([{ tree, answer: null }], true);
     expect(coloured).toContain('\x1b[31m<failing>\x1b[0m');
     // biome-ignore lint/suspicious/noControlCharactersInRegex: colour is made of them
     expect(coloured.replace(/\x1b\[\d+m/g, '')).toBe(text([{ tree, answer: null }]));
   });
 
-  it('lets nothing of outside steer the terminal', () => {
+  it('does not let untrusted text control the terminal', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (evil) => {
         const end = { failure: { message: `\x1b]0;${evil}` } };
@@ -128,7 +128,7 @@ problem: /etc/p.yaml:3:1: web.image: missing
 });
 
 describe('the answer of a tree', () => {
-  it('of any shape is understood in part or not at all', () => {
+  it('is parsed in part or rejected, whatever its shape', () => {
     const known = fc.record(
       {
         containers: fc.array(
@@ -154,7 +154,7 @@ describe('the answer of a tree', () => {
     expect(parseTold({ containers: [{ name: '../x.0' }, 3, null] })?.containers).toEqual([]);
   });
 
-  it('tells how a run ended', () => {
+  it('reports how a run ended', () => {
     const endOf = (lastEnd: unknown) => told([instance('a/b.0', { lastEnd })]).containers[0]?.lastEnd;
     expect(endOf({ exitCode: 3, signal: null, failure: null })).toBe('exit code 3');
     expect(endOf({ exitCode: null, signal: 15, failure: null })).toBe('signal 15');
@@ -204,7 +204,7 @@ describe('the JSON document', () => {
     expect(JSON.parse(surveyJson({ trees: [two], problems: [] })).trees[0].children[0].ok).toBe(false);
   });
 
-  it('brings any path through a terminal', () => {
+  it('escapes any path for a terminal', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (config) => {
         const json = surveyJson({ trees: [{ ...tree, config }], problems: [] });

@@ -54,7 +54,7 @@ describe('a secret', () => {
     expect(openSecret([fromLibsodium], keysOf(privateText), namespaces)).toEqual({ secret: 'pa55:wörd' });
   });
 
-  it('comes back as it went in, and no two ciphertexts of it are alike', () => {
+  it('round-trips, with a different ciphertext each time', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), fc.stringMatching(/^[a-zA-Z0-9_.-]{0,20}$/), (secret, namespace) => {
         fc.pre(!secret.includes('\0'));
@@ -66,7 +66,7 @@ describe('a secret', () => {
     );
   });
 
-  it('for another namespace is refused, both named', () => {
+  it('for another namespace is refused with both names', () => {
     expect(reasonsOf([wireOf('other', 'x')])).toBe('namespace "other"; expected one of "", "billing.prod"');
     // The name must match exactly and not only as a prefix.
     expect(reasonsOf([wireOf('billing', 'x')])).toContain('namespace "billing"');
@@ -83,7 +83,7 @@ describe('a secret', () => {
     expect(reasonsOf([wireOf('', 'x', line)])).toMatch(/^sealed for key \S{8}, this one is WdTrcHBc$/);
   });
 
-  it('is looked for among several values, and every attempt is told when none opens', () => {
+  it('is tried against several values, and every attempt is reported if all fail', () => {
     expect(openSecret(['v2:no', fromLibsodium], keysOf(privateText), namespaces)).toEqual({ secret: 'pa55:wörd' });
     expect(reasonsOf(['v1:x', wireOf('other', 'topsecret')])).toBe(
       'value 1: version "v1"; expected v2 | value 2: namespace "other"; expected one of "", "billing.prod"',
@@ -104,7 +104,7 @@ describe('a secret', () => {
     );
   });
 
-  it('made of any text whatever gets a reason', () => {
+  it('with arbitrary text is refused with a reason', () => {
     fc.assert(fc.property(fc.string(), (text) => !reasonsOf([text]).startsWith('opened')));
     fc.assert(fc.property(fc.string(), (text) => !reasonsOf([`v2:${text}`]).startsWith('opened')));
   });
@@ -127,7 +127,7 @@ describe('a private key', () => {
     return 'problem' in read ? read.problem : 'none';
   };
 
-  it('is read, and several in one file are', () => {
+  it('is read, even with several keys in one file', () => {
     expect(problemOf(write(privateText))).toBe('none');
     expect(keysOf(privateText + privateText)).toHaveLength(2);
     expect(keysOf(privateText)[0]?.comment).toBe('vector');
@@ -145,7 +145,7 @@ describe('a private key', () => {
     expect(problemOf(file)).toContain('belongs to uid 65534; expected root');
   });
 
-  it('that is not there, a folder or no key is told', () => {
+  it('is reported if it is missing, a folder or invalid', () => {
     expect(problemOf(join(dir, 'none'))).toContain('cannot be read (ENOENT)');
     expect(problemOf(dir)).toContain('not a regular file');
     expect(problemOf(write('hello'))).toContain('expected a key made by ssh-keygen -t ed25519');
@@ -169,7 +169,7 @@ describe('a private key', () => {
     },
   );
 
-  it('of any bytes gets a reason, never a crash', () => {
+  it('with arbitrary bytes is refused with a reason, without a crash', () => {
     const wrap = (bytes: Uint8Array): string =>
       `-----BEGIN OPENSSH PRIVATE KEY-----\n${Buffer.from(bytes).toString('base64')}\n-----END OPENSSH PRIVATE KEY-----\n`;
     const whole = Buffer.from(privateText.split('\n').slice(1, -2).join(''), 'base64');

@@ -124,14 +124,14 @@ const empty = (nowMs = 0, broken: readonly string[] = []): Event => ({
 const counts = (state: State) => state.counts.get('box.web');
 
 describe('a wanted instance', () => {
-  it('is started at once, and runs when its knot says so', () => {
+  it('starts at once, and counts as running when its knot reports it', () => {
     expect(acts(play(configured()).effects)).toEqual([`start ${name}`]);
     const { state } = play(configured(), spawned(), reported);
     expect(state.instances.get(name)).toMatchObject({ phase: 'running', program: { pid: 101 }, restarts: 0 });
     expect(counts(state)).toMatchObject({ started: 1, deaths: 0, failures: 0 });
   });
 
-  it('that ran for long is started again at once; one that ended early waits for its restart-timeout', () => {
+  it('restarts at once after a long run, and waits for its restart-timeout after a short one', () => {
     expect(acts(play(configured(), spawned(), reported, ended(5_000)).effects)).toEqual([`start ${name}`]);
     const early = play(configured(), spawned(), reported, ended(300));
     expect(acts(early.effects)).toEqual([]);
@@ -165,7 +165,7 @@ describe('an instance that fails', () => {
     ended(endMs),
   ];
 
-  it('counts its ends, and keeps the time of the first', () => {
+  it('counts its exits and keeps the time of the first', () => {
     const played = play(configured(), spawned(), reported, ended(300), ...again(1_400, 1_000), ...again(9_000, 2_000));
     expect(failing(played)).toEqual({ sinceMs: 300, ends: 3, settledMs: 10_500 });
   });
@@ -189,11 +189,11 @@ describe('an instance that fails', () => {
   });
 });
 
-describe('an end is no failure', () => {
+describe('an exit is not a failure', () => {
   const failures = (part: Partial<KnotStatus> | null) =>
     counts(play(configured(), spawned(), ended(5, part)).state)?.failures;
 
-  it('by SIGTERM or with a normal exit code; any other is, and so is silence', () => {
+  it('by SIGTERM or with a normal exit code, unlike any other exit or a missing status', () => {
     expect(failures({ signal: 15 })).toBe(0);
     expect(failures({ exitCode: 0 })).toBe(0);
     expect(failures({ exitCode: 1 })).toBe(1);
@@ -201,14 +201,14 @@ describe('an end is no failure', () => {
     expect(failures(null)).toBe(1);
   });
 
-  it('when it was asked for', () => {
+  it('when it was requested', () => {
     const { state } = play(configured(), spawned(), reported, configured('b', 10), ended(20, { signal: 9 }));
     expect(counts(state)?.failures).toBe(0);
   });
 });
 
-describe('a kill for want of memory', () => {
-  it('is told while the container runs, and counted once', () => {
+describe('an OOM kill', () => {
+  it('is reported while the container runs, and counted once', () => {
     const killed: Event = { kind: 'out-of-memory', name, kills: 2 };
     const told = play(configured(), spawned(), reported, killed);
     expect(told.effects).toMatchObject([{ kind: 'say', level: 'error' }]);
@@ -232,7 +232,7 @@ describe('a change of config', () => {
     expect(replaced.state.instances.get(name)?.desired?.instanceJson).toBe('c');
   });
 
-  it('stops and forgets what is not wanted any more', () => {
+  it('stops and removes instances that are no longer wanted', () => {
     const stopped = play(configured(), spawned(), reported, empty(10));
     expect(acts(stopped.effects)).toEqual([`stop ${name}`]);
     const gone = step(stopped.state, ended(20));
@@ -246,7 +246,7 @@ describe('a change of config', () => {
     expect(acts(step(broken.state, ended(5_000)).effects)).toEqual([`start ${name}`]);
   });
 
-  it('while a start is under way stops what was started for the old definition', () => {
+  it('during a pending start stops the instance with the old definition', () => {
     const { effects } = play(configured(), configured('b', 5), spawned('a', 6));
     expect(acts(effects)).toEqual([`stop ${name}`]);
     expect(acts(play(configured(), empty(5), spawned('a', 6)).effects)).toEqual([`stop ${name}`]);
@@ -256,7 +256,7 @@ describe('a change of config', () => {
 describe('a requested restart', () => {
   const restart = (nowMs: number): Event => ({ kind: 'restart', name, nowMs });
 
-  it('stops what runs, with one signal, and starts it again', () => {
+  it('stops the instance with one signal and starts it again', () => {
     const asked = play(configured(), spawned(), reported, restart(5_000));
     expect(acts(asked.effects)).toEqual([`stop ${name}`]);
     expect(acts(step(asked.state, restart(5_001)).effects)).toEqual([]);
@@ -280,36 +280,36 @@ describe('a requested restart', () => {
     expect(acts(step(state, restart(nowMs + 5_000)).effects)).toEqual([`start ${name}`]);
   });
 
-  it('leaves alone what could not be started again', () => {
+  it('ignores an instance that could not be started again', () => {
     expect(acts(play(found(), empty(0, ['box']), restart(5)).effects)).toEqual([]);
     expect(acts(play(configured(), spawned(), { kind: 'shutdown', nowMs: 5 }, restart(6)).effects)).toEqual([]);
   });
 });
 
 describe('a knot of an earlier tree', () => {
-  it('that runs what is wanted is left alone', () => {
+  it('that runs the desired definition is left alone', () => {
     const { state, effects } = play(found(), configured());
     expect(acts(effects)).toEqual([]);
     expect(state.instances.get(name)).toMatchObject({ phase: 'running', adopted: true });
   });
 
-  it('that runs something else, or nothing that is wanted, is stopped', () => {
+  it('that runs an outdated or unwanted definition is stopped', () => {
     expect(acts(play(found('old'), configured()).effects)).toEqual([`stop ${name}`]);
     expect(acts(play(found(), empty()).effects)).toEqual([`stop ${name}`]);
   });
 
-  it('of a sandbox that cannot be read goes on', () => {
+  it('keeps running if its sandbox is unreadable', () => {
     expect(acts(play(found(), empty(0, ['box'])).effects)).toEqual([]);
   });
 
-  it('met where a start was to be is taken, or stopped if it is another', () => {
+  it('found during a start is adopted, or stopped if its definition differs', () => {
     expect(play(configured(), found()).state.instances.get(name)).toMatchObject({ phase: 'running', adopted: true });
     expect(acts(play(configured(), found('old')).effects)).toEqual([`stop ${name}`]);
   });
 });
 
-describe('an end that does not come', () => {
-  it('is brought about: the knot is killed some seconds after the kill-timeout, once', () => {
+describe('a knot that does not exit', () => {
+  it('is killed once, some seconds after the kill-timeout', () => {
     const { state } = play(configured(), spawned(), reported, empty(0));
     const deadline = nextDeadlineMs(state) ?? 0;
     expect(deadline).toBeGreaterThan(killTimeoutMs);
@@ -320,23 +320,23 @@ describe('an end that does not come', () => {
   });
 });
 
-describe('what stays wanted by its last valid definition', () => {
+describe('the last valid definition', () => {
   const before = ['box/old.0', 'box/web.0', 'box/web.1', 'other/web.0'].map((each) => wanted(each));
   const kept = (refusals: DesiredState['refusals'], now: readonly DesiredInstance[] = []) =>
     keptInstances({ instances: now, refusals }, before).map((each) => each.name);
 
-  it('are processes that are refused, not their neighbours', () => {
+  it('is kept for refused processes only', () => {
     expect(kept([])).toEqual([]);
     expect(kept([{ sandbox: 'box', process: 'new' }])).toEqual([]);
     expect(kept([{ sandbox: 'box', process: 'web' }])).toEqual(['box/web.0', 'box/web.1']);
     expect(kept([{ sandbox: 'box', process: null }])).toEqual(['box/old.0', 'box/web.0', 'box/web.1']);
   });
 
-  it('is not what the configs still say', () => {
+  it('is not used if the configs still define the instance', () => {
     expect(kept([{ sandbox: 'other', process: null }], [wanted('other/web.0', 'b')])).toEqual([]);
   });
 
-  it('comes back from its file as it went, secrets included', () => {
+  it('round-trips through its file, including secrets', () => {
     const secrets = { keyFile: '/key', namespaces: [''], values: new Map([['A', ['sealed']]]) };
     const instance = { ...wanted('box/web.0'), secrets };
     expect(parseDefinition(encodeDefinition(instance), instance.name)).toEqual(instance);
@@ -349,7 +349,7 @@ describe('what stays wanted by its last valid definition', () => {
  * Sends random events to a simulated host that carries out all effects. Checks the guarantees of step() at each step,
  * and the final state.
  */
-describe('whatever happens', () => {
+describe('with random events', () => {
   const names = ['box/a.0', 'box/a.1', 'other/b.0'];
   const definition = fc.constantFrom('x', 'y');
   const config = fc.record({
@@ -465,7 +465,7 @@ describe('whatever happens', () => {
     return { state, live };
   }
 
-  it('what runs comes to what is wanted', () => {
+  it('the running instances converge to the desired ones', () => {
     fc.assert(
       fc.property(fc.array(happening, { maxLength: 40 }), (happenings) => {
         const { state, live } = run(happenings, false);
@@ -492,7 +492,7 @@ describe('whatever happens', () => {
   });
 });
 
-describe('an instance that keeps ending', () => {
+describe('an instance that keeps exiting', () => {
   const backingOff: DesiredInstance = { ...wanted('box/web.0'), restartTimeoutMs: 1_000, restartTimeoutMaxMs: 5_000 };
 
   /** The start times of a program that ends `livesMs` after each start. */
@@ -521,16 +521,16 @@ describe('an instance that keeps ending', () => {
     return times;
   }
 
-  it('is started at a constant distance, unless a greatest one is given', () => {
+  it('restarts at a constant interval unless a maximum is set', () => {
     expect(starts(wanted('box/web.0'), 10, 5)).toEqual([0, 1_000, 2_000, 3_000, 4_000]);
   });
 
-  it('is started at doubling distances up to the greatest, and at once when it has lived for longer', () => {
+  it('restarts at doubling intervals up to the maximum, and at once after a longer run', () => {
     expect(starts(backingOff, 10, 6)).toEqual([0, 1_000, 3_000, 7_000, 12_000, 17_000]);
     expect(starts(backingOff, 6_000, 3)).toEqual([0, 6_000, 12_000]);
   });
 
-  it('keeps its distance and its numbers over a restart of the tree', () => {
+  it('keeps its interval and counters across a restart of the tree', () => {
     const lastEnd = {
       atMs: 400,
       exitCode: 1,
@@ -552,11 +552,11 @@ describe('an instance that keeps ending', () => {
   });
 });
 
-describe('what a knot tells', () => {
+describe('the report of a knot', () => {
   const name = 'box/web.0';
   const running = (part: Partial<KnotStatus>): Event => ({ kind: 'running', name, status: knotStatus(part) });
 
-  it('of programs that it has started again in place counts as ends and starts', () => {
+  it('counts restarts in place as exits and starts', () => {
     const { state } = play(
       { kind: 'configured', desired: desired([wanted(name)]), nowMs: 0 },
       { kind: 'spawned', name, knot: knot(100), nowMs: 0 },
@@ -569,7 +569,7 @@ describe('what a knot tells', () => {
     expect(state.instances.get(name)?.failing).toMatchObject({ ends: 2 });
   });
 
-  it('of a kill for want of memory is told apart from any other end', () => {
+  it('distinguishes an OOM kill from other exits', () => {
     const { state, effects } = play(
       { kind: 'configured', desired: desired([wanted(name)]), nowMs: 0 },
       { kind: 'spawned', name, knot: knot(100), nowMs: 0 },

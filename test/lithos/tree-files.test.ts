@@ -45,14 +45,14 @@ const status = {
 };
 
 describe('a knot’s status', () => {
-  it('is read, with a failure in words', () => {
+  it('is parsed, with a message for a failure', () => {
     const failure = { step: 'mount', call: 'open_tree', subject: '/x', errno: 2 };
     const read = parseKnotStatus(JSON.stringify({ ...status, phase: 'ended', exitCode: 3, failure }));
     expect(read).toMatchObject({ phase: 'ended', knotPid: 7, exitCode: 3 });
     expect(read?.failure?.message).toBe('mount: open_tree: /x: no such file or directory');
   });
 
-  it('of another version, half written, or made of anything at all is none', () => {
+  it('is rejected if it has another version, is truncated or is invalid', () => {
     expect(parseKnotStatus(JSON.stringify({ ...status, version: 2 }))).toBeNull();
     expect(parseKnotStatus(JSON.stringify({ ...status, knotPid: -1 }))).toBeNull();
     expect(parseKnotStatus(JSON.stringify({ ...status, phase: 'dancing' }))).toBeNull();
@@ -69,12 +69,12 @@ describe('a knot’s status', () => {
 describe('a process', () => {
   const fields = (state: string): string => `${state} 1 ${'0 '.repeat(17)}4242 0 0`;
 
-  it('is told by its start time, whatever its name is', () => {
+  it('is identified by its start time, whatever its name is', () => {
     expect(parseStartTime(`12 (a) R 1 (b) ${fields('S')}`)).toBe(4242);
     expect(startTimeOf(process.pid)).toBeGreaterThan(0);
   });
 
-  it('that is a zombie, cut off or not there is none', () => {
+  it('has no start time if it is a zombie or missing, or its stat is truncated', () => {
     expect(parseStartTime(`12 (a) ${fields('Z')}`)).toBeNull();
     expect(parseStartTime('12 (a) S 1')).toBeNull();
     expect(startTimeOf(2 ** 22 + 1)).toBeNull();
@@ -82,7 +82,7 @@ describe('a process', () => {
 });
 
 describe('state dirs', () => {
-  it('of dead knots are told from living ones, damaged ones included', () => {
+  it('of dead and running knots are distinguished, even if damaged', () => {
     const make = (name: string, text: string): void => {
       mkdirSync(join(dir, name), { recursive: true });
       writeFileSync(join(dir, name, 'status'), text);
@@ -112,7 +112,7 @@ describe('state dirs', () => {
 });
 
 describe('cgroups', () => {
-  it('of a service of systemd has its containers beside it, where they do not end with it', () => {
+  it('of containers are siblings of a systemd service, so that they outlive it', () => {
     const slice = mkdtempSync(join(tmpdir(), 'slice-'));
     const own = join(slice, 'lithos-tree.service');
     const v2 = { controllers: ['memory'], unified: true };
@@ -142,7 +142,7 @@ describe('cgroups', () => {
     ]);
   });
 
-  it('of v2 are taken where it has the controllers, else those of v1 that are wanted', () => {
+  it('use v2 if it has the controllers, otherwise the requested v1 hierarchies', () => {
     const all = findHierarchies(v1, own);
     const offering = all.map((each) => (each.unified ? { ...each, controllers: ['cpu', 'memory'] } : each));
     expect(chooseHierarchies(offering, ['memory']).map(({ unified }) => unified)).toEqual([true]);
@@ -152,7 +152,7 @@ describe('cgroups', () => {
     ]);
   });
 
-  it('get their limits in the words of their version', () => {
+  it('get their limits in the format of their version', () => {
     const limits = { ...noLimits, memoryBytes: 1000, memoryHighBytes: 900, cpuShares: 1024, cpuCores: 1.5, pids: 7 };
     const controllers = ['memory', 'cpu', 'pids', 'io', 'blkio'];
     const words = (unified: boolean, asked: InstanceLimits) =>
@@ -178,7 +178,7 @@ describe('cgroups', () => {
     ]);
   });
 
-  it('weigh 1 to 10000, rising with the shares', () => {
+  it('have a weight from 1 to 10000 that rises with the shares', () => {
     expect([0, 2, 262_144, 1e9].map(weightOf)).toEqual([1, 1, 10_000, 10_000]);
     fc.assert(
       fc.property(fc.nat(300_000), fc.nat(300_000), (a, b) => weightOf(Math.min(a, b)) <= weightOf(Math.max(a, b))),
@@ -187,7 +187,7 @@ describe('cgroups', () => {
 });
 
 describe('the tree’s metrics', () => {
-  it('are read back by what reads every program’s', () => {
+  it('are readable by the standard reader of exported metrics', () => {
     const path = join(dir, 'metrics');
     const file = metricsFile(path);
     const read = () => {
@@ -212,7 +212,7 @@ describe('the tree’s metrics', () => {
     expect(() => readFileSync(`${path}.meta`)).toThrow('ENOENT');
   });
 
-  it('count what runs by process, and carry the node where there is one', () => {
+  it('count running instances by process, with an optional node label', () => {
     const counts = new Map([['box.web', { started: 5, deaths: 2, failures: 1, oomKills: 1 }]]);
     const totals = { sandboxes: 1, containers: 3, restarts: 4, unknown: 2 };
     const metrics = metricsOf({ ...initialState, counts }, totals, 'n1');
@@ -244,7 +244,7 @@ describe('the journal of a tree', () => {
   const instance = { name: 'box/web.0', restarts: 4, lastStartMs: 7, gapMs: 250, lastEnd: end, failing } as Instance;
   const counts = new Map([['box.web', { started: 5, deaths: 4, failures: 3, oomKills: 1 }]]);
 
-  it('comes back as it went', () => {
+  it('round-trips', () => {
     const state = { ...initialState, counts, instances: new Map([[instance.name, instance]]) };
     const { name, ...remembered } = instance;
     expect(parseJournal(encodeJournal(state, 9))).toEqual({
@@ -254,7 +254,7 @@ describe('the journal of a tree', () => {
     });
   });
 
-  it('of any text is nothing, or something that a tree can live with', () => {
+  it('parses to null or a usable value for any text', () => {
     const look = (text: string): void => {
       const journal = parseJournal(text);
       if (journal === null) return;
@@ -279,7 +279,7 @@ describe('the journal of a tree', () => {
 });
 
 describe('the history of configs', () => {
-  it('gets a line where something has changed', () => {
+  it('gets a line on each change', () => {
     const record = configLog(dir);
     const instance = { sandbox: 'box', process: 'web', instanceJson: '{"instances":1,"image":"a"}' } as DesiredInstance;
     record([instance, instance], new Date(0));

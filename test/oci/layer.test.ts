@@ -83,7 +83,7 @@ const entry = fc.record({
 const runs = Number(process.env.FUZZ_RUNS ?? 50);
 
 describe('layers', () => {
-  it('of any entries change nothing outside of the root', async () => {
+  it('with arbitrary entries change nothing outside the root', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.array(entry, { maxLength: 8 }), { minLength: 1, maxLength: 3 }), async (layers) => {
         fresh();
@@ -103,7 +103,7 @@ describe('layers', () => {
     );
   });
 
-  it('of any bytes are refused or unpacked, and change nothing outside', async () => {
+  it('with arbitrary bytes are refused or unpacked, and change nothing outside', async () => {
     const whole = await tarOf([
       [{ name: 'a/', type: 'directory' }, ''],
       [{ name: 'a/b', type: 'file' }, 'text'],
@@ -124,7 +124,7 @@ describe('layers', () => {
     );
   });
 
-  it('keep what a lower one brought unless an upper one hides it', async () => {
+  it('keep the files of a lower layer unless an upper one hides them', async () => {
     const names = fc.uniqueArray(fc.constantFrom<string>('a', 'b', 'c', 'd/e', 'd/f'), { maxLength: 5 });
     await fc.assert(
       fc.asyncProperty(names, names, names, async (lower, hidden, upper) => {

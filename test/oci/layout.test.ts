@@ -35,11 +35,11 @@ const chosen = async (platform: string, ...entries: Parameters<typeof layoutOf>[
   return (await findImage(layoutOf(entries), anyOf(wanted))).config.Env;
 };
 
-describe('of the images in a layout', () => {
+describe('selecting an image in a layout', () => {
   const amd64 = { os: 'linux', architecture: 'amd64' };
   const arm64 = { os: 'linux', architecture: 'arm64' };
 
-  it('the first that fits is taken', async () => {
+  it('takes the first match', async () => {
     expect(
       await chosen(
         'amd64',
@@ -50,12 +50,12 @@ describe('of the images in a layout', () => {
     ).toEqual(['NAME=b']);
   });
 
-  it('other kinds of content are none', async () => {
+  it('ignores other media types', async () => {
     const signature = { name: 's', mediaType: 'application/vnd.example.signature.v1+json', platform: amd64 };
     expect(await chosen('amd64', signature, { name: 'a', platform: amd64 })).toEqual(['NAME=a']);
   });
 
-  it('arm64 and arm64/v8 are the same', async () => {
+  it('treats arm64 and arm64/v8 as equal', async () => {
     expect(await chosen('arm64/v8', { name: 'a', platform: arm64 })).toEqual(['NAME=a']);
     expect(await chosen('arm64', { name: 'a', platform: { ...arm64, variant: 'v8' } })).toEqual(['NAME=a']);
     await expect(
@@ -63,7 +63,7 @@ describe('of the images in a layout', () => {
     ).rejects.toThrow('no manifest');
   });
 
-  it('one must be named where they have tags', async () => {
+  it('requires a tag if there are several', async () => {
     const tagged = (tag: string) => ({ name: tag, annotations: { 'org.opencontainers.image.ref.name': tag } });
     await expect(chosen('amd64', tagged('one'), tagged('two'))).rejects.toThrow('name one of the tags one, two');
   });

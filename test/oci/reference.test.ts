@@ -36,17 +36,17 @@ describe('the name of an image', () => {
     ['', 'expected REPOSITORY'],
     ['debian@sha256:abc', 'expected @sha256: and 64 hex digits'],
     [`debian@md5:${hex}`, 'expected @sha256: and 64 hex digits'],
-    ['Debian', 'is no repository'],
-    ['a//b', 'is no repository'],
-    ['http://host', 'expected a repository behind the registry'],
-    ['http://ho st/a', 'is no registry'],
+    ['Debian', 'is not a repository'],
+    ['a//b', 'is not a repository'],
+    ['http://host', 'expected a repository after the registry'],
+    ['http://ho st/a', 'is not a valid registry'],
     ['oci:layout', 'expected ./PATH'],
-    ['a/../b', 'is no repository'],
+    ['a/../b', 'is not a repository'],
   ])('%s is refused', (text, reason) =>
     expect(parseReference(text)).toMatchObject({ problem: expect.stringContaining(reason) }),
   );
 
-  it('is read or refused, whatever it is, and stays itself at a digest', () => {
+  it('is parsed or refused for any text, and keeps its meaning when pinned to a digest', () => {
     const parts = fc.constantFrom(
       'a',
       'B',

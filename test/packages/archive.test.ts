@@ -37,7 +37,7 @@ describe('the portable archive, unpacked read-only in a folder with spaces, for 
     return { status, output: stdout + stderr };
   };
 
-  it('every program says what it can do', () => {
+  it('every program prints its help', () => {
     for (const name of ['stellwerk', 'lithos', 'cantal', 'cantal-agent', 'verwalter', 'vagga']) {
       expect(run(name, '--help')).toMatchObject({ status: 0, output: expect.stringMatching(/usage/i) });
     }

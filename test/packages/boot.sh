@@ -1,11 +1,11 @@
 #!/bin/sh
-# boot.sh ROOT WORK NAME [unified]: boots /sbin/init of the folder ROOT as a machine of its own: all namespaces, a
-# network that has only lo, cgroups below this process's own. What it writes goes to WORK/upper, ROOT stays as it is.
-# Its init's pid is in WORK/pid. SIGTERM to this script is its power cut; the cgroups are then removed.
+# boot.sh ROOT WORK NAME [unified]: boots /sbin/init of the folder ROOT as a separate machine, with all namespaces, a
+# network with only lo, and cgroups below those of this process. Writes go to WORK/upper, so ROOT is not changed.
+# WORK/pid has the pid of its init. SIGTERM to this script kills the machine and removes the cgroups.
 set -eu
 root=$1 work=$2 name=$3 hierarchy=${4:-all}
 
-# Of each hierarchy: its folder, and this process's place in it.
+# Prints the folder of each hierarchy and this process's cgroup in it.
 hierarchies() {
   while IFS=: read -r _ controllers path; do
     controllers=${controllers#name=}
@@ -25,7 +25,7 @@ case ${BOOT_STAGE:-power} in
     until pgrep -P "$machine" > "$work/pid.new" || ! kill -0 "$machine" 2> /dev/null; do sleep 0.01; done
     mv "$work/pid.new" "$work/pid"
     wait "$machine" || true
-    # Once more: a trap ends the first.
+    # Wait again, because a trap interrupts the first wait.
     wait "$machine" || true
     while kill -0 "$(cat "$work/pid")" 2> /dev/null; do sleep 0.01; done
     for try in 1 2 3 4 5 6 7 8 9 10; do
@@ -41,11 +41,11 @@ case ${BOOT_STAGE:-power} in
     exit 1
     ;;
   cgroups)
-    # systemd expects to be at the top of every hierarchy, which a cgroup namespace shows it.
+    # systemd expects to be at the root of every hierarchy. A cgroup namespace provides that view.
     hierarchies > "$work/hierarchies"
     while read -r folder path; do
       mkdir -p "$folder$path/$name"
-      # A new cpuset of v1 is empty, and takes no process.
+      # A new v1 cpuset is empty and accepts no process.
       for file in cpuset.cpus cpuset.mems; do
         [ ! -f "$folder$path/$file" ] || cat "$folder$path/$file" > "$folder$path/$name/$file"
       done

@@ -7,7 +7,7 @@ import { installedCheckout } from './installed.ts';
 const reason = cannotBoot();
 
 test.skipIf(skipped(reason === null, 'booted machine', reason ?? ''))(
-  'a machine boots, obeys and leaves nothing',
+  'a machine boots, runs commands and leaves nothing behind',
   async () => {
     const machine = await boot();
     try {

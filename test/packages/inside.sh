@@ -1,7 +1,7 @@
 #!/bin/sh
-# inside.sh ROOT WORK [host]: runs the shell script on standard input as root of the folder ROOT, in mount and pid namespaces
-# of its own. What it writes stays in WORK/upper for the next call; ROOT stays as it is. `host`: with this host's network,
-# else with one that has only lo. Whatever the script leaves running ends with it.
+# inside.sh ROOT WORK [host]: runs the shell script on standard input as root in the folder ROOT, in new mount and pid
+# namespaces. Writes go to WORK/upper and persist for the next call, so ROOT is not changed. With `host`, it uses this
+# host's network, otherwise one with only lo. Background processes are killed when the script exits.
 set -eu
 root=$1 work=$2 network=${3:-}
 if [ -z "${INSIDE:-}" ]; then

@@ -72,7 +72,7 @@ describe.skipIf(skipped(reason === null, 'the commands of docs/operations.md', r
           const machine = machines.get(host);
           if (machine === undefined) throw new Error(`docs/operations.md:${line}: there is no host ${host}`);
           const input = from === null ? {} : { input: kept.get(from) ?? '' };
-          // What is kept is standard output alone, as in a pipe.
+          // Capture only standard output, as a pipe would.
           const whole = into === null ? script : `{ ${script} } 2> /dev/null`;
           const said = await machine.must(`set -e\n${whole}`, { timeoutMs, ...input });
           if (into !== null) kept.set(into, said);

@@ -23,7 +23,7 @@ describe.skipIf(skipped(reason === null, 'the quickstart of an installation', re
       installed.remove();
     }, 60_000);
 
-    it('plays its whole story for an ordinary user and leaves nothing in the home folder', async () => {
+    it('runs the whole demonstration as an ordinary user and leaves nothing in the home folder', async () => {
       const before = await machine.must('find /home/anna');
       const story = await machine.must("su anna -c 'stellwerk quickstart --check'", { timeoutMs: 240_000 });
       expect(story).toContain('ok    everything gone');

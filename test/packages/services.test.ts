@@ -102,7 +102,7 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     }
   });
 
-  it('keeps them too where an operator has written an ordinary unit', async () => {
+  it('also keeps them running under an ordinary unit written by the operator', async () => {
     const unit = '[Service]\\nExecStart=/usr/bin/stellwerk lithos tree\\nRestart=always\\n';
     const before = await containers();
     await machine.must(`systemctl stop lithos-tree; printf '${unit}' > /etc/systemd/system/own.service
@@ -178,7 +178,7 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     expect(await containers()).toBe(before);
   });
 
-  it('says in the journal what is wrong, once, and works again after the repair', async () => {
+  it('logs each error once in the journal, and recovers after the repair', async () => {
     const before = await containers();
     // An error in the master config.
     await machine.must(`echo 'runtime-dri: /run/x' > /etc/lithos/master.yaml`);
@@ -238,7 +238,7 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
 });
 
 describe('units', () => {
-  it.each(['stellwerk-agent', 'cantal-agent'])('%s is exposed to no more than 3.0 by systemd-analyze', (name) => {
+  it.each(['stellwerk-agent', 'cantal-agent'])('%s has a systemd-analyze exposure of at most 3.0', (name) => {
     const unit = join(repository, 'packaging', 'systemd', `${name}.service`);
     const words = ['security', '--offline=yes', '--threshold=30', '--no-pager', unit];
     expect(() => execFileSync('systemd-analyze', words, { stdio: 'pipe' })).not.toThrow();

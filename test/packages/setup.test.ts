@@ -117,7 +117,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
         expect(await two().must(files)).toBe(before);
         return output;
       };
-      // The last character is part of the checksum, so each other one is wrong.
+      // The last character is part of the checksum, so any other character is invalid.
       const mistyped = invitation.trim().replace(/.$/, (last) => (last === 'z' ? 'y' : 'z'));
       expect(await refused(joinCommand, '')).toContain('stellwerk invite');
       expect(await refused(joinCommand, mistyped)).toContain('not a complete invitation');
@@ -158,7 +158,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
       expect(await four().must('systemctl is-enabled stellwerk-agent lithos-tree')).toBe('enabled\nenabled\n');
       expect(await four().must('stellwerk setup', { timeoutMs })).toContain('Nothing had to be changed.');
       expect(await four().run(`${setup} --address 192.0.2.1`)).toMatchObject({ code: 1 });
-      // What the agent only warns of, because it must start again after an upgrade, is refused here.
+      // Setup refuses this. The agent only warns about it, because it must still start after an upgrade.
       await four().must('chmod 644 /etc/verwalter/cluster.key; systemctl restart stellwerk-agent');
       expect((await four().run(setup)).output).toContain('chmod o= /etc/verwalter/cluster.key');
     },

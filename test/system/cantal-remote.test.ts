@@ -117,7 +117,7 @@ describe('three agents', () => {
     rmSync(dir, { recursive: true, force: true });
   });
 
-  it('answer a first query at once, the next ones from streams, and tell the others who does', async () => {
+  it('answer the first query at once and later ones from streams, and announce who streams', async () => {
     const first = await ask(10_000);
     expect(Object.keys(first.by_host).sort()).toEqual([own, other, third]);
     expect(first.sources[other]?.from).toBe('asked');
@@ -138,7 +138,7 @@ describe('three agents', () => {
     ]);
   });
 
-  it('tell each other a beacon and what is new at each scan: some hundred bytes a message', async () => {
+  it('send a beacon and the changes at each scan, in a few hundred bytes per message', async () => {
     const received = async (): Promise<{ readonly messages: number; readonly bytes: number }> => {
       const { peers } = await get(1, '/remote_stats');
       return peers.find(({ id }: { id: string }) => id === other).received;
@@ -173,7 +173,7 @@ describe('three agents', () => {
     expect(Math.max(...answer.hosts_per_bucket.cpu)).toBe(2);
   });
 
-  it('miss one that was killed, and have it back when it runs again', async () => {
+  it('report a killed agent as missing until it runs again', async () => {
     await end(3, 'SIGKILL');
     // It is listed as missing until gossip declares it dead. Its last known data may be shown in the meantime.
     await until('it is missed', 30_000, async () => {

@@ -150,7 +150,7 @@ describe.skipIf(skipped(process.getuid?.() === 0, 'logs of several hosts', 'need
       nodes.linkUp(2);
       const before = numbers('n2 app/talk.0').length;
       await until('its lines', () => numbers('n2 app/talk.0').length > before + 20);
-      // Nothing is missing and nothing comes twice, also over the interruption.
+      // No line is missing or duplicated, even across the interruption.
       for (const source of ['n1 app/talk.0', 'n1 app/talk.1', 'n2 app/talk.0', 'n2 app/talk.1']) {
         const found = numbers(source);
         expect(found).toEqual(found.map((_, index) => (found[0] ?? 0) + index));

@@ -122,7 +122,7 @@ describe('stellwerk forget', () => {
     expect((await election(1)).known).toBe(4);
   });
 
-  test('removes a stopped node everywhere; when it returns, it is told and stays outside until it is taken back', async () => {
+  test('removes a stopped node everywhere; on its return it is notified and excluded until readmitted', async () => {
     await kill(4);
     const removed = await forget(1, 'node4');
     expect(removed).toMatchObject({ code: 0, err: '' });

@@ -48,9 +48,9 @@ async function twoSleepers(): Promise<void> {
   await allRunning(2);
 }
 
-describe('a tree starts again in its own process', () => {
+describe('a tree re-executes itself', () => {
   it.each(['SIGHUP', 'SIGQUIT', 'SIGSEGV', 'SIGABRT', 'SIGBUS'] as const)(
-    'on %s, and its containers go on',
+    'on %s, and its containers keep running',
     async (signal) => {
       await twoSleepers();
       const before = await identities();
@@ -79,7 +79,7 @@ describe('a tree starts again in its own process', () => {
     expect(openFiles(host.treePid())).toBeLessThanOrEqual(files + 2);
   });
 
-  it('and remembers how often things were started, and how they ended', async () => {
+  it('and keeps its start counts and last exits', async () => {
     host = lithosHost(self);
     host.container('failing', 'executable: /usr/bin/sh\narguments: [-c, "exit 3"]\nrestart-timeout: 0.2\n');
     host.want({ failing: 1 });
@@ -94,7 +94,7 @@ describe('a tree starts again in its own process', () => {
     expect((await host.status()).containers[0]?.restarts).toBeGreaterThanOrEqual(3);
   });
 
-  it('from the program that is installed by then', async () => {
+  it('from the currently installed program', async () => {
     const installed = mkdtempSync(join(tmpdir(), 'installed-'));
     try {
       for (const part of ['bin', 'dist', 'package.json'])
@@ -280,7 +280,7 @@ describe.skipIf(skipped(isRoot, 'the tree as process 1 of a pid namespace', 'nee
 });
 
 describe('a clean start', () => {
-  it('removes what a command or an instance that is gone has left in the state folder', async () => {
+  it('removes the state left by finished commands and instances', async () => {
     await twoSleepers();
     const state = join(host.dir, 'run', 'state', 'box');
     await host.endTree('SIGKILL');

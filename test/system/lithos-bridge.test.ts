@@ -141,7 +141,7 @@ describe.skipIf(skipped(isUsable, 'bridged networks', 'needs root and ip (apt-ge
       );
     });
 
-    it('refuses addresses outside of it, of another family, twice, and none', () => {
+    it('refuses addresses that are outside it, of another family, duplicated or missing', () => {
       host.sandbox(net());
       const told = (addresses: string): string => {
         writeFileSync(host.processes, `web: { image: app, config: /config/web.yaml, ip-addresses: [${addresses}] }\n`);
@@ -155,7 +155,7 @@ describe.skipIf(skipped(isUsable, 'bridged networks', 'needs root and ip (apt-ge
       );
     });
 
-    it('has a command after its set-up, on the host but in the container’s network', async () => {
+    it('runs a command after set-up, on the host but in the container’s network', async () => {
       const script = join(host.dir, 'after');
       writeFileSync(script, `#!/bin/sh\nip -br addr > ${host.dir}/seen\necho "$1" >> ${host.dir}/seen\n`, {
         mode: 0o755,
@@ -181,7 +181,7 @@ describe.skipIf(skipped(isUsable, 'bridged networks', 'needs root and ip (apt-ge
       expect(await interfacesLeft()).toEqual([]);
     });
 
-    it('without its bridge says which', async () => {
+    it('names its bridge if that is missing', async () => {
       host.sandbox(net().replace(bridge, 'nobridge'));
       wants({ web: ['10.77.0.2'] });
       await host.start();

@@ -17,7 +17,7 @@ describe.skipIf(
   ),
 )('cgroup v2', () => {
   it(
-    'holds the same limits as v1, in a kernel of its own',
+    'enforces the same limits as v1, in a separate kernel',
     async (context) => {
       const guest = spawn(
         'linux.uml',

@@ -48,7 +48,7 @@ describe('lithos cmd', () => {
     expect(groups).toBe('');
   });
 
-  it('ends with the exit code of the program, or 128 and the signal', () => {
+  it('exits with the code of the program, or 128 plus the signal', () => {
     withCommand('exit 7');
     expect(cmd('box', 'job').code).toBe(7);
     host.container('job', shell('kill -KILL $$', 'kind: Command\n'));
@@ -69,7 +69,7 @@ describe('lithos cmd', () => {
     expect(host.output()).not.toContain('a word');
   });
 
-  it('refuses what is no Command, what is not there, and bad names', () => {
+  it('refuses daemons, unknown processes and invalid names', () => {
     withCommand('true');
     expect(cmd('box', 'sleeper')).toMatchObject({
       code: 1,
@@ -82,7 +82,7 @@ describe('lithos cmd', () => {
     expect(cmd('box', 'job').err).toContain('Container type mismatch: Command here, Daemon in');
   });
 
-  it('runs beside a tree, which leaves it alone', async () => {
+  it('runs alongside a tree, which ignores it', async () => {
     withCommand('sleep 2; echo done');
     await host.start();
     const run = spawn(process.execPath, ['bin/stellwerk.js', 'lithos', 'cmd', '--master', host.master, 'box', 'job']);
@@ -163,7 +163,7 @@ describe.skipIf(skipped(hasKeygen, 'secrets', 'ssh-keygen is missing (apt-get in
       return { key, wire };
     }
 
-    it('reach the program, and neither a file nor the status', async () => {
+    it('reach the program, but no file and no status', async () => {
       withSecret('prod');
       expect(host.lithos('check', '-C', host.master)).toMatchObject({ code: 0, err: '' });
       await host.start();
@@ -196,7 +196,7 @@ describe.skipIf(skipped(hasKeygen, 'secrets', 'ssh-keygen is missing (apt-get in
       );
     });
 
-    it('are decrypted and told apart by lithos crypt', () => {
+    it('are decrypted and matched to keys by lithos crypt', () => {
       const { key, wire } = withSecret('prod');
       expect(host.lithos('crypt', 'decrypt', '-i', key, '-d', wire)).toEqual({
         code: 0,
@@ -216,7 +216,7 @@ describe.skipIf(skipped(hasKeygen, 'secrets', 'ssh-keygen is missing (apt-get in
 );
 
 describe('lithos switch', () => {
-  it('says by --plan what would change, and changes nothing', async () => {
+  it('shows the changes with --plan and applies none', async () => {
     host = lithosHost(self);
     host.want({ sleeper: 2 });
     await host.start();
@@ -235,7 +235,7 @@ describe('lithos switch', () => {
 });
 
 describe('lithos check', () => {
-  it('tells every mistake of every layer in one go', () => {
+  it('reports all errors of all layers in one run', () => {
     host = lithosHost(self);
     host.sandbox('allow-tcp-port: [1]\n');
     const other = join(host.dir, 'sandboxes', 'two.yaml');
@@ -330,7 +330,7 @@ describe('lithos check of ports', () => {
 });
 
 describe('logs of the tree', () => {
-  it('are opened anew on SIGUSR1, its own and those of knots', async () => {
+  it('are reopened on SIGUSR1, including those of knots', async () => {
     host = lithosHost(self);
     host.container('app', shell('while :; do echo line; sleep 0.1; done'));
     host.want({ app: 1 });
@@ -347,7 +347,7 @@ describe('logs of the tree', () => {
   });
 
   it.skipIf(skipped(isRoot && !existsSync('/dev/log'), 'syslog', 'needs root, and a /dev/log that nobody has'))(
-    'go to syslog where the master config says so',
+    'go to syslog if the master config says so',
     async () => {
       host = lithosHost(0);
       writeFileSync(
@@ -377,7 +377,7 @@ describe('logs of the tree', () => {
 });
 
 describe.skipIf(skipped(isRoot, 'a devfs-dir', 'needs root, to make devices'))('devfs-dir', () => {
-  it('made by lithos mkdev is the /dev of containers; one that is not there stops the tree', async () => {
+  it('made by lithos mkdev is the /dev of containers; a missing one stops the tree', async () => {
     host = lithosHost(0);
     const dev = join(host.dir, 'devfs');
     writeFileSync(host.master, `${readFileSync(host.master, 'utf8')}devfs-dir: ${dev}\n`);

@@ -74,7 +74,7 @@ describe.skipIf(
   });
   afterEach(() => host.remove());
 
-  it('could do all of this outside: the attempts themselves are sound', () => {
+  it('succeeds outside a container, which shows that the attempts are valid', () => {
     const told = outside(
       'clone-user',
       'chroot',
@@ -94,7 +94,7 @@ describe.skipIf(
     );
   });
 
-  it.each(variants)('as $name is refused every way out, each for its reason', async ({ uid, mapped }) => {
+  it.each(variants)('as $name fails every escape attempt with the expected error', async ({ uid, mapped }) => {
     sandbox(uid, mapped);
     const sibling = spawnSync('sh', ['-c', 'sleep 60 >/dev/null 2>&1 & echo $!'], { encoding: 'utf8' }).stdout.trim();
     const reasons: Readonly<Record<string, string>> = {
@@ -187,7 +187,7 @@ describe.skipIf(
     expect(host.output()).toContain('\nids: 1000 1000\n');
   });
 
-  it('cannot open a device that lies on a volume', async () => {
+  it('cannot open a device on a volume', async () => {
     sandbox(1000, false);
     const node = join(host.dir, 'data', 'zero');
     expect(spawnSync('mknod', ['-m', '666', node, 'c', '1', '5']).status).toBe(0);
@@ -236,7 +236,7 @@ describe.skipIf(
     }
   });
 
-  it('that plants a symbolic link in its volume is not started again with what it points to', async () => {
+  it('that plants a symbolic link in its volume is not restarted with the link target', async () => {
     sandbox(1000, true);
     const data = join(host.dir, 'data');
     mkdirSync(join(data, 'sub'));
@@ -273,7 +273,7 @@ describe.skipIf(
     expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toMatch(/ \/etc [^\n]*tmpfs/);
   });
 
-  it('has no file of the host written by its stdout-stderr-file', async () => {
+  it('cannot write a host file through stdout-stderr-file', async () => {
     sandbox(1000, true);
     const name = `stellwerk-${process.pid}`;
     host.container(
@@ -304,7 +304,7 @@ describe.skipIf(
 
   const noPgrep = missingPrograms('pgrep');
   it.skipIf(skipped(noPgrep === null, 'processes that a program leaves behind', noPgrep ?? ''))(
-    'whose end leaves processes behind takes them along',
+    'leaves no process running after it exits',
     async () => {
       sandbox(1000, true);
       host.container(

@@ -61,7 +61,7 @@ describe.skipIf(skipped(isRoot && (isUnified || hasV1), 'limits', 'needs root an
   'limits',
   () => {
     // In v2 a container ends as a whole (memory.oom.group).
-    it.skipIf(isUnified)('tell of a killed child while the program runs on', async () => {
+    it.skipIf(isUnified)('report a killed child while the program keeps running', async () => {
       const child = 'python3 -c "b = bytearray(200 << 20)"';
       const program = `executable: /usr/bin/sh\narguments: [-c, '${child}; sleep 100000']\nmemory-limit: 50Mi\n`;
       const pid = await runs(program);
@@ -73,7 +73,7 @@ describe.skipIf(skipped(isRoot && (isUnified || hasV1), 'limits', 'needs root an
       expect(host.log()).toContain('box/app.0: out of memory: the kernel has killed 1 of its processes');
     });
 
-    it('hold in the cgroup of the instance, where the program is from its first moment on', async () => {
+    it('apply to the cgroup of the instance, which contains the program from its start', async () => {
       await runs(
         allLimits.replace(sleeper, 'executable: /usr/bin/sh\narguments: [-c, "cat /proc/self/cgroup; sleep 100000"]\n'),
       );
@@ -94,7 +94,7 @@ describe.skipIf(skipped(isRoot && (isUnified || hasV1), 'limits', 'needs root an
       await host.until('its view', () => host.output().includes(isUnified ? '0::/\n' : ':memory:/\n'));
     });
 
-    it('of processes stop a fork bomb inside', async () => {
+    it('on processes contain a fork bomb', async () => {
       const bomb = `import os, time
 for n in range(100):
     try:
@@ -109,7 +109,7 @@ time.sleep(1000)`;
       expect(Number(/stopped after (\d+)/.exec(host.output())?.[1])).toBe(13);
     });
 
-    it('of memory are told apart from any other end, in status, ps, log and metrics', async () => {
+    it('on memory cause exits that status, ps, log and metrics report as OOM kills', async () => {
       await runs(
         'executable: /usr/bin/python3\narguments: [-c, "import time; time.sleep(0.3); b = bytearray(200 << 20)"]\nmemory-limit: 50Mi\nrestart-timeout: 60\n',
       );
@@ -128,7 +128,7 @@ time.sleep(1000)`;
       expect(readFileSync(`/proc/${host.treePid()}/environ`, 'utf8')).toContain(`CANTAL_PATH=${host.dir}/run/metrics`);
     });
 
-    it('that cannot be set keep the container from starting, unless the master config lets it', async () => {
+    it('that cannot be set prevent the start, unless the master config allows it', async () => {
       host = lithosHost(0);
       const controllers = 'cgroup-controllers: [memory]\n';
       if (isUnified) {
@@ -149,7 +149,7 @@ time.sleep(1000)`;
       await host.until('running', ({ containers: [each] }) => each?.phase === 'running');
     });
 
-    it('hold for what is started after the tree has started again in place', async () => {
+    it('apply to containers started after the tree has re-executed itself', async () => {
       await runs(allLimits);
       const { startTimeMs } = await host.status();
       host.kill('SIGHUP');

@@ -34,7 +34,7 @@ const until = async (what: string, look: () => boolean): Promise<void> => {
 };
 
 describe('the output of containers', () => {
-  it('is in a log of each instance with the time, and unchanged in the one of the sandbox', async () => {
+  it('goes to each instance log with timestamps, and unchanged to the sandbox log', async () => {
     host = lithosHost(process.getuid?.() ?? 0);
     host.container('speaker', "executable: /usr/bin/sh\narguments: [-c, 'echo hello; echo; exec sleep 1000']\n");
     host.want({ speaker: 2 });
@@ -110,7 +110,7 @@ environ: { PATH: /usr/bin }
     expect(host.log()).toMatch(/box\/speaker\.0: open instance log: .*box\/speaker\.0\.log/);
   });
 
-  it('of a container that version 0.1.0 has started is limited too, and the container runs on', async () => {
+  it('is also limited for a container started by version 0.1.0, which keeps running', async () => {
     host = lithosHost(process.getuid?.() ?? 0);
     appendFileSync(host.master, 'stdio-log-files: 1\n');
     host.container('counter', counter);

@@ -117,7 +117,7 @@ describe('a listening socket', () => {
     150_000,
   );
 
-  it('is there again after the tree was killed, from those who have it', async () => {
+  it('is recovered from the knots after the tree was killed', async () => {
     const port = await freePort();
     await serving(port);
     expect((await host.status()).sockets).toEqual([`0.0.0.0:${port}`]);
@@ -133,7 +133,7 @@ describe('a listening socket', () => {
     expect(await answer(port)).toBe('ok');
   });
 
-  it('is closed once nobody wants it', async () => {
+  it('is closed when no process needs it', async () => {
     const port = await freePort();
     await serving(port);
     host.want({ sleeper: 1 });
@@ -142,7 +142,7 @@ describe('a listening socket', () => {
     expect(await tries(port)).toBe('ECONNREFUSED');
   });
 
-  it('that somebody else has is told, and tried for again', async () => {
+  it('whose port is in use is reported and retried', async () => {
     const port = await freePort();
     const other = createServer();
     await new Promise<void>((resolve) => other.listen(port, '0.0.0.0', resolve));
@@ -159,7 +159,7 @@ describe('a listening socket', () => {
     expect(await answer(port)).toBe('ok');
   });
 
-  it('comes by systemd’s protocol where a variable asks for it', async () => {
+  it('is passed by systemd’s protocol if a variable requests it', async () => {
     const port = await freePort();
     host = lithosHost(self);
     host.sandbox(`allow-tcp-ports: [${port}]\n`);
@@ -174,7 +174,7 @@ ${server(3)}`;
     expect(await answer(port)).toBe('ok');
   });
 
-  it('is of one’s own with reuse-port, and goes with its program', async () => {
+  it('is private with reuse-port and closes with its program', async () => {
     const port = await freePort();
     host = lithosHost(self);
     host.sandbox(`allow-tcp-ports: [${port}]\n`);

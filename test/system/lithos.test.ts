@@ -76,7 +76,7 @@ describe('a tree and its containers', () => {
     await story(nobody);
   });
 
-  it('change only where their definition does', async () => {
+  it('restart only if their definition changes', async () => {
     await startWith({ sleeper: 3 });
     await allRunning(3);
     const before = await host.running();
@@ -95,7 +95,7 @@ describe('a tree and its containers', () => {
     );
   });
 
-  it('go on when a new config is refused, and it says where it is wrong', async () => {
+  it('keep running when a new config is refused, and the error has a position', async () => {
     await startWith({ sleeper: 2 });
     await allRunning(2);
     const before = await host.running();
@@ -113,19 +113,19 @@ describe('a tree and its containers', () => {
     expect([...(await host.running()).values()].map(identityOf)).toEqual([...before.values()].map(identityOf));
   });
 
-  it('stop when they are removed, whatever is wrong with their neighbours', async () => {
+  it('stop when they are removed, even if other processes are refused', async () => {
     await startWith({ sleeper: 2 });
     await allRunning(2);
     writeFileSync(host.processes, 'other: { image: not-there-yet, config: /config/sleeper.yaml }\n');
     host.kill('SIGHUP');
     await allRunning(0);
-    // What was missing is found without a signal.
+    // The tree finds the missing image without a signal.
     const image = join(host.dir, 'images', 'not-there-yet');
     cpSync(join(host.dir, 'images', 'app'), image, { recursive: true, verbatimSymlinks: true });
     await allRunning(1);
   });
 
-  it('that crash are started again by their last valid definition, and ps says so', async () => {
+  it('that crash restart with their last valid definition, and ps shows this', async () => {
     await startWith({ sleeper: 2 });
     await allRunning(2);
     const before = (await host.running()).get('box/sleeper.0');
@@ -165,7 +165,7 @@ describe('a tree and its containers', () => {
     expect(after.restarts).toBe(1);
   });
 
-  it('that do not hear SIGTERM are killed at their kill-timeout', async () => {
+  it('that ignore SIGTERM are killed at their kill-timeout', async () => {
     await startWith({ deaf: 1 });
     await allRunning(1);
     await sleep(200);
@@ -175,7 +175,7 @@ describe('a tree and its containers', () => {
     expect(await waitGone()).toEqual([]);
   });
 
-  it('run on after SIGUSR2, for an upgrade', async () => {
+  it('keep running after SIGUSR2, for an upgrade', async () => {
     await startWith({ sleeper: 2 });
     await allRunning(2);
     const before = await host.running();
@@ -201,7 +201,7 @@ describe('a tree and its containers', () => {
 });
 
 describe('a tree', () => {
-  it('is alone with its runtime folder', async () => {
+  it('has exclusive use of its runtime folder', async () => {
     await startWith({});
     const { code, err } = host.lithos('tree', '-C', host.master);
     expect(code).toBe(1);
@@ -245,7 +245,7 @@ describe('a tree', () => {
     expect(JSON.parse(ask(nobody - 1))).toEqual({ error: `uid ${nobody - 1} may not use this` });
   });
 
-  it('says all that is wrong with a master config, and exits 1', () => {
+  it('reports all errors in a master config and exits 1', () => {
     host = lithosHost(self);
     writeFileSync(host.master, 'runtime-dir: relative\nbogus: 1\n');
     const { code, err } = host.lithos('tree', '-C', host.master);
@@ -256,7 +256,7 @@ describe('a tree', () => {
     expect(existsSync(join(host.dir, 'run'))).toBe(false);
   });
 
-  it('that is not there is named by those who ask for it', () => {
+  it('that is not running is named in the errors of its clients', () => {
     host = lithosHost(self);
     host.want({});
     const { code, err } = host.lithos('ps', '-C', host.master);

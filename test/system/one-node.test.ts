@@ -53,7 +53,7 @@ afterAll(async () => {
 });
 
 describe('one node', () => {
-  test('does not start with a mistake in verwalter.yaml, and says where it is and what was meant', () => {
+  test('does not start with an error in verwalter.yaml, and gives its position and a suggestion', () => {
     const file = join(dir, 'config', 'verwalter.yaml');
     writeFileSync(file, 'host: 127.0.0.1\nround-intervall: 5 s\n');
     const { status, stderr } = spawnSync(process.execPath, words(), { encoding: 'utf8', timeout: 60_000 });
@@ -94,7 +94,7 @@ describe('one node', () => {
     );
   });
 
-  test('tells its own numbers as metrics of the groups global, peers, scheduler and election', async () => {
+  test('exports its own metrics in the groups global, peers, scheduler and election', async () => {
     const newest = async (group: string, metric: string): Promise<number | null> => {
       const condition = ['And', ['Eq', 'group', group], ['Eq', 'metric', metric]];
       const rules = { x: { series: { source: 'Fine', condition }, extract: ['Tip'], functions: [] } };

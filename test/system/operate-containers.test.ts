@@ -114,7 +114,7 @@ describe.skipIf(skipped(reason === null, 'commands for the containers of two hos
           expect(after[index]?.get(name)?.pid === pid, name).toBe(!name.includes('sleeper'));
         }
       }
-      // Both hosts know who did it: the agent that was asked, and the one that did it.
+      // Both agents log the user: the one that received the request and the one that executed it.
       for (const number of [1, 2]) {
         const { body } = await nodes.get(number, '/v1/audit');
         const { entries } = body as { entries: readonly { path: string; principal: string; status: number }[] };

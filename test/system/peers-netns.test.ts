@@ -82,7 +82,7 @@ describe.skipIf(skipped(reason === null, 'ten agents in network namespaces', rea
     const alive = (peer: PeerRecord): boolean => peer.liveness === 'alive';
     const dead = (peer: PeerRecord): boolean => peer.liveness === 'dead';
 
-    it('find each other by one address, and know all addresses of all', async () => {
+    it('discover each other from one address and learn all addresses', async () => {
       await until('all know all', numbers, numbers, alive);
       const [peer] = [...((await cluster.peers(3))?.values() ?? [])];
       const number = Number.parseInt(peer?.id ?? '', 16);
@@ -92,7 +92,7 @@ describe.skipIf(skipped(reason === null, 'ten agents in network namespaces', rea
       });
     });
 
-    it('cut into halves by nftables, each answer for their own and hold the others for dead; healed, are whole in 60 s', async () => {
+    it('split by nftables, answer for their half and declare the other dead; then rejoin in 60 s', async () => {
       for (const number of low) cluster.deafen(number, high);
       for (const number of high) cluster.deafen(number, low);
       await Promise.all([
@@ -106,7 +106,7 @@ describe.skipIf(skipped(reason === null, 'ten agents in network namespaces', rea
       expect(tookMs).toBeLessThan(60 * second);
     });
 
-    it('where one cannot hear another, do not call it dead, as others speak for it', async () => {
+    it('do not declare a node dead that only one of them cannot reach', async () => {
       cluster.deafen(2, [7]);
       const before = (await cluster.peers(2))?.get(7);
       // Several rounds of probes without a direct answer.
@@ -124,7 +124,7 @@ describe.skipIf(skipped(reason === null, 'ten agents in network namespaces', rea
       cluster.hearAgain(2);
     });
 
-    it('reach one whose first network died at its address in the second', async () => {
+    it('reach a node through the second network when its first one fails', async () => {
       cluster.linkDown(4, 1);
       const others = numbers.filter((number) => number !== 4);
       const second4 = cluster.addr(4, 2);
@@ -132,7 +132,7 @@ describe.skipIf(skipped(reason === null, 'ten agents in network namespaces', rea
       cluster.linkUp(4, 1);
     });
 
-    it('all find one dead that is killed, and take it back when it is started again', async () => {
+    it('all declare a killed node dead, and readmit it after its restart', async () => {
       const others = numbers.filter((number) => number !== 9);
       await cluster.kill(9);
       await until('9 is dead', others, [9], dead);

@@ -28,7 +28,7 @@ return { scheduler = function(input)
   return { schedule = schedule, actions = {} }
 end }
 `;
-/** How full the disk and the memory of the test machine are is not of interest here. */
+/** The disk and memory usage of the test machine is irrelevant here. */
 const ofHost = ['disk-full', 'memory-low'];
 
 describe.skipIf(skipped(isRoot, 'problems of real nodes', 'needs root'))('the list of problems of two nodes', () => {
@@ -87,7 +87,7 @@ describe.skipIf(skipped(isRoot, 'problems of real nodes', 'needs root'))('the li
   };
   const status = () => command('status', '--to', '10.78.1.1:8379');
 
-  it('is empty while all runs', { timeout: 2 * patience }, async () => {
+  it('is empty while everything runs', { timeout: 2 * patience }, async () => {
     await until('four run', async () => expect(await running()).toBe(4));
     await until('no problems', async () => expect(await problems()).toEqual([]));
   });
@@ -110,7 +110,7 @@ describe.skipIf(skipped(isRoot, 'problems of real nodes', 'needs root'))('the li
       (await problems(number)).flatMap(({ kind, since }) => (kind === 'instance-failing' ? [since] : []));
     const since = await firstTimes(1);
     await sleep(7_000);
-    // The same on every node, and since the first time.
+    // Every node reports the same time, that of the first failure.
     expect(await firstTimes(2)).toEqual(since);
     const told = status();
     expect(told.stdout).toContain('n2: 2 of 2 instances of app/main keep failing: exit code 3');

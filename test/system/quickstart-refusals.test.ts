@@ -32,7 +32,7 @@ const quickstart = (...args: readonly string[]) =>
   });
 
 describe('a quickstart that cannot start says why and what to do, and leaves nothing behind', () => {
-  it('where another program has the port', () => {
+  it('if another program has the port', () => {
     // Both ports are between 1024 and 65000.
     const web = String(port > 40_000 ? 30_000 : 50_000);
     const { status, stderr } = quickstart('--port', String(Math.min(port, 65_000)), '--web-port', web);
@@ -41,7 +41,7 @@ describe('a quickstart that cannot start says why and what to do, and leaves not
     expect([status, readdirSync(home)]).toEqual([1, []]);
   });
 
-  it.skipIf(skipped(isRoot, 'a full disk', 'needs root'))('where the disk is full', () => {
+  it.skipIf(skipped(isRoot, 'a full disk', 'needs root'))('if the disk is full', () => {
     const small = join(home, 'small');
     mkdirSync(small);
     expect(spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'none', small]).status).toBe(0);
@@ -57,7 +57,7 @@ describe('a quickstart that cannot start says why and what to do, and leaves not
 
   const noPgrep = missingPrograms('pgrep');
   it.skipIf(skipped(noPgrep === null, 'a second quickstart in one folder', noPgrep ?? ''))(
-    'where a cluster runs from the same folder',
+    'if a cluster runs from the same folder',
     async () => {
       const dir = join(home, 'cluster');
       const first = spawn(join(packageRoot(), 'bin', 'stellwerk'), ['quickstart', '--dir', dir], {
@@ -83,7 +83,7 @@ describe('a quickstart that cannot start says why and what to do, and leaves not
     },
   );
 
-  it('where the folder cannot be written to', () => {
+  it('if the folder is not writable', () => {
     const { status, stderr } = quickstart('--dir', '/proc/cluster');
     expect(stderr).toContain('cannot write to /proc/cluster; choose another folder with --dir');
     expect(status).toBe(1);

@@ -66,7 +66,7 @@ function reachableByOthers(): boolean {
   }
 }
 
-describe('the quickstart cluster plays its whole story', () => {
+describe('the quickstart cluster runs the whole demonstration', () => {
   it('as the user who runs the tests', () => {
     expectWholeStory(play());
   });

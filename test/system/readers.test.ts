@@ -34,7 +34,7 @@ describe.skipIf(skipped(reason === null, 'readers of a cluster', reason ?? ''))(
     return (status as { leadership: Leadership } | null)?.leadership ?? null;
   };
 
-  test('change no leader', async () => {
+  test('do not cause a change of leader', async () => {
     let leader = 0;
     for (const end = Date.now() + 60_000; leader === 0; await sleep(500)) {
       if (Date.now() > end) throw new Error('there is no leader');

@@ -83,7 +83,7 @@ describe.skipIf(noDisk)('a file that is rendered', () => {
     return results;
   };
 
-  test('is whole after a power cut, and not older than what was told as written', async () => {
+  test('is complete after a power cut, and not older than the last acknowledged write', async () => {
     for (const { told, found } of await cuts(25, 'as-rendered')) {
       expect(found).toHaveLength(4096);
       expect(new Set(found).size).toBe(1);
@@ -91,7 +91,7 @@ describe.skipIf(noDisk)('a file that is rendered', () => {
     }
   });
 
-  test('would be lost by a writer that does not wait for the disk: such a power cut shows it', async () => {
+  test('is lost in the simulated power cut if the writer does not sync', async () => {
     const results = await cuts(5, 'without-sync');
     expect(results.some(({ told, found }) => found.length !== 4096 || Number(found[0]) < told)).toBe(true);
   });

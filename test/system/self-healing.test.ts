@@ -216,7 +216,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       await until('50 run', settled(wanted));
     });
 
-    test('go on with what they had when a metadata file is half written, and name its line', async () => {
+    test('keep the previous metadata if a file is half written, and report the line', async () => {
       writeFileSync(runtime('django', 'numbers.yaml'), 'instances: 50\nmax_per_node: [15\n');
       writeFileSync(runtime('notes', 'extra.yaml'), 'seen: 1\n');
       await until('the file is named, the other one read', async () => {
@@ -237,7 +237,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       await until('50 run', settled(wanted));
     });
 
-    test('leave a node out where ten are wanted, five run and 77 requests a second fail, for the time that is set', async () => {
+    test('exclude a node for the set time if five of ten instances run and 77 requests a second fail', async () => {
       const sick = hosts([await leader()])[1] ?? 2;
       const host = nodes.name(sick);
       const brokenAtMs = Date.now();
@@ -314,7 +314,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       expect(await notesOf(second)).toBe(1);
     });
 
-    test('hold a schedule that would stop most of all instances though nobody asked, until somebody decides', async () => {
+    test('hold a schedule that would unexpectedly stop most instances until an operator decides', async () => {
       const main = join(nodes.configDir, 'scheduler', 'v1', 'main.lua');
       const good = readFileSync(main, 'utf8');
       putFile(
@@ -368,7 +368,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         expect(leaderOf(await nodes.overview(hosts([cut])[0] ?? 1))).not.toBe(cut);
       });
 
-      test('restarted, renders nothing of the schedule that it finds on its disk', async () => {
+      test('does not render the stored schedule after a restart', async () => {
         await nodes.killAgent(cut);
         const file = join(nodes.storageDir(cut), 'schedule', 'schedule.json');
         const stored = JSON.parse(readFileSync(file, 'utf8')) as Schedule;

@@ -18,7 +18,7 @@ const reason = process.getuid?.() === 0 ? missingPrograms('ip', 'curl') : 'a net
 
 // The stored state names other nodes, which the agent must not reach. So it gets its own network.
 it.skipIf(skipped(reason === null, 'stored state', reason ?? ''))(
-  'an agent opens all that the version before has stored',
+  'an agent opens all state stored by the previous version',
   async () => {
     const dir = mkdtempSync(join(tmpdir(), 'stored-'));
     const storage = join(dir, 'storage');

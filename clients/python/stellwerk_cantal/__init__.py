@@ -1,4 +1,4 @@
-"""Exports numbers to cantal through a memory-mapped file: a change is a store into memory, and the reader never calls.
+"""Exports metrics to cantal through a memory-mapped file. An update is a memory write; cantal only reads the file.
 
     from stellwerk_cantal import Counter, export
 
@@ -63,7 +63,7 @@ class _Number(_Metric):
         return self._word[0]
 
     def set(self, value):
-        """ValueError where the value does not fit."""
+        """Raises ValueError if the value does not fit."""
         self._word[0] = value
 
 
@@ -100,7 +100,7 @@ class Float(_Number):
 
 
 class State(_Metric):
-    """What the program does now, as text, and since when; where counted, also how often and for how long (ms).
+    """The current activity as text, and its start time. Optionally counts entries and their duration (ms).
 
         with state.context("waiting for the database"):
             ...
@@ -115,7 +115,7 @@ class State(_Metric):
         self.size = size
 
     def enter(self, text, now_ms=None):
-        """Returns False where the text was cut, which happens between characters."""
+        """Returns False if the text was truncated, always at a character boundary."""
         now = int(time.time() * 1000) if now_ms is None else now_ms
         self.leave(now)
         self._since = now
@@ -194,7 +194,7 @@ class _Exported:
                 pass
 
     def close(self):
-        """Removes the files; the metrics go on in memory. So does the end of the process, not that of a forked child."""
+        """Removes the files. The metrics stay usable in memory. Also runs at exit, except in a forked child."""
         if not self._open or os.getpid() != self._owner:
             return
         self._open = False
@@ -213,9 +213,9 @@ class _Exported:
 
 
 def export(metrics, path=None):
-    """Makes the files, PATH.values before PATH.meta; from then on the metrics live in the mapped one.
+    """Creates PATH.values, then PATH.meta. From then on, the metrics are stored in the mapped file.
 
-    TypeError for labels that are no texts or repeat, ValueError for more than cantal reads, OSError of the files.
+    Raises TypeError for non-string or duplicate labels, ValueError beyond cantal's limits, and OSError for file errors.
     """
     metrics = list(metrics)
     meta, offsets, size = layout([(metric.kind, metric.size, metric.labels) for metric in metrics])

@@ -1,4 +1,4 @@
-"""Where each metric lies in the values file: pure, so that it can be checked against vectors."""
+"""Computes the offset of each metric in the values file. Pure, so that it can be checked against test vectors."""
 
 import json
 
@@ -13,7 +13,7 @@ _SMALLEST_STATE, _LARGEST_STATE = 9, 65_535
 def layout(metrics):
     """The text of the .meta file, the offset of each metric in the order given, and the size of the values file.
 
-    `metrics`: (type, size, labels) each. Numbers lie on multiples of 8, states on multiples of 64, so that none shares
+    `metrics`: (type, size, labels) each. Numbers are aligned to 8 bytes and states to 64, so that none shares
     a cache line with a neighbour that another thread writes.
     """
     lines, offsets, seen, offset = [], [], set(), 0

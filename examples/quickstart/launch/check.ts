@@ -10,17 +10,17 @@ interface Story {
   readonly say: (line: string) => void;
 }
 
-/** The whole story ends by itself within three minutes; the last seconds are for taking everything down. */
+/** The demonstration must end within three minutes. The remaining seconds are reserved for the shutdown. */
 const storyDeadlineMs = 160_000;
 const pollIntervalMs = 250;
-/** What the issue of the election promises after a leader's death. */
+/** The time within which a new leader must be elected after the leader dies. */
 const electionLimitMs = 5_000;
 /** Longer than an election on a busy machine. */
 const actionLimitMs = 20_000;
 
 class StepFailed extends Error {}
 
-/** Plays the quickstart's story against the running cluster; true where every step saw what it had to. */
+/** Runs the demonstration against the running cluster. Returns true if every step passed. */
 export async function playStory(cluster: RunningCluster, story: Story): Promise<boolean> {
   const endsAt = Date.now() + storyDeadlineMs;
   const view = clusterView(cluster);
@@ -31,7 +31,7 @@ export async function playStory(cluster: RunningCluster, story: Story): Promise<
     last = now;
   };
 
-  /** Polls until `probe` returns a value; what it threw last says why it never did. */
+  /** Polls until `probe` returns a value. On timeout, reports its last error. */
   async function until<T>(step: string, limitMs: number, probe: () => Promise<T>): Promise<T> {
     const deadline = Math.min(Date.now() + limitMs, endsAt);
     for (;;) {
@@ -63,7 +63,7 @@ export async function playStory(cluster: RunningCluster, story: Story): Promise<
     return `${web} web + ${worker} worker run: ${spread.join(', ')}`;
   };
 
-  /** Whatever was killed is forgotten. How full this host is does not concern the cluster. */
+  /** The kills must leave no problems behind. Ignores this host's resource usage, which is unrelated to the cluster. */
   const noProblems = async (): Promise<string> => {
     const { problems } = await view.overview();
     const left = problems.filter(({ kind }) => kind !== 'disk-full' && kind !== 'memory-low');
@@ -142,7 +142,7 @@ export async function playStory(cluster: RunningCluster, story: Story): Promise<
       const overview = await view.overviewOf(leader);
       const alive = overview.nodes.filter((node) => node.liveness === 'alive' && node.reachable);
       if (alive.length !== cluster.nodes.length || overview.leaderId === null)
-        throw new Error(`${alive.length} nodes alive in its eyes`);
+        throw new Error(`it sees ${alive.length} live nodes`);
       return `${leader.layout.name} sees ${alive.length} nodes and a leader`;
     });
     assertAlive(identities);
@@ -196,7 +196,7 @@ type Identities = ReadonlyMap<string, { readonly pid: number; readonly startTime
 
 function assertAlive(identities: Identities): void {
   const gone = [...identities].filter(([, { pid }]) => commandLine(pid) === '').map(([name]) => name);
-  if (gone.length > 0) throw new StepFailed(`containers ended that should run on: ${gone.join(', ')}`);
+  if (gone.length > 0) throw new StepFailed(`containers exited unexpectedly: ${gone.join(', ')}`);
 }
 
 function assertSame(identities: Identities, node: RunningNode, container: ContainerReport): void {
@@ -220,7 +220,7 @@ function runningOf(overview: Overview, process: string): number {
   return overview.nodes.reduce((sum, node) => sum + runningOn(node, process), 0);
 }
 
-/** The cluster as its HTTP API shows it, asked of the first node that is not `except`. */
+/** Queries the cluster through the HTTP API of the first node other than `except`. */
 function clusterView(cluster: RunningCluster) {
   const get = async (node: RunningNode, path: string): Promise<unknown> => {
     const reply = await fetch(`http://${node.layout.ip}:${node.layout.ports.agent}${path}`, {

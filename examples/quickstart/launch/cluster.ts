@@ -16,7 +16,7 @@ export interface RunningNode {
 export interface StartOptions extends LayoutOptions {
   readonly nginxProgram: string | null;
   readonly say: (line: string) => void;
-  /** Told what goes wrong while it runs. */
+  /** Called for errors while the cluster runs. */
   readonly problem: (line: string) => void;
 }
 
@@ -38,7 +38,7 @@ export function startCluster(layout: Layout, options: StartOptions): RunningClus
     layout,
     nodes,
     async stop() {
-      // Agents first, so that nobody schedules any more; the trees then take their containers down.
+      // Stop the agents first so that scheduling ends. The trees then stop their containers.
       await Promise.all(nodes.map((node) => node.agent.stop()));
       await Promise.all(nodes.flatMap((node) => [node.tree.stop(), node.nginx?.stop()]));
     },
@@ -116,7 +116,7 @@ function machineId(layout: Layout, node: NodeLayout): string {
   return `${String(node.ports.agent).padStart(8, '0')}${'0'.repeat(23)}${number}`;
 }
 
-/** Programs of an earlier run that was killed before it could clean up: their pid files tell. */
+/** Uses pid files to stop the programs of an earlier run that was killed before it could clean up. */
 export function endLeftovers(dir: string, say: (line: string) => void): void {
   const pidFiles = readdirSync(dir, { withFileTypes: true })
     .filter((entry) => entry.isDirectory())

@@ -12,18 +12,18 @@ function port(text: string): number {
   throw new InvalidArgumentError('A port is a number from 1024 to 65000.');
 }
 
-/** How it is called, which messages name, and where it keeps the nodes by default. */
+/** The command's name for messages, and its default folder for the nodes. */
 interface Caller {
   readonly name: string;
   readonly usage: string;
   readonly dir: string;
   /** `dir` as help shows it. */
   readonly shownDir: string;
-  /** On a host with the services of the package the agent has the default port. */
+  /** Needed on a host that runs the packaged services, whose agent occupies the default port. */
   readonly otherPorts: boolean;
 }
 
-/** From a checkout: everything stays in it. */
+/** In a checkout, all files stay inside the checkout. */
 export function npmStart(): Caller {
   return {
     name: 'npm start',
@@ -34,7 +34,7 @@ export function npmStart(): Caller {
   };
 }
 
-/** From an installation, which may be read-only: XDG Base Directory Specification. */
+/** An installation may be read-only, so files go to the XDG state directory. */
 export function installed(): Caller {
   const state = process.env.XDG_STATE_HOME;
   const folder = state?.startsWith('/') === true ? state : join(homedir(), '.local', 'state');

@@ -61,7 +61,7 @@ export function planLayout(options: LayoutOptions): Layout {
   };
 }
 
-/** Writes what the programs read. Runtime state of an earlier run stays: the trees look at it and clean up. */
+/** Writes the input files of the programs. Keeps the runtime state of an earlier run, which the trees clean up. */
 export function writeLayout(layout: Layout, options: LayoutOptions): void {
   const longest = join(layout.nodes[0]?.lithosRuntime ?? '', 'tree.sock');
   if (Buffer.byteLength(longest) > maxSocketPathBytes) {
@@ -86,7 +86,7 @@ function writeSecret(file: string, text: string): void {
   chmodSync(file, 0o600);
 }
 
-/** A copy that its owner may change and remove, also of an installation that nobody may write to. */
+/** Makes a copy that its owner can change and remove, even if the source is read-only. */
 function copyTree(from: string, to: string): void {
   cpSync(from, to, { recursive: true });
   chmodSync(to, 0o755);
@@ -96,8 +96,8 @@ function copyTree(from: string, to: string): void {
 }
 
 /**
- * A root that holds nothing but mount points and the three services. They run in the Node.js that runs this program;
- * its libraries come from the host's /usr.
+ * Writes an image with only mount points and the three services. They use the same Node.js as this program, with
+ * libraries from the host's /usr.
  */
 function writeImage(root: string, from: string): void {
   rmSync(root, { recursive: true, force: true });
@@ -125,7 +125,7 @@ stdio-log-dir: ${JSON.stringify(join(node.dir, 'log', 'stdio'))}
 config-log-dir: ${JSON.stringify(join(node.dir, 'log', 'config'))}
 `,
   );
-  // Root maps the containers to ids that own nothing on the host; an ordinary user has only the own id to give.
+  // Root maps the containers to ids that own nothing on the host. An ordinary user can map only its own id.
   const map = (id: number): string =>
     options.uid === 0 ? '[{inside: 0, outside: 231000, count: 65536}]' : `[{inside: 1000, outside: ${id}, count: 1}]`;
   writeFileSync(

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { commandLine } from './cluster.ts';
 import type { Layout } from './layout.ts';
 
-/** What a stopped cluster left on the host, each as a sentence; empty is what is wanted. */
+/** Describes each item that a stopped cluster left on the host. The list should be empty. */
 export function findLeftovers(layout: Layout): string[] {
   return [...processes(layout), ...mounts(layout), ...cgroups(layout), ...sockets(layout)];
 }

@@ -3,8 +3,8 @@ import { realpathSync } from 'node:fs';
 import { createServer } from 'node:net';
 
 /**
- * False: another process has the folder. True: this one has it until it ends. The lock is a socket of the abstract
- * namespace (unix(7)), which the kernel removes with its process.
+ * Locks the folder until this process exits. Returns false if another process holds the lock. The lock is a socket in
+ * the abstract namespace (unix(7)), which the kernel removes with its process.
  */
 export function lockFolder(dir: string): Promise<boolean> {
   const name = createHash('sha256').update(realpathSync(dir)).digest('hex');

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeLayout } from './layout.ts';
 
-/** nginx stands in /usr/sbin, which an ordinary user's PATH may lack. */
+/** nginx is in /usr/sbin, which an ordinary user's PATH may lack. */
 export function findNginx(): string | null {
   const folders = [...(process.env.PATH ?? '').split(':'), '/usr/sbin', '/usr/local/sbin'];
   for (const folder of folders) {
@@ -14,7 +14,7 @@ export function findNginx(): string | null {
   return null;
 }
 
-/** A router that knows no instance yet: verwalter's first render replaces it. */
+/** Writes a router config without instances. The first render by verwalter replaces it. */
 export function writeFirstConfig(node: NodeLayout, asRoot: boolean): void {
   for (const folder of ['client', 'proxy', 'fastcgi', 'uwsgi', 'scgi']) {
     mkdirSync(join(node.nginxDir, 'temp', folder), { recursive: true });

@@ -4,6 +4,6 @@ export interface QuickstartOptions {
   readonly webPort: number;
   readonly dir: string;
   readonly nginx: boolean;
-  /** Where the default ports are in use: take others, and say so. */
+  /** If the default ports are in use, choose others and report them. */
   readonly otherPorts: boolean;
 }

@@ -13,12 +13,12 @@ export interface Ports {
 
 export const defaultPorts: Ports = { agent: 8379, router: 8380, web: 18100 };
 
-/** As many `web` instances as one node could be given. */
+/** The maximum number of `web` instances on one node. */
 const webPortsPerNode = 24;
 
 const addresses = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];
 
-/** The ports of the set that something else holds, as "127.0.0.1:8379/udp". */
+/** Returns the ports of the set that are in use, in the form "127.0.0.1:8379/udp". */
 export async function portsInUse(ports: Ports): Promise<string[]> {
   const tcp = [
     ports.agent,
@@ -35,7 +35,7 @@ export async function portsInUse(ports: Ports): Promise<string[]> {
   return used.flat();
 }
 
-/** A free set, tried at distances so that two runs at once do not meet. */
+/** Finds a free set of ports. The candidates are spread out so that concurrent runs do not collide. */
 export async function freePorts(seed: number): Promise<Ports> {
   for (let attempt = 0; attempt < 50; attempt++) {
     const agent = 20_000 + ((seed + attempt * 7) % 380) * 32;

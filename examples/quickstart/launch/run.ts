@@ -24,7 +24,7 @@ function problem(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
-/** Runs until a signal, or to the end of the story with `check`. `name` is how the user called it. */
+/** Runs until a signal arrives or, with `check`, until the demonstration ends. `name` is the command's name. */
 export async function runQuickstart(name: string, options: QuickstartOptions): Promise<void> {
   const { check, dir } = options;
   const uid = process.getuid?.() ?? 0;
@@ -34,7 +34,7 @@ export async function runQuickstart(name: string, options: QuickstartOptions): P
   let cluster: RunningCluster | null = null;
   let stopping: Promise<number> | null = null;
 
-  /** Ends everything and reports what is left; the number of things that are. */
+  /** Stops everything, reports leftovers and returns their number. */
   const stopAll = (): Promise<number> => {
     stopping ??= (async () => {
       await cluster?.stop();
@@ -64,7 +64,7 @@ export async function runQuickstart(name: string, options: QuickstartOptions): P
       });
     });
   }
-  // Whatever goes wrong, the cluster does not run on without its launcher.
+  // The cluster must not outlive its launcher, even after an unexpected error.
   process.on('uncaughtException', (error) => {
     problem(`${name}: ${error.stack ?? error.message}`);
     void stopAll().finally(() => process.exit(1));
@@ -110,8 +110,8 @@ export async function runQuickstart(name: string, options: QuickstartOptions): P
 }
 
 /**
- * Makes `dir` and what is missing above it; the uppermost folder that was made. The recursive mkdir of Node.js 20 says ENOENT
- * in a read-only file system and never ends in /proc.
+ * Creates `dir` and its missing parents, and returns the topmost folder created. The recursive mkdir of Node.js 20
+ * reports ENOENT on a read-only file system and never returns in /proc.
  */
 function makeFolders(dir: string): string | undefined {
   const missing: string[] = [];
@@ -120,7 +120,7 @@ function makeFolders(dir: string): string | undefined {
   return missing[0];
 }
 
-/** Removes `dir` and the folders above it that were made for it, from `made` on, unless others use them by now. */
+/** Removes `dir` and its parents up to `made`. Keeps parents that are now in use. */
 function removeMade(dir: string, made: string | undefined): void {
   rmSync(dir, { recursive: true, force: true });
   if (made === undefined) return;
@@ -175,7 +175,7 @@ function messageOf(error: unknown, dir: string): string {
     case 'EACCES':
     case 'EPERM':
     case 'EROFS':
-    // /proc and its like.
+    // /proc and similar file systems.
     case 'ENOENT':
       return `${error.message}\n${userInfo().username} cannot write to ${dir}; choose another folder with --dir`;
     case 'ENOSPC':

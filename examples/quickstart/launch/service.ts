@@ -10,16 +10,16 @@ export interface ServiceOptions {
   /** As systemd's RestartSec: how long it stays down after it was killed. */
   readonly restartDelayMs: number;
   readonly say: (line: string) => void;
-  /** Told why it cannot be started; it is tried again after the delay. */
+  /** Called with the reason if the start fails. The start is retried after the delay. */
   readonly problem: (line: string) => void;
 }
 
-/** What a service manager does for a daemon: start it, start it again when it dies, stop it in the end. */
+/** A minimal service manager for one daemon: starts it, restarts it when it dies, and stops it. */
 export interface Service {
   readonly name: string;
   readonly logFile: string;
   pid(): number | null;
-  /** SIGKILL; the restart waits for `startAgain` if held, else for the delay. */
+  /** Sends SIGKILL. With `hold`, the restart waits for `startAgain` instead of the delay. */
   kill(hold: boolean): void;
   startAgain(): void;
   stop(): Promise<void>;
@@ -44,7 +44,7 @@ export function startService(options: ServiceOptions): Service {
     timer = null;
     const log = openSync(options.logFile, 'a', 0o640);
     const [program, ...args] = options.argv;
-    // A process group of its own: Ctrl-C in the terminal is for the launcher, which stops things in order.
+    // Use a separate process group so that Ctrl-C reaches only the launcher, which stops the programs in order.
     const started = spawn(program, args, { stdio: ['ignore', log, log], env: options.env, detached: true });
     closeSync(log);
     child = started;
@@ -60,7 +60,7 @@ export function startService(options: ServiceOptions): Service {
       );
       timer = setTimeout(start, options.restartDelayMs);
     });
-    // Last: a full disk loses the file, not the hold on the program.
+    // Do this last, so that the program is still tracked if a full disk makes the write fail.
     writePid(options, started.pid);
   };
   start();
@@ -83,7 +83,7 @@ export function startService(options: ServiceOptions): Service {
       const running = child;
       if (running === null) return Promise.resolve();
       return new Promise((resolve) => {
-        // A tree waits for its containers' kill-timeout; beyond this it hangs.
+        // A tree waits for the kill-timeout of its containers. After this deadline it is considered hung.
         const deadline = setTimeout(() => running.kill('SIGKILL'), 20_000);
         running.once('exit', () => {
           clearTimeout(deadline);

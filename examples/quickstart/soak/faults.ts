@@ -1,6 +1,6 @@
 import type { Random } from '../../../src/base/random.ts';
 
-/** What a fault hits, and how: SIGKILL, or SIGSTOP followed by SIGCONT after a while. */
+/** The target and method of a fault: SIGKILL, or SIGSTOP followed later by SIGCONT. */
 export type FaultKind =
   | 'agent kill'
   | 'agent stop'
@@ -17,13 +17,13 @@ export interface Fault {
   readonly kind: FaultKind;
   /** Index of the node. */
   readonly node: number;
-  /** From 0 to 1: which of the node's containers. */
+  /** A number from 0 to 1 that selects one of the node's containers. */
   readonly pick: number;
   /** How long a stop, a full disk or a crowd of readers lasts. */
   readonly lastsMs: number;
 }
 
-/** How often each kind is drawn: single programs fail most often in the field. */
+/** Relative frequencies. In production, single programs fail most often. */
 const weights: Readonly<Record<FaultKind, number>> = {
   'program kill': 20,
   'agent kill': 15,
@@ -40,7 +40,7 @@ const weights: Readonly<Record<FaultKind, number>> = {
 const shortestMs = 2_000;
 const longestMs = 12_000;
 
-/** The next fault. It takes the same four numbers from `random` whatever it is, so that a seed gives the same plan everywhere. */
+/** Draws the next fault. Always consumes four random numbers, so that a seed gives the same plan everywhere. */
 export function drawFault(random: Random, nodes: number, possible: (kind: FaultKind) => boolean): Fault {
   const kinds = (Object.keys(weights) as FaultKind[]).filter(possible);
   const total = kinds.reduce((sum, kind) => sum + weights[kind], 0);

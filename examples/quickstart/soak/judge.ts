@@ -1,21 +1,21 @@
 import type { FaultKind } from './faults.ts';
 import type { Look } from './look.ts';
 
-/** A fault as it was done. */
+/** A fault that was injected. */
 export interface DoneFault {
   readonly atMs: number;
   readonly kind: FaultKind;
   readonly node: string;
-  /** The container that it hit; null: an agent, a tree, a disk. */
+  /** The affected container. Null for an agent, a tree or a disk. */
   readonly container: string | null;
   readonly lastsMs: number;
 }
 
 export interface Verdict {
   readonly faults: number;
-  /** From a fault to the first look at which all was as wanted. */
+  /** The time from each fault to the first sample in the desired state. */
   readonly healing: readonly Healing[];
-  /** Promises that were broken, in words. */
+  /** Descriptions of violated guarantees. */
   readonly broken: readonly string[];
 }
 
@@ -26,11 +26,11 @@ export interface Healing {
   readonly worstMs: number;
 }
 
-/** One look may fall between the end of a program and the start of its successor. */
+/** A sample may span the exit of a program and the start of its successor. */
 const longestDoubledMs = 2_000;
-/** How long after a fault on a container its restart is explained by that fault: a stop, and then the back-off. */
+/** A restart within this time is attributed to a fault on the container. Covers a stop and the backoff. */
 const explainedForMs = 40_000;
-/** After a fault that can cost the leadership, the election may take so long. */
+/** The time allowed for an election after a fault that can depose the leader. */
 const electionMs = 20_000;
 
 /** Exactly the wanted containers run, each once. */
@@ -53,7 +53,7 @@ export function isHealthy(look: Look, nodes: number): boolean {
   );
 }
 
-/** Why it is not healthy, for a person. */
+/** Describes why the cluster is unhealthy. */
 export function whatIsWrong({ wanted, programs, agents }: Look, nodes: number): string {
   const missing = wanted.filter((name) => !programs.has(name));
   const extra = [...programs.keys()].filter((name) => !wanted.includes(name));
@@ -126,7 +126,7 @@ function twoLeaders(looks: readonly Look[]): readonly string[] {
   return [...told];
 }
 
-/** A container may restart only after a fault that hit it, or when the schedule wanted it anew. */
+/** A container may restart only after a fault hit it, or when the schedule added it again. */
 function unexplainedRestarts(looks: readonly Look[], faults: readonly DoneFault[]): readonly string[] {
   const before = new Map<string, number>();
   const told: string[] = [];
@@ -146,7 +146,7 @@ function unexplainedRestarts(looks: readonly Look[], faults: readonly DoneFault[
   return told;
 }
 
-/** Readers alone must never cost a leader its leadership. */
+/** Read load alone must never cause a change of leader. */
 function lostToReaders(looks: readonly Look[], faults: readonly DoneFault[]): readonly string[] {
   const mayElect = (fault: DoneFault): boolean => /^(agent|disk)/.test(fault.kind);
   return faults.flatMap((crowd) => {

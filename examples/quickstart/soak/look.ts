@@ -33,7 +33,7 @@ export interface Container {
 
 const answerTimeoutMs = 1_500;
 
-/** Containers of the cluster that run on this host, found in /proc and not by what the cluster says of itself. */
+/** Finds the cluster's containers in /proc, independently of what the cluster reports. */
 export function containersOf(cluster: RunningCluster): readonly Container[] {
   return findForest(openProc('/proc').processes()).knots.flatMap(({ row, stateDir, name, heads }) => {
     const node = cluster.nodes.find(({ layout }) => stateDir.startsWith(`${layout.dir}/`));
@@ -43,7 +43,7 @@ export function containersOf(cluster: RunningCluster): readonly Container[] {
   });
 }
 
-/** Looks at the cluster; `before` serves for the schedule while no agent answers. */
+/** Samples the cluster. Uses the schedule of `before` while no agent answers. */
 export async function look(cluster: RunningCluster, before: Look | null, nowMs: () => number): Promise<Look> {
   const agents = (await Promise.all(cluster.nodes.map(agentView))).filter((view) => view !== null);
   const asked = agents.find(({ leads }) => leads) ?? agents[0];
@@ -83,7 +83,7 @@ async function agentView(node: RunningNode): Promise<AgentView | null> {
       settled: status.schedule_status === 'ok' && status.failed_roles.length === 0,
     };
   } catch {
-    // Killed, stopped or busy: that it does not answer is the observation.
+    // The agent is killed, stopped or busy. The missing answer is itself the observation.
     return null;
   }
 }

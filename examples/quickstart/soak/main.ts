@@ -25,9 +25,9 @@ interface Options {
 const lookEveryMs = 500;
 const startLimitMs = 90_000;
 const healLimitMs = 60_000;
-/** So many healthy looks in a row count as healed. */
+/** The cluster counts as healed after this many consecutive healthy samples. */
 const healthyLooks = 3;
-/** What one node may fill, so that its disk can be full without harm to the host. */
+/** The size of each node's own disk, which can be filled without harm to the host. */
 const diskMegabytes = 96;
 const readerConnections = 50;
 
@@ -42,12 +42,12 @@ const command = new Command('npm run soak --')
   .description(
     'Runs the quickstart cluster on free ports of this host and breaks parts of it at random: agents, trees, containers ' +
       'and programs are killed or stopped, a disk is full, readers crowd an agent. After each round everything must be ' +
-      'as the schedule wants it. Exit code: 0, or 1 where a promise was broken.',
+      'as the schedule wants it. Exit code: 0, or 1 if a guarantee was violated.',
   )
-  .option('--seconds <n>', 'how long faults are made', whole(5, 10_000_000), 600)
+  .option('--seconds <n>', 'how long to inject faults', whole(5, 10_000_000), 600)
   .option('--round <n>', 'seconds of faults before the cluster gets time to heal', whole(5, 100_000), 95)
   .option('--seed <n>', 'the same seed draws the same faults (default: a new one)', whole(0, 4_294_967_295))
-  .option('--log <file>', 'appends what was seen and done, one JSON object a line');
+  .option('--log <file>', 'append samples and faults, one JSON object per line');
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`);
@@ -101,7 +101,7 @@ async function soak(options: Options): Promise<number> {
     }
   })();
 
-  /** Waits until all is well for a while; null: it is not within the limit. */
+  /** Waits until the cluster stays healthy. Returns null on timeout. */
   const healed = async (limitMs: number): Promise<number | null> => {
     const from = nowMs();
     while (nowMs() - from < limitMs && !ended.signal.aborted) {
@@ -173,7 +173,7 @@ async function soak(options: Options): Promise<number> {
   return all.length === 0 ? 0 : 1;
 }
 
-/** Does a fault. Null where it has nothing to hit: the program is down already. `over` resolves when a lasting one has ended. */
+/** Injects a fault. Returns null if its target is already down. `over` resolves when a lasting fault has ended. */
 function makeFault(
   cluster: RunningCluster,
   fault: Fault,
@@ -205,7 +205,7 @@ function signalled(pid: number, signal: NodeJS.Signals): boolean {
   }
 }
 
-/** Leaves no free byte on the small disk of a node for a while. */
+/** Temporarily fills the small disk of a node. */
 async function fillDisk({ layout }: RunningNode, lastsMs: number): Promise<void> {
   const file = join(layout.dir, 'filler');
   const handle = openSync(file, 'w');

@@ -1,6 +1,6 @@
-"""A node that hears the others by UDP. Whoever hears a majority follows the lowest address of it; others have no leader.
+"""A node that detects its peers by UDP. With a majority, it follows the lowest address. Otherwise it has no leader.
 
-Port 8000 tells the leader by HTTP.
+Port 8000 reports the leader over HTTP.
 """
 
 import http.server

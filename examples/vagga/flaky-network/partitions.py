@@ -20,7 +20,7 @@ def leader(node):
 
 
 def expect(what, **wanted):
-    """Waits until each node follows whom it should."""
+    """Waits until each node follows the expected leader."""
     end = time.monotonic() + 60
     while True:
         now = {node: leader(node) for node in wanted}

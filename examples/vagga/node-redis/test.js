@@ -8,7 +8,7 @@ before(async () => {
 });
 after(() => visits.close());
 
-test('each page counts for itself', async () => {
+test('counts each page separately', async () => {
   assert.strictEqual(await visits.add('/a'), 1);
   assert.strictEqual(await visits.add('/a'), 2);
   assert.strictEqual(await visits.add('/b'), 1);

@@ -3,7 +3,7 @@ const { createClient } = require('redis');
 /** A counter that outlives the process. */
 exports.openVisits = async (url) => {
   const client = createClient({ url });
-  client.on('error', () => {}); // it tries again by itself
+  client.on('error', () => {}); // the client reconnects automatically
   await client.connect();
   return {
     add: (page) => client.incr(`visits:${page}`),

@@ -71,7 +71,7 @@ TEST(Program, IsSearchedInThePathOfTheContainer) {
   EXPECT_EQ(candidates("sh", {}).back(), "/bin/sh");
 }
 
-// A container of the test itself, which takes the place of the knot.
+// The test starts a container itself and acts as its knot.
 class InContainer : public testing::Test {
 protected:
   void SetUp() override {

@@ -38,7 +38,7 @@ export function encrypting(passphrase: string): Transform {
 /** Fails at the end of the data if the passphrase is wrong or the data was changed. */
 export function decrypting(passphrase: string): Transform {
   let decipher: ReturnType<typeof createDecipheriv> | null = null;
-  /** What is not decrypted yet; the last bytes are the tag. */
+  /** Input not yet decrypted. Its last bytes are the tag. */
   let rest = Buffer.alloc(0);
   const wrong = (): Error => new Error('the passphrase is wrong, or the file is damaged');
   return new Transform({

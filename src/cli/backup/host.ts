@@ -21,7 +21,7 @@ const usualRoots = [
 /** Options of the agent that name a file or folder with keys or state. */
 const pathOptions = ['cluster-key-file', 'token-file', 'storage-dir', 'carbon-dir'];
 
-/** Everything of Stellwerk on this host, also what verwalter.yaml puts elsewhere. */
+/** Returns all Stellwerk paths on this host, including those that verwalter.yaml relocates. */
 export function rootsOf(base: string, included: readonly string[]): readonly string[] {
   const options = agentOptions(base);
   const named = pathOptions.flatMap((name) => (typeof options[name] === 'string' ? [options[name]] : []));
@@ -32,7 +32,7 @@ export function rootsOf(base: string, included: readonly string[]): readonly str
   );
   const found = [...new Set(all)].filter((path) => path !== '/' && existsSync(join(base, path)));
   const present = [...new Set(found.flatMap((path) => [path, ...targetOfLink(base, path)]))];
-  // A folder contains what is below it.
+  // Omit paths that are inside another listed folder.
   return present.filter((path) => !present.some((other) => other !== path && isBelow(path, other)));
 }
 
@@ -71,7 +71,7 @@ export interface Names {
   idOf(name: string): number | null;
 }
 
-/** Of /etc/passwd or /etc/group, which have the name first and the id third. */
+/** Reads /etc/passwd or /etc/group. Both have the name in the first field and the id in the third. */
 export function namesOf(base: string, file: 'passwd' | 'group'): Names {
   const byName = new Map<string, number>();
   const byId = new Map<number, string>();

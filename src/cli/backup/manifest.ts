@@ -3,7 +3,7 @@ import { isObject } from '../../verwalter/canonical.ts';
 /** The last entry of a backup. It lists everything before it. */
 export interface Manifest {
   readonly format: 1;
-  /** Of the program that wrote the backup. */
+  /** The version of the program that wrote the backup. */
   readonly version: string;
   readonly createdMs: number;
   readonly hostname: string;
@@ -19,7 +19,7 @@ export type Entry = {
   readonly mode: number;
   readonly uid: number;
   readonly gid: number;
-  /** Names of uid and gid, which may have other numbers on another host; null: they have none. */
+  /** User and group names, because the ids may differ on another host. Null if an id has no name. */
   readonly owner: string | null;
   readonly group: string | null;
 } & (

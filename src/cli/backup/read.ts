@@ -50,7 +50,7 @@ export async function checkBackup(file: string, passphrase: string | null): Prom
   const sums = new Map<string, string>();
   const found: { text: string | null } = { text: null };
   try {
-    // The tag at the end shows whether the passphrase is right. Nothing is unpacked before.
+    // Only the tag at the end verifies the passphrase, so check it before unpacking anything.
     if (passphrase !== null) {
       const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
       await pipeline(createReadStream(file), decrypting(passphrase), nowhere);
@@ -71,7 +71,7 @@ export async function checkBackup(file: string, passphrase: string | null): Prom
       }
       found.text = Buffer.concat(chunks).toString();
     });
-    if (found.text === null) throw new Error('it has no manifest: it is incomplete, or no backup of Stellwerk');
+    if (found.text === null) throw new Error('it has no manifest: it is incomplete, or not a Stellwerk backup');
     const manifest = readManifest(found.text);
     const files = manifest.entries.filter((entry) => entry.kind === 'file');
     for (const { path, sha256 } of files) {
@@ -88,7 +88,7 @@ export interface UnpackOptions {
   readonly file: string;
   readonly passphrase: string | null;
   readonly manifest: Manifest;
-  /** By root: where it is written. Other roots are left out. */
+  /** The destination of each root. Other roots are skipped. */
   readonly places: ReadonlyMap<string, string>;
   readonly users: Names;
   readonly groups: Names;

@@ -50,8 +50,8 @@ export function placesOf(manifest: Manifest, only: readonly string[]): readonly 
 }
 
 /**
- * Replaces the files of the host by those of the backup, all or none. Everything is first written beside the current
- * files; then the names are exchanged. The former files stay, with the time in their names.
+ * Replaces the host's files with those of the backup, all or none. First writes everything next to the current files,
+ * then swaps the names. The old files are kept with a timestamp in their names.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<Restored> {
   const { base, manifest, services } = options;
@@ -137,7 +137,7 @@ function isFolder(path: string): boolean {
   return lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 }
 
-/** By proc_pid_mountinfo(5), which also lists bind mounts. Its fifth field is the path, with octal escapes. */
+/** Uses proc_pid_mountinfo(5), which also lists bind mounts. Its fifth field is the path, with octal escapes. */
 function isMountPoint(path: string): boolean {
   if (!isFolder(path)) return false;
   const real = realpathSync(path);

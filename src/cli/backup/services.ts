@@ -12,7 +12,7 @@ export interface Services {
 const agentUnits = ['stellwerk-agent.service', 'cantal-agent.service'];
 const treeUnit = 'lithos-tree.service';
 
-/** For another system in a folder: nothing of it runs. */
+/** For restoring into a folder that holds another system, whose services are not running. */
 export const noServices: Services = { stop: () => {}, start: () => [] };
 
 export function hostServices(): Services {
@@ -40,7 +40,7 @@ export function hostServices(): Services {
   };
 }
 
-/** Returns what is wrong, or null. */
+/** Returns an error message, or null on success. */
 function systemctl(...words: readonly string[]): string | null {
   const { status, stderr, error } = spawnSync('systemctl', words, { encoding: 'utf8' });
   if (error) return error.message;

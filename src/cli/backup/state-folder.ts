@@ -15,7 +15,7 @@ export function isHistory(name: string): boolean {
   return name === 'history' || name === 'recordings' || /\.(history|journal)$/.test(name);
 }
 
-/** Says what was rendered on a host. Without it, the agent renders everything again. */
+/** The record of what was rendered on a host is omitted, so that the agent renders everything again. */
 export function isNeverSaved(name: string): boolean {
   return name === 'render' || name.endsWith('.new') || name.endsWith('.tmp');
 }
@@ -27,11 +27,11 @@ export interface FormerState {
 }
 
 /**
- * Changes a restored state folder before it is used.
- *
- * `life`: other nodes drop the packets of an earlier start, so the number must not fall. `peers.json` names the nodes of
- * the time of the backup; the current file is better, and another machine must not count those nodes. Of each shared
- * value the newest version holds, because the other nodes hold it too.
+ * Adjusts a restored state folder before use.
+ * - `life` must not decrease, because other nodes drop packets from an earlier start.
+ * - `peers.json` lists the nodes at backup time. The current file is preferred, and another machine must not count
+ * them.
+ * - Each shared value keeps its newest version, because the other nodes have that version too.
  */
 export function continueState(folder: string, { former, isSameMachine }: FormerState): void {
   const { uid, gid } = statSync(folder);

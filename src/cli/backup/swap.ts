@@ -14,15 +14,12 @@ export interface Swap {
   readonly carried: readonly string[];
 }
 
-/** Whether a restore has left this behind: the former files, or new ones that a crash has interrupted. */
+/** Whether this is a leftover of a restore: the old files, or new files from an interrupted restore. */
 export function isLeftByRestore(name: string): boolean {
   return /\.(before-restore-\d{8}T\d{6}|restoring)$/.test(name);
 }
 
-/**
- * Performs all swaps or none. The journal is a file that lists them: after a crash, undoInterrupted() completes the way
- * back.
- */
+/** Performs all swaps or none. The journal file lists them so that undoInterrupted() can roll back after a crash. */
 export function swapAll(swaps: readonly Swap[], journal: string): void {
   replaceFile(journal, `${JSON.stringify(swaps)}\n`, { mode: 0o600, temporary: `${journal}.new`, durable: true });
   try {
@@ -64,7 +61,7 @@ function undo(swaps: readonly Swap[]): void {
   }
 }
 
-/** Also for a link to nothing. */
+/** Also true for a dangling link. */
 export function isThere(path: string): boolean {
   return lstatSync(path, { throwIfNoEntry: false }) !== undefined;
 }

@@ -114,7 +114,7 @@ async function addFile(
   }
 }
 
-/** As many bytes as the archive expects, although the file may have grown. */
+/** Yields exactly the size recorded in the archive, even if the file has grown. */
 async function* chunksOf(file: FileHandle, size: number, place: string, hash: ReturnType<typeof createHash>) {
   for (let at = 0; at < size; ) {
     const { bytesRead, buffer } = await file.read(Buffer.alloc(Math.min(1 << 20, size - at)), 0, null, at);

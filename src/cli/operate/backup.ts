@@ -19,7 +19,7 @@ interface Options {
 export function backupCommand(): Command {
   return new Command('backup')
     .description(
-      'Writes everything of Stellwerk on this host into one file: configuration, cluster key and tokens, schedules, shared records and the state of the node. Run it as root; the agent can continue to run. The file contains secrets; only its owner can read it.',
+      'Writes all Stellwerk data on this host into one file: configuration, cluster key and tokens, schedules, shared records and the state of the node. Run it as root; the agent can continue to run. The file contains secrets; only its owner can read it.',
     )
     .argument('<file>', 'the new file')
     .option(
@@ -43,7 +43,7 @@ async function backup(given: string, options: Options): Promise<number> {
     if (!existsSync(resolve(base, `.${path}`))) throw new Error(`--include ${path}: it does not exist`);
   }
   const roots = rootsOf(base, options.include);
-  if (roots.length === 0) throw new Error(`there is nothing of Stellwerk in ${base}`);
+  if (roots.length === 0) throw new Error(`there are no Stellwerk files in ${base}`);
   const around = roots.find((root) => isBelow(file, resolve(base, `.${root}`)));
   if (around !== undefined) throw new Error(`${given} is in ${around}, which is saved: choose another place`);
   const passphrase = options.encrypt ? await askPassphrase('Passphrase: ', true) : null;

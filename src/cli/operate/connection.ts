@@ -33,7 +33,7 @@ export function connect(options: ConnectionOptions): AgentClient {
   return agentClient(agentUrl(options.to), secretFor(options));
 }
 
-/** The secret to send. Null: there is no file with tokens, so only what needs no token is possible. */
+/** Returns the secret to send. Null if there is no token file, in which case only anonymous requests work. */
 export function secretFor({ tokenFile, as: name }: ConnectionOptions): string | null {
   if (tokenFile !== undefined) return secretOf(tokenFile, name);
   const file = readableTokens();

@@ -11,7 +11,7 @@ interface DrainOptions extends ConnectionOptions {
   readonly deadline: number;
 }
 
-/** Done in part: somebody has to decide what happens to the rest. */
+/** Exit code for a partial drain. The operator must decide about the remaining containers. */
 const someStay = 4;
 const askEveryMs = 1_000;
 const usualDeadlineMs = 5 * 60_000;
@@ -59,7 +59,7 @@ async function drain(node: string, options: DrainOptions): Promise<number> {
   for (;;) {
     const left = await containersOn(client, hostname);
     if (left === null) {
-      process.stderr.write(`${hostname} does not answer, so nobody knows what runs there.\n`);
+      process.stderr.write(`${hostname} does not answer, so its containers are unknown.\n`);
       return someStay;
     }
     if (left.length === 0) {

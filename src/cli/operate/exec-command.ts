@@ -11,7 +11,7 @@ export function execCommand(): Command {
   ).action(async (name: string, program: string, args: string[], options: ExecOptions) => {
     const rest = afterName([program, ...args]);
     const { exec } = await import('./exec.ts');
-    // At once: the standard input may still hold the event loop.
+    // Exit immediately, because standard input may keep the event loop alive.
     process.exit(await exec(name, rest.argv, { ...options, ...rest.options }));
   });
   return withNotes(command, {
@@ -41,7 +41,7 @@ function withProgram(command: Command): Command {
     .passThroughOptions();
 }
 
-/** Options may also stand between the name and the program. */
+/** Options may also appear between the name and the program. */
 function afterName(words: readonly string[]): { readonly argv: readonly string[]; readonly options: object } {
   const command = withProgram(new Command('stellwerk exec'));
   command.exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));

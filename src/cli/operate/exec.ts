@@ -69,7 +69,7 @@ function converse(socket: WebSocket, argv: readonly string[], terminal: boolean)
     process.on('SIGINT', () => {
       interrupts += 1;
       send({ signal: sigint });
-      // Whoever presses it again does not want to wait for the program.
+      // A second interrupt means that the user does not want to wait for the program.
       if (interrupts > 1) finish(128 + sigint);
     });
     process.on('SIGTERM', () => finish(128 + sigterm));
@@ -113,7 +113,7 @@ function converse(socket: WebSocket, argv: readonly string[], terminal: boolean)
   });
 }
 
-/** Sends the standard input, as far as the program reads it. */
+/** Forwards standard input no faster than the program reads it. */
 function inputOf(send: (message: FromClient) => void) {
   let untaken = 0;
   return {

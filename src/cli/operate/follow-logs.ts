@@ -12,7 +12,7 @@ export interface FollowOptions {
   readonly warn: (text: string) => void;
 }
 
-/** An agent that is upgraded is away for a few seconds. */
+/** An agent is unavailable for a few seconds during an upgrade. */
 const againMs = 1_000;
 /** The agent sends something every 3 s. */
 const silentMs = 15_000;
@@ -29,7 +29,7 @@ export async function followLogs({ url, secret, queryOf, print, warn }: FollowOp
     const target = `${url.replace(/^http/, 'ws')}/v1/logs?${queryOf(since)}`;
     let isOpen = false;
     const reason = await receive(target, secret, (answer) => {
-      // Lines of containers that version 0.1.0 has started may have no time, so they cannot be told from printed ones.
+      // Lines from containers started by version 0.1.0 may lack a timestamp, so duplicates cannot be detected.
       const isRepeated = wasOpen && !isOpen;
       isOpen = true;
       const lines = answer.lines.filter((line) => (line.time === null ? !isRepeated : printed.isNew(line)));
@@ -83,7 +83,7 @@ function refusalOf(text: string, status: number): string {
 
 interface Printed {
   readonly time: number;
-  /** Lines of that time. */
+  /** Number of lines with that timestamp. */
   readonly count: number;
 }
 
@@ -94,7 +94,7 @@ export function printedLines() {
   return {
     since: (): number | null =>
       latest.size === 0 ? null : Math.max(...[...latest.values()].map(({ time }) => time)) - overlapMs,
-    /** A new connection begins with lines that are known. */
+    /** Call on reconnection, because the new stream begins with lines already printed. */
     again(): void {
       before = new Map(latest);
       latest.clear();

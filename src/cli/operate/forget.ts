@@ -9,7 +9,7 @@ interface ForgetOptions extends ConnectionOptions {
   readonly undo: boolean;
 }
 
-/** What POST /v1/forget answers; of a refusal only `error`, `danger` and `silent`. */
+/** The response to POST /v1/forget. A refusal has only `error`, `danger` and `silent`. */
 interface Answer {
   readonly removed?: { readonly id: string; readonly hostname: string };
   readonly returned?: { readonly id: string; readonly hostname: string };
@@ -37,12 +37,12 @@ export function forgetCommand(): Command {
     .argument('<node>', 'host name or machine id')
     .option(
       '--force',
-      'remove it even while it is running: its containers run on, but it neither votes nor leads',
+      'remove it even while it is running: its containers keep running, but it neither votes nor leads',
       false,
     )
     .option(
       '--without-majority',
-      'remove it even if the nodes that can be told are no majority. Only if the missing nodes are off: otherwise there may be two leaders',
+      'remove it even if the reachable nodes are not a majority. Only if the missing nodes are off: otherwise there may be two leaders',
       false,
     )
     .option('--undo', 'take a removed node back', false);

@@ -18,7 +18,7 @@ export function logsCommand(): Command {
     .argument('<name>', 'SANDBOX, SANDBOX/PROCESS or SANDBOX/PROCESS.N')
     .option('-f, --follow', 'continue with new lines until interrupted', false)
     .option('-n, --lines <number>', `number of lines to begin with, at most ${mostLines}`, count, 100)
-    .option('--since <duration>', 'only lines of this time until now, such as 10m or 2h', duration)
+    .option('--since <duration>', 'only lines newer than this, such as 10m or 2h', duration)
     .option('--json', 'print each line as a JSON object: time in ms since 1970, host, instance, text', false)
     .action((name: string, options: LogsOptions) =>
       attempt('logs', () => (options.follow ? follow(name, options) : last(name, options))),
@@ -87,7 +87,7 @@ function lineOf({ host, instance, text }: LogLine, isTerminal: boolean): string 
   return `${host}${instance === null ? '' : ` ${instance}`}: ${isTerminal ? harmless(text) : text}`;
 }
 
-/** Removes what could change the terminal, except colours. */
+/** Removes terminal control sequences, except colours. */
 export function harmless(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is removed
   const clean = text.replace(/(\x1b\[[\d;]*m)|\x1b\[[\d;?]*[@-~]|[\x00-\x08\x0a-\x1f\x7f-\x9f]/g, '$1');

@@ -1,11 +1,11 @@
 import type { ContainerEnd, ContainerStatus } from '../../lithos/status.ts';
 
-/** As much of a container's state as tells how its restart goes on. */
+/** The part of a container's status that shows the progress of a restart. */
 export type Seen = Pick<ContainerStatus, 'phase' | 'pid' | 'startTime' | 'restarts' | 'lastEnd'>;
 
 export interface Watched {
   readonly before: Seen;
-  /** Until then the new program must run. */
+  /** The deadline for the new program to be running. */
   readonly untilMs: number;
   /** The new program, and since when it has been seen running. */
   readonly running: { readonly program: string; readonly sinceMs: number } | null;
@@ -16,17 +16,17 @@ export type Progress =
   | { readonly kind: 'back'; readonly pid: number | null }
   | { readonly kind: 'failed'; readonly reason: string };
 
-/** So long a program must run to count as started: most mistakes in a config end it earlier. */
+/** A program must run this long to count as started. Most config errors make it exit sooner. */
 export const settledMs = 2_000;
 
-/** Judges what was seen of a container after its restart was requested. Null: its host no longer has it. */
+/** Evaluates a container's status after a restart request. `seen` is null if its host no longer has it. */
 export function restartProgress(watched: Watched, seen: Seen | null, nowMs: number): Progress {
   const { before, running } = watched;
   if (seen === null) return { kind: 'failed', reason: 'it has been removed from the configuration' };
   const program = programOf(seen);
   const isNew = program !== null && program !== programOf(before);
   if (running !== null && program !== running.program) return ended(seen.lastEnd);
-  // The start after the one that was requested: the first has failed between two looks.
+  // A further restart means that the requested start failed between two polls.
   if (seen.restarts > before.restarts + 1) return ended(seen.lastEnd);
   if (seen.phase === 'waiting' && seen.restarts > before.restarts) return ended(seen.lastEnd);
   if (isNew && seen.phase === 'running') {

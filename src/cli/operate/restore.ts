@@ -18,7 +18,7 @@ interface Options {
 export function restoreCommand(): Command {
   return new Command('restore')
     .description(
-      'Restores a backup of this or another host. First checks the whole file, then replaces all files or none. The replaced ones are kept beside them. Run it as root: it stops the agent for a moment; containers run on.',
+      'Restores a backup of this or another host. First checks the whole file, then replaces all files or none. The replaced ones are kept beside them. Run it as root: it stops the agent for a moment; containers keep running.',
     )
     .argument('<file>', 'written by `stellwerk backup`')
     .option(

@@ -46,7 +46,7 @@ async function print(options: StatusOptions, before: string): Promise<number> {
   return overview.problems.length === 0 ? exits.fine : exits.notFine;
 }
 
-/** Ends with the terminal's Ctrl-C. */
+/** Runs until the user presses Ctrl-C. */
 async function watch(options: StatusOptions): Promise<number> {
   const before = options.json || !process.stdout.isTTY ? '' : clearScreen;
   for (;;) {

@@ -16,7 +16,7 @@ interface TopOptions extends ConnectionOptions {
 /** `cantal top`. */
 export function topCommand(): Command {
   const command = new Command('top')
-    .description('Print the processes that use most now or used most at a time in the last hour, ended ones too')
+    .description('Print the top resource consumers, now or at a time in the last hour, even exited ones')
     .option(
       '--at <time>',
       'local time such as 12:03, which is the whole minute, or 12:03:10; or a duration ago: 10m',
@@ -28,7 +28,7 @@ export function topCommand(): Command {
     .action((options: TopOptions) => attempt('top', () => run(options), 'cantal'));
   return withNotes(withConnection(command), {
     text: [
-      'The agent records the largest consumers every 10 s and keeps them for an hour. A process that lives shorter may be missing.',
+      'The agent records the largest consumers every 10 s and keeps them for an hour. A shorter-lived process may be missing.',
     ],
     exitStatus: [
       ['0', 'success'],

@@ -23,7 +23,7 @@ const columns: readonly Column[] = [
   { title: 'COMMAND', isLeft: true, text: ({ cmdline, name }) => (cmdline === '' ? `[${name}]` : cmdline) },
 ];
 
-/** What `cantal top` prints. `width`: of the terminal; null: lines are complete. */
+/** The output of `cantal top`. Lines are truncated to `width` unless it is null. */
 export function topText({ from, to, machine, processes }: TopAnswer, width: number | null): string {
   const time = from === to ? clock(from) : `${clock(from)} to ${clock(to)}`;
   const { cpu_percent: cpu, memory_used: used, memory_total: total } = machine;

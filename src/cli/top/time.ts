@@ -5,8 +5,8 @@ const minuteMs = 60_000;
 const dayMs = 24 * 60 * minuteMs;
 
 /**
- * The range that a user means: "12:03" the latest such minute, "12:03:10" a second, "2026-12-22 12:03" on that day, or
- * "10m" that long ago. Times without a zone are local.
+ * Parses a time range: "12:03" is the latest such minute, "12:03:10" a second, "2026-12-22 12:03" a minute on that day,
+ * and "10m" ten minutes ago. Times without a zone are local.
  */
 export function rangeOf(text: string, now: number): Range | { readonly problem: string } {
   const clock =

@@ -13,7 +13,7 @@ export interface CleanOptions extends HistoryRule {
   /** The master config. */
   readonly config: string;
   readonly mode: 'used' | 'unused' | 'delete-unused';
-  /** Younger images, by their mtime, stay; 0: age does not matter. */
+  /** Images with a more recent mtime are kept. 0 disables this rule. */
   readonly keepRecentMs: number;
   /** Also remove rolled config logs older than `historyDays`, in every mode. */
   readonly cleanLogs: boolean;
@@ -33,13 +33,13 @@ function print(path: string): true {
 }
 
 /**
- * Prints paths of images, one per line: used ones, unused ones, or those that it has deleted. Exit code 0; 1 where of
- * some image-dir it is not known what is used, which is then left alone; 2 where an image-dir cannot be read or an image
+ * Prints the paths of used, unused or deleted images, one per line. Returns the exit code: 0 on success, 1 if the used
+ * images of an image-dir cannot be determined (that image-dir is skipped), 2 if an image-dir cannot be read or an image
  * cannot be deleted.
  */
 export async function clean(options: CleanOptions): Promise<number> {
   if (options.cleanLogs && options.historyDays === null) {
-    say('--clean-logs needs --history-days: how old is a log that may go?');
+    say('--clean-logs needs --history-days, the age at which logs are deleted');
     return usedFailure;
   }
   const loaded = loadMaster(resolve(options.config));
@@ -56,7 +56,7 @@ export async function clean(options: CleanOptions): Promise<number> {
     const past = pasts[index];
     return {
       sandbox,
-      // Current use is the better reason to tell.
+      // Report current use in preference to past use.
       images: new Map([...(past?.images ?? []), ...images]),
       problems: [...problems, ...(past?.problems ?? [])],
     };
@@ -88,7 +88,7 @@ function printUsed(dirs: readonly ImageDir[], verbose: boolean): void {
   }
 }
 
-/** False where something could not be read or deleted. */
+/** Returns false if something could not be read or deleted. */
 function cleanDir(master: MasterConfig, dir: ImageDir, options: CleanOptions, nowMs: number): boolean {
   const tell = (text: string): void => {
     if (options.verbose) say(text);
@@ -101,7 +101,7 @@ function cleanDir(master: MasterConfig, dir: ImageDir, options: CleanOptions, no
   const found = scanImages(dir.dir, dir.levels);
   for (const problem of found.problems) say(problem);
   for (const link of found.links) say(`${link}: a symbolic link, left alone`);
-  for (const other of found.others) tell(`${other}: no image, left alone`);
+  for (const other of found.others) tell(`${other}: not an image, left alone`);
   let good = found.problems.length === 0;
   const remove = (path: string, how: (path: string) => string | null): void => {
     const problem = mountProblem(path) ?? (options.mode === 'unused' ? null : (newUse(master, dir, path) ?? how(path)));
@@ -128,7 +128,7 @@ function cleanDir(master: MasterConfig, dir: ImageDir, options: CleanOptions, no
   return good;
 }
 
-/** At 0 even an image whose mtime lies in the future is not recent. */
+/** With `keepRecentMs` 0, even an image whose mtime is in the future is not recent. */
 function isRecent({ mtimeMs }: FoundImage, keepRecentMs: number, nowMs: number): boolean {
   return keepRecentMs > 0 && nowMs - mtimeMs < keepRecentMs;
 }
@@ -142,7 +142,7 @@ function mountProblem(path: string): string | null {
   }
 }
 
-/** Deleting takes its time, and configs change: what came into use since the scan is seen here. */
+/** Detects an image that came into use after the scan. Deletion is slow, and configs may change meanwhile. */
 function newUse(master: MasterConfig, { dir }: ImageDir, path: string): string | null {
   const { sandboxes, running, others, problems } = currentUse(master);
   const now = imageDirsOf(sandboxes, running, others).find((each) => each.dir === dir);
@@ -153,7 +153,10 @@ function newUse(master: MasterConfig, { dir }: ImageDir, path: string): string |
   return reason === null ? null : `${path}: left alone, now used by ${reason}`;
 }
 
-/** False where a log could not be removed. Logs that tell of images which are kept, or of which too little is known, stay. */
+/**
+ * Returns false if a log could not be removed. Keeps logs that mention retained images, and logs whose relevance cannot
+ * be determined.
+ */
 function cleanLogs(
   { configLogDir }: MasterConfig,
   { historyDays, verbose }: CleanOptions,

@@ -4,7 +4,7 @@ import { parseShallowJson } from '../../base/shallow-json.ts';
 import { namePattern } from '../config/common.ts';
 import { imageNameProblem } from '../config/process.ts';
 
-/** One line of a config log: what a sandbox was asked to run from a moment on. */
+/** One line of a config log: the processes configured for a sandbox from a given time on. */
 export interface ConfigLogEntry {
   readonly timeMs: number;
   /** Image names by process names. */
@@ -13,28 +13,28 @@ export interface ConfigLogEntry {
 
 export interface ImageVersion {
   readonly image: string;
-  /** Until when it was asked for; Infinity where the newest line still asks for it. */
+  /** The last time it was configured. Infinity if the newest line still lists it. */
   readonly lastUsedMs: number;
   /** The log file that mentions it last. */
   readonly file: string;
 }
 
-/** By process name; of each process the newest version first. */
+/** Versions by process name, newest first. */
 export type History = ReadonlyMap<string, readonly ImageVersion[]>;
 
 export type HistoryReading =
   | { readonly kind: 'read'; readonly history: History }
-  /** There is no line at all. */
+  /** The logs contain no lines. */
   | { readonly kind: 'none'; readonly problem: string }
   | { readonly kind: 'broken'; readonly problem: string };
 
 /** Which earlier versions of each process count as used. */
 export interface HistoryRule {
-  /** Null: however long ago. */
+  /** Null means no age limit. */
   readonly historyDays: number | null;
-  /** So many are kept, however old. */
+  /** Minimum number of versions to keep, regardless of age. */
   readonly versionsMin: number;
-  /** No more are kept, however young; `versionsMin` is stronger. */
+  /** Maximum number of versions to keep, regardless of age. `versionsMin` takes precedence. */
   readonly versionsMax: number;
 }
 
@@ -58,12 +58,12 @@ export function parseConfigLogLine(line: string): ConfigLogEntry | { readonly pr
   try {
     value = parseShallowJson(line.slice(time.length));
   } catch {
-    return { problem: 'what follows the time is not whole JSON' };
+    return { problem: 'invalid JSON after the time' };
   }
   if (!isObject(value)) return { problem: 'expected a JSON object of processes' };
   const images = new Map<string, string>();
   for (const [name, definition] of Object.entries(value)) {
-    if (!namePattern.test(name)) return { problem: `${JSON.stringify(name)} is no name of a process` };
+    if (!namePattern.test(name)) return { problem: `${JSON.stringify(name)} is not a valid process name` };
     const image = isObject(definition) ? definition.image : undefined;
     if (typeof image !== 'string') return { problem: `process ${name} has no image` };
     const problem = plainImageProblem(image);
@@ -73,9 +73,9 @@ export function parseConfigLogLine(line: string): ConfigLogEntry | { readonly pr
   return { timeMs, images };
 }
 
-/** Image names of another depth are those of a time when image-dir-levels was another. */
+/** Accepts names of any depth, because image-dir-levels may have changed since the line was written. */
 export function plainImageProblem(image: string): string | null {
-  // They are printed one per line.
+  // Names are printed one per line.
   if (/\p{Cc}/u.test(image)) return `${JSON.stringify(image)}: expected no control characters`;
   return imageNameProblem(image, image.split('/').length);
 }
@@ -90,7 +90,7 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Puts the files of one sandbox together, oldest first. One bad line, and nothing is known. */
+/** Merges the files of one sandbox, oldest first. One invalid line invalidates the whole history. */
 export function historyOf(files: Iterable<LogText>): HistoryReading {
   const versions = new Map<string, Map<string, ImageVersion>>();
   let newest: ReadonlyMap<string, string> | null = null;
@@ -106,7 +106,7 @@ export function historyOf(files: Iterable<LogText>): HistoryReading {
     for (const [index, line] of lines.entries()) {
       const entry = parseConfigLogLine(line);
       if ('problem' in entry) return { kind: 'broken', problem: `${file}:${index + 1}: ${entry.problem}` };
-      // Lines are written on changes: the line before was true until this one.
+      // Lines are written only on changes, so the previous line applied until this one.
       for (const [process, image] of newest ?? []) {
         const told = versions.get(process)?.get(image)?.file ?? file;
         if (entry.images.get(process) !== image) use(process, image, entry.timeMs, told);
@@ -121,7 +121,7 @@ export function historyOf(files: Iterable<LogText>): HistoryReading {
     const all = [...known.values()].map((version) =>
       current.get(process) === version.image ? { ...version, lastUsedMs: Number.POSITIVE_INFINITY } : version,
     );
-    // Without a subtraction: two infinities would give NaN.
+    // Avoid subtraction: two infinities would give NaN.
     return [
       process,
       all.sort((a, b) => (a.lastUsedMs > b.lastUsedMs ? -1 : a.lastUsedMs < b.lastUsedMs ? 1 : 0)),
@@ -139,14 +139,14 @@ export function keptVersions(history: History, rule: HistoryRule, nowMs: number)
   );
 }
 
-/** What a rolled config log is called, `SANDBOX.log.TIME`; null for any other name. */
+/** Parses the name of a rotated config log, `SANDBOX.log.TIME`. Returns null for any other name. */
 export function parseRolledName(name: string): { readonly sandbox: string; readonly timeMs: number } | null {
   const { sandbox, time } = rolledName.exec(name)?.groups ?? {};
   const timeMs = time === undefined ? null : timeOf(time);
   return sandbox === undefined || timeMs === null ? null : { sandbox, timeMs };
 }
 
-/** Reads all config logs of a sandbox, also the rolled ones. Never throws. */
+/** Reads all config logs of a sandbox, including rotated ones. Never throws. */
 export function readHistory(dir: string, sandbox: string): HistoryReading {
   const current = `${sandbox}.log`;
   const list = (): readonly string[] =>
@@ -157,9 +157,9 @@ export function readHistory(dir: string, sandbox: string): HistoryReading {
     for (const name of own) {
       if (name === current) continue;
       const parsed = parseRolledName(name);
-      // It may be a part of the history that was packed or renamed.
+      // The file may be a compressed or renamed part of the history.
       if (parsed === null) {
-        return { kind: 'broken', problem: `${join(dir, name)}: the end of its name is no time; move it elsewhere` };
+        return { kind: 'broken', problem: `${join(dir, name)}: its suffix is not a timestamp; move it elsewhere` };
       }
       rolled.push({ name, timeMs: parsed.timeMs });
     }
@@ -167,7 +167,7 @@ export function readHistory(dir: string, sandbox: string): HistoryReading {
     if (own.includes(current)) ordered.push(current);
     if (ordered.length === 0) return { kind: 'none', problem: `${join(dir, current)} is not there` };
     const reading = historyOf(texts(ordered.map((name) => join(dir, name))));
-    // The tree may have rolled the log in between: a part of it was then read by nobody.
+    // If the tree rotated the log meanwhile, part of it was not read.
     if (list().some((name) => !own.includes(name))) {
       return { kind: 'broken', problem: `${join(dir, current)} was rolled while it was read; try again` };
     }
@@ -179,7 +179,7 @@ export function readHistory(dir: string, sandbox: string): HistoryReading {
   }
 }
 
-/** One after the other: all of them together may be larger than memory. */
+/** Reads one file at a time, because together they may not fit in memory. */
 function* texts(files: readonly string[]): Generator<LogText> {
   for (const file of files) {
     const text = readText(file);
@@ -188,7 +188,7 @@ function* texts(files: readonly string[]): Generator<LogText> {
   }
 }
 
-/** The text of a regular file; neither a FIFO nor bytes that are no UTF-8 pass for one. */
+/** Reads a regular file. Rejects FIFOs and invalid UTF-8. */
 export function readText(file: string): { readonly text: string } | { readonly problem: string } {
   let fd: number;
   try {

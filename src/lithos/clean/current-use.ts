@@ -8,13 +8,13 @@ import { loadSandbox, type SandboxConfig } from '../config/sandbox.ts';
 import type { SandboxUse } from './image-dirs.ts';
 import { type CleanSandbox, imagesOfProcesses, type RunningImages, runningImages } from './used-images.ts';
 
-/** What the host uses at this moment; of its past nothing. */
+/** The images and folders that the host uses now, ignoring history. */
 export interface CurrentUse {
   readonly sandboxes: readonly SandboxUse[];
   readonly running: RunningImages;
-  /** Folders that are no images wherever they lie: lithos's own, and those of volumes. */
+  /** Folders that never count as images: lithos's own folders and those of volumes. */
   readonly others: ReadonlyMap<string, string>;
-  /** Any of these, and it is not known which image-dirs there are, and whose. */
+  /** If not empty, the image-dirs and their sandboxes are unknown. */
   readonly problems: readonly string[];
 }
 
@@ -32,7 +32,7 @@ export function currentUse(master: MasterConfig): CurrentUse {
   if (master.configLogDir !== null) others.set(master.configLogDir, 'config-log-dir');
   if (master.devfsDir !== null) others.set(master.devfsDir, 'devfs-dir');
   const sandboxes: SandboxUse[] = [];
-  // Before the configs: what starts in between is in them.
+  // Read this before the configs, which cover any container that starts in between.
   const running = runningImages(master.stateDir);
   const found = sandboxNames(master.sandboxesDir);
   if ('unreadable' in found) {
@@ -69,7 +69,7 @@ function texts({ problems }: Pick<RefusedConfig, 'problems'>): readonly string[]
 
 function cleanSandbox(master: MasterConfig, name: string, value: SandboxConfig): CleanSandbox {
   const { imageDir, imageDirLevels, usedImagesList, autoClean } = value;
-  // Like the sandbox configs themselves, not by the folder that clean happens to be started in.
+  // Resolve against the folder of the sandbox configs, not the working directory.
   const list = usedImagesList === null ? null : resolve(master.sandboxesDir, usedImagesList);
   return { name, imageDir, imageDirLevels, usedImagesList: list, autoClean };
 }

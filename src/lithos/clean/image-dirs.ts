@@ -7,26 +7,26 @@ export interface SandboxUse extends UsedImages {
   readonly sandbox: CleanSandbox;
 }
 
-/** One image-dir with what all its sandboxes say about it. */
+/** One image-dir with the combined settings of its sandboxes. */
 export interface ImageDir {
-  /** Without symbolic links, so that two ways to one folder are not taken for two. */
+  /** Symbolic links are resolved so that two paths to one folder count as one. */
   readonly dir: string;
   readonly levels: number;
   readonly autoClean: boolean;
   readonly sandboxes: readonly string[];
-  /** Used images by their paths, with the reason; they need not be there. */
+  /** The reason for use by image path. The images need not exist. */
   readonly images: ReadonlyMap<string, string>;
-  /** Paths that have to stay, with what is above and below them: the images, where they lead to, and what else is here. */
+  /** Paths to keep along with their ancestors and descendants: images, their link targets and other used folders. */
   readonly kept: ReadonlyMap<string, string>;
-  /** Any of these, and nothing may be removed here. */
+  /** If not empty, nothing may be removed here. */
   readonly problems: readonly string[];
 }
 
-/** Puts together what sandboxes know of their image-dirs, and what containers run on. */
+/** Combines the image-dirs of the sandboxes with the images of running containers. */
 export function imageDirsOf(
   uses: readonly SandboxUse[],
   { running, problems }: RunningImages,
-  /** Folders of the host that are no images, with what they are. */
+  /** Host folders that are not images, each with a description. */
   others: ReadonlyMap<string, string>,
 ): readonly ImageDir[] {
   const groups = new Map<string, SandboxUse[]>();
@@ -40,7 +40,7 @@ export function imageDirsOf(
   const known = new Set(uses.map(({ sandbox }) => sandbox.name));
   return [...groups].map(([dir, group]) => {
     const names = group.map(({ sandbox }) => sandbox.name);
-    // Where a container's sandbox is configured no more, any image-dir may have been its own.
+    // A container whose sandbox is no longer configured may have used any image-dir.
     const concerns = (sandbox: string | null): boolean =>
       sandbox === null || names.includes(sandbox) || !known.has(sandbox);
     const images = new Map<string, string>();
@@ -62,7 +62,7 @@ export function imageDirsOf(
       kept: new Map([...real.paths].filter(([path]) => isBelow(path, dir) && path !== dir)),
       problems: [
         ...(ownUnresolved === undefined ? [] : [ownUnresolved]),
-        ...(dir === '/' ? ['the root folder is no image-dir'] : []),
+        ...(dir === '/' ? ['the root folder cannot be an image-dir'] : []),
         ...conflicts(group),
         ...overlaps(dir, groups.keys()),
         ...group.flatMap(({ sandbox, problems: own }) => own.map((problem) => `sandbox ${sandbox.name}: ${problem}`)),
@@ -85,7 +85,7 @@ function conflicts(group: readonly SandboxUse[]): readonly string[] {
   ];
 }
 
-/** What one dir takes for an image may hold the images of the other. */
+/** With nested image-dirs, an apparent image of one may contain the images of the other. */
 function overlaps(dir: string, dirs: Iterable<string>): readonly string[] {
   return [...dirs]
     .filter((other) => other !== dir && (isBelow(other, dir) || isBelow(dir, other)))
@@ -102,13 +102,13 @@ function withRealPaths(paths: readonly (readonly [string, string])[]): {
     all.set(path, reason);
     const real = realPath(path);
     if (real.problem !== null) problems.push(`${real.problem}, of ${reason}`);
-    // An image may be named through a symbolic link: what it leads to is used too.
+    // If an image path is a symbolic link, its target is also in use.
     if (real.path !== null && !all.has(real.path)) all.set(real.path, reason);
   }
   return { paths: all, problems };
 }
 
-/** Both null where there is nothing. */
+/** Both fields are null if the path does not exist. */
 function realPath(path: string): { readonly path: string | null; readonly problem: string | null } {
   try {
     return { path: realpathSync(path), problem: null };
@@ -119,7 +119,7 @@ function realPath(path: string): { readonly path: string | null; readonly proble
   }
 }
 
-/** Why a folder of an image-dir has to stay; null where nothing speaks for it. */
+/** Returns the reason to keep a folder of an image-dir, or null if there is none. */
 export function reasonToKeep({ kept }: Pick<ImageDir, 'kept'>, path: string): string | null {
   const own = kept.get(path);
   if (own !== undefined) return own;

@@ -9,21 +9,21 @@ export interface FoundImage {
 }
 
 export interface ImageScan {
-  /** Folders exactly so many levels below the image-dir. */
+  /** Folders exactly `levels` below the image-dir. */
   readonly images: readonly FoundImage[];
-  /** Images that an earlier run has not wholly deleted. */
+  /** Images that an earlier run deleted only in part. */
   readonly leftovers: readonly string[];
-  /** Symbolic links: named, never followed and never removed. */
+  /** Symbolic links. They are reported, but never followed or removed. */
   readonly links: readonly string[];
-  /** Files and hidden folders: none of ours. */
+  /** Files and hidden folders, which lithos does not manage. */
   readonly others: readonly string[];
   readonly problems: readonly string[];
 }
 
-/** A folder of this name is no image any more. */
+/** Marks a folder that is being deleted and no longer counts as an image. */
 const deletingPrefix = '.deleting.';
 
-/** What lies in an image-dir; nothing where it is not there. Never throws. */
+/** Lists the contents of an image-dir. A missing one counts as empty. Never throws. */
 export function scanImages(dir: string, levels: number): ImageScan {
   const images: FoundImage[] = [];
   const leftovers: string[] = [];
@@ -56,7 +56,7 @@ export function scanImages(dir: string, levels: number): ImageScan {
   return { images, leftovers, links, others, problems };
 }
 
-/** In a fixed order; names as bytes, because not all of them are text. */
+/** Returns sorted entries. Names are bytes because they need not be valid text. */
 function entriesOf(folder: string): readonly Dirent<Buffer>[] | string {
   try {
     return readdirSync(folder, { withFileTypes: true, encoding: 'buffer' }).sort((a, b) =>
@@ -69,8 +69,8 @@ function entriesOf(folder: string): readonly Dirent<Buffer>[] | string {
 }
 
 /**
- * Mount points at or below a folder, out of /proc/self/mountinfo (proc_pid_mountinfo(5)): what is mounted in an image
- * is no part of it.
+ * Returns the mount points at or below a folder, from /proc/self/mountinfo (proc_pid_mountinfo(5)). A file system
+ * mounted in an image is not part of the image.
  */
 export function mountsBelow(mountinfo: string, path: string): readonly string[] {
   return mountinfo
@@ -83,7 +83,10 @@ export function mountsBelow(mountinfo: string, path: string): readonly string[] 
     .filter((mount) => isBelow(mount, path));
 }
 
-/** Why it failed; null after success. The folder loses its name first: what is half deleted is never taken for whole. */
+/**
+ * Returns an error message, or null on success. Renames the folder first so that a partly deleted image never looks
+ * complete.
+ */
 export function deleteImage(path: string): string | null {
   const doomed = join(dirname(path), `${deletingPrefix}${basename(path)}`);
   try {
@@ -95,7 +98,7 @@ export function deleteImage(path: string): string | null {
   return deleteLeftover(doomed);
 }
 
-/** Why it failed; null after success. */
+/** Returns an error message, or null on success. */
 export function deleteLeftover(path: string): string | null {
   try {
     const { dev } = lstatSync(path);
@@ -103,11 +106,11 @@ export function deleteLeftover(path: string): string | null {
     return null;
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    return `${path}: not wholly deleted, the next run goes on (${code === undefined ? message : `${code}: ${message}`})`;
+    return `${path}: partly deleted, the next run continues (${code === undefined ? message : `${code}: ${message}`})`;
   }
 }
 
-/** Ends at another file system, which rmSync would empty. Bytes, because names in an image need not be UTF-8. */
+/** Stops at other file systems, which rmSync would empty. Paths are bytes because names need not be UTF-8. */
 function removeFolder(path: Buffer, dev: number): void {
   if (lstatSync(path).dev !== dev) throw new Error(`${path} is on another file system`);
   for (const entry of readdirSync(path, { withFileTypes: true, encoding: 'buffer' })) {

@@ -7,7 +7,7 @@ import { imageNameProblem, type ProcessConfig } from '../config/process.ts';
 import { planValues } from '../state-dirs.ts';
 import { type HistoryRule, keptVersions, plainImageProblem, readHistory, readText } from './config-log-reader.ts';
 
-/** What a sandbox config says about its images; paths are absolute. */
+/** The image settings of a sandbox config. Paths are absolute. */
 export interface CleanSandbox {
   readonly name: string;
   readonly imageDir: string;
@@ -16,38 +16,38 @@ export interface CleanSandbox {
   readonly autoClean: boolean;
 }
 
-/** The images of one sandbox that have to stay. */
+/** The images of one sandbox that must be kept. */
 export interface UsedImages {
-  /** Why, by image name. */
+  /** The reason for use by image name. */
   readonly images: ReadonlyMap<string, string>;
-  /** Any of these, and it is not known which images are used. */
+  /** If not empty, the set of used images is unknown. */
   readonly problems: readonly string[];
 }
 
-/** What a list or the config log says, besides what is asked for now. */
+/** Images from the used-images-list or the config log, in addition to those configured now. */
 export interface PastImages extends UsedImages {
-  /** Config logs that tell of images which are kept. */
+  /** Config logs that mention retained images. */
   readonly files: readonly string[];
 }
 
-/** A container that has a state dir; whether it lives does not matter. */
+/** A container that has a state dir, whether or not it is running. */
 export interface RunningImage {
   /** `SANDBOX/PROCESS.N` */
   readonly name: string;
   readonly sandbox: string;
   /** Null where only the folder is known. */
   readonly image: string | null;
-  /** Folders on the host; more than one where the plan has a second word that reads like its key. */
+  /** Host folders. There are several if a value in the plan happens to equal the key. */
   readonly roots: readonly string[];
 }
 
 export interface RunningImages {
   readonly running: readonly RunningImage[];
-  /** `sandbox` null: no sandbox's images are safe. */
+  /** A problem with a null `sandbox` affects the images of all sandboxes. */
   readonly problems: readonly { readonly sandbox: string | null; readonly message: string }[];
 }
 
-/** Images in a process config, also those of commands and of processes without instances. */
+/** Returns the images in a process config, including those of commands and of processes without instances. */
 export function imagesOfProcesses(
   processes: LoadedConfig<ReadonlyMap<string, ProcessConfig>>,
   levels: number,
@@ -62,7 +62,7 @@ export function imagesOfProcesses(
   return { images, problems };
 }
 
-/** A used-images-list: one image name per line; blanks around it and empty lines do not count. */
+/** Parses a used-images-list: one image name per line. Ignores surrounding blanks and empty lines. */
 export function parseUsedImages(text: string, levels: number, file: string): UsedImages {
   const images = new Map<string, string>();
   const problems: string[] = [];
@@ -103,7 +103,7 @@ export function pastImages(
     case 'broken':
       return unknown(reading.problem);
     case 'none': {
-      // Images that nobody cleans need no history.
+      // Images that are never cleaned need no history.
       if (!sandbox.autoClean) return { images: new Map(), problems: [], files: [] };
       const how = 'give the sandbox a used-images-list, or let the tree write its config log';
       return unknown(`which images were used is not known: ${reading.problem}, and there is no list; ${how}`);
@@ -113,7 +113,7 @@ export function pastImages(
   }
 }
 
-/** What containers run on, from state-dir. Also of sandboxes that are configured no more. */
+/** Reads the images of containers from state-dir, including those of sandboxes that are no longer configured. */
 export function runningImages(stateDir: string): RunningImages {
   const running: RunningImage[] = [];
   const problems: { readonly sandbox: string | null; readonly message: string }[] = [];
@@ -146,7 +146,7 @@ function runningImage(stateDir: string, sandbox: string, leaf: string): RunningI
   const file = join(dir, 'instance.json');
   const json = readText(file);
   if ('problem' in json) {
-    // It is written last at the start of a container, and removed with its folder after the end.
+    // The file is written last when a container starts, and removed with its folder after the container exits.
     if (json.problem === 'ENOENT') return { name, sandbox, image: null, roots };
     return { problem: `${file}: cannot be read (${json.problem})` };
   }
@@ -168,7 +168,7 @@ export function parseInstanceImage(text: string): string | { readonly problem: s
   return problem === null ? image : { problem };
 }
 
-/** Names of the folders in a folder, or why they are not known; none where it is not there. */
+/** Returns the names of the subfolders, or an error message. A missing folder counts as empty. */
 function foldersOf(dir: string): readonly string[] | string {
   try {
     const entries = readdirSync(dir, { withFileTypes: true });

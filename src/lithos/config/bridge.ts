@@ -5,7 +5,7 @@ import type { SandboxConfig } from './sandbox.ts';
 
 type Bridged = NonNullable<SandboxConfig['bridgedNetwork']>;
 
-/** Why a bridged container cannot have this address; null where it can. */
+/** Returns why a bridged container cannot use this address, or null if it can. */
 export function addressProblem({ network }: Bridged, address: string): string | null {
   const family = isIPv6(network.address) ? 'ipv6' : 'ipv4';
   if (isIPv6(address) !== (family === 'ipv6')) return `${address} is of another family than ${network.address}`;
@@ -14,7 +14,7 @@ export function addressProblem({ network }: Bridged, address: string): string | 
   return list.check(address, family) ? null : `${address} is not in ${network.address}/${network.prefix}`;
 }
 
-/** `address` null, which is possible for commands: the container has only `lo`. */
+/** `address` may be null for commands. The container then has only `lo`. */
 export function planNetwork(bridged: Bridged, address: string | null): NetworkPlan {
   const afterSetup = bridged.afterSetupCommand.map((word) => replaceAddress(word, address));
   if (address === null) return { bridge: null, afterSetup };
@@ -39,8 +39,8 @@ function replaceAddress(word: string, address: string | null): string {
 const hashBytes = 3;
 
 /**
- * `li_HHHHHH_AAAA`: 6 digits of a hash over bridge and address, and the last two bytes of the address. 15 bytes are the
- * most that an interface may be called (IFNAMSIZ, netdevice(7)).
+ * `li_HHHHHH_AAAA`: 6 digits of a hash of bridge and address, then the last two bytes of the address. Interface names
+ * are limited to 15 bytes (IFNAMSIZ, netdevice(7)).
  */
 function interfaceName(bridge: string, address: string, separator: '_' | '-'): string {
   const hash = blake2b(Buffer.from(JSON.stringify({ bridge, ip: address })), { dkLen: hashBytes });

@@ -19,15 +19,15 @@ import type { MasterConfig } from './master-config.ts';
 export interface CheckResult {
   /** Any of these makes the check fail. */
   readonly problems: readonly ConfigProblem[];
-  /** Told, but not wrong: a sandbox whose process config is not there yet. */
+  /** Reported without failing the check: sandboxes whose process config does not exist yet. */
   readonly warnings: readonly ConfigProblem[];
-  /** One line that says what was looked at. */
+  /** One line that says what was checked. */
   readonly summary: string;
 }
 
 const nothing = 'nothing checked';
 
-/** Every layer of configuration of a host, without starting or changing anything. */
+/** Checks every layer of a host's configuration without starting or changing anything. */
 export function checkAll(masterPath: string, options: LoadOptions = {}): CheckResult {
   const loaded = loadMaster(masterPath);
   if (loaded.kind === 'refused') return { problems: loaded.problems, warnings: [], summary: nothing };
@@ -75,7 +75,7 @@ function sharedAddresses(master: MasterConfig, sandboxes: readonly LoadedSandbox
   return [...warnings.values()];
 }
 
-/** One container config by itself, as its developer has it; neither image nor sandbox is needed. */
+/** Checks a single container config, for use during development. Needs neither image nor sandbox. */
 export function checkContainer(file: string): CheckResult {
   const bytes = readRegularFile(file);
   if (typeof bytes === 'string') {

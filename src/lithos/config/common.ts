@@ -3,7 +3,7 @@ import { greatestId, idNumber, type NumberRange, rangeOf } from '../../config/id
 import { list, record, required } from '../../config/record.ts';
 import { checked, integer, matching, type Schema, scalar, type ValueOf } from '../../config/schema.ts';
 
-/** Sandboxes and processes give names to folders and cgroups. */
+/** Names of sandboxes and processes become names of folders and cgroups. */
 export const namePattern = /^[\w-]+$/;
 export const configName = matching(namePattern, 'a name of letters, digits, _ and -');
 
@@ -43,7 +43,7 @@ export const idMap = checked(list(mapRow), (rows) => {
   return { value: rows };
 });
 
-/** The id outside for an id inside; half-open. Null where no row holds it. */
+/** Maps an inside id to its outside id. Ranges are half-open. Returns null for an unmapped id. */
 export function mapId(rows: readonly IdMapRow[], inside: number): number | null {
   for (const row of rows) {
     if (inside >= row.inside && inside < row.inside + row.count) return row.outside + (inside - row.inside);
@@ -54,5 +54,5 @@ export function mapId(rows: readonly IdMapRow[], inside: number): number | null 
 /** A literal IPv4 or IPv6 address. */
 export const ipAddress: Schema<string> = scalar('an IP address', (text) => (isIP(text) === 0 ? null : text));
 
-/** In a hosts(5) file blanks and `#` would begin something else. */
+/** Excludes blanks and `#`, which are syntax in hosts(5). */
 export const hostName = matching(/^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,252})$/, 'a host name');

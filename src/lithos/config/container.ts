@@ -31,7 +31,7 @@ const duration = checked(decimal({ min: 0, max: 86_400 }, 'seconds'), (seconds) 
   value: Math.round(seconds * msPerSecond),
 }));
 
-/** A ciphertext, or several of which the first that opens counts. */
+/** One or more ciphertexts. The first one that decrypts is used. */
 const ciphertexts: Schema<readonly string[]> = {
   expected: 'a ciphertext or a list of them',
   read(reading, given, key) {
@@ -43,7 +43,7 @@ const ciphertexts: Schema<readonly string[]> = {
   },
 };
 
-/** Also the whole of a secret-environ-file. */
+/** Also the schema of a secret-environ-file. */
 export const secretsSchema = mapping(matching(/^[^=\0]+$/, 'the name of an environment variable'), ciphertexts);
 
 const tcpPort = record('a TCP port', {
@@ -58,7 +58,7 @@ const tcpPort = record('a TCP port', {
 
 export type TcpPort = ValueOf<typeof tcpPort>;
 
-/** Bytes; 2^63-1, which the original had for "no limit", and anything above are null. */
+/** Bytes. Values from 2^63-1 (the original's "no limit") upward become null. */
 const memoryLimit: Schema<number | null> = {
   ...scalar<number | null>('bytes', () => null),
   read(reading, node, key) {
@@ -117,7 +117,7 @@ export const variableSchema = tagged({
 export type VariableType = ValueOf<typeof variableSchema>;
 
 const variableName = matching(/^[\w.-]+$/, 'a variable name of letters, digits, _, . and -');
-/** Absolute, or below workdir. */
+/** Absolute, or relative to workdir. */
 const program = checked(path, (value) =>
   value.split('/').includes('..') ? { problem: `${value}: .. is refused` } : { value },
 );
@@ -147,12 +147,12 @@ export const containerSchema = record('container config', {
   'pids-limit': optional(nullable(integer({ min: 1, max: 4_194_304 }, 'processes')), null),
   'io-weight': optional(nullable(integer({ min: 1, max: 10_000 }, 'a weight')), null),
   'cpu-shares': optional(nullable(integer({ min: 2, max: 262_144 }, 'shares')), null),
-  // NR_OPEN, the most that Linux lets anybody have (proc(5), /proc/sys/fs/nr_open).
+  // NR_OPEN, the maximum that Linux allows (proc(5), /proc/sys/fs/nr_open).
   'fileno-limit': optional(integer({ min: 3, max: 1_048_576 }, 'a count of files'), 1024),
   'restart-timeout': optional(duration, 1 * msPerSecond),
   'kill-timeout': optional(duration, 5 * msPerSecond),
   'normal-exit-codes': optional(list(integer({ min: 0, max: 255 }, 'an exit code')), []),
-  // Ours: the time between two starts doubles up to here while the program ends soon after each.
+  // Extension: while the program keeps exiting early, the interval between starts doubles up to this value.
   'restart-timeout-max': optional(nullable(duration), null),
   'restart-process-only': optional(boolean, false),
   interactive: optional(boolean, false),
@@ -172,9 +172,9 @@ export const containerSchema = record('container config', {
 
 export type ContainerConfig = ValueOf<typeof containerSchema>;
 
-/** A container config of which every key is readable. */
+/** A container config in which each key is valid by itself. */
 export interface LoadedContainer extends LoadedConfig<ContainerConfig> {
-  /** Of keys that do not go together. */
+  /** Conflicts between keys. */
   readonly problems: readonly ConfigProblem[];
 }
 

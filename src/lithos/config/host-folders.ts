@@ -4,7 +4,7 @@ import type { ConfigProblem } from '../../config/problem.ts';
 import { makeProblem } from '../../config/yaml-source.ts';
 import type { MasterConfig } from './master-config.ts';
 
-/** Folders that a tree makes at its start, where they are absent. */
+/** Folders that a tree creates at startup if they are missing. */
 export function foldersOf(master: MasterConfig): readonly (readonly [key: string, path: string])[] {
   const { runtimeDir, stateDir, logDir, stdioLogDir, configLogDir } = master;
   return [
@@ -16,7 +16,7 @@ export function foldersOf(master: MasterConfig): readonly (readonly [key: string
   ];
 }
 
-/** What keeps a tree with this master config from starting, as far as the files of the host tell. */
+/** Finds problems in the host's file system that would prevent a tree with this master config from starting. */
 export function folderProblems(master: MasterConfig): readonly ConfigProblem[] {
   const at = (key: string, message: string): ConfigProblem => makeProblem(master.path, null, key, message);
   const problems = foldersOf(master).flatMap(([key, path]) => {
@@ -30,7 +30,7 @@ export function folderProblems(master: MasterConfig): readonly ConfigProblem[] {
   return problems;
 }
 
-/** The deepest part of a path that is there, where it is no folder. */
+/** Returns the longest existing prefix of a path if it is not a folder. */
 function fileOnTheWay(path: string): string | null {
   for (let at = path; ; at = dirname(at)) {
     try {

@@ -6,7 +6,7 @@ import { type IdMapRow, inRanges, mapId } from './common.ts';
 import type { ContainerConfig } from './container.ts';
 import type { SandboxConfig } from './sandbox.ts';
 
-/** As whom a program runs: ids inside, and how they look from the host. */
+/** The ids that a program runs with, inside the container and on the host. */
 export interface Identity {
   readonly uid: number;
   readonly gid: number;
@@ -27,8 +27,8 @@ interface Side {
 }
 
 /**
- * Decides the ids of a container. `host` starts it: an ordinary user can only be itself outside, or what
- * /etc/subuid grants. An identity with problems only serves to look for further problems.
+ * Determines the ids of a container that `host` starts. An unprivileged user can map only its own ids and those that
+ * /etc/subuid grants. An identity with problems is used only to find further problems.
  */
 export function decideIdentity(
   sandbox: LoadedConfig<SandboxConfig>,
@@ -74,9 +74,9 @@ export function decideIdentity(
     if (told !== null) problems.push(container.problemAt(told.inMap ? `${side.short}-map` : key, told.message));
     const map = side.ownMap.length > 0 ? side.ownMap : side.sandboxMap;
     if (map.length > 0 || host.uid === 0) return { id, map };
-    // Without privileges a user namespace is the only way to the others, and it maps nobody but ourselves.
+    // An unprivileged user needs a user namespace to create other namespaces, and can map only its own id.
     if (id !== side.hostId) {
-      const message = `${side.short} ${id} is not the own one, ${side.hostId}: as an ordinary user this needs ${side.short}-map`;
+      const message = `${side.short} ${id} differs from yours, ${side.hostId}: as an ordinary user this needs ${side.short}-map`;
       problems.push(container.problemAt(key, message));
     }
     return { id, map: [{ inside: id, outside: side.hostId, count: 1 }] };
@@ -103,12 +103,12 @@ function sideProblem(side: Side, id: number): { readonly message: string; readon
   return null;
 }
 
-/** An id inside as the host sees it; null where the namespace has no such id. */
+/** Returns the host id for an inside id, or null if it is unmapped. */
 export function outside(map: readonly IdMapRow[], inside: number): number | null {
   return map.length === 0 ? inside : mapId(map, inside);
 }
 
-/** Who, seen from the host, does the mounting and who is the program: both have to find their way through the image. */
+/** Returns the host ids of the mounting process and of the program. Both need search permission in the image. */
 export function hostIdsOf(identity: Identity): readonly HostIds[] {
   const setUp = {
     uid: outside(identity.uidMap, 0) ?? outside(identity.uidMap, identity.uid) ?? identity.uid,

@@ -4,7 +4,7 @@ import { readRegularFile } from '../../config/load.ts';
 import { isBelow } from '../../config/paths.ts';
 import { resolveInView } from '../../config/view.ts';
 
-/** The folder of an image, without symbolic links; or why it cannot be used. The name was checked before. */
+/** Returns the real path of an image, or why it cannot be used. The caller has validated the name. */
 export function findImage(imageDir: string, image: string): { readonly root: string } | { readonly problem: string } {
   const path = join(imageDir, image);
   try {
@@ -17,7 +17,7 @@ export function findImage(imageDir: string, image: string): { readonly root: str
   }
 }
 
-/** A file of an image, found as a program in it would find it: no link leads to a file of the host. */
+/** Reads a file with the image as root, so that no symbolic link can lead to a host file. */
 export function readInImage(
   root: string,
   path: string,

@@ -17,13 +17,13 @@ import type { SandboxConfig } from './sandbox.ts';
 import { planSecrets } from './secrets.ts';
 import { substitute, variableProblem } from './variables.ts';
 
-/** Who starts containers, and what they take over from it. */
+/** The user that starts containers, and the settings that they inherit. */
 export interface Starter extends HostIds {
   /** TERM of the tree's own environment, or `dumb`. */
   readonly term: string;
 }
 
-/** One entry of a process config among the files that it belongs to. */
+/** One entry of a process config with its related configs. */
 export interface ProcessContext {
   readonly master: MasterConfig;
   readonly starter: Starter;
@@ -54,12 +54,12 @@ interface Parts {
 
 type Outcome = { readonly instances: readonly DesiredInstance[] } | { readonly problems: readonly ConfigProblem[] };
 
-/** As the program will see it: knot's init is 1 and starts nothing but the program. */
+/** The program's pid in its namespace. The knot's init is 1 and starts only the program. */
 const programPid = '2';
 /** HOST_NAME_MAX, gethostname(2). */
 const mostHostnameBytes = 64;
 
-/** What one entry asks for. A Command is checked like the rest, but no instance of it is wanted by anybody. */
+/** Plans the instances of one entry. A Command is validated too, but yields no supervised instances. */
 export function planProcess(context: ProcessContext): Outcome {
   const { sandbox, processes, process, processName } = context;
   const at = (key: string, message: string): Outcome => ({
@@ -92,7 +92,7 @@ export function planProcess(context: ProcessContext): Outcome {
   problems.push(...identityProblems);
 
   const instances: DesiredInstance[] = [];
-  // The files are looked at once, for instance 0: the others differ only in their names.
+  // Check the files only for instance 0. The other instances differ only in their names.
   const parts = { container, identity, imageRoot: image.root, secrets: 'secrets' in secrets ? secrets.secrets : null };
   const command = context.command ?? null;
   const first = planInstance(context, parts, 0, command);
@@ -131,7 +131,7 @@ function addressProblems({ sandbox, processes, processName, process }: ProcessCo
   });
 }
 
-/** What is wrong with a process that runs all the same, as far as it can. */
+/** Problems that still allow some instances of a process to run. */
 export function shortfalls({ sandbox, processes, processName, process }: ProcessContext): readonly ConfigProblem[] {
   const { instances, ipAddresses, kind } = process;
   if (sandbox.value.bridgedNetwork === null || kind === 'Command') return [];
@@ -303,7 +303,7 @@ function planInstance(
   };
 }
 
-/** The sandbox's log, where its knots tell what they do. */
+/** The sandbox's log, which receives the messages of its knots. */
 export function logFileOf(master: MasterConfig, name: string, { logFile }: SandboxConfig): string {
   return resolve(master.logDir, logFile ?? `${name}.log`);
 }
@@ -324,14 +324,14 @@ function pidProblems(container: LoadedContainer): readonly ConfigProblem[] {
   );
 }
 
-/** `PROCESS-N.SANDBOX` with the letters of host names (hostname(7)); the sandbox is what gets cut. */
+/** `PROCESS-N.SANDBOX`, restricted to the characters of hostname(7). The sandbox part is truncated if needed. */
 export function hostnameOf(sandbox: string, process: string, index: number): string {
   const clean = (text: string): string => text.replaceAll('_', '-').replace(/^-+|-+$/g, '') || 'x';
   const own = `${clean(process).slice(0, mostHostnameBytes - 8)}-${index}`;
   return `${own}.${clean(sandbox)}`.slice(0, mostHostnameBytes).replace(/[-.]+$/, '');
 }
 
-/** What would fail only at the start: a program that is not there, may not be executed, or cannot be reached. */
+/** Finds problems that would otherwise appear only at start: a missing, non-executable or inaccessible program. */
 function viewProblems(
   container: LoadedContainer,
   { view, unknown }: Pick<MountPlan, 'view' | 'unknown'>,
@@ -345,12 +345,12 @@ function viewProblems(
   else if (program.kind === 'made') {
     if (!unknown.has(program.mount))
       problems.push(
-        container.problemAt('executable', `${executable} lies in ${program.mount}, which is made at the start`),
+        container.problemAt('executable', `${executable} is in ${program.mount}, which is made at the start`),
       );
   } else if (!program.stats.isFile() || (program.stats.mode & 0o111) === 0) {
-    problems.push(container.problemAt('executable', `${program.path} is no file that may be executed`));
+    problems.push(container.problemAt('executable', `${program.path} is not an executable file`));
   } else if (program.mount !== null && !isExecutable(view, program.mount)) {
-    const message = `${program.path} lies in the volume ${program.mount}, from which nothing may be executed; the sandbox's executable-paths can allow it`;
+    const message = `${program.path} is in the volume ${program.mount}, from which nothing may be executed; the sandbox's executable-paths can allow it`;
     problems.push(container.problemAt('executable', message));
   }
   const folder = resolveInView(view, workdir);

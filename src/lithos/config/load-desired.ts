@@ -13,41 +13,41 @@ import { loadSandbox, type SandboxConfig } from './sandbox.ts';
 export interface LoadOptions {
   /** Default: this process. */
   readonly starter?: Starter;
-  /** Another file in the place of one sandbox's process config, to look at before it is put there. */
+  /** A replacement for one sandbox's process config, so that it can be checked before it is installed. */
   readonly alternate?: { readonly sandbox: string; readonly file: string };
 }
 
-/** What one entry of a process config comes to. */
+/** The result of planning one entry of a process config. */
 interface PlannedProcess {
   readonly context: ProcessContext;
-  /** Nothing of it can be started. */
+  /** None of its instances can be started. */
   readonly isRefused: boolean;
-  /** What it would come to by the last look; followed once the next look finds the same. */
+  /** The result of the last check. It takes effect if the next check gives the same result. */
   readonly candidate?: string;
   readonly instances: readonly DesiredInstance[];
   readonly problems: readonly ConfigProblem[];
 }
 
-/** What one sandbox comes to. */
+/** The result of loading one sandbox. */
 export interface LoadedSandbox {
   readonly name: string;
   readonly instances: readonly DesiredInstance[];
   readonly problems: readonly ConfigProblem[];
-  /** There is no process config (yet): nothing is known to be wanted, and nothing to be unwanted. */
+  /** Set if the process config does not exist (yet). The desired instances are then unknown. */
   readonly warnings: readonly ConfigProblem[];
   readonly refusals: readonly Refusal[];
 }
 
 interface ReadSandbox {
   readonly name: string;
-  /** Of the files themselves. */
+  /** Problems in the config files themselves. */
   readonly problems: readonly ConfigProblem[];
   readonly warnings: readonly ConfigProblem[];
   readonly refusals: readonly Refusal[];
   readonly processes: readonly PlannedProcess[];
 }
 
-/** The configs of a host as they were read, and what they come to. */
+/** The loaded configs of a host and the resulting desired state. */
 export interface LoadedConfigs {
   readonly desired: DesiredState;
   readonly problems: readonly ConfigProblem[];
@@ -56,7 +56,7 @@ export interface LoadedConfigs {
 
 const configSuffix = '.yaml';
 
-/** This process, as the one who starts containers. */
+/** Describes this process as the starter of containers. */
 export function ownStarter(): Starter {
   return {
     uid: process.geteuid?.() ?? 0,
@@ -66,8 +66,8 @@ export function ownStarter(): Starter {
 }
 
 /**
- * Who starts the containers of a master config, where it is read to be checked: the tree, which the agent is not that brings
- * it process configs. Without a tree it is expected to be of the config's owner.
+ * Returns the starter to assume when checking configs. This is the tree's user, which differs from that of the agent
+ * that delivers process configs. If no tree runs, the owner of the master config is assumed.
  */
 export function treeStarter(master: MasterConfig): Starter {
   const own = ownStarter();
@@ -79,7 +79,7 @@ export function treeStarter(master: MasterConfig): Starter {
   return own;
 }
 
-/** The names of a folder's `*.yaml`, sorted; anything else in it is none of ours. */
+/** Returns the sorted names of a folder's `*.yaml` files. Ignores other entries. */
 export function sandboxNames(
   dir: string,
 ):
@@ -123,9 +123,9 @@ function readSandbox(master: MasterConfig, name: string, options: LoadOptions): 
   const loaded = loadSandbox(join(master.sandboxesDir, `${name}${configSuffix}`));
   if (loaded.kind === 'refused') {
     const sandbox = loaded.read;
-    // Nothing of it is started, but whoever corrects it wants to know the other mistakes too.
+    // The sandbox will not start, but report its other errors too so that they can be fixed together.
     const more = sandbox === null ? [] : resultOf(readProcesses(master, name, sandbox, options)).problems;
-    // Ids that no container config names come from the sandbox, which has been told already.
+    // Ids that no container config sets come from the sandbox, whose problems are already reported.
     const own = more.filter(({ key, line }) => line > 0 || (key !== 'user-id' && key !== 'group-id'));
     return { ...nothing, problems: [...loaded.problems, ...own] };
   }
@@ -181,8 +181,8 @@ function resultOf({ name, problems, warnings, refusals, processes }: ReadSandbox
 }
 
 /**
- * Reads every sandbox. One that cannot be read does not stop the others; where not even their list can be read, all
- * that have a folder below state-dir are refused, so that nothing is stopped by mistake.
+ * Loads every sandbox. An unreadable sandbox does not affect the others. If the sandboxes cannot be listed, all that
+ * have a folder in state-dir are refused, so that nothing is stopped by mistake.
  */
 export function loadConfigs(master: MasterConfig, options: LoadOptions = {}): LoadedConfigs {
   const found = sandboxNames(master.sandboxesDir);
@@ -201,9 +201,9 @@ export function loadDesired(master: MasterConfig, options: LoadOptions = {}): De
 }
 
 /**
- * Looks again for what images and the host lacked, without reading the configs of the host anew: an edit there counts
- * from the next signal on. An image that is being copied must look the same twice, so that no half of a file is followed.
- * `desired` is the same object where nothing has changed.
+ * Checks again for files that were missing in images or on the host. Does not reload the host's configs: edits to them
+ * take effect at the next signal. An image must give the same result twice, so that a partly copied file is never used.
+ * `desired` is the same object if nothing has changed.
  */
 export function planAgain(loaded: LoadedConfigs): LoadedConfigs {
   let isSame = true;
@@ -231,7 +231,7 @@ function desiredOf(problems: readonly ConfigProblem[], sandboxes: readonly ReadS
   };
 }
 
-/** Several processes may share a container config, and each tells what is wrong with it. */
+/** Several processes may share a container config, and each reports its problems. */
 export function withoutRepeats(problems: readonly ConfigProblem[]): readonly ConfigProblem[] {
   const seen = new Map(problems.map((problem) => [JSON.stringify(problem), problem] as const));
   return [...seen.values()];

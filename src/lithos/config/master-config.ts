@@ -2,9 +2,9 @@ export const logLevels = ['error', 'warn', 'info', 'debug', 'trace'] as const;
 export type LogLevel = (typeof logLevels)[number];
 
 export interface LogLimit {
-  /** A log of this size is replaced by a new one; null: never. */
+  /** A log is rotated at this size. Null disables rotation. */
   readonly bytes: number | null;
-  /** Old ones that are kept. */
+  /** Number of rotated files to keep. */
   readonly files: number;
 }
 
@@ -26,12 +26,12 @@ export interface MasterConfig {
   /** History of process configs; null: none is kept. */
   readonly configLogDir: string | null;
   readonly limitsRequired: boolean;
-  /** As configured, for the plans of containers: what they say must not change. Null: nothing is configured. */
+  /** The configured value, or null if unset. Container plans use it because their content must not change. */
   readonly stdioLogBytes: number | null;
   readonly stdioLogFiles: number;
-  /** What holds for each log that others may read and replace too. */
+  /** The limit for logs that other programs may also read and rotate. */
   readonly logLimit: LogLimit;
-  /** What holds for the logs of instances, which are a second copy and always have a limit. */
+  /** The limit for instance logs. They are a second copy and are always limited. */
   readonly instanceLogLimit: LogLimit;
   /** Folder whose devices are `/dev` of every container; null: each gets a private one. */
   readonly devfsDir: string | null;

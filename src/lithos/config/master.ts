@@ -8,15 +8,15 @@ import { logLevels, type MasterConfig } from './master-config.ts';
 
 export type { MasterConfig } from './master-config.ts';
 
-/** Of stellwerk-agent.service. It may write process configs, and so stop and start containers anyway. */
+/** The user of stellwerk-agent.service. It can write process configs, so it can already stop and start containers. */
 const agentUser = 'stellwerk';
 const defaultLogDir = '/var/log/lithos';
-/** Of a log, if the config says nothing. */
+/** The default size limit of a log. */
 const usualLogBytes = 10 * 1024 * 1024;
 const appName = matching(/^[\w.-]{1,48}$/, 'a name of letters, digits, _, . and -');
 
 const cgroupName = checked(matching(/^[\w.@:-]+$/, 'a folder name'), (name) =>
-  name === '.' || name === '..' ? { problem: `${name} is no folder of its own` } : { value: name },
+  name === '.' || name === '..' ? { problem: `${name} is not a valid folder name` } : { value: name },
 );
 
 /** The keys of master.yaml with their defaults. */
@@ -25,7 +25,7 @@ export const masterSchema = record('master config', {
   'processes-dir': optional(path, './processes'),
   'runtime-dir': optional(absolutePath, '/run/lithos'),
   'state-dir': optional(path, 'state'),
-  // Read and not needed: a root is assembled in a mount namespace of its own, without a folder on the host.
+  // Accepted but unused: a root is assembled in its own mount namespace and needs no host folder.
   'mount-dir': optional(path, 'mnt'),
   'devfs-dir': optional(nullable(absolutePath), null),
   'cgroup-name': optional(nullable(cgroupName), 'lithos.slice'),
@@ -38,12 +38,12 @@ export const masterSchema = record('master config', {
   'syslog-facility': optional(nullable(text), null),
   'syslog-app-name': optional(nullable(appName), null),
   'syslog-name': optional(nullable(appName), null),
-  // Ours: a container whose limits cannot be set is not started. Default: for root, whom nothing should hinder.
+  // Extension: do not start a container whose limits cannot be set. On by default for root.
   'limits-required': optional(nullable(boolean), null),
-  // Ours: a log is replaced by a new one at this size, and so many old ones are kept.
+  // Extension: the size at which a log is rotated, and the number of rotated files to keep.
   'stdio-log-size': optional(nullable(integer({ min: 4096, max: Number.MAX_SAFE_INTEGER }, 'bytes')), undefined),
   'stdio-log-files': optional(integer({ min: 0, max: 1000 }, 'a count of files'), 5),
-  // Ours: who besides root and the tree's own user may use tree.sock. Default: the packaged agent, where there is one.
+  // Extension: users besides root and the tree's own that may use tree.sock. Default: the packaged agent, if any.
   'control-users': optional(nullable(list(userId)), null),
 });
 
@@ -65,7 +65,7 @@ function facilityOf(name: string): number | null {
 /** The longest path that fits sockaddr_un with its closing NUL, unix(7). */
 const longestSocketBytes = 107;
 
-/** Reads master.yaml, which must be there and may be empty. Makes no folder. */
+/** Reads master.yaml, which must exist but may be empty. Creates no folders. */
 export function loadMaster(file: string, warn: (text: string) => void = () => {}): LoadedMaster {
   const loaded = loadConfig(file, masterSchema);
   if (loaded.kind === 'refused') return loaded;
@@ -77,14 +77,14 @@ export function loadMaster(file: string, warn: (text: string) => void = () => {}
     problems.push(loaded.problemAt('runtime-dir', message));
   }
   if (value.syslogAppName !== null && value.syslogName !== null) {
-    const message = 'syslog-app-name is there too, and means the same';
+    const message = 'its synonym syslog-app-name is also set';
     problems.push(loaded.problemAt('syslog-name', message));
   }
   if (problems.length > 0) return { kind: 'refused', problems };
   const facility = value.syslogFacility === null ? null : facilityOf(value.syslogFacility);
   if (value.syslogFacility !== null && facility === null) {
     // An unknown facility is only a warning, and the messages go to files instead.
-    warn(formatProblem(loaded.problemAt('syslog-facility', `no facility of syslog(3): ${value.syslogFacility}`)));
+    warn(formatProblem(loaded.problemAt('syslog-facility', `unknown syslog(3) facility: ${value.syslogFacility}`)));
   }
   const own = dirname(resolve(file));
   const logDir = resolve(own, value.defaultLogDir);

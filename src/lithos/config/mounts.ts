@@ -11,18 +11,18 @@ import { type Identity, outside } from './identity.ts';
 import type { SandboxConfig } from './sandbox.ts';
 
 export interface MountPlan {
-  /** Volumes by the length of their mount points, after what every container has. */
+  /** The standard mounts, followed by the volumes in order of mount point length. */
   readonly mounts: readonly Mount[];
   readonly preparations: readonly Preparation[];
   readonly view: View;
   readonly problems: readonly ConfigProblem[];
-  /** Mount points of volumes that cannot be mounted: what lies in them is not known. */
+  /** Mount points of volumes that cannot be mounted. Their contents are unknown. */
   readonly unknown: ReadonlySet<string>;
 }
 
 /** Folders that are mounted in every container and must therefore exist in its image. */
 const special = ['dev', 'sys', 'proc'] as const;
-/** A tmpfs of the private /dev: the one mount point below what is made at the start. */
+/** A tmpfs in the private /dev. It is the only mount point allowed below the file systems created at start. */
 const sharedMemory = '/dev/shm';
 
 interface MountContext {
@@ -30,9 +30,9 @@ interface MountContext {
   readonly container: LoadedConfig<ContainerConfig>;
   readonly identity: Identity;
   readonly imageRoot: string;
-  /** Own folder of the instance on the host. */
+  /** The instance's folder on the host. */
   readonly stateDir: string;
-  /** Who starts containers. */
+  /** The user that starts containers. */
   readonly hostUid: number;
   readonly devfsDir: string | null;
 }
@@ -40,12 +40,12 @@ interface MountContext {
 interface Source {
   readonly mount: Omit<Mount & { kind: 'bind' }, 'target'> | Omit<Mount & { kind: 'tmpfs' }, 'target'>;
   readonly mounted: Mounted;
-  /** Null where nobody can know beforehand, or where it is made. */
+  /** Null if this cannot be known in advance, or if the source will be created. */
   readonly isFolder: boolean | null;
   readonly preparations: readonly Preparation[];
 }
 
-/** What is mounted where, or why it cannot be. Nothing on the host is changed. */
+/** Plans the mounts and reports those that are impossible. Changes nothing on the host. */
 export function planMounts(context: MountContext): MountPlan {
   const { container, imageRoot } = context;
   const problems: ConfigProblem[] = [];
@@ -85,15 +85,15 @@ export function planMounts(context: MountContext): MountPlan {
     mounted.set(place.path, source.mounted);
     preparations.push(...source.preparations);
   }
-  // Outer folders before inner ones: emptying one afterwards would take the other along.
+  // Prepare parents first: emptying a parent later would remove its children.
   preparations.sort((a, b) => a.path.length - b.path.length);
   return { mounts, preparations, view, problems, unknown };
 }
 
-/** Why nothing can be mounted on a folder there; null where it can. */
+/** Returns why the target cannot be a mount point for a folder, or null if it can. */
 function folderProblem(place: Resolved, target: string): string | null {
   if (place.kind === 'refused') return `mount point ${target} is missing (${place.reason})`;
-  if (place.kind === 'made') return `mount point ${target} lies in ${place.mount}, which is made at the start`;
+  if (place.kind === 'made') return `mount point ${target} is in ${place.mount}, which is made at the start`;
   return place.stats.isDirectory() ? null : `mount point ${target} is not a folder`;
 }
 
@@ -121,7 +121,7 @@ function sourceOf(context: MountContext, volume: Volume): Source | { readonly pr
         preparations: [],
       };
     case 'Statedir': {
-      // Beside the knot's own files, which are none of the program's business.
+      // Use a subfolder so that the program cannot access the knot's files.
       const path = normalPath(join(context.stateDir, 'volume', volume.value.path));
       const folder = folderPreparation(context, volume.value, context.stateDir, path, true);
       if ('problem' in folder) return folder;
@@ -161,7 +161,7 @@ function folderPreparation(
   return { kind: 'folder', base, path, mode: wish.mode, uid, gid, fresh };
 }
 
-/** The host path of a virtual one, by the longest prefix of whole components. */
+/** Maps a virtual path to a host path, using the longest prefix of whole components. */
 function hostSource(
   context: MountContext,
   virtual: string,
@@ -220,7 +220,7 @@ function longestPrefix(
   return best;
 }
 
-/** The operator's own /dev, as `lithos mkdev` makes it; terminals are the container's own all the same. */
+/** Mounts the operator's /dev, as created by `lithos mkdev`. The container still gets private terminals. */
 function devices(source: string): Mount {
   return {
     kind: 'bind',
@@ -236,7 +236,7 @@ function isIdMapped({ idmappedPaths }: SandboxConfig, source: string): boolean {
   return isBelowAny(source, idmappedPaths);
 }
 
-/** Whether the operator lets programs of this host folder be executed; links in the operator's own paths are his. */
+/** Whether programs in this host folder may be executed. Links in the operator's configured paths are trusted. */
 function mayExecute({ executablePaths }: SandboxConfig, source: string): boolean {
   return isBelowAny(source, executablePaths);
 }
@@ -251,7 +251,7 @@ function isBelowAny(source: string, paths: readonly string[]): boolean {
   });
 }
 
-/** The first symbolic link on the way from `base`, itself not looked at, to `path`; null where there is none. */
+/** Returns the first symbolic link between `base` (exclusive) and `path`, or null. */
 export function symlinkBetween(base: string, path: string): string | null {
   let at = base;
   for (const part of path.slice(base.length).split('/')) {

@@ -17,7 +17,7 @@ interface NetworkFiles {
   readonly problems: readonly ConfigProblem[];
 }
 
-/** Host name of a container, and its address in a network of its own; null: it has the host's. */
+/** The host name and address of a container. The address is null on the host's network. */
 export interface OwnName {
   readonly name: string;
   readonly address: string | null;
@@ -62,7 +62,7 @@ export function planNetworkFiles(
   return { mounts, preparations, problems };
 }
 
-/** Where on the host a file of the image's /etc can be made; null where something is there, or the image is read-only. */
+/** Returns the host path at which to create a file of the image's /etc. Null if it exists or the image is read-only. */
 function missingFile(view: View, name: string): string | null {
   const etc = resolveInView(view, '/etc');
   if (etc.kind === 'made' || (etc.kind === 'found' && (etc.path !== '/etc' || etc.mount !== null))) return null;

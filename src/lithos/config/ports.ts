@@ -5,7 +5,7 @@ import type { LoadedContainer, TcpPort } from './container.ts';
 import type { SandboxConfig } from './sandbox.ts';
 import { substitute, type Variables } from './variables.ts';
 
-/** Listening sockets of one container, and what systemd's protocol says about them (sd_listen_fds(3)). */
+/** The listening sockets of one container and their variables for socket activation (sd_listen_fds(3)). */
 export interface PortPlan {
   readonly treeSockets: readonly TreeSocket[];
   readonly ownSockets: readonly TreeSocket[];
@@ -87,7 +87,7 @@ export function planPorts(
       reusePort: how.reusePort,
       nonBlock: how.setNonBlock,
     };
-    // One of its own per start is what reuse-port is for; the tree keeps only what several starts share.
+    // With reuse-port, each start gets its own socket. The tree keeps only sockets that several starts share.
     if (onHost && (!how.reusePort || bridged)) sockets.tree.push(socket);
     else sockets.own.push(socket);
   }

@@ -17,7 +17,7 @@ import { configName, ipAddress, namePattern } from './common.ts';
 
 const secretsNamespace = matching(/^[a-zA-Z0-9_.-]*$/, 'a name of letters, digits, _, . and -');
 
-/** A slip of the pen must not start a million containers. */
+/** A typo must not start a million containers. */
 export const mostInstances = 10_000;
 
 /** The keys of a process config with their defaults. */
@@ -35,17 +35,17 @@ export type ProcessConfig = ValueOf<typeof processSchema>;
 
 export const processesSchema = mapping(configName, processSchema);
 
-/** A process config of which single entries may be refused. */
+/** A process config in which individual entries may be refused. */
 export interface LoadedProcesses extends LoadedConfig<ReadonlyMap<string, ProcessConfig>> {
-  /** Names of entries that are not in `value`, because something in them is wrong. */
+  /** Names of invalid entries, which are omitted from `value`. */
   readonly refused: readonly string[];
-  /** What is wrong in them. */
+  /** The problems of the refused entries. */
   readonly problems: readonly ConfigProblem[];
 }
 
 /**
- * Reads processes/NAME.yaml: what runs in one sandbox. An empty file is an empty mapping. A mistake in one entry refuses
- * that entry only; the whole file is refused where its entries cannot be told apart.
+ * Reads processes/NAME.yaml, which lists the processes of one sandbox. An empty file is an empty mapping. An error in
+ * an entry refuses only that entry. The whole file is refused if it cannot be split into entries.
  */
 export function loadProcesses(file: string): LoadedProcesses | RefusedConfig {
   const bytes = readRegularFile(file);
@@ -64,7 +64,7 @@ export function loadProcesses(file: string): LoadedProcesses | RefusedConfig {
   return { ...rest, value, refused: [...refused], problems: whole.problems };
 }
 
-/** An entry, or null where it is one of those that are refused. */
+/** A schema that yields null for refused entries. */
 function skipping(refused: ReadonlySet<string>): Schema<ProcessConfig | null> {
   return {
     ...processSchema,
@@ -72,7 +72,7 @@ function skipping(refused: ReadonlySet<string>): Schema<ProcessConfig | null> {
   };
 }
 
-/** Names of the entries that have a mistake in them; null where a mistake lies outside of all entries. */
+/** Returns the names of invalid entries, or null if there is an error outside all entries. */
 function refusedEntries(source: YamlSource): ReadonlySet<string> | null {
   const reading = startReading(source);
   const refused = new Set<string>();
@@ -98,7 +98,7 @@ function isBefore(place: Position | undefined, { line, column }: Position): bool
   return place !== undefined && (place.line < line || (place.line === line && place.column <= column));
 }
 
-/** Why an image name is no folder exactly `levels` below image-dir; null where it is one. */
+/** Returns a message unless the image name denotes a folder exactly `levels` below image-dir. */
 export function imageNameProblem(image: string, levels: number): string | null {
   const parts = image.split('/');
   if (parts.some((part) => part === '' || part === '.' || part === '..')) {

@@ -41,7 +41,7 @@ const bridgedNetwork = record('a bridged network', {
     ),
     [],
   ),
-  // Ours: containers of this sandbox reach the gateway, and no other container that is isolated.
+  // Extension: containers of this sandbox can reach the gateway, but not other isolated containers.
   isolated: optional(boolean, false),
 });
 
@@ -67,7 +67,7 @@ export const sandboxFields = record('sandbox config', {
   'log-level': optional(nullable(oneOf(logLevels)), null),
   'readonly-paths': optional(mapping(plainAbsolutePath, plainAbsolutePath), new Map<string, string>()),
   'writable-paths': optional(mapping(plainAbsolutePath, plainAbsolutePath), new Map<string, string>()),
-  // Ours: programs may be executed from host folders at or below these; everywhere else volumes are noexec.
+  // Extension: programs may be executed from host folders at or below these. All other volumes are noexec.
   'executable-paths': optional(list(plainAbsolutePath), []),
   'allow-users': optional(idRanges, []),
   'default-user': optional(nullable(idNumber), null),
@@ -84,16 +84,17 @@ export const sandboxFields = record('sandbox config', {
   'bridged-network': optional(nullable(bridgedNetwork), null),
   'secrets-private-key': optional(nullable(path), null),
   'secrets-namespaces': optional(list(secretsNamespace), ['']),
-  // Ours, from here on. docs/seccomp.md has the list of what may be allowed.
+  // The remaining keys are extensions. docs/seccomp.md lists the system calls that can be allowed.
   seccomp: optional(oneOf(['default', 'off']), 'default'),
   'seccomp-allow': optional(list(matching(/^[a-z0-9_]+$/, 'the name of a system call')), []),
-  // capabilities(7), without CAP_: what programs keep; none by default.
+  // The capabilities(7) that programs keep, without CAP_. None by default.
   capabilities: optional(list(matching(/^(?:CAP_)?[A-Z_]+$/i, 'the name of a capability')), []),
-  // Ids on disk are ids inside the containers (mount_setattr(2), MOUNT_ATTR_IDMAP): of the image, of volumes at or below.
+  // Treat ids on disk as ids inside the container (mount_setattr(2), MOUNT_ATTR_IDMAP), for the image and for volumes
+  // at or below the listed paths.
   'idmapped-image': optional(boolean, false),
   'idmapped-paths': optional(list(plainAbsolutePath), []),
   'io-max': optional(deviceLimits, new Map()),
-  // Whether agents may run further programs in running containers. It concerns the tree only and is in no plan.
+  // Whether agents may run additional programs in containers. Only the tree uses it, so it is not in the plan.
   'allow-exec': optional(boolean, false),
 });
 
@@ -106,9 +107,8 @@ export const sandboxSchema = checked(sandboxFields, (sandbox) => {
 
 export type SandboxConfig = ValueOf<typeof sandboxSchema>;
 
-/** A refused sandbox config. */
 export interface RefusedSandbox extends RefusedConfig {
-  /** The config if only the combination of values is wrong. It serves to look for further mistakes. */
+  /** The config if only the combination of values is invalid. Used to find further errors. */
   readonly read: LoadedConfig<SandboxConfig> | null;
 }
 
@@ -122,7 +122,7 @@ export function loadSandbox(file: string): LoadedConfig<SandboxConfig> | Refused
     ['User', 'default-user', value.defaultUser, value.allowUsers, value.uidMap],
     ['Group', 'default-group', value.defaultGroup, value.allowGroups, value.gidMap],
   ] as const) {
-    // default-group has a default of its own, 0: wrong only once a container really takes it.
+    // default-group defaults to 0, which is an error only if a container actually uses it.
     if (id === null || (key === 'default-group' && id === 0)) continue;
     if (!inRanges(ranges, id)) problems.push(problemAt(key, `${who} is not in allowed range (${id})`));
     if (map.length > 0 && mapId(map, id) === null)

@@ -65,7 +65,7 @@ export type OpenedSecrets =
   | { readonly opened: readonly (readonly [name: string, value: string])[] }
   | { readonly problems: readonly { readonly name: string | null; readonly message: string }[] };
 
-/** Decrypts; every secret that cannot be opened is told with the reason of each attempt. */
+/** Decrypts the secrets. For each one that fails, reports why every attempt failed. */
 export function openSecrets({ keyFile, namespaces, values }: SecretEnvironment): OpenedSecrets {
   const read = readPrivateKeys(keyFile);
   if ('problem' in read) return { problems: [{ name: null, message: read.problem }] };

@@ -2,12 +2,12 @@ import type { NumberRange } from '../../config/ids.ts';
 import { inRanges } from './common.ts';
 import type { VariableType } from './container.ts';
 
-/** What the containers of one process are told; the values of `lithos:…` come beside it. */
+/** The variables for the containers of one process. The `lithos:…` values are added separately. */
 export type Variables = ReadonlyMap<string, string>;
 
 const dottedPart = /^(?!-)[0-9a-zA-Z_-]+(?<!-)$/;
 
-/** Why a value does not fit its type; null if it does. `ports` null: any port, with a network of its own. */
+/** Returns why a value does not match its type, or null. A null `ports` allows any port (private network). */
 export function variableProblem(
   type: VariableType,
   value: string,
@@ -37,7 +37,7 @@ export function variableProblem(
 
 export interface Substituted {
   readonly text: string;
-  /** Names that mean nothing, in the order of the text. */
+  /** Undefined names in order of appearance. */
   readonly unknown: readonly string[];
 }
 

@@ -15,17 +15,17 @@ export interface ImportOptions {
   readonly source: string;
   readonly imageDir: string;
   readonly mostBytes: number;
-  /** Told before a layer, and as it goes on. */
+  /** Called before each layer and while it is unpacked. */
   readonly progress: (text: string) => void;
 }
 
 export interface Imported {
   /** Folder below the image dir: `sha256-` and the image's id. */
   readonly name: string;
-  /** It was there already; nothing was done. */
+  /** The image already existed, so nothing was done. */
   readonly existed: boolean;
   readonly losses: Losses;
-  /** Why there is no container config; null: there is one. */
+  /** Why the image has no container config, or null if it has one. */
   readonly withoutService: string | null;
 }
 
@@ -37,8 +37,8 @@ function none(): Losses {
 }
 
 /**
- * Unpacks an image. It is made under another name and renamed when it is whole: a process that dies at any moment leaves
- * nothing that could be taken for an image, and what it leaves is removed by the next. Throws a Refusal.
+ * Unpacks an image under a temporary name and renames it when complete. An interrupted import therefore leaves nothing
+ * that looks like an image, and the next import removes its leftovers. Throws a Refusal.
  */
 export async function importInto({ source, imageDir, mostBytes, progress }: ImportOptions): Promise<Imported> {
   mkdirSync(imageDir, { recursive: true });
@@ -69,7 +69,7 @@ export async function importInto({ source, imageDir, mostBytes, progress }: Impo
     }
     for (const each of mountPoints) {
       const place = placeIn(root, [each], true);
-      // A link is left as it is: what it means is settled when the container starts, inside of the image.
+      // Leave a link unchanged. It is resolved inside the image when the container starts.
       const there = place !== null && lstatSync(place, { throwIfNoEntry: false }) !== undefined;
       if (place !== null && !there) mkdirSync(place, { mode: each === 'tmp' ? 0o1777 : 0o755 });
     }
@@ -82,7 +82,7 @@ export async function importInto({ source, imageDir, mostBytes, progress }: Impo
   }
 }
 
-/** False where somebody else was quicker with the same image. */
+/** Returns false if a concurrent import of the same image finished first. */
 function place(root: string, target: string): boolean {
   try {
     renameSync(root, target);
@@ -98,7 +98,7 @@ function megabytes(bytes: number): string {
   return (bytes / 1e6).toFixed(1);
 }
 
-/** Of imports whose process is gone. */
+/** Removes the leftovers of imports whose process has exited. */
 function removeAbandoned(imageDir: string): void {
   for (const name of readdirSync(imageDir)) {
     if (!name.startsWith(staging)) continue;

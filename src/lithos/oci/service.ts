@@ -6,14 +6,14 @@ import type { ImageConfig } from '../../oci/layout.ts';
 import { placeIn } from '../../oci/place.ts';
 import { Refusal } from '../../oci/refusal.ts';
 
-/** Where lithos finds how to run an image that does not say it itself. */
+/** The path of the container config that is generated for an image without one. */
 export const servicePath = '/config/image.yaml';
 
 const usualPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /**
- * Writes a container config based on the image's own configuration, unless there is one. A text says why there is none.
- * Throws a Refusal if the image names a user that it does not have, because no other user may take its place.
+ * Generates a container config from the image's configuration, unless one exists. Returns the reason if it cannot.
+ * Throws a Refusal if the image names a user that it does not have, because no other user is a safe substitute.
  */
 export function writeService(root: string, config: ImageConfig): string | null {
   const view = { root, mounts: new Map() };
@@ -48,7 +48,7 @@ export function writeService(root: string, config: ImageConfig): string | null {
 
 type View = Parameters<typeof resolveInView>[0];
 
-/** As execvp(3) looks for it from the working directory. */
+/** Searches like execvp(3) run in the working directory. */
 function findProgram(view: View, program: string, path: string, workdir: string): string | null {
   const names = program.includes('/') ? [program] : path.split(':').map((folder) => `${folder || '.'}/${program}`);
   const candidates = names.map((name) => normalPath(name.startsWith('/') ? name : `${workdir}/${name}`));

@@ -1,23 +1,23 @@
 import { basename, isAbsolute, join, normalize } from 'node:path';
 import type { ProcessRow } from './proc.ts';
 
-/** A supervisor, by its command line. */
+/** A supervisor, recognised by its command line. */
 export interface TreeProcess {
   readonly row: ProcessRow;
-  /** Master config as it was named: relative to the working folder of the process. */
+  /** The master config as given. It may be relative to the working directory of the process. */
   readonly config: string;
 }
 
-/** A container, by the command line of its knot. */
+/** A container, recognised by the command line of its knot. */
 export interface KnotProcess {
   readonly row: ProcessRow;
   readonly stateDir: string;
   /** `SANDBOX/PROCESS.N`, or `SANDBOX/cmd.NAME.PID`. */
   readonly name: string;
   readonly sandbox: string;
-  /** Of a command: `cmd.NAME`. */
+  /** For a command: `cmd.NAME`. */
   readonly process: string;
-  /** Of a command: the pid of who gave it. */
+  /** For a command: the pid of its caller. */
   readonly instance: number;
   readonly heads: readonly Head[];
 }
@@ -25,7 +25,7 @@ export interface KnotProcess {
 /** The program of a container. */
 export interface Head {
   readonly row: ProcessRow;
-  /** It and everything else in its container but the init. */
+  /** All processes in the container except the init. */
   readonly all: readonly ProcessRow[];
 }
 
@@ -36,7 +36,7 @@ export interface Forest {
 
 export const usualMaster = '/etc/lithos/master.yaml';
 
-/** Trees in the order of their pids, knots in that of their names. */
+/** Sorts trees by pid and knots by name. */
 export function findForest(rows: readonly ProcessRow[]): Forest {
   const byPid = new Map(rows.map((row) => [row.pid, row]));
   const children = byParent(rows);
@@ -90,8 +90,8 @@ function byParent(rows: readonly ProcessRow[]): Children {
 }
 
 /**
- * A knot has one child, the init. Its oldest child is the program: what the program has left behind also becomes a
- * child of the init, but later.
+ * A knot has one child, the init. The init's oldest child is the program. Orphans of the program also become children
+ * of the init, but they started later.
  */
 function headsOf(knot: ProcessRow, plan: string, children: Children): readonly Head[] {
   return (children.get(knot.pid) ?? []).flatMap((init) => {
@@ -107,7 +107,7 @@ function withDescendants(roots: readonly ProcessRow[], children: Children): read
   const seen = new Set(roots.map(({ pid }) => pid));
   for (const { pid } of found) {
     for (const child of children.get(pid) ?? []) {
-      // Pids are read one after the other: reuse in between could make a circle.
+      // Processes are read one at a time, so pid reuse could create a cycle.
       if (seen.has(child.pid)) continue;
       seen.add(child.pid);
       found.push(child);
@@ -133,14 +133,14 @@ export function treeConfigOf(words: readonly string[]): string | null {
   return null;
 }
 
-/** What follows `tree`, null where this script and these words run no tree. */
+/** Returns the arguments after `tree`, or null if this command line does not run a tree. */
 function treeWords(script: string, words: readonly string[]): readonly string[] | null {
   const program = basename(script, '.js');
   const own = program === 'stellwerk' && words[0] === 'lithos' ? words.slice(1) : program === 'lithos' ? words : [];
   return own[0] === 'tree' ? own.slice(1) : null;
 }
 
-/** The last one counts. The value after another option cannot be `-C`: it would have begun with `-`. */
+/** The last occurrence wins. `-C` cannot be the value of another option, because it begins with `-`. */
 function configOption(words: readonly string[]): string {
   let config = usualMaster;
   for (const [index, word] of words.entries()) {
@@ -151,7 +151,7 @@ function configOption(words: readonly string[]): string {
   return config;
 }
 
-/** An absolute path; null where it would take the working folder and nobody knows it. */
+/** Returns an absolute path, or null if the path is relative and the working directory is unknown. */
 export function absoluteConfig(config: string, folder: string | null): string | null {
   if (isAbsolute(config)) return normalize(config);
   return folder === null ? null : join(folder, config);
@@ -165,7 +165,7 @@ interface Plan {
   readonly instance: number;
 }
 
-/** `knot --plan STATE_DIR/SANDBOX/PROCESS.N/plan`, of a command …/cmd.NAME.PID/plan; null for any other line. */
+/** Parses `knot --plan STATE_DIR/SANDBOX/PROCESS.N/plan` (…/cmd.NAME.PID/plan for a command). Otherwise null. */
 export function planOf(words: readonly string[]): Plan | null {
   const [program, option, path] = words;
   if (program === undefined || path === undefined || words.length !== 3) return null;
@@ -187,8 +187,8 @@ export interface KnownTree {
 }
 
 /**
- * The tree that a knot belongs to: its parent, or the one with its state dir; null: no tree runs. Anybody can write
- * such command lines; with the uid they cannot put themselves under another user's tree.
+ * Returns the tree that a knot belongs to: its parent, or the tree with its state dir. Null if no such tree runs. Any
+ * user can fake a knot's command line. The uid check keeps such a process out of another user's tree.
  */
 export function treeOf<T extends KnownTree>(
   trees: readonly T[],

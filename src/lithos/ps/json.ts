@@ -1,9 +1,9 @@
 import type { Survey, SurveyedProgram } from './survey.ts';
 
 /**
- * The document of `lithos ps --json`, with a line end. Memory is bytes, `start_time` milliseconds since 1970,
- * the other times milliseconds. `pid` of a tree is null where its containers run without it, `config` where no file is
- * known that belongs to them. `ok`: exactly one program runs in the container.
+ * Returns the output of `lithos ps --json`, ending in a newline. Memory is in bytes and times are in milliseconds
+ * (`start_time` since the epoch). A tree's `pid` is null if its containers run without it, and `config` is null if the
+ * file is unknown. `ok` means that exactly one program runs in the container.
  */
 export function surveyJson({ trees }: Survey): string {
   const document = {
@@ -36,7 +36,7 @@ function programJson(program: SurveyedProgram) {
   };
 }
 
-/** JSON leaves these as they are, and a terminal can take them for commands. Command lines are anybody's. */
+/** Escapes control characters that JSON allows but a terminal may interpret. Command lines are untrusted. */
 function asciiControls(json: string): string {
   return json.replace(/[\u007f-\u009f]/g, (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }

@@ -4,7 +4,7 @@ import { formatBytes } from '../../base/quantities.ts';
 import type { Paint } from './paint.ts';
 import type { Survey, SurveyedContainer, SurveyedTree } from './survey.ts';
 
-/** One look, and when it was; milliseconds of any clock that does not jump. */
+/** One sample and its time in milliseconds of a monotonic clock. */
 export interface Look {
   readonly survey: Survey;
   readonly atMs: number;
@@ -12,7 +12,7 @@ export interface Look {
 
 const heads = ['PID', 'NAME', 'CPU', 'THR', 'PRC', 'MEM'] as const;
 
-/** A table per tree. CPU is of one core since the look before: at the first one it is not known. */
+/** One table per tree. CPU is the share of one core since the previous sample, so it is unknown for the first. */
 export function monitorLines({ survey, atMs }: Look, before: Look | null, paint: Paint): readonly string[] {
   const passedMs = before === null ? 0 : atMs - before.atMs;
   const used = new Map(before?.survey.trees.flatMap(({ containers }) => containers.flatMap(cpuEntry)) ?? []);
@@ -31,10 +31,10 @@ function titleOf({ pid, config, stateDir }: SurveyedTree): string {
   return `${pid === null ? 'no tree runs' : `tree ${pid}`}  ${config ?? stateDir ?? ''}`;
 }
 
-/** pid and start time: what makes a program the same one. */
+/** The pid and start time together identify a program. */
 function cpuEntry({ programs: [program] }: SurveyedContainer): readonly (readonly [string, number])[] {
   if (program === undefined) return [];
-  // The time of an ended child goes to its parent: only with both do the sums never lose any.
+  // The CPU time of an exited child moves to its parent. Include both so that the sums never decrease.
   const { userMs, systemMs, childUserMs, childSystemMs } = program;
   return [[`${program.pid}@${program.startedAtMs}`, userMs + systemMs + childUserMs + childSystemMs]];
 }
@@ -78,15 +78,15 @@ export interface MonitorShell {
   readonly look: () => Look;
   readonly paint: Paint;
   readonly output: Writable & { readonly rows?: number };
-  /** Null: not a terminal, blocks follow each other. */
+  /** Null if this is not a terminal. The tables are then printed one after another. */
   readonly keys: (Readable & { setRawMode(on: boolean): unknown }) | null;
   readonly isTerminal: boolean;
   readonly everyMs: number;
-  /** From outside: SIGINT, SIGTERM. */
+  /** Aborted on SIGINT or SIGTERM. */
   readonly ended: AbortSignal;
 }
 
-/** Control sequences, ECMA-48; DECTCEM and DECAWM of the VT510: a long line is cut off, or it would take two. */
+/** Control sequences of ECMA-48, and DECTCEM and DECAWM of the VT510. Long lines are truncated instead of wrapped. */
 const home = '\x1b[H';
 const eraseLine = '\x1b[K';
 const eraseBelow = '\x1b[J';
@@ -95,7 +95,7 @@ const leave = '\x1b[?7h\x1b[?25h';
 /** In raw mode the terminal sends these instead of SIGINT. */
 const endKeys = new Set(['q', 'Q', '\x03', '\x04']);
 
-/** Looks again and again until it is ended, `q` is pressed or nobody reads any more. */
+/** Refreshes until it is aborted, `q` is pressed or the output is closed. */
 export async function monitor(shell: MonitorShell): Promise<void> {
   const { output, keys, isTerminal } = shell;
   const stop = new AbortController();
@@ -105,7 +105,7 @@ export async function monitor(shell: MonitorShell): Promise<void> {
   };
   shell.ended.addEventListener('abort', end, { once: true });
   if (shell.ended.aborted) end();
-  // A pipe whose reader has gone, as of `| head`.
+  // The reader of a pipe may exit early, as with `| head`.
   output.on('error', end);
   keys?.setRawMode(true);
   keys?.on('data', press);
@@ -126,7 +126,7 @@ export async function monitor(shell: MonitorShell): Promise<void> {
   }
 }
 
-/** Over the last one, from the top: nothing flickers. What has no room would scroll it away. */
+/** Overwrites the previous frame to avoid flicker. Drops lines that do not fit, which would scroll the screen. */
 function frame(lines: readonly string[], rows: number | null): string {
   const room = rows === null ? lines.length : Math.max(1, rows - 1);
   const hidden = lines.length - room;

@@ -1,6 +1,6 @@
 export type Style = 'plain' | 'strong' | 'faint' | 'good' | 'warning' | 'bad';
 
-/** Makes a text fit for a terminal, with its style where colour is wanted. */
+/** Sanitises text for a terminal, and styles it if colour is enabled. */
 export type Paint = (style: Style, text: string) => string;
 
 /** Select Graphic Rendition, ECMA-48 8.3.117. */
@@ -21,14 +21,14 @@ export function painter(coloured: boolean): Paint {
   };
 }
 
-/** Names come from command lines and sockets of anybody: nothing of them may steer the terminal of who looks. */
+/** Names come from untrusted command lines and sockets, so they must not be able to control the terminal. */
 export function printable(text: string): string {
   return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, '\ufffd');
 }
 
 export type ColorOption = 'auto' | 'never' | 'always';
 
-/** NO_COLOR (no-color.org) counts where it is set and not empty; the option is the stronger one. */
+/** NO_COLOR (no-color.org) applies if it is set and not empty. The option takes precedence. */
 export function wantsColor(option: ColorOption, noColor: string | undefined, isTerminal: boolean): boolean {
   switch (option) {
     case 'never':

@@ -5,22 +5,22 @@ import { join } from 'node:path';
 export interface ProcessRow {
   readonly pid: number;
   readonly ppid: number;
-  /** At most 15 bytes, as the process has it now. */
+  /** The current process name, at most 15 bytes. */
   readonly comm: string;
   readonly threads: number;
   readonly userTicks: number;
   readonly systemTicks: number;
-  /** Of ended and awaited children. */
+  /** CPU time of reaped children. */
   readonly childUserTicks: number;
   readonly childSystemTicks: number;
   readonly startTicks: number;
-  /** Empty for kernel threads and for processes that have given it up. */
+  /** Empty for kernel threads and for processes that have released their command line. */
   readonly words: readonly string[];
 }
 
-/** What is read only of the processes that matter, proc_pid_status(5). Bytes. */
+/** Fields of proc_pid_status(5), read only for relevant processes. Sizes are in bytes. */
 export interface ProcessDetail {
-  /** Effective, on the host. */
+  /** The effective uid on the host. */
   readonly uid: number;
   readonly rssBytes: number;
   readonly swapBytes: number;
@@ -32,13 +32,13 @@ export interface Boot {
   readonly uptimeMs: number;
 }
 
-/** A /proc. What has vanished between two reads is null or left out. */
+/** A reader of /proc. A process that vanishes between two reads yields null or is omitted. */
 export interface Proc {
   processes(): readonly ProcessRow[];
   detail(pid: number): ProcessDetail | null;
-  /** Working folder; null also where only root may know it. */
+  /** Returns the working directory. Also null if access is denied. */
   folder(pid: number): string | null;
-  /** Throws where `root` is no /proc at all. */
+  /** Throws if `root` is not a proc file system. */
   boot(): Boot;
 }
 
@@ -61,7 +61,7 @@ export function openProc(root: string): Proc {
     const stat = read(name, 'stat');
     const parsed = stat === null ? null : parseStat(stat);
     if (parsed === null) return [];
-    // Gone since: its stat tells nothing that is true any more.
+    // If the process has exited meanwhile, its stat is stale.
     const line = read(name, 'cmdline');
     return line === null ? [] : [{ ...parsed, words: parseWords(line) }];
   };
@@ -87,15 +87,15 @@ export function openProc(root: string): Proc {
 }
 
 /**
- * Null for a text that is no stat, and for the dead. The name in field 2 may hold anything, so fields are counted from
- * its last parenthesis.
+ * Returns null for invalid text and for dead processes. The name in field 2 may contain any character, so fields are
+ * counted from the last parenthesis.
  */
 export function parseStat(stat: string): Omit<ProcessRow, 'words'> | null {
   const open = stat.indexOf(' (');
   const close = stat.lastIndexOf(') ');
   if (open < 1 || close < open) return null;
   const fields = stat.slice(close + 2).split(' ');
-  /** By its number in the man page. */
+  /** Fields are numbered as in the man page. */
   const field = (number: number): number => Number(fields[number - 3] ?? Number.NaN);
   const row = {
     pid: Number(stat.slice(0, open)),
@@ -111,12 +111,12 @@ export function parseStat(stat: string): Omit<ProcessRow, 'words'> | null {
   const numbers = Object.values(row).filter((value) => typeof value === 'number');
   if (numbers.some((value) => !Number.isSafeInteger(value) || value < 0) || row.pid === 0) return null;
   const state = fields[0];
-  // Other threads can go on after the first one has ended; then the process is no more a zombie than before.
+  // A process whose main thread has exited shows as a zombie, although other threads still run.
   const dead = state === 'X' || state === 'x' || (state === 'Z' && row.threads <= 1);
   return dead ? null : row;
 }
 
-/** Words end with NUL; a process that writes over its own command line may leave the last one open. */
+/** Words end with NUL. A process that overwrites its command line may leave the last one unterminated. */
 export function parseWords(line: string): readonly string[] {
   const text = line.endsWith('\0') ? line.slice(0, -1) : line;
   return text === '' ? [] : text.split('\0');
@@ -124,7 +124,7 @@ export function parseWords(line: string): readonly string[] {
 
 const bytesPerKibibyte = 1024;
 
-/** Null for a text that is no status. A process without memory of its own has no VmRSS and no VmSwap. */
+/** Returns null for invalid text. A process without its own memory has no VmRSS and no VmSwap. */
 export function parseDetail(status: string): ProcessDetail | null {
   const uid = /^Uid:\s+\d+\s+(\d{1,10})\b/m.exec(status)?.[1];
   if (uid === undefined) return null;

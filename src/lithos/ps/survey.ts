@@ -5,17 +5,17 @@ import { loadMaster } from '../config/master.ts';
 import { absoluteConfig, findForest, type Head, type KnotProcess, treeOf, usualMaster } from './forest.ts';
 import { type Boot, msOfTicks, type Proc, type ProcessRow } from './proc.ts';
 
-/** What runs, from /proc alone. */
+/** The running trees and containers, according to /proc alone. */
 export interface Survey {
   readonly trees: readonly SurveyedTree[];
-  /** Of the config that was asked for, where it is wrong and no tree runs with it. */
+  /** Problems of the requested config, if it is invalid and no tree runs with it. */
   readonly problems: readonly ConfigProblem[];
 }
 
 export interface SurveyedTree {
-  /** Null: no tree runs, its containers do. */
+  /** Null if the containers run without a tree. */
   readonly pid: number | null;
-  /** Null where no file is known that gives `stateDir`. */
+  /** Null if no known config has this `stateDir`. */
   readonly config: string | null;
   readonly stateDir: string | null;
   readonly socket: string | null;
@@ -35,7 +35,7 @@ export interface SurveyedContainer {
   readonly programs: readonly SurveyedProgram[];
 }
 
-/** Sums are over the program and all else in its container. Bytes and milliseconds. */
+/** Sums cover all processes in the program's container. Units are bytes and milliseconds. */
 export interface SurveyedProgram {
   readonly pid: number;
   readonly processes: number;
@@ -69,7 +69,7 @@ interface LivingKnot {
   readonly stateDir: string;
 }
 
-/** Of all trees, or of the one with this master config. Throws where `proc` is no /proc. */
+/** Surveys all trees, or only the one with this master config. Throws if `proc` is not a proc file system. */
 export function survey(proc: Proc, config: string | null): Survey {
   const boot = proc.boot();
   const forest = findForest(proc.processes());
@@ -163,7 +163,7 @@ function realPath(path: string): string {
   }
 }
 
-/** The clock of the rows is read before them: a process can be younger. */
+/** The uptime is read before the rows, so a process may have started after it. */
 function upMs({ startTicks }: ProcessRow, { uptimeMs }: Boot): number {
   return Math.max(0, uptimeMs - msOfTicks(startTicks));
 }
@@ -174,7 +174,7 @@ function containerOf(knot: KnotProcess, proc: Proc, boot: Boot): SurveyedContain
   return { name, sandbox, process, instance, knotPid: row.pid, programs };
 }
 
-/** Null where the program has vanished; other processes that have are left out. */
+/** Returns null if the program has vanished. Omits other processes that have vanished. */
 function programOf({ row, all }: Head, proc: Proc, boot: Boot): SurveyedProgram | null {
   const found = all.flatMap((each) => {
     const detail = proc.detail(each.pid);

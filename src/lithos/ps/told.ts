@@ -1,10 +1,10 @@
 import { formatProblem } from '../../config/problem.ts';
 
-/** What a tree says of itself and /proc does not, for people. */
+/** Status that only the tree can report and /proc lacks, formatted for display. */
 export interface Told {
   readonly version: string;
   readonly containers: readonly ToldContainer[];
-  /** Of the configs, one line each. */
+  /** Config problems, one line each. */
   readonly problems: readonly string[];
 }
 
@@ -18,10 +18,10 @@ export interface ToldContainer {
   readonly restarts: number;
   readonly adopted: boolean;
   readonly oomKills: number;
-  /** It runs by its last valid definition. */
+  /** The container runs with its last valid definition. */
   readonly configRefused: boolean;
   readonly nextStartAtMs: number | null;
-  /** How the last run ended; null: it is the first. */
+  /** How the previous run ended. Null during the first run. */
   readonly lastEnd: string | null;
 }
 
@@ -38,8 +38,8 @@ function numberOf(value: unknown): number | null {
 }
 
 /**
- * The answer to GET /v1/status. It may come from a tree of another version, or of a user who has put something else
- * behind the socket: what is not understood is left out. Null where it is no status.
+ * Parses the response to GET /v1/status. It may come from another version of the tree, or from any program that a user
+ * runs on the socket, so unrecognised parts are dropped. Returns null if it is not a status.
  */
 export function parseTold(value: unknown): Told | null {
   if (!isFields(value) || !Array.isArray(value.containers)) return null;

@@ -4,7 +4,7 @@ import type { Paint } from './paint.ts';
 import type { SurveyedContainer, SurveyedProgram, SurveyedTree } from './survey.ts';
 import type { Told, ToldContainer } from './told.ts';
 
-/** What came of asking a tree; null: there is none, or no socket is known. */
+/** The result of querying a tree. Null if there is no tree or its socket is unknown. */
 export type Answer =
   | { readonly kind: 'told'; readonly told: Told }
   | { readonly kind: 'silent'; readonly reason: string }
@@ -40,7 +40,7 @@ function treeLines({ tree, answer }: AnsweredTree, nowMs: number, paint: Paint):
   }
   if (rows.length === 0) lines.push('  nothing runs');
   const problems = [...tree.problems.map(formatProblem), ...(told?.problems ?? [])];
-  // A tree and this look see the same mistake in one file.
+  // The tree and this command may report the same problem.
   for (const problem of new Set(problems)) lines.push(paint('bad', `problem: ${problem}`));
   return lines;
 }
@@ -57,7 +57,7 @@ interface Row {
   readonly sandbox: string;
   readonly process: string;
   readonly instance: number;
-  /** Null: nothing of it runs. */
+  /** Null if the container has no running process. */
   readonly seen: SurveyedContainer | null;
   readonly told: ToldContainer | null;
 }

@@ -4,7 +4,7 @@ import { closeSync, constants, fstatSync, openSync, readFileSync } from 'node:fs
 export interface PrivateKey {
   readonly seed: Uint8Array;
   readonly publicKey: Uint8Array;
-  /** As ssh-keygen was told; only for messages. */
+  /** The comment given to ssh-keygen. Used only in messages. */
   readonly comment: string;
 }
 
@@ -17,7 +17,7 @@ const end = '-----END OPENSSH PRIVATE KEY-----';
 const othersBits = 0o7177;
 const mostFileBytes = 1_048_576;
 
-/** A text of length-prefixed strings (RFC 4251, section 5); null once it has ended too early. */
+/** Reads length-prefixed strings (RFC 4251, section 5). Reads return null if the input is truncated. */
 class Packed {
   private at = 0;
   private readonly bytes: Buffer;
@@ -43,8 +43,8 @@ class Packed {
 }
 
 /**
- * The keys of a file, one OpenSSH block after another (PROTOCOL.key of OpenSSH). The file belongs to root, or to whoever
- * runs this, and nobody else may read it.
+ * Reads a file of concatenated OpenSSH private keys (PROTOCOL.key of OpenSSH). The file must belong to root or the
+ * current user, and must not be readable by others.
  */
 export function readPrivateKeys(file: string): { readonly keys: readonly PrivateKey[] } | { readonly problem: string } {
   const problem = (text: string) => ({ problem: `${file}: ${text}` });
@@ -108,7 +108,7 @@ function parseBlock(bytes: Buffer): PrivateKey | string {
   if (type.toString('latin1') !== keyType) return `${printable(type)}; expected ${keyType}`;
   const [publicKey, pair, comment] = [inner.string(), inner.string(), inner.string()];
   if (publicKey === null || pair === null || comment === null) return truncated;
-  // The seed and once more the public key.
+  // The pair consists of the seed and a copy of the public key.
   if (publicKey.length !== keyBytes || pair.length !== 2 * keyBytes || !pair.subarray(keyBytes).equals(publicKey)) {
     return 'damaged';
   }

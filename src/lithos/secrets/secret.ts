@@ -30,9 +30,9 @@ export function parseWire(text: string): Wire | { readonly problem: string } {
   if (version !== 'v2') return { problem: `version ${JSON.stringify(version.slice(0, 16))}; expected v2` };
   if (cipher === '' || more.length > 0) return { problem: 'expected v2 and four fields, with : between them' };
   for (const field of [keyHash, namespaceHash, secretHash]) {
-    if (!/^[A-Za-z0-9+/]{8}$/.test(field)) return { problem: 'a hash that is no base64 of 6 bytes' };
+    if (!/^[A-Za-z0-9+/]{8}$/.test(field)) return { problem: 'a hash that is not base64 of 6 bytes' };
   }
-  if (!/^[A-Za-z0-9+/]+={0,2}$/.test(cipher)) return { problem: 'a ciphertext that is no base64' };
+  if (!/^[A-Za-z0-9+/]+={0,2}$/.test(cipher)) return { problem: 'a ciphertext that is not base64' };
   return { keyHash, namespaceHash, secretHash, cipher: new Uint8Array(Buffer.from(cipher, 'base64')) };
 }
 
@@ -59,7 +59,7 @@ export interface OpenedSecret {
   readonly secret: string;
 }
 
-/** Opens one ciphertext with one key, whatever its namespace is; a reason names no plaintext. */
+/** Decrypts one ciphertext with one key, without checking the namespace. A reason never contains plaintext. */
 export function decrypt(wire: Wire, key: PrivateKey): OpenedSecret | { readonly reason: string } {
   const own = keyHashOf(key.publicKey);
   if (own !== wire.keyHash) return { reason: `sealed for key ${wire.keyHash}, this one is ${own}` };
@@ -69,7 +69,7 @@ export function decrypt(wire: Wire, key: PrivateKey): OpenedSecret | { readonly 
   try {
     text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
-    return { reason: 'what is inside is no UTF-8' };
+    return { reason: 'the plaintext is not UTF-8' };
   }
   const colon = text.indexOf(':');
   if (colon === -1) return { reason: 'no namespace inside' };
@@ -80,7 +80,7 @@ export function decrypt(wire: Wire, key: PrivateKey): OpenedSecret | { readonly 
   return { namespace, secret };
 }
 
-/** The first ciphertext that a key opens and whose namespace is allowed; else the reason of every attempt. */
+/** Returns the first secret that decrypts and has an allowed namespace, or the reason why each attempt failed. */
 export function openSecret(
   wires: readonly string[],
   keys: readonly PrivateKey[],

@@ -1,4 +1,4 @@
-/** Ends of an instance that nobody asked for and that follow each other. */
+/** A series of consecutive unrequested exits of an instance. */
 export interface Failing {
   /** Time of the first one, in milliseconds since the epoch. */
   readonly sinceMs: number;
@@ -14,7 +14,7 @@ const mostSettledMs = 300_000;
 /** A program that fails after a minute must run for longer than a minute to show that it works. */
 const settledShare = 1.5;
 
-/** Adds ends, the last one at `atMs` after a run of `runMs`. */
+/** Records exits. The last one occurred at `atMs` after a run of `runMs`. */
 export function failedAgain(before: Failing | null, atMs: number, runMs: number, ends = 1): Failing {
   const goesOn = before !== null && runMs < forgottenMs;
   return {
@@ -24,13 +24,13 @@ export function failedAgain(before: Failing | null, atMs: number, runMs: number,
   };
 }
 
-/** Null: it has never failed, or has run for long enough since. `startedAtMs`: of the current run; null: none. */
+/** Returns null if it never failed or has run long enough since. `startedAtMs` is null if it is not running. */
 export function stillFailing(failing: Failing | null, startedAtMs: number | null, nowMs: number): Failing | null {
   if (failing === null || startedAtMs === null) return failing;
   return nowMs - startedAtMs >= failing.settledMs ? null : failing;
 }
 
-/** As it was written down; null where it is none. */
+/** Parses a stored Failing. Returns null if it is invalid. */
 export function parseFailing(value: unknown): Failing | null {
   if (typeof value !== 'object' || value === null) return null;
   const { sinceMs, ends, settledMs } = value as Readonly<Record<string, unknown>>;

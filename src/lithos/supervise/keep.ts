@@ -2,14 +2,14 @@ import type { DesiredInstance, DesiredState, Refusal } from '../desired.ts';
 
 type Owner = Pick<DesiredInstance, 'sandbox' | 'process'>;
 
-/** Whether the configs say nothing about a process that can be followed. */
+/** Whether a process has no usable config. */
 export function isRefused(refusals: readonly Refusal[], { sandbox, process }: Owner): boolean {
   return refusals.some((each) => each.sandbox === sandbox && (each.process === null || each.process === process));
 }
 
 /**
- * Last valid definitions that stay wanted: those of refused processes. What a valid config no longer names is not among
- * them, whatever is wrong with its neighbours.
+ * Returns the last valid definitions of refused processes, which stay desired. A process that a valid config no longer
+ * names is not kept, even if other entries are refused.
  */
 export function keptInstances(
   { instances, refusals }: Pick<DesiredState, 'instances' | 'refusals'>,

@@ -3,10 +3,10 @@ import type { KnotStatus } from '../knot-status.ts';
 import type { ContainerEnd, ContainerPhase } from '../status.ts';
 import type { Failing } from './failing.ts';
 
-/** A knot that lives, as far as the tree knows. */
+/** A knot that the tree believes to be running. */
 export interface LiveKnot {
   readonly pid: number;
-  /** The byte-stable JSON of what it runs: equality with what is wanted means that it is left alone. */
+  /** The byte-stable JSON of the running instance. The knot is left alone while this equals the desired JSON. */
   readonly instanceJson: string;
   /** From SIGTERM to SIGKILL of its container. */
   readonly killTimeoutMs: number;
@@ -18,7 +18,7 @@ export interface Instance {
   readonly sandbox: string;
   readonly process: string;
   readonly instance: number;
-  /** Null: it is to end and be forgotten, or runs on while its config is refused and no valid definition is known. */
+  /** Null if the instance is being removed, or keeps running with a refused config and no known valid definition. */
   readonly desired: DesiredInstance | null;
   readonly phase: ContainerPhase;
   readonly knot: LiveKnot | null;
@@ -29,16 +29,16 @@ export interface Instance {
   readonly killSent: boolean;
   readonly adopted: boolean;
   readonly restarts: number;
-  /** Of them, those that its present knot has done in place. */
+  /** The number of those restarts that the current knot did in place. */
   readonly inPlace: number;
   readonly lastStartMs: number | null;
-  /** Least time between this start and the next; null: not ended yet. */
+  /** Minimum interval between this start and the next. Null before the first exit. */
   readonly gapMs: number | null;
   readonly nextStartAtMs: number | null;
   readonly lastEnd: ContainerEnd | null;
   /** Null: its last run did not fail. */
   readonly failing: Failing | null;
-  /** Kills for want of memory that were told while this knot's container ran. */
+  /** OOM kills reported while this knot's container ran. */
   readonly oomKills: number;
 }
 
@@ -65,7 +65,7 @@ export interface State {
   readonly stopping: boolean;
   /** By `SANDBOX.PROCESS`. */
   readonly counts: ReadonlyMap<string, Counts>;
-  /** By name, of instances that are not met again yet. */
+  /** By name, for instances that this tree has not seen yet. */
   readonly remembered: ReadonlyMap<string, Remembered>;
 }
 
@@ -76,7 +76,7 @@ export const initialState: State = {
   remembered: new Map(),
 };
 
-/** A living knot of an earlier tree, found in its state dir. */
+/** A running knot of an earlier tree, found in its state dir. */
 export interface FoundKnot {
   readonly name: string;
   readonly sandbox: string;
@@ -89,22 +89,21 @@ export interface FoundKnot {
 export type Event =
   | { readonly kind: 'found'; readonly knots: readonly FoundKnot[]; readonly nowMs: number }
   | { readonly kind: 'configured'; readonly desired: DesiredState; readonly nowMs: number }
-  /** The knot was spawned. */
   | { readonly kind: 'spawned'; readonly name: string; readonly knot: LiveKnot; readonly nowMs: number }
-  /** It could not be: no state dir, no memory, no program. */
+  /** Spawning failed, for example for lack of a state dir, memory or the executable. */
   | { readonly kind: 'not-spawned'; readonly name: string; readonly end: ContainerEnd; readonly nowMs: number }
-  /** Its status file says that the program runs, perhaps another one than before. */
+  /** The status file reports a running program, which may be a new process. */
   | { readonly kind: 'running'; readonly name: string; readonly status: KnotStatus }
   | {
       readonly kind: 'ended';
       readonly name: string;
-      /** Its last words; null where it was killed before it could write any. */
+      /** Its final status. Null if it was killed before it could write one. */
       readonly status: KnotStatus | null;
       readonly nowMs: number;
     }
-  /** The kernel has killed some of its processes for want of memory, and it runs on; `kills` since the last word. */
+  /** The container survived OOM kills of some processes. `kills` counts those since the last event. */
   | { readonly kind: 'out-of-memory'; readonly name: string; readonly kills: number }
-  /** Somebody asks for a new start of what runs, or for the next start without further delay. */
+  /** A user requests a restart of a running instance, or an earlier start of a waiting one. */
   | { readonly kind: 'restart'; readonly name: string; readonly nowMs: number }
   | { readonly kind: 'tick'; readonly nowMs: number }
   | { readonly kind: 'shutdown'; readonly nowMs: number };
@@ -115,7 +114,7 @@ export type Effect =
   | { readonly kind: 'stop'; readonly name: string }
   /** SIGKILL: the knot does not answer, and its container dies with it. */
   | { readonly kind: 'kill'; readonly name: string }
-  /** It will not run again: its state dir and cgroup go. */
+  /** The instance will not run again. Remove its state dir and cgroup. */
   | { readonly kind: 'forget'; readonly name: string }
   | { readonly kind: 'say'; readonly level: 'info' | 'warn' | 'error'; readonly text: string };
 

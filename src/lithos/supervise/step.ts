@@ -16,13 +16,15 @@ import {
   type Step,
 } from './state.ts';
 
-/** A knot kills its container at the kill-timeout; one that is still there so much later hangs itself. */
+/** A knot kills its container at the kill-timeout. If it still runs this much later, the knot itself is hung. */
 export const knotGraceMs = 5_000;
 const sigterm = 15;
 
 /**
- * What a tree decides, without clock, process or file. Invariants: at most one knot per name is asked for at a time; two
- * starts of a name are at least its restart-timeout apart; a knot that runs what is wanted gets no signal.
+ * The tree's decision logic, without access to clocks, processes or files. Invariants:
+ * - At most one knot per name is requested at a time.
+ * - Two starts of a name are at least its restart-timeout apart.
+ * - A knot that runs the desired definition gets no signal.
  */
 export function step(state: State, event: Event): Step {
   switch (event.kind) {
@@ -51,7 +53,7 @@ export function step(state: State, event: Event): Step {
   }
 }
 
-/** When the next tick has something to do; null: not before another event. */
+/** Returns when the next tick is due, or null if nothing is due before another event. */
 export function nextDeadlineMs(state: State): number | null {
   const deadlines = [...state.instances.values()].flatMap((instance) => {
     const kill = killAtMs(instance);
@@ -82,11 +84,11 @@ function drop(state: State, name: string): State {
   return { ...state, instances };
 }
 
-/** What comes about a name that is forgotten is late, and of no interest. */
+/** Ignores late events for instances that have been removed. */
 function running(state: State, name: string, status: KnotStatus): Step {
   const instance = state.instances.get(name);
   if (instance === undefined) return done(state);
-  // What a knot starts again in the same container is an end and a start like any other.
+  // A restart in place counts as an ordinary exit and start.
   const again = Math.max(0, status.restarts - instance.inPlace);
   const { startedAtMs } = status;
   const ranMs = runMs(instance, startedAtMs);
@@ -139,14 +141,14 @@ function found(state: State, knots: readonly FoundKnot[], nowMs: number): Step {
       restarts: before?.restarts ?? 0,
       inPlace: status.restarts,
       gapMs: before?.gapMs ?? null,
-      // A start of an earlier tree counts for the time between two starts.
+      // A start by an earlier tree counts toward the interval between starts.
       lastStartMs: status.startedAtMs,
       nextStartAtMs: null,
       lastEnd: before?.lastEnd ?? null,
       failing: before?.failing ?? null,
       oomKills: 0,
     };
-    // Met where it was not expected, when its place was to be taken.
+    // The knot was found unexpectedly during an attempt to start its replacement.
     const unwanted = known !== undefined && (state.stopping || known.desired?.instanceJson !== knot.instanceJson);
     const settled = unwanted ? stop(adopted, nowMs) : { instance: adopted, effects: [] };
     next = put(next, settled.instance);
@@ -201,7 +203,7 @@ function newInstance(wanted: DesiredInstance, before: Remembered | undefined, no
     inPlace: 0,
     lastStartMs: before?.lastStartMs ?? null,
     gapMs: before?.gapMs ?? null,
-    // It has ended while no tree ran: its gap holds all the same.
+    // The interval also applies if the instance exited while no tree ran.
     nextStartAtMs: earliestStart(wanted, before?.lastStartMs ?? null, before?.gapMs ?? null, nowMs),
     lastEnd: before?.lastEnd ?? null,
     failing: before?.failing ?? null,
@@ -222,8 +224,8 @@ function earliestStart(
 }
 
 /**
- * From start to start. It doubles from restart-timeout to restart-timeout-max while a program lives for less than the
- * latter, and begins anew once it has lived longer. By default the two are equal.
+ * Returns the interval between starts. It doubles from restart-timeout to restart-timeout-max while runs are shorter
+ * than the latter, and resets after a longer run. By default the two settings are equal.
  */
 function nextGapMs({ gapMs, lastStartMs }: Instance, wanted: DesiredInstance, nowMs: number): number {
   const { restartTimeoutMs, restartTimeoutMaxMs } = wanted;
@@ -231,7 +233,7 @@ function nextGapMs({ gapMs, lastStartMs }: Instance, wanted: DesiredInstance, no
   return Math.min(Math.max(gapMs * 2, restartTimeoutMs), restartTimeoutMaxMs);
 }
 
-/** A program that a person restarts has not failed: its next start is not delayed further. */
+/** A manual restart is not a failure, so it adds no backoff. */
 function restart(state: State, name: string, nowMs: number): Step {
   const instance = state.instances.get(name);
   // Without a definition it could not be started again.
@@ -253,7 +255,7 @@ function stop(instance: Instance, nowMs: number): { readonly instance: Instance;
   };
 }
 
-/** A start that is under way (asked for, not yet spawned) ends with `spawned` or `not-spawned` first. */
+/** A pending start (requested but not yet spawned) first completes with `spawned` or `not-spawned`. */
 function retire(state: State, instance: Instance, nowMs: number): Step {
   if (instance.knot !== null) {
     const stopped = stop(instance, nowMs);
@@ -263,7 +265,7 @@ function retire(state: State, instance: Instance, nowMs: number): Step {
   return { state: drop(state, instance.name), effects: [{ kind: 'forget', name: instance.name }] };
 }
 
-/** What is wanted may have changed since the start was asked for. */
+/** The desired definition may have changed since the start was requested. */
 function spawned(state: State, name: string, knot: LiveKnot, nowMs: number): Step {
   const instance = state.instances.get(name);
   if (instance === undefined) return done(state);
@@ -299,7 +301,7 @@ function ended(state: State, name: string, status: KnotStatus | null, nowMs: num
   const counted = count(state, instance, {
     deaths: 1,
     failures: failed ? 1 : 0,
-    // Kills that were told while it ran are counted already.
+    // Kills reported during the run are already counted.
     oomKills: (status?.oomKills ?? 0) > instance.oomKills ? 1 : 0,
   });
   const failing = failed ? failedAgain(instance.failing, end.atMs, runMs(instance, end.atMs)) : null;
@@ -312,7 +314,7 @@ function runMs({ program, lastStartMs }: Instance, endMs: number): number {
   return Math.max(0, endMs - (program?.startedAtMs ?? lastStartMs ?? endMs));
 }
 
-/** Not a failure: ended because we asked, by SIGTERM, or with one of its normal exit codes. */
+/** An exit is not a failure if the tree requested it, SIGTERM caused it, or its code is a normal exit code. */
 function isFailure(instance: Instance, status: KnotStatus | null): boolean {
   if (instance.stopSentAtMs !== null) return false;
   if (status === null || status.failure !== null) return true;

@@ -120,7 +120,7 @@ describe('the address of a host', () => {
   });
 });
 
-describe('what is next', () => {
+describe('the list of next steps', () => {
   const place = { address: '10.0.0.1', port: 8379 };
 
   it('names ports and commands', () => {
@@ -135,7 +135,7 @@ describe('what is next', () => {
     );
   });
 
-  it('is a third host after the second', () => {
+  it('suggests a third host after the second', () => {
     const text = nextSteps({ self: 'web2', hosts: ['web1', 'web2'], leader: 'web1' }, place);
     expect(text).toMatch(/^The cluster has 2 hosts: web1, web2\. The leader is web1\.\n/);
     expect(text).toMatch(/ stellwerk invite\n/);

@@ -1,11 +1,11 @@
 #!/bin/sh
-# Process 1 of a User Mode Linux whose root is this host's own (hostfs): everything that is written goes to file systems of
-# its own. Runs the tests of limits on cgroup v2 and says how they ended.
+# Process 1 of a User Mode Linux that uses this host's root (hostfs). All writes go to its own file systems. Runs the
+# limit tests on cgroup v2 and prints the result.
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/tmp
 mount -t proc proc /proc
 mount -t sysfs sys /sys
 mount -t tmpfs tmpfs /run
-# The checkout may lie in /tmp, which is covered next.
+# The checkout may be in /tmp, which the next mounts hide.
 mkdir /run/checkout
 mount --bind "$STELLWERK_ROOT" /run/checkout
 mount -t tmpfs tmpfs /tmp

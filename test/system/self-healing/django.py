@@ -1,6 +1,6 @@
-"""Stands for django: serves by itself, and fails where its node does.
+"""Simulates django: generates its own requests, and fails if its node is marked as broken.
 
-While the file /node/broken is there, instances from 5 on end as soon as they start, and the five that are left have 77
+While the file /node/broken exists, instances from 5 on exit as soon as they start, and the five that are left have 77
 failing requests a second among them.
 """
 

@@ -1,5 +1,5 @@
-// Load generator: RATE requests a minute over kept connections, to TARGET_COUNT ports from TARGET_PORT on in turn. With
-// nginx the target is the router of the node (one port), without it the web instances of the node.
+// Load generator: sends RATE requests a minute over persistent connections, round-robin to TARGET_COUNT ports starting
+// at TARGET_PORT. With nginx, the target is the node's router (one port), otherwise the node's web instances.
 import { Agent, get } from 'node:http';
 import { exportValues } from './values.mjs';
 
@@ -49,7 +49,7 @@ if (ports.length === 0) {
   setInterval(() => {}, 60_000);
 } else {
   console.log(`load: ${rate} requests a minute to ${TARGET_HOST}:${ports.join(', ')}`);
-  // An absolute schedule: a slow moment is made up for, but for no more than a second.
+  // An absolute schedule catches up after a delay, but by at most one second.
   let nextAt = performance.now();
   setInterval(() => {
     const now = performance.now();

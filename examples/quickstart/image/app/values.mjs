@@ -1,8 +1,8 @@
 import { openSync, renameSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 
 /**
- * Numbers that cantal reads from a file, without a call to this program: the protocol of mapped values (docs/cantal-programs.md).
- * The library in clients/node does the same and more; this is the protocol at its smallest.
+ * Exports metrics through a file that cantal reads without calling this program (docs/cantal-programs.md). This is a
+ * minimal implementation of the protocol. The library in clients/node is the complete one.
  *
  * Each entry is a kind ("counter 8", "level 8 signed" or "state SIZE") and the labels of the metric.
  */
@@ -17,7 +17,7 @@ export function exportValues(entries) {
   }
   const meta = entries.map(([kind, labels]) => `${kind}: ${JSON.stringify(labels)}\n`).join('');
   for (const suffix of ['.meta', '.values']) rmSync(path + suffix, { force: true });
-  // The reader takes the values for complete once the .meta file is there.
+  // The reader assumes that the values file is complete once the .meta file exists.
   writeFileSync(`${path}.tmp`, Buffer.alloc(size));
   const file = openSync(`${path}.tmp`, 'r+');
   renameSync(`${path}.tmp`, `${path}.values`);
@@ -25,7 +25,7 @@ export function exportValues(entries) {
   renameSync(`${path}.tmp`, `${path}.meta`);
 
   const word = Buffer.alloc(8);
-  /** A number; or the text of a state, which begins now. */
+  /** `value` is a number, or the text of a state that begins now. */
   return (index, value) => {
     if (typeof value === 'string') {
       const text = Buffer.alloc(Number(entries[index][0].split(' ')[1]) - 8);

@@ -1,4 +1,4 @@
-// A small HTTP service that counts its requests where cantal sees them. Instance N of the node listens on BASE_PORT + N.
+// A small HTTP service that exports its request count to cantal. Instance N of the node listens on BASE_PORT + N.
 import { createServer } from 'node:http';
 import { exportValues } from './values.mjs';
 

@@ -1,4 +1,4 @@
-// Stands for a background worker: takes a job every second and counts it.
+// Simulates a background worker: takes a job every second and counts it.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { exportValues } from './values.mjs';
 

@@ -18,7 +18,7 @@ local rules = {
   },
 }
 
---- Requests a minute of the nodes that run `web`, or nil: a missing number is not zero.
+--- Returns the requests a minute of the nodes that run `web`, or nil. A missing value must not count as zero.
 local function requests_a_minute(input, alive, placed)
   local asked = func.filter(alive, function(node) return (placed.web[node.host] or 0) > 0 end)
   local per_second, missing = metrics.sum(input, asked, 'quickstart.requests', {
@@ -30,14 +30,14 @@ local function requests_a_minute(input, alive, placed)
   return per_second and per_second * 60
 end
 
--- `home`: on the page Cluster too.
+-- `home` also shows the button on the Cluster page.
 local load_buttons = {
   { id = 'double', title = 'Double the load', kind = 'primary', home = true },
   { id = 'halve', title = 'Halve the load' },
   { id = 'normal', title = 'Back to normal', home = true },
 }
 
---- What the page Cluster draws.
+--- The plots on the Cluster page.
 local function plots(numbers)
   return {
     {
@@ -76,7 +76,7 @@ local function press_buttons(load, actions, numbers, now, changes)
   return answers
 end
 
---- Counts by node. A node that nobody hears keeps its count: what it runs, it runs on, and it is there on return.
+--- Counts by node. A silent node keeps its count, because its containers keep running until it returns.
 local function place(total, hosts, previous, process, known, changes, why)
   local counts, report = spread.place { total = total, nodes = hosts, previous = previous, role = 'quickstart', what = process, explain = why }
   local moved = report.started + report.stopped > 0
@@ -90,7 +90,7 @@ local function place(total, hosts, previous, process, known, changes, why)
   return counts, moved
 end
 
---- A cluster that has just been set up waits for its nodes, so that the first ones do not start what others will run.
+--- A new cluster waits for its nodes, so that the first ones do not start instances meant for the others.
 local function settling(input, numbers, known, hosts, since)
   return since ~= nil and #hosts < #func.keys(known) and input.now - since < (numbers.settle_seconds or 0) * 1000
 end
@@ -104,7 +104,7 @@ local function place_load(load, hosts, changes)
   if load.host then changes[#changes + 1] = 'the load generator runs on ' .. load.host end
 end
 
---- Where a node's load generator sends: to the router of the node, or to the node's own web instances.
+--- The target of a node's load generator: the node's router, or its web instances.
 local function target_of(node, web)
   if node.nginx then return { host = node.ip, port = node.router_port, count = 1 } end
   return { host = node.ip, port = node.web_port, count = web }
@@ -143,18 +143,18 @@ local function scheduler(input)
   local numbers = runtime.numbers or error('runtime/quickstart/numbers.yaml is missing', 0)
   local known = runtime.nodes and runtime.nodes.nodes or error('runtime/quickstart/nodes.yaml is missing', 0)
   local changes, why = json.array {}, explain.new()
-  -- A dead agent is not a dead machine: its containers run on, so nothing is moved before the time is up.
+  -- Containers keep running when their agent dies, so nothing is moved before the timeout.
   local alive, strangers = nodes.alive(input, { timeout_ms = (numbers.peer_timeout_seconds or 15) * 1000, known = known })
   local hosts = nodes.hosts(alive)
   for _, host in ipairs(strangers) do
     log.warn('node ' .. host .. ' is not in runtime/quickstart/nodes.yaml: it gets nothing to run')
   end
 
-  -- Two partitions that meet bring two states: of each part the one that was changed last wins.
+  -- Merging partitions yields two states. For each part of the state, the most recent change wins.
   local state = toolbox.states(input.parents)
   local placement = state.placement or { web = {}, worker = {}, changed = 0 }
   local load = state.load or { factor = 1, changed = 0 }
-  -- Set while nothing was ever placed.
+  -- Set until the first placement.
   local since = nil
   if placement.changed == 0 then since = placement.since or input.now end
 
@@ -213,7 +213,7 @@ local function scheduler(input)
     schedule.nodes[host] = { roles = roles }
   end
   for host in pairs(known) do
-    -- What an absent node was told last: it must find it unchanged when it comes back, or it would stop everything.
+    -- Keep the last assignment of an absent node. Otherwise it would stop everything when it returns.
     if schedule.nodes[host] == nil then schedule.nodes[host] = toolbox.last_node(input.parents, host) end
     if schedule.nodes[host] and schedule.nodes[host].roles.router then
       schedule.roles.router = { template = 'router', title = 'nginx' }

@@ -1,4 +1,4 @@
-# The folder `.stellwerk/NODE/nginx` is laid out by the launcher: nginx runs there with it as its prefix.
+# The launcher creates the folder `.stellwerk/NODE/nginx`, which nginx uses as its prefix.
 templates:
   nginx: nginx.conf.hbs
 commands:

@@ -26,8 +26,8 @@ const most = 16;
 const containerBridge = /^(docker|br-|virbr|veth|cni|cali|flannel|lxc|podman)/;
 
 /**
- * Addresses at which other hosts may reach this one, private ones first. Bridges of containers are no candidates unless
- * there is nothing else, and neither are IPv6 addresses if there is an IPv4 address.
+ * Returns the addresses at which other hosts may reach this one, private ones first. Container bridges are included
+ * only if there is nothing else, and IPv6 addresses only if there is no IPv4 address.
  */
 export function candidates(interfaces: readonly InterfaceAddress[]): readonly CandidateAddress[] {
   const { addr, otherAddrs } = ownAddresses('[::]:1', interfaces, most);

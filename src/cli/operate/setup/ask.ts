@@ -4,11 +4,11 @@ import { text as readAll } from 'node:stream/consumers';
 import { type Invitation, parseInvitation } from '../../../agent/invitations/text.ts';
 import type { CandidateAddress } from './addresses.ts';
 
-/** Reads a line of the terminal; `echo` false: without showing it. Rejects at Ctrl-C and Ctrl-D. */
+/** Reads a line from the terminal, hidden unless `echo` is set. Rejects on Ctrl-C and Ctrl-D. */
 function askLine(question: string, echo: boolean): Promise<string> {
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
   const lines = createInterface({ input: process.stdin, output: echo ? process.stderr : silent, terminal: true });
-  // Only now: from here on, the terminal does not show what is typed.
+  // Prompt only after the terminal's echo is disabled.
   process.stderr.write(question);
   return new Promise((resolve, reject) => {
     lines.once('line', (line) => {

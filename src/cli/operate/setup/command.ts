@@ -17,7 +17,7 @@ export function setupCommand(): Command {
   return withNotes(command, {
     text: [
       'Writes the cluster key, the token of an administrator and the missing options, then starts the agent. Options that are set stay. After a failure, run the same command again: it completes what is missing, and changes nothing if all is done.',
-      '"stellwerk invite" on a host of the cluster prints the invitation. If standard input is no terminal, the invitation is read from there.',
+      '"stellwerk invite" on a host of the cluster prints the invitation. If standard input is not a terminal, the invitation is read from there.',
     ],
     exitStatus: [
       ['0', 'the agent runs, and the cluster has a leader'],

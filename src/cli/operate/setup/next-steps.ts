@@ -22,7 +22,7 @@ export function portsText(port: number): string {
 
 const twoHosts = 'With two hosts, losing either one leaves the cluster without a leader, so use at least three.';
 
-/** What the user does next, with commands that work as they are. */
+/** The user's next steps, with commands that can be pasted unchanged. */
 export function nextSteps({ self, hosts, leader }: ClusterState, { address, port }: Place): string {
   const target = port === usualPort ? address : address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
   const join = `stellwerk setup --join ${target}`;

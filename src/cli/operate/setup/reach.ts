@@ -80,7 +80,7 @@ export type Reply =
   | { readonly kind: 'welcome'; readonly welcome: Welcome }
   | { readonly kind: 'refused'; readonly status: number; readonly error: string };
 
-/** Proves to the host that this one has the invitation, and returns what it gets for it. */
+/** Proves possession of the invitation to the host and returns its response. */
 export async function requestWelcome(addr: string, invitation: Invitation, joining: Joining): Promise<Reply> {
   const asking = askToJoin(invitation, joining);
   const reply = await agentClient(`http://${addr}`, null).post(joinPath, asking.request, { timeoutMs: joinMs });

@@ -31,8 +31,8 @@ export interface SetupOptions {
 const say = (line: string): void => void process.stderr.write(`${line}\n`);
 
 /**
- * Makes a new cluster, or lets this host join one. Each step looks at what is there, so that a second run completes an
- * interrupted one. Nothing is written before everything was checked that can be checked.
+ * Creates a cluster or joins one. Each step checks the current state, so a second run completes an interrupted one. All
+ * possible checks run before anything is written.
  */
 export async function runSetup({ address, join: host }: SetupOptions): Promise<number> {
   if (process.getuid?.() !== 0) throw new Error('this needs root: run it with sudo');
@@ -114,7 +114,7 @@ async function joinCluster(
   throw new Error(reply.error);
 }
 
-/** Writes what is missing, and starts the agent if it does not run with it. Returns whether anything had to be done. */
+/** Writes missing files and restarts the agent unless it already uses them. Returns whether anything changed. */
 async function write(
   config: AgentConfig,
   keyFile: string,

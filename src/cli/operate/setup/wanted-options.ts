@@ -14,8 +14,8 @@ export interface Wanted {
 }
 
 /**
- * The options that verwalter.yaml lacks. Those that are set stay, except for a host on loopback, which no other host
- * could reach, and those that must be the same in the whole cluster.
+ * Returns the options to add to verwalter.yaml. Existing values are kept, except for a loopback address, which other
+ * hosts cannot reach, and for options that must be equal across the cluster.
  */
 export function missingOptions(
   { options, sourceOf }: Pick<AgentConfig, 'options' | 'sourceOf'>,

@@ -5,6 +5,6 @@ export const writtenOptions = {
   // The other commands and the tunnels of browsers use 127.0.0.1.
   'bind-localhost': 'true',
   'read-access': 'token',
-  // A joining host takes what the cluster has: one that was upgraded may still have hosts without TLS.
+  // A joining host uses the cluster's setting, because an upgraded cluster may still have hosts without TLS.
   'peer-tls': 'required',
 } as const;

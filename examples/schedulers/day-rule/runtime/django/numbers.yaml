@@ -6,7 +6,7 @@ hold_seconds: 300
 low: { django: 10, celery: 5 }
 high: { django: 20, celery: 2 }
 
-# Instances a second, on the way to these counts.
+# The rate at which the instance counts approach these targets, per second.
 start_per_second: 5
 stop_per_second: 1
 

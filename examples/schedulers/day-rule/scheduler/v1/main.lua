@@ -45,7 +45,7 @@ local function scheduler(input)
   for _, process in ipairs(processes) do
     local wanted = numbers[level.level][process]
     local before = state.placement and state.placement[process]
-    -- What is new begins with what is wanted; there is nothing that could be overrun.
+    -- A new service starts at its target count, because there is no running service to overload.
     local total = before and ramp.step(total_of(before), wanted, ramp.elapsed(input), rates) or wanted
     local counts, report = spread.place { total = total, nodes = hosts, previous = before, role = 'django', what = process, explain = why }
     if report.started + report.stopped > 0 then
@@ -70,7 +70,7 @@ local function scheduler(input)
     end
     schedule.nodes[host] = { roles = { django = { daemons = daemons } } }
   end
-  -- A node that nobody hears is told what it was told before.
+  -- A silent node keeps its previous assignment.
   for _, parent in ipairs(input.parents) do
     for host, node in pairs(parent.nodes or {}) do
       if not schedule.nodes[host] then schedule.nodes[host] = node end

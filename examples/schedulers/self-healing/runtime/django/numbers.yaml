@@ -1,11 +1,11 @@
-# Instances over the whole cluster, and the most that one node takes.
+# The number of instances in the whole cluster, and the maximum per node.
 instances: 30
 max_per_node: 15
 
-# Errors a second on a node, from which on it is bad while fewer run than are wanted there.
+# A node is bad if it has at least this many errors a second while it runs fewer instances than wanted.
 errors_per_second: 50
 after_seconds: 60
-# So long it is left out then; twice as long each time that it fails again, up to 2 hours.
+# How long a bad node is excluded. The time doubles with each further failure, up to 2 hours.
 pause_seconds: 600
 
 image: app

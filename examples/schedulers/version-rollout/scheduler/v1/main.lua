@@ -1,4 +1,4 @@
--- Version rollout: a canary first, then parts, then all; back by itself when errors rise.
+-- Version rollout: first a canary, then batches, then all instances. Rolls back automatically when errors rise.
 local explain = require 'stellwerk/explain'
 local func = require 'func'
 local json = require 'json'
@@ -18,11 +18,11 @@ local rules = {
 }
 
 local version_buttons = {
-  { id = 'start_update', title = 'Roll out', kind = 'success', description = 'Step by step, back by itself where errors rise' },
+  { id = 'start_update', title = 'Roll out', kind = 'success', description = 'In steps, with automatic rollback if errors rise' },
   { id = 'quick_switch', title = 'Switch to', kind = 'danger', confirm = 'Stop what runs and start {version} everywhere at once?' },
 }
 
---- What can be done about an update that is under way; the step keeps a second press from doing more.
+--- The buttons for an update in progress. Each names its step, so that a second press has no effect.
 local function update_buttons(update)
   local buttons = json.array {}
   if not update then return buttons end
@@ -54,7 +54,7 @@ local function scheduler(input)
 
   local progress, changes, answers = rollout.step {
     role = 'django', state = state.rollout, now = input.now, pipeline = settings.pipeline, verdict = healthy,
-    -- A cluster that runs nothing yet begins with the newest.
+    -- A new cluster starts with the newest version.
     version = versions[#versions], target = versions[#versions], auto = settings.auto_update,
     actions = toolbox.split_actions(input.actions).django,
     rule = {
