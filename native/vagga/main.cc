@@ -118,14 +118,14 @@ std::string workFolder(const Plan& plan, const std::string& folder) {
 std::variant<int, std::string> carryOut(const std::string& package, std::span<char* const> words) {
   const auto line = readCommandLine(words);
   if (!line) {
-    return "the command line is for Node";
+    return "the command line requires Node";
   }
   const auto environment = readEnvironment(environ);
   if (!environment || isSteered(*environment)) {
-    return "the environment is for Node";
+    return "the environment requires Node";
   }
   if (package.empty() || geteuid() != getuid() || getegid() != getgid()) {
-    return "the program has other ids than its caller, or is not where it was built";
+    return "the program runs with different ids than its caller, or was moved";
   }
   char place[PATH_MAX];
   if (getcwd(place, sizeof place) == nullptr) {
@@ -135,7 +135,7 @@ std::variant<int, std::string> carryOut(const std::string& package, std::span<ch
   const auto project = findProject(folder);
   struct stat status;
   if (!project || *project == "/" || stat(project->c_str(), &status) != 0 || status.st_uid != geteuid()) {
-    return "there is no project of the user's own";
+    return "there is no project owned by the user";
   }
   const auto plans = plansFolder(*environment);
   const auto name = planName(*project, line->command);

@@ -55,7 +55,7 @@ std::variant<std::string, Refused> readPlan(const std::string& folder, const std
   }
   struct stat status;
   if (fstat(plans.get(), &status) != 0 || !isOwnAndPrivate(status, 077)) {
-    return Refused{folder + " is not the user's own alone"};
+    return Refused{folder + " is not private to the user"};
   }
   if (isBelow(plans.get(), project)) {
     return Refused{"containers of the project could write plans"};
@@ -66,7 +66,7 @@ std::variant<std::string, Refused> readPlan(const std::string& folder, const std
   }
   if (fstat(file.get(), &status) != 0 || !S_ISREG(status.st_mode) || status.st_nlink != 1 ||
       !isOwnAndPrivate(status, 077)) {
-    return Refused{name + " is not the user's own alone"};
+    return Refused{name + " is not private to the user"};
   }
   if (status.st_size < 0 || static_cast<std::uint64_t>(status.st_size) > kMostPlanBytes) {
     return Refused{name + " is too large"};

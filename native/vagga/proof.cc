@@ -92,15 +92,15 @@ std::string whyNot(const Plan& plan, const Caller& caller) {
     return "another installation wrote the plan";
   }
   if (plan.project != caller.project || plan.command != caller.command) {
-    return "the plan is one of another project or command";
+    return "the plan belongs to another project or command";
   }
   if (plan.uid != geteuid() || plan.gid != getegid() || readFile("/proc/self/uid_map", kMostMapBytes) != plan.uidMap ||
       readFile("/proc/self/gid_map", kMostMapBytes) != plan.gidMap) {
-    return "the user or the group is another one";
+    return "the user or group has changed";
   }
   const auto passwd = readFile("/etc/passwd", kMostAccountBytes);
   if (!passwd || accountName(*passwd, plan.uid) != plan.account) {
-    return "the user has another name";
+    return "the user name has changed";
   }
   if (caller.hasArguments && !plan.acceptsArguments) {
     return "the command takes no arguments";

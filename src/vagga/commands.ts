@@ -123,7 +123,7 @@ function workplaceOf(project: Project, settings: Settings): Workplace {
       return store;
     },
     tell(message) {
-      noteObstacle('there was something to tell');
+      noteObstacle('vagga had a message to print');
       if (isTold(level, message)) complain(`${message}\n`);
     },
     debug,
@@ -164,7 +164,7 @@ function load(from: string): { readonly project: Project; readonly settings: Set
   const found = findProject(from);
   const { root } = found;
   for (const typo of found.typos) {
-    noteObstacle('there was something to tell');
+    noteObstacle('vagga had a message to print');
     complain(`vagga: ${typo} is not read: the name must be vagga.yaml\n`);
   }
   if (root === null) {
@@ -194,7 +194,7 @@ function load(from: string): { readonly project: Project; readonly settings: Set
       return loaded satisfies never;
   }
   for (const warning of loaded.project.warnings) {
-    noteObstacle('there was something to tell');
+    noteObstacle('vagga had a message to print');
     complain(`vagga: ${warning}\n`);
   }
   const settings = readSettings({

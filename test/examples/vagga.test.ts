@@ -48,7 +48,7 @@ describe.skipIf(noRootless)('the example', () => {
     expect(run(project, 'test')).not.toContain('CREATE TABLE');
   });
 
-  it('documentation with Sphinx becomes pages', { timeout: tenMinutes }, () => {
+  it('documentation with Sphinx builds HTML pages', { timeout: tenMinutes }, () => {
     const project = example('docs-sphinx');
     run(project, 'html');
     expect(readFileSync(project.file('_build/html/usage.html'), 'utf8')).toContain('kettle');

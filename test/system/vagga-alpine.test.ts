@@ -105,7 +105,7 @@ async function makeMirror(): Promise<void> {
   writeFileSync(join(place, 'APKINDEX.tar.gz'), await makeIndex(packages, signer));
 }
 
-describe.skipIf(noAlpine)('a root of Alpine', () => {
+describe.skipIf(noAlpine)('an Alpine root', () => {
   let project: Project;
   const make = (yaml: string, who: 'user' | 'root' = 'user'): Project => {
     const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}/alpine/`;
@@ -140,14 +140,14 @@ containers:
     expect(`${done.status}\n${done.status === 0 ? '' : done.stderr}`).toBe('0\n');
   });
 
-  it('has the checked files of apk and of what it needs, with their owners, and nothing else', () => {
+  it('contains only the verified files of apk and its dependencies, with their owners', () => {
     const list = project.vagga(['_run', 'base', 'busybox', 'stat', '-c', '%u:%g', '/var/mail/of-mail', '/bin/sh']);
     expect(list.stdout).toBe('8:8\n0:0\n');
     expect(existsSync(project.file('.vagga/base/unrelated'))).toBe(false);
     expect(asked.some((path) => path.includes('unrelated'))).toBe(false);
   });
 
-  it('leaves the rest to its own apk: the base, packages, build-deps and their end', () => {
+  it('uses its own apk to install the base and packages, and to add and remove build-deps', () => {
     const calls = readFileSync(project.file('.vagga/base/apk-calls'), 'utf8').trim().split('\n');
     expect(calls).toEqual([
       expect.stringMatching(/^--no-progress --initdb --arch \w+ --update-cache add alpine-base$/),
@@ -175,13 +175,13 @@ containers:
     expect(existsSync(project.file('.vagga/base/etc/apk/cache'))).toBe(false);
   });
 
-  it('that is built again downloads no package again', async () => {
+  it('downloads no package again when it is rebuilt', async () => {
     const before = asked.filter((path) => path.endsWith('.apk')).length;
     expect((await project.vaggaServed(['_build', '--force', 'base'])).status).toBe(0);
     expect(asked.filter((path) => path.endsWith('.apk')).length).toBe(before);
   });
 
-  it('is known by the heirs', async () => {
+  it('is detected in derived containers', async () => {
     const done = await project.vaggaServed(['_build', 'heir']);
     expect(`${done.status}\n${done.status === 0 ? '' : done.stderr}`).toBe('0\n');
     expect(readFileSync(project.file('.vagga/heir/apk-calls'), 'utf8')).toContain('add curl\n');
@@ -201,7 +201,7 @@ containers:
     ['absent', 'has no v3.21 for'],
     ['misnamed', "Error checking alpine version: 'latest'"],
     ['failing', 'unable to select packages'],
-    ['of-debian', 'the container is of Alpine; put !Debian bookworm or !Ubuntu noble before this step'],
+    ['of-debian', 'the container uses Alpine; put !Debian bookworm or !Ubuntu noble before this step'],
   ])('container %s is refused: %s', async (name, message) => {
     const done = await project.vaggaServed(['_build', name]);
     expect(done.stderr).toContain(message);

@@ -68,7 +68,7 @@ containers:
     expect(`${done.status}\n${done.status === 0 ? '' : stderr}`).toBe('0\n');
   });
 
-  it('tells how long it took, and links the newest root', () => {
+  it('reports its duration and links the newest root', () => {
     expect(stderr).toMatch(/^Container all \([0-9a-f]{8}\) built in \d+ seconds\.$/m);
     expect(readlinkSync(project.file('.vagga/all'))).toMatch(/^\.roots\/all\.[0-9a-f]{8}\/root$/);
   });
@@ -116,12 +116,12 @@ containers:
     expect(readFileSync(image('data/count'), 'utf8')).toBe('xx\n');
   });
 
-  it('runs a script as any user and groups of the container, alone with lo if asked', () => {
+  it('runs a script as any user and groups of the container, optionally with only loopback', () => {
     expect(readFileSync(image('data/ids'), 'utf8')).toMatch(/^uid=1\S* gid=2\S* groups=7/);
     expect(readFileSync(image('data/devices'), 'utf8').match(/^ *\w+:/gm)).toEqual([expect.stringMatching(/lo:/)]);
   });
 
-  it('runs a script as user 1 that is root to the container', () => {
+  it('runs a script as user 1 mapped to the root of the container', () => {
     expect(readFileSync(image('data/inside'), 'utf8')).toBe('1\n');
     expect(statSync(image('data/of-root')).uid).toBe(host.uid);
   });
@@ -136,7 +136,7 @@ containers:
 });
 
 describe.skipIf(noRootless)('archives', () => {
-  it('are unpacked with their modes, whatever compresses them, and checked', () => {
+  it('are unpacked with their modes and verified, for every compression', () => {
     const script = `
 set -e
 mkdir -p top/sub; echo text > top/sub/file; chmod 640 top/sub/file; chmod 775 top/sub
@@ -250,7 +250,7 @@ containers:
 });
 
 describe.skipIf(noRootless)('a download', () => {
-  it('is fetched once, checked, and told where it fails', async () => {
+  it('is fetched once and verified, and failures are reported', async () => {
     const sum = createHash('sha256').update('content').digest('hex');
     let asked = 0;
     const server = createServer((request, response) => {
@@ -292,7 +292,7 @@ containers:
 });
 
 describe.skipIf(noRootless)('a store on a file system with nosuid and nodev', () => {
-  it('serves read-only roots all the same', () => {
+  it('still supports read-only roots', () => {
     const project = host.project('user', 'containers: { c: { setup: [!Tar { url: ./root.tar.gz }] } }');
     const store = project.file('.vagga');
     mkdirSync(store);
@@ -313,7 +313,7 @@ containers:
   c: { setup: [!Tar { url: ./root.tar.gz }, !Sh '${script}'] }
 `;
 
-  it('ends with 121, leaves its unfinished root and the version that there was', () => {
+  it('exits with 121 and keeps its unfinished root and the previous version', () => {
     const project = host.project('user', yaml('echo one > /data/version'));
     expect(project.vagga(['_build', 'c']).status).toBe(0);
     writeFileSync(project.file('vagga.yaml'), yaml('echo two > /data/version; exit 3'));
@@ -325,7 +325,7 @@ containers:
     expect(readFileSync(project.file('.vagga/c/data/version'), 'utf8')).toBe('one\n');
   });
 
-  it('leaves nothing that the next build takes for whole, and no process', async () => {
+  it('leaves no process and no partial build that looks complete', async () => {
     const project = host.project('user', yaml('touch /data/begun; sleep 2; chown 5 /data/begun; touch /data/whole'));
     for (let round = 0; round < 4; round++) {
       const killed = project.start(['_build', 'c']);
@@ -340,7 +340,7 @@ containers:
     expect(existsSync(project.file('.vagga/c/data/whole'))).toBe(true);
   });
 
-  it('that finds another at work ends with 121, or waits for it and takes its root', async () => {
+  it('exits with 121 during a concurrent build, or waits for it and uses its root', async () => {
     const project = host.project(
       'user',
       yaml('touch /data/begun /work/begun; while ! test -e /work/go; do sleep 0.1; done'),

@@ -117,7 +117,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('images, as %s', (wh
     expect([piped.status, sum(piped.stdout)]).toEqual([0, expected]);
   });
 
-  it('are not packed where nobody could use them', () => {
+  it('are not packed if the result would be unusable', () => {
     expect(project.vagga(['_pack_image', '-z', '-J', 'app'])).toMatchObject({ status: 122 });
     expect(project.vagga(['_pack_image', 'none'])).toMatchObject({ status: 121 });
     expect(project.vagga(['_pack_image', '-f', 'no/such/folder/x', 'base'])).toMatchObject({
@@ -127,7 +127,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('images, as %s', (wh
     expect(readdirSync(project.folder).filter((name) => name.includes('.part'))).toEqual([]);
   });
 
-  it('are pushed by a script, and taken instead of a build with all that they hold', async () => {
+  it('are pushed by a script and replace a build with their full content', async () => {
     expect(project.vagga(['_push_image', 'app'])).toMatchObject({
       status: 121,
       stderr: expect.stringContaining('push-image-script'),
@@ -168,7 +168,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('images, as %s', (wh
     expect(project.vagga(['_build', 'app'])).toMatchObject({ stderr: '' });
   });
 
-  it('that cannot be had are built: none, a broken one, one that leads out, or when they are not wanted', async () => {
+  it('fall back to a build if missing, damaged, escaping the root, or disabled', async () => {
     const asked = (await server.asked()).length;
     const short = project.vagga(['_version_hash', '-s', 'app']).stdout.trim();
     const rebuilt = (...args: string[]): string => {
@@ -248,7 +248,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('built-in commands, 
     rmSync(join(home, '.vagga'), { recursive: true });
   });
 
-  it('say that a link of an unknown name has no command, leave files alone, and remove links of the past', () => {
+  it('report a link without a command, keep regular files, and remove obsolete links', () => {
     const cmd = project.file('.vagga/.cmd');
     symlinkSync(join(packageRoot(), 'bin/stellwerk.js'), join(cmd, 'of-yore'));
     expect(asWho([join(cmd, 'of-yore')])).toMatchObject({
@@ -266,7 +266,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('built-in commands, 
     rmSync(join(cmd, 'say-hello'));
   });
 
-  it('tell of commands, of the configuration, and whether overlayfs is there', () => {
+  it('describe commands, the configuration, and overlayfs support', () => {
     expect(project.vagga(['_help', 'flags'])).toMatchObject({ status: 0, stdout: expect.stringContaining('--loud') });
     expect(project.vagga(['_help', 'greet']).stdout).toBe('Say hello\nto everybody\n\nUsage: vagga greet\n');
     expect(project.vagga(['_help', '_clean']).stdout).toContain('Usage: vagga _clean [options]');
@@ -290,7 +290,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('built-in commands, 
     expect(readdirSync(project.file('.vagga/.roots')).filter((name) => name.includes('overlay'))).toEqual([]);
   });
 
-  it('show more or less on stderr as variables ask', () => {
+  it('set the verbosity of stderr from variables', () => {
     const env = { VAGGA_DEBUG_CMDENV: '1', VAGGA_LOG: 'debug' };
     const debug = project.vagga(['-E', 'A=b c', 'greet'], { env });
     expect(debug).toMatchObject({ status: 0, stdout: 'hello\n' });

@@ -78,7 +78,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('the capsule, as %s'
     expect([again.status, again.stderr]).toEqual([0, '']);
   });
 
-  it('runs commands as any other is run: prerequisites, arguments, options, banner, epilog, exit codes', () => {
+  it('supports prerequisites, arguments, options, banner, epilog and exit codes', () => {
     expect(vagga('args', 'b')).toMatchObject({
       status: 0,
       stdout: 'first\na b\nEnd.\n',
@@ -92,7 +92,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('the capsule, as %s'
     expect(vagga('alone').stdout).toBe('1\n');
   });
 
-  it('refuses vagga itself, and containers of other ids', () => {
+  it('refuses recursive vagga and containers with different ids', () => {
     for (const name of ['vagga', 'bare']) {
       expect(vagga(name)).toMatchObject({
         status: 127,
@@ -120,7 +120,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('the capsule, as %s'
     expect([done.status, done.stdout, done.stderr]).toEqual([5, '42 /vagga/bin:/bin\ninside\n', '']);
   });
 
-  it('runs scripts of the project, and its own messages have codes', () => {
+  it('runs project scripts and reports its own errors with exit codes', () => {
     expect(vagga('_capsule', 'script', './script.sh', 'x y')).toMatchObject({
       status: 0,
       stdout: 'script 1 x y\nfrom-script\n',
@@ -139,7 +139,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('the capsule, as %s'
     expect(vagga('_capsule', 'nope').status).toBe(122);
   });
 
-  it('fetches files and scripts once, and again when it is told to', async () => {
+  it('caches files and scripts, and fetches them again on request', async () => {
     const served = project.file('served');
     mkdirSync(served);
     writeFileSync(join(served, 'script.sh'), script);
@@ -176,7 +176,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('the capsule, as %s'
     }
   });
 
-  it('hands on a socket that listens before it starts', async () => {
+  it('passes on a socket that listens before the start', async () => {
     const launcher = project.start(['serve']);
     const ended = new Promise((resolve) => launcher.once('exit', resolve));
     const answer = async (): Promise<string> => {
@@ -209,7 +209,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('the capsule, as %s'
 });
 
 describe.skipIf(noRootless)('the capsule of a project whose builds are kept elsewhere', () => {
-  it('builds there, and has the settings and volumes of the one outside', () => {
+  it('builds there and inherits the settings and volumes of the outer vagga', () => {
     const project = host.project(
       'user',
       `

@@ -76,7 +76,7 @@ function typeAndTab(words: readonly string[]): void {
 }
 
 describe.skipIf(without('bash') || without('python3'))('completion of bash', () => {
-  it('completes what is typed at a terminal, and file names where vagga knows nothing', () => {
+  it('completes words at a terminal and falls back to file names', () => {
     writeFileSync(
       join(folder, 'bashrc'),
       "source <(vagga _completion bash)\nPS1='READY '\nbind 'set enable-bracketed-paste off'\n",
@@ -84,7 +84,7 @@ describe.skipIf(without('bash') || without('python3'))('completion of bash', () 
     typeAndTab(['bash', '--noprofile', '--rcfile', join(folder, 'bashrc'), '-i']);
   });
 
-  it('offers all that fits', () => {
+  it('offers all matching candidates', () => {
     const script = `source <(vagga _completion bash); COMP_WORDS=(vagga serve --only w); COMP_CWORD=3
       COMP_LINE='vagga serve --only w'; _vagga; printf '%s\\n' "\${COMPREPLY[@]}"`;
     expect(run('bash', '--norc', '-c', script).stdout).toBe('web\nworker\n');
@@ -92,7 +92,7 @@ describe.skipIf(without('bash') || without('python3'))('completion of bash', () 
 });
 
 describe.skipIf(without('zsh') || without('python3'))('completion of zsh', () => {
-  it('completes what is typed at a terminal, and file names where vagga knows nothing', () => {
+  it('completes words at a terminal and falls back to file names', () => {
     writeFileSync(
       join(folder, '.zshrc'),
       "autoload -U compinit\ncompinit -u -D\nsource <(vagga _completion zsh)\nPS1='READY '\nzle_highlight=(none)\n",
@@ -109,11 +109,11 @@ describe.skipIf(without('fish'))('completion of fish', () => {
       .filter((each) => each !== '');
   };
 
-  it('offers words with what they are about, and file names where vagga knows nothing', () => {
+  it('offers words with descriptions and falls back to file names', () => {
     expect(offered('vagga hel')).toEqual(['hello\tSay hello: to all']);
     expect(offered('vagga serve --only s')).toEqual(['svc\ta tag']);
     expect(offered('vagga _clean --unused')).toEqual([
-      '--unused\tbuilds that are no current version of a container',
+      '--unused\tbuilds that are not the current version of a container',
       '--unused-volumes\tpersistent volumes that vagga.yaml does not name',
     ]);
     expect(offered('vagga hello some-f')).toEqual(['some-file']);
@@ -127,7 +127,7 @@ describe('vagga _compgen', () => {
       .stdout.split('\n')
       .filter((word) => word !== '');
 
-  it('is what all of them ask: options vanish once said, hidden names come after their first letter', () => {
+  it('omits used options, and offers hidden names after their first character', () => {
     expect(words('--', '')).toEqual(expect.arrayContaining(['hello', 'serve', '--no-build', '-E']));
     expect(words('--', '')).not.toContain('_hidden');
     expect(words('--', '_h')).toEqual(expect.arrayContaining(['_hidden', '_help']));
@@ -140,7 +140,7 @@ describe('vagga _compgen', () => {
     expect(words('serve', '--only', 'web', '--', 'w')).toEqual(['worker']);
   });
 
-  it('is asked where there is no project too, and of shells that are not known', () => {
+  it('handles a missing project and unknown shells', () => {
     const at = { cwd: '/', env, encoding: 'utf8' } as const;
     expect(spawnSync('vagga', ['_completion', 'bash'], at)).toMatchObject({ status: 0, stderr: '' });
     expect(spawnSync('vagga', ['_completion', 'tcsh'], at)).toMatchObject({

@@ -64,7 +64,7 @@ const packagesOf = (project: Project, name: string): readonly string[] =>
     .split('\n')
     .map((line) => line.split(' ')[0] ?? '');
 
-describe.skipIf(noDebian)('a root of Debian', () => {
+describe.skipIf(noDebian)('a Debian root', () => {
   let project: Project;
   let stderr = '';
   const image = (path: string): string => project.file(`.vagga/base/${path}`);
@@ -120,13 +120,13 @@ containers:
     expect(built(done)).toBe('built');
   }, longMs);
 
-  it('is made by an ordinary user from a mirror, and says what it does', () => {
+  it('is built from a mirror by an ordinary user, with progress output', () => {
     expect(stderr).toMatch(/^Reading the packages of bookworm at http/m);
     expect(stderr).toMatch(/^Downloading \d+ packages \(\d+\.\d MB\)$/m);
     expect(stderr).toMatch(/^Configuring \d+ packages$/m);
   });
 
-  it('is whole: dpkg finds nothing amiss, files have their owners', () => {
+  it('passes the checks of dpkg and has correct file owners', () => {
     expect(run('dpkg', '--audit').stdout).toBe('');
     const owners = run('stat', '--format', '%U:%G %a', '/etc/shadow', '/usr/bin/passwd', '/var/mail', '/bin/sh').stdout;
     expect(owners.split('\n').slice(0, 3)).toEqual(['root:shadow 640', 'root:root 4755', 'root:mail 2775']);
@@ -147,7 +147,7 @@ containers:
     expect(packagesOf(project, 'base')).not.toContain('make');
   });
 
-  it('holds nothing of what apt keeps for later', () => {
+  it('contains no apt caches', () => {
     expect(readdirSync(image('var/cache/apt'))).toEqual(['archives']);
     expect(readdirSync(image('var/cache/apt/archives'))).toEqual([]);
     expect(readdirSync(image('var/lib/apt/lists'))).toEqual([]);
@@ -159,7 +159,7 @@ containers:
   });
 
   it(
-    'is the base of others, which install from repositories that are trusted, or whose key is; builds that share a cache take turns',
+    'is the base of containers that use trusted or signed repositories and share a locked cache',
     async () => {
       const [heir, distrustful] = await Promise.all([
         project.vaggaServed(['_build', 'heir']),
@@ -187,7 +187,7 @@ containers:
   );
 
   it(
-    'that is built again, by root here, downloads no package again',
+    'downloads no package again when root rebuilds it',
     async () => {
       const again = host.project('root', 'containers:\n  base:\n    setup: [ !Debian bookworm, !Install [hello] ]\n');
       for (const name of readdirSync(project.file('.vagga/.cache')).filter((each) => each.startsWith('apt-'))) {
@@ -212,7 +212,7 @@ containers:
   );
 
   it(
-    'that an image names Ubuntu’s gets its locale, no chfn that could fail, and packages of a PPA by its key',
+    'labelled as an Ubuntu image gets a locale, a disabled chfn, and packages from a signed PPA',
     async () => {
       const release = 'ID=ubuntu\nNAME="Test"\nVERSION_CODENAME=bookworm\n';
       writeFileSync(project.file('os-release'), release);
@@ -248,9 +248,9 @@ containers:
     ['nothing-either', 'step 1 of 1, !UbuntuUniverse: no distribution is selected; put !Debian bookworm'],
     ['unknown', 'Unable to locate package no-such-package-at-all'],
     ['wrong-key', 'does not have the key 1111'],
-    ['twice', 'the container is of debian already; a container has one distribution'],
-    ['ppa-of-debian', 'a PPA has packages for Ubuntu, this container is of Debian'],
-    ['alien', 'the container is not of Alpine'],
+    ['twice', 'the container already uses debian; a container has one distribution'],
+    ['ppa-of-debian', 'a PPA has packages for Ubuntu, but this container uses Debian'],
+    ['alien', 'the container does not use Alpine'],
     ['nowhere', 'has no release no-such-release'],
   ])(
     'container %s is refused: %s',
@@ -263,7 +263,7 @@ containers:
   );
 });
 
-describe.skipIf(noUbuntu)('a root of Ubuntu', () => {
+describe.skipIf(noUbuntu)('an Ubuntu root', () => {
   it(
     'is made from the archive, with universe where it is asked for',
     async () => {

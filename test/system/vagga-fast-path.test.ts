@@ -156,7 +156,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     expect(expectSame(project, ['sub'], taken, { cwd: project.file('folder') }).stdout).toBe('/work/folder\n');
   });
 
-  onlyOnce('leaves to Node what it does not know', () => {
+  onlyOnce('falls back to Node for unsupported cases', () => {
     expect(expectSame(project, ['plain', 'x'], /not taken: the command takes no arguments/).status).toBe(122);
     expect(expectSame(project, ['plain', '--help'], /not taken/).stdout).toContain('Usage: vagga plain');
     for (const args of [
@@ -165,16 +165,16 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
       ['-m', 'plain', 'sub'],
       ['-e', 'A=b', 'plain'],
     ]) {
-      expectSame(project, args, /not taken: the command line is for Node/);
+      expectSame(project, args, /not taken: the command line requires Node/);
     }
     expectSame(project, ['_list'], /not taken: there is no plan/);
     expectSame(project, ['nonsense'], /not taken: there is no plan/);
     expectSame(project, ['plain'], /not taken: there is no project/, { cwd: '/' });
     const steered = project.installed(['plain'], { env: { ...debug, _VAGGA_IN_CAPSULE: '1' } });
-    expect(steered.stderr).toContain('not taken: the environment is for Node');
+    expect(steered.stderr).toContain('not taken: the environment requires Node');
   });
 
-  it('sees that a variable has changed which decides where settings are', () => {
+  it('detects a change in a variable that locates the settings', () => {
     const settings = { VAGGA_SETTINGS: 'environ: { A: setting }' };
     const changed = expectSame(project, ['words'], /variable VAGGA_SETTINGS has changed/, { env: settings });
     expect(changed.stdout).toBe('first\n');
@@ -182,7 +182,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
   });
 
   onlyOnce(
-    'sees that a mixin, settings or a main file of higher rank have come, and takes the plan again without them',
+    'detects a new mixin, settings file or overriding main file, and uses the plan again after its removal',
     async () => {
       const text = 'commands: { plain: !Command { container: plain, run: "echo other" } }';
       for (const [path, content] of [
@@ -202,7 +202,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     },
   );
 
-  it('sees that a build is gone, or that the link of a container leads elsewhere', () => {
+  it('detects a removed build or a changed container link', () => {
     const root = join(project.folder, '.vagga', '.roots');
     const link = project.file('.vagga/other');
     const name = String(spawnSync('readlink', [link], { encoding: 'utf8' }).stdout).split('/')[1] ?? '';
@@ -217,7 +217,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     expect(lstatSync(link).isSymbolicLink() && existsSync(link)).toBe(true);
   });
 
-  it('says when the build was used', () => {
+  it('records the last use of the build', () => {
     const root = String(
       spawnSync('readlink', ['-f', project.file('.vagga/plain')], { encoding: 'utf8' }).stdout,
     ).trim();
@@ -227,19 +227,19 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     expect(statSync(used).mtimeMs).toBeGreaterThan(1e12);
   });
 
-  it('sees a file of the same size and time that has other content, and builds anew', () => {
+  it('rebuilds if a file changes content but keeps its size and time', () => {
     const { atime, mtime } = statSync(project.file('file'));
     writeFileSync(project.file('file'), 'two\n');
     utimesSync(project.file('file'), atime, mtime);
     expect(expectSame(project, ['depends'], /not taken: .*\/file has changed/).stdout).toMatch(/^two\n/);
   });
 
-  it('sees a file that has come to a folder that is copied, and builds anew', () => {
+  it('rebuilds if a file is added to a copied folder', () => {
     writeFileSync(project.file('folder/b'), 'b');
     expect(expectSame(project, ['copy'], /not taken: .*\/folder has changed/).stdout).toMatch(/^a\nb\n/);
   });
 
-  it('sees a lock file that has come, and settings that keep builds elsewhere', () => {
+  it('detects a new lock file, and settings that move the builds', () => {
     expectSame(project, ['plain'], taken);
     writeFileSync(project.file('vagga.lock'), 'downloads: {}\n');
     expectSame(project, ['plain'], /not taken: .*vagga\.lock/);
@@ -249,7 +249,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     expect(first.stderr).toMatch(/not taken: .*VAGGA_SETTINGS/);
   });
 
-  it('ends as the command does', () => {
+  it('returns the exit status of the command', () => {
     expect(expectSame(project, ['fail'], taken).status).toBe(7);
     expect(expectSame(project, ['killed'], taken).status).toBe(137);
     expect(expectSame(project, ['absent'], /not taken/).status).toBe(124);
@@ -272,14 +272,14 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     await until('its end', () => spawnSync('pgrep', ['-fx', 'sleep 1234'], { encoding: 'utf8' }).stdout === '');
   });
 
-  onlyOnce('is not there for what runs more than the command, asks for a banner, options or a writable root', () => {
+  onlyOnce('is not used with additional commands, a banner, options or a writable root', () => {
     for (const command of ['before', 'optioned', 'bannered', 'writing']) {
       // The files are old enough, so the first run would have written a plan.
       for (let time = 0; time < 2; time++) expectSame(project, [command], /not taken: there is no plan/);
     }
   });
 
-  it('sees a plan that others may write, and one that is cut short', async () => {
+  it('rejects a plan that is writable by others or truncated', async () => {
     const plans = join(who === 'root' ? caches : join(project.folder, '../.cache'), 'stellwerk/vagga-plans');
     const { dev, ino } = statSync(project.folder, { bigint: true });
     const plan = join(plans, `${dev}-${ino}.plain`);
@@ -288,7 +288,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     expectSame(project, ['plain'], /not taken: the plan is not understood/);
     writeFileSync(plan, bytes);
     chmodSync(plan, 0o660);
-    expectSame(project, ['plain'], /not taken: .*not the user's own alone/);
+    expectSame(project, ['plain'], /not taken: .*not private to the user/);
   });
 
   it('sees that vagga.yaml has changed', async () => {
@@ -301,7 +301,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
 });
 
 describe.skipIf(noFastPath)('the fast path', () => {
-  it('keeps plans out of what containers write', async () => {
+  it('stores no plans where containers can write', async () => {
     const project = host.project('user', yaml);
     const env = { HOME: project.folder };
     for (let time = 0; time < 2; time++) project.installed(['plain'], { env });
@@ -315,7 +315,7 @@ describe.skipIf(noFastPath)('the fast path', () => {
     expectSame(project, ['plain'], /not taken: containers of the project could write plans/, { env });
   });
 
-  it('sees that nobody maps ids any more', async () => {
+  it('detects that id mapping is no longer available', async () => {
     const project = host.project('user', yaml);
     await warm(project, 'plain');
     const which = (program: string): string => spawnSync('which', [program], { encoding: 'utf8' }).stdout.trim();

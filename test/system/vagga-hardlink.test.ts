@@ -44,7 +44,7 @@ const indexOf = (project: Project, name: string): string =>
 const inode = (project: Project, name: string): number => statSync(project.file(`.vagga/${name}/etc/hello.txt`)).ino;
 
 describe.skipIf(noRootless).each(['user', 'root'] as const)('for %s', (who: Who) => {
-  it('_hardlink makes files that are the same one, and counts them', () => {
+  it('_hardlink links identical files and counts them', () => {
     const project = host.project(who, yaml);
     built(project, ['hello', 'both', 'other']);
     expect(inode(project, 'both')).not.toBe(inode(project, 'hello'));
@@ -58,7 +58,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('for %s', (who: Who)
     expect(project.vagga(['_verify', 'both']).stdout).toBe('Ok\n');
   });
 
-  it('settings have it done with each build', () => {
+  it('settings enable linking after each build', () => {
     const project = host.project(who, yaml);
     const settings = 'hard-link-identical-files: true\nindex-all-images: true\n';
     built(project, ['hello'], settings);
@@ -66,7 +66,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('for %s', (who: Who)
     expect(inode(project, 'both')).toBe(inode(project, 'hello'));
   });
 
-  it('_verify tells what is missing, extra and corrupted, and a forced build mends it', () => {
+  it('_verify reports missing, extra and corrupted files, and a forced build repairs them', () => {
     const project = host.project(who, yaml);
     const settings = 'index-all-images: true';
     built(project, ['hello'], settings);
@@ -109,7 +109,7 @@ describe.skipIf(noRootless)('without an index', () => {
     expect(project.vagga(['_verify', 'nothing']).status).toBe(121);
   });
 
-  it('a damaged one is told, not trusted', () => {
+  it('a damaged index is reported and not used', () => {
     const project = host.project('user', yaml);
     built(project, ['hello'], 'index-all-images: true');
     const file = indexOf(project, 'hello');
@@ -119,7 +119,7 @@ describe.skipIf(noRootless)('without an index', () => {
   });
 });
 
-it.skipIf(noRootless)('_hardlink --global needs a folder of all projects', () => {
+it.skipIf(noRootless)('_hardlink --global requires storage-dir', () => {
   const project = host.project('user', yaml);
   const { status, stderr } = project.vagga(['_hardlink', '--global']);
   expect([status, stderr]).toEqual([2, 'vagga: _hardlink: --global needs the setting storage-dir\n']);
@@ -146,7 +146,7 @@ describe.skipIf(noRootless)('projects of one storage-dir', () => {
     expect(inode(other, 'hello')).toBe(inode(one, 'hello'));
   });
 
-  it('share files with each build where a setting says so', () => {
+  it('share files after each build if the setting is enabled', () => {
     const { one, two: other, storage } = two();
     const between = settings(storage, 'hard-link-identical-files: true\nhard-link-between-projects: true\n');
     built(one, ['hello'], between);

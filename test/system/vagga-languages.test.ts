@@ -206,8 +206,8 @@ const image = (container: string, path: string): string => project.file(`.vagga/
 const list = (container: string, name: string): string =>
   readFileSync(join(realpathSync(image(container, '.')), '..', name), 'utf8');
 
-describe.skipIf(noLanguages)('steps of languages', () => {
-  it('leave nothing of theirs in /tmp of the image, and their caches for the next build', async () => {
+describe.skipIf(noLanguages)('language steps', () => {
+  it('leave /tmp of the image clean and keep their caches for the next build', async () => {
     await says('hello');
     expect(readdirSync(image('all', 'tmp'))).toEqual([]);
     const caches = readdirSync(project.file('.vagga/.cache'));
@@ -216,7 +216,7 @@ describe.skipIf(noLanguages)('steps of languages', () => {
     if (!noNpm) expect(readdirSync(project.file('.vagga/.cache/npm-cache'))).toContain('_cacache');
   });
 
-  it('list for an heir what the container it stands on has', async () => {
+  it('list inherited packages for a derived container', async () => {
     expect((await project.vaggaServed(['_build', 'heir'])).status).toBe(0);
     const names = ['gems-list.txt', 'composer-list.txt', ...(noPip ? [] : ['pip3-freeze.txt'])];
     for (const name of names) expect(list('heir', name)).toBe(list('all', name));
@@ -224,18 +224,18 @@ describe.skipIf(noLanguages)('steps of languages', () => {
 });
 
 describe.skipIf(noLanguages || noPip)('pip', () => {
-  it('installs packages and the requirements of files that name files', async () => {
+  it('installs packages and nested requirements files', async () => {
     expect(await says('six')).toMatch(/^1\.16\.0 \/usr\/local\//);
     expect(list('all', 'pip3-freeze.txt')).toBe('attrs==23.1.0\nsix==1.16.0\ntoml==0.10.2\n');
   });
 
-  it('is one of the version that get-pip-args ask for, and is not kept', async () => {
+  it('uses the version from get-pip-args, which is not kept in the image', async () => {
     await says('bundled');
     expect(list('projects', 'pip3-freeze.txt')).toBe('six==1.16.0\n');
     expect(buildOf('projects')).toContain('Successfully installed pip-24.0');
   });
 
-  it('is told of a Python that is not there', async () => {
+  it('reports a missing Python', async () => {
     const done = await project.vaggaServed(['_build', 'no-python']);
     expect(done.status).toBe(121);
     expect(done.stderr).toContain('step 2 of 2, !Py3Install: python4: no such program in the container');
@@ -243,7 +243,7 @@ describe.skipIf(noLanguages || noPip)('pip', () => {
 });
 
 describe.skipIf(noLanguages || noPip || noDebian)('pip on a distribution', () => {
-  it('brings Python, which stays, and what only the build needs, which goes', async () => {
+  it('keeps Python and removes build dependencies', async () => {
     expect(await says('debian-six')).toBe('1.16.0');
     expect(buildOf('debian')).toMatch(/python3-pip-whl/);
     // All packages were installed as wheels.
@@ -282,7 +282,7 @@ describe.skipIf(noLanguages)('gem', () => {
 });
 
 describe.skipIf(noLanguages)('bundler', () => {
-  it('installs the newest that fits where nothing is locked, without the groups that are left out', async () => {
+  it('installs the newest matching versions without a lock file, and skips excluded groups', async () => {
     expect(await says('bundled')).toBe('1.1.0');
     expect(list('projects', 'gems-list.txt')).not.toContain('vagga-extra');
   });
@@ -300,7 +300,7 @@ describe.skipIf(noLanguages)('bundler', () => {
     expect(downloads).toHaveLength(1);
   });
 
-  it('refuses another trust policy before anything is built', async () => {
+  it('refuses an invalid trust policy before the build', async () => {
     const done = await project.vaggaServed(['_build', 'bad-policy']);
     expect(done.status).toBe(121);
     expect(done.stderr).toContain('step 2 of 2, !GemBundle: trust-policy "Blind": expected one of LowSecurity, Med');
@@ -309,7 +309,7 @@ describe.skipIf(noLanguages)('bundler', () => {
 });
 
 describe.skipIf(noLanguages)('composer', () => {
-  it('installs packages for all, with their programs', async () => {
+  it('installs packages globally, with their programs', async () => {
     expect(await says('php-hello')).toBe('hello 1.0.0');
     expect(list('all', 'composer-list.txt')).toBe('vagga/hello 1.0.0\n');
   });
@@ -320,7 +320,7 @@ describe.skipIf(noLanguages)('composer', () => {
     expect(list('projects', 'composer-list.txt')).toBe('vagga/hello 1.1.0\n');
   });
 
-  it('refuses to prefer something else before anything is built', async () => {
+  it('refuses an invalid value of prefer before the build', async () => {
     const done = await project.vaggaServed(['_build', 'bad-prefer']);
     expect(done.status).toBe(121);
     expect(done.stderr).toContain('step 2 of 2, !ComposerDependencies: prefer "both": expected one of source, dist');

@@ -57,7 +57,7 @@ const layersOf = (project: Project, folder: string): readonly string[] => {
 const read = (project: Project, path: string): string => readFileSync(project.file(`.vagga/c/${path}`), 'utf8');
 
 describe.skipIf(noRootless).each(['user', 'root'] as const)('a build of %s', (who: Who) => {
-  it('runs only what stands behind the first step that changed', () => {
+  it('runs only the first changed step and those after it', () => {
     const project = host.project(who, container(counted('one', 'echo 1 > /data/a'), counted('two', 'rm /data/a')));
     build(project);
     expect(runs(project)).toEqual(['one', 'two']);
@@ -71,7 +71,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a build of %s', (wh
     expect(existsSync(project.file('.vagga/c/data/a'))).toBe(false);
   });
 
-  it('goes on at the step that failed', () => {
+  it('resumes at the step that failed', () => {
     const project = host.project(who, container(counted('one', 'echo 1 > /data/a'), counted('two', 'cat /work/there')));
     expect(project.vagga(['_build', 'c']).status).toBe(121);
     expect(runs(project)).toEqual(['one', 'two']);
@@ -83,7 +83,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a build of %s', (wh
     expect(runs(project)).toEqual(['two']);
   });
 
-  it('has the files of kept steps in one place of the disk, with owners, modes and times', () => {
+  it('stores the files of cached steps once, with owners, modes and times', () => {
     const script = 'echo x > /data/x; chown 5:6 /data/x; chmod 4750 /data/x; mkdir /data/d; chmod 1700 /data/d';
     const project = host.project(who, container(counted('one', script), counted('two')));
     build(project);
@@ -98,7 +98,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a build of %s', (wh
 });
 
 describe.skipIf(noRootless)('a step', () => {
-  it('has what earlier ones left for it, though they were not run again', () => {
+  it('gets the state of earlier steps that were cached', () => {
     const steps = [
       '- !Env { COLOUR: blue }',
       '- !CacheDirs { /var/things: things }',
@@ -116,7 +116,7 @@ describe.skipIf(noRootless)('a step', () => {
     expect(read(project, 'etc/resolv.conf')).toBe('');
   });
 
-  it('is run again when a file that it takes has changed, with all that stand behind it', () => {
+  it('runs again with all later steps when an input file changes', () => {
     const steps = [counted('one'), '- !Depends list', counted('two'), '- !Copy { source: /work/src, path: /data/src }'];
     const project = host.project('user', container(...steps, counted('three')), { list: 'a', 'src/f': 'a' });
     build(project);
@@ -130,7 +130,7 @@ describe.skipIf(noRootless)('a step', () => {
     expect(runs(project)).toEqual(['two', 'three']);
   });
 
-  it('that unpacks an archive of the project knows it by its content', () => {
+  it('identifies a project archive by its content', () => {
     const pack = (text: string): void => {
       writeFileSync(project.file('hello'), text);
       spawnSync('tar', ['-C', project.folder, '-czf', project.file('more.tar.gz'), 'hello']);
@@ -147,7 +147,7 @@ describe.skipIf(noRootless)('a step', () => {
     expect([read(project, 'data/hello'), runs(project)]).toEqual(['new', ['one', 'two']]);
   });
 
-  it('that takes a branch of git is run again when that has moved, not otherwise', () => {
+  it('that uses a git branch runs again only if the branch has moved', () => {
     const steps = ['- !Git { url: ./repository, path: /data/git }', counted('one')];
     const project = host.project('user', container(...steps));
     const commit = (text: string): void => {
@@ -176,7 +176,7 @@ describe.skipIf(noRootless)('a step', () => {
     expect([read(project, 'data/git/file'), runs(project)]).toEqual(['new', ['one', 'three']]);
   });
 
-  it('is run again by --force, and what it then makes is what others find', () => {
+  it('runs again with --force, and later builds use the new layer', () => {
     const random = counted('one', 'cat /proc/sys/kernel/random/uuid > /data/id');
     const project = host.project('user', container(random));
     build(project);
@@ -189,17 +189,17 @@ describe.skipIf(noRootless)('a step', () => {
     expect([read(project, 'data/id'), runs(project)]).toEqual([forced, ['one', 'one', 'two']]);
   });
 
-  it('is run again where somebody has written into what it made', () => {
+  it('runs again if its layer was modified', () => {
     const steps = [counted('one', 'echo good > /data/x')];
     const project = host.project('user', container(...steps));
     build(project);
     appendFileSync(project.file('.vagga/c/data/x'), 'bad\n');
     configure(project, container(...steps, counted('two')));
-    expect(build(project)).toContain('WARNING: somebody has written into what !Sh has made: it is run again');
+    expect(build(project)).toContain('WARNING: the cached layer of !Sh was modified; running the step again');
     expect([read(project, 'data/x'), runs(project)]).toEqual(['good\n', ['one', 'one', 'two']]);
   });
 
-  it('keeps nothing for others where a file was changed while it was built', () => {
+  it('is not cached if a file changed during the build', () => {
     const steps = ['- !Copy { source: /work/src, path: /data/src }', counted('one', 'echo b > /work/src/f')];
     const project = host.project('user', container(...steps), { 'src/f': 'a\n' });
     expect(build(project)).toContain('WARNING: files that c depends on have changed while it was built');
@@ -207,7 +207,7 @@ describe.skipIf(noRootless)('a step', () => {
   });
 });
 
-describe.skipIf(noRootless)('what steps have made', () => {
+describe.skipIf(noRootless)('a layer', () => {
   it('is shared by projects that share a cache', () => {
     const [one, two] = [0, 1].map(() => host.project('user', container(counted('one', 'echo x > /data/x')))) as [
       Project,
@@ -229,7 +229,7 @@ describe.skipIf(noRootless)('what steps have made', () => {
     - !Sh "echo more >> /data/x; rm /data/y; echo z > /data/z"
 `;
 
-  it('is what a container that stands on another stands on: nothing is copied, nothing written through', () => {
+  it('is reused by a derived container without being copied or modified', () => {
     const project = host.project('user', heirs);
     build(project, ['heir']);
     const at = (name: string, path: string): string => project.file(`.vagga/${name}/${path}`);
@@ -239,7 +239,7 @@ describe.skipIf(noRootless)('what steps have made', () => {
     expect([existsSync(at('heir', 'data/y')), existsSync(at('c', 'data/y'))]).toEqual([false, true]);
   });
 
-  it('may be gone: a container is then copied', () => {
+  it('may be missing, in which case the base container is copied', () => {
     const project = host.project('user', heirs);
     build(project);
     expect(project.vagga(['_clean', '--layers']).status).toBe(0);
@@ -282,7 +282,7 @@ describe.skipIf(noRootless)('what steps have made', () => {
     expect(layersOf(project, 'kept')).toEqual([]);
   });
 
-  it('is not kept where a setting says so', () => {
+  it('is not stored if a setting disables layers', () => {
     const project = host.project('user', container(counted('one')), {
       '.vagga.settings.yaml': 'build-layers: false\n',
     });
@@ -292,8 +292,8 @@ describe.skipIf(noRootless)('what steps have made', () => {
   });
 });
 
-describe.skipIf(noRootless)('a file system that takes no overlays', () => {
-  it('gets roots all the same', () => {
+describe.skipIf(noRootless)('a file system without overlay support', () => {
+  it('still supports builds', () => {
     const project = host.project('root', container(counted('one', 'echo x > /data/x')));
     // The upper folder of an overlay must not be on an overlay itself.
     const script = `cd "$0" && mkdir -p .vagga/.cache low up work && mount -t overlay -o lowerdir=low,upperdir=up,workdir=work overlay .vagga/.cache && exec "$@"`;
@@ -310,7 +310,7 @@ describe.skipIf(noRootless)('a file system that takes no overlays', () => {
 });
 
 describe.skipIf(noRootless)('builds that are killed while others build and collect', () => {
-  it('leave nothing that is taken for whole, and nothing at all in the end', async () => {
+  it('leave no partial layer that looks complete, and are eventually cleaned up', async () => {
     const steps = ['a', 'b', 'c', 'd'].map(
       (name) =>
         `- !Sh "for i in $(seq 60); do echo ${name}$i > /data/${name}$i; done; mkdir /data/${name}; mv /data/${name}[1-9] /data/${name}; touch /data/${name}/whole"`,
@@ -389,14 +389,14 @@ commands:
     untouched();
   });
 
-  it('has a snapshot with its owners and modes, larger than its size if need be, which limits what is written', () => {
+  it('has a snapshot with its owners and modes, whose size limits only written data', () => {
     const { stdout } = project.vagga(['snapshot']);
     expect(stdout).toBe('7 8 750\n7 8 644\n2\nfull\n');
     expect([read(project, 'db/a'), statSync(project.file('.vagga/c/db/big')).size]).toEqual(['1\n', 2_000_000]);
   });
 });
 
-it.skipIf(noRootless)('a container of one id may be written to too', () => {
+it.skipIf(noRootless)('a container with a single id can be writable too', () => {
   const project = host.project('user', container(counted('one')));
   const options = { subuid: '/dev/null', subgid: '/dev/null' };
   chmodSync(realpathSync(project.folder), 0o755);

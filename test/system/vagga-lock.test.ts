@@ -73,34 +73,31 @@ containers:
     rmSync(dir, { recursive: true, force: true });
   });
 
-  it.each(everybody)(
-    'of %s writes what was fetched, and builds are made of that, whatever the sources have now',
-    (who) => {
-      start(who);
-      const head = git('rev-parse', 'HEAD');
-      expect(vagga('_lock', 'heir')).toMatch(/^0 locked/);
-      expect(lock().split('\n').slice(1)).toEqual([
-        'format: 1',
-        'downloads:',
-        `- { url: "http://${web.host}/data", sha256: "${run('sha256sum', join(dir, 'data')).slice(0, 64)}", size: 6 }`,
-        'git:',
-        `- { url: "http://${web.host}/repository/.git", reference: "HEAD", commit: "${head}" }`,
-        `- { url: "http://${web.host}/repository/.git", reference: "v1", commit: "${git('rev-parse', 'v1^{}')}" }`,
-        '',
-      ]);
-      commit('three');
-      git('tag', '-f', 'v1');
-      git('update-server-info');
-      expect(vagga('_build', 'heir')).toBe('0 ');
-      expect([built('data/fetched'), built('head/file'), built('tag/file')]).toEqual(['first\n', 'two', 'one']);
-      // Adds the missing entries without checking the locked ones.
-      expect(vagga('_lock')).toMatch(/^0 locked http:\S+\/repository\/file: sha256:[0-9a-f]{64}\n$/);
-      expect(lock()).toContain(`commit: "${head}"`);
-      expect(vagga('_lock')).toBe('0 ');
-    },
-  );
+  it.each(everybody)('run by %s records what was fetched, and builds use it even if the sources change', (who) => {
+    start(who);
+    const head = git('rev-parse', 'HEAD');
+    expect(vagga('_lock', 'heir')).toMatch(/^0 locked/);
+    expect(lock().split('\n').slice(1)).toEqual([
+      'format: 1',
+      'downloads:',
+      `- { url: "http://${web.host}/data", sha256: "${run('sha256sum', join(dir, 'data')).slice(0, 64)}", size: 6 }`,
+      'git:',
+      `- { url: "http://${web.host}/repository/.git", reference: "HEAD", commit: "${head}" }`,
+      `- { url: "http://${web.host}/repository/.git", reference: "v1", commit: "${git('rev-parse', 'v1^{}')}" }`,
+      '',
+    ]);
+    commit('three');
+    git('tag', '-f', 'v1');
+    git('update-server-info');
+    expect(vagga('_build', 'heir')).toBe('0 ');
+    expect([built('data/fetched'), built('head/file'), built('tag/file')]).toEqual(['first\n', 'two', 'one']);
+    // Adds the missing entries without checking the locked ones.
+    expect(vagga('_lock')).toMatch(/^0 locked http:\S+\/repository\/file: sha256:[0-9a-f]{64}\n$/);
+    expect(lock()).toContain(`commit: "${head}"`);
+    expect(vagga('_lock')).toBe('0 ');
+  });
 
-  it('lets no build take anything else, and says how to get it', () => {
+  it('makes builds reject other content, with a hint on how to update', () => {
     expect(vagga('_lock')).toMatch(/^0 /);
     const [before = '', now = ''] = ['first\n', 'second\n'].map((text) => {
       writeFileSync(join(dir, 'data'), text);
@@ -118,7 +115,7 @@ containers:
     expect(built('data/fetched')).toBe('second\n');
   });
 
-  it('tells where a commit is gone', () => {
+  it('reports a commit that no longer exists', () => {
     expect(vagga('_lock')).toMatch(/^0 /);
     const text = lock().replace(/(reference: "HEAD", commit: ")[0-9a-f]{40}/, `$1${'0'.repeat(40)}`);
     writeFileSync(project.file('vagga.lock'), text);
@@ -147,7 +144,7 @@ containers:
     ]);
   });
 
-  it('takes what a build here has used already, so that nothing changes by being locked', () => {
+  it('uses the files that a build already fetched, so that locking changes nothing', () => {
     expect(vagga('_build', 'all')).toBe('0 ');
     const used = run('sha256sum', join(dir, 'data')).slice(0, 64);
     writeFileSync(join(dir, 'data'), 'second\n');
@@ -157,7 +154,7 @@ containers:
     expect(built('data/fetched')).toBe('first\n');
   });
 
-  it('--check tells of every disagreement, and changes nothing', () => {
+  it('--check reports every mismatch and changes nothing', () => {
     expect(vagga('_lock', '--check', '--offline')).toMatch(/^1 (http:\S+( \S+)?: not locked\n){4}/);
     expect(existsSync(project.file('vagga.lock'))).toBe(false);
     vagga('_lock');
@@ -176,7 +173,7 @@ containers:
     expect(readdirSync(project.folder).filter((name) => name.includes('lock'))).toEqual(['vagga.lock']);
   });
 
-  it('of wrong words or a damaged file says what is wrong', () => {
+  it('reports invalid arguments and a damaged file', () => {
     expect(vagga('_lock', 'absent')).toBe('121 vagga: there is no container absent\n');
     expect(vagga('_lock', '--check', '--update')).toMatch(/^122 /);
     expect(vagga('_lock', '--offline')).toMatch(/^122 /);
@@ -191,7 +188,7 @@ containers:
 });
 
 describe.skipIf(noLocks)('_lock of images', () => {
-  it('pins what a tag leads to, and the build takes that digest', async () => {
+  it('pins the digest of a tag, and the build uses it', async () => {
     const dir = mkdtempSync(join(tmpdir(), 'vagga-lock-'));
     let web: Served | null = null;
     try {

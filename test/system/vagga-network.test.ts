@@ -254,7 +254,7 @@ describe.skipIf(noNetworks)('a test network', () => {
     project = host.project('user', yaml);
   });
 
-  it('lets nodes use low ports and ping whoever they are', () => {
+  it('lets any user on a node use low ports and ping', () => {
     const { status, stderr } = project.vagga(['low']);
     expect([status, stderr.includes('cannot')]).toEqual([0, false]);
   });
@@ -298,7 +298,7 @@ describe.skipIf(noNetworks)('a test network', () => {
     });
   });
 
-  it('shows its ports at the address of the original too, where root has made that', () => {
+  it('also exposes ports at the address of the original vagga if root has added it', () => {
     const ofRoot = host.project('root', yaml, {
       'test.sh': `${prelude}echo ready > /work/ready; while ! [ -e /work/end ]; do sleep 0.1; done`,
     });

@@ -110,7 +110,7 @@ containers:
     }
   });
 
-  it.skipIf(noRegistry)('takes images out of a registry, with their variables, also for heirs', () => {
+  it.skipIf(noRegistry)('pulls images from a registry with their variables, also for derived containers', () => {
     const project = projectWith(
       who,
       `
@@ -154,14 +154,14 @@ describe.skipIf(noImages || noRegistry)('an image', () => {
   });
 });
 
-describe.skipIf(noImages)('an image that is not to be had', () => {
+describe.skipIf(noImages)('an unavailable image', () => {
   const problem = (image: string, files: Readonly<Record<string, string>> = {}): string => {
     const project = projectWith('user', `containers: { c: { setup: [!OciImage ${image}] } }`, files);
     const { status, stderr } = project.vagga(['_build', 'c']);
     return `${status} ${stderr}`;
   };
 
-  it('says what was wrong, and what there is', () => {
+  it('is reported with the cause and the available choices', () => {
     expect(problem('"./layout"')).toMatch(
       /^121 .*2 images for linux\/\w+ in it; expected one: name one of the tags v1, v2/,
     );
@@ -177,7 +177,7 @@ describe.skipIf(noImages)('an image that is not to be had', () => {
     expect(problem(`"oci:http://${web.host}/none"`)).toMatch(/^121 .*none\/index\.json: status 404/s);
   });
 
-  it('is told where a blob of it is damaged', () => {
+  it('is reported if a blob is damaged', () => {
     const project = projectWith('user', 'containers: { c: { setup: [!OciImage "./layout:v2"] } }');
     const manifest = JSON.parse(run('skopeo', 'inspect', '--raw', `oci:${dir}/layout:v2`)) as {
       readonly layers: readonly { readonly digest: string }[];
@@ -192,7 +192,7 @@ describe.skipIf(noImages)('an image that is not to be had', () => {
 });
 
 describe.skipIf(noImages || noRegistry)('!Devcontainer', () => {
-  it('stands on the image that an editor uses, with its variables', () => {
+  it('uses the image of devcontainer.json with its variables', () => {
     const file = `// as an editor writes it
 { "image": "http://${registry?.host}/team/base:v2", "containerEnv": { "EDITOR_SAYS": "hello" }, "postCreateCommand": "make", }`;
     const yaml = `
@@ -205,7 +205,7 @@ commands: { show: !Command { container: dev, run: 'echo "$COLOUR $EDITOR_SAYS"' 
     expect(stderr).toContain('WARNING: .devcontainer/devcontainer.json: not done here: postCreateCommand');
   });
 
-  it('that wants a Dockerfile is refused', () => {
+  it('is refused if it needs a Dockerfile', () => {
     const yaml = 'containers: { dev: { setup: [!Devcontainer dev.json] } }';
     const project = projectWith('user', yaml, { 'dev.json': '{ "build": { "dockerfile": "Dockerfile" } }' });
     const { status, stderr } = project.vagga(['_build', 'dev']);
@@ -250,7 +250,7 @@ containers:
     expect(readdirSync(project.folder).filter((name) => /^\.[^v]|\.tmp\./.test(name))).toEqual([]);
   });
 
-  it('is an image to skopeo: variables, no command, a fixed time', () => {
+  it('is readable by skopeo, with variables, no command and a fixed time', () => {
     const config = JSON.parse(run('skopeo', 'inspect', '--config', `oci:${project.file('out')}:latest`));
     expect(config).toMatchObject({ created: '1970-01-01T00:00:00Z', os: 'linux' });
     expect(config.config).toEqual({
@@ -268,7 +268,7 @@ containers:
     ]);
   });
 
-  it('has the owners of the inside, modes and hard links, as umoci unpacks it', () => {
+  it('preserves container owners, modes and hard links when umoci unpacks it', () => {
     run('umoci', 'unpack', '--image', `${project.file('out')}:latest`, bundle('unpacked'));
     const root = join(bundle('unpacked'), 'rootfs');
     expect([statSync(join(root, 'data/owned')).uid, statSync(join(root, 'data/owned')).gid]).toEqual([33, 44]);
@@ -278,7 +278,7 @@ containers:
     rmSync(bundle('unpacked'), { recursive: true });
   });
 
-  it('takes its time from SOURCE_DATE_EPOCH, and files no newer', () => {
+  it('takes its time from SOURCE_DATE_EPOCH and clamps file times', () => {
     const env = { SOURCE_DATE_EPOCH: '1000000000' };
     ok(project.vagga(['_export', 'web', '-o', 'dated', '--tag', 'old'], { env }));
     const config = JSON.parse(run('skopeo', 'inspect', '--config', `oci:${project.file('dated')}:old`));
@@ -292,7 +292,7 @@ containers:
     expect(`${wrong.status} ${wrong.stderr}`).toBe('126 vagga: SOURCE_DATE_EPOCH=now: expected seconds since 1970\n');
   });
 
-  it('goes into a layout beside other tags, and into no folder of other things', () => {
+  it('keeps other tags of a layout and refuses a folder with other content', () => {
     ok(project.vagga(['_export', 'web', '-o', 'layout', '--tag', 'mine']));
     expect(run('umoci', 'ls', '--layout', project.file('layout')).split('\n').sort()).toEqual(['', 'mine', 'v1', 'v2']);
     const refused = project.vagga(['_export', 'web', '-o', '.']);
@@ -301,7 +301,7 @@ containers:
     expect(project.vagga(['_export', 'none']).status).toBe(121);
   });
 
-  it.skipIf(noRegistry)('comes back through a registry as it was', () => {
+  it.skipIf(noRegistry)('survives a round trip through a registry', () => {
     push(`oci:${project.file('out')}:latest`, `exported/${who}:1`);
     const other = projectWith(
       who,

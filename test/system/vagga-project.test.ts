@@ -85,14 +85,14 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a project, as %s', 
     });
   });
 
-  it('runs what must run before, once, and stops at the first failure', () => {
+  it('runs prerequisites once and stops at the first failure', () => {
     expect(project.vagga(['after']).stdout).toBe('x\nafter\n');
     expect(project.vagga(['-m', 'args', 'after']).stdout).toBe('x\nafter\n');
     expect(project.vagga(['--no-prerequisites', 'after']).stdout).toBe('after\n');
     expect(project.vagga(['stop'])).toMatchObject({ status: 7, stdout: '' });
   });
 
-  it('is built anew when a file has changed that it depends on, says why, and finds the old build again', () => {
+  it('is rebuilt with an explanation when an input changes, and reuses the old build later', () => {
     const before = project.vagga(['_version_hash', '--short', 'app']).stdout;
     expect(project.vagga(['_explain', 'app']).stdout).toContain('nothing has changed');
     writeFileSync(project.file('requirements.txt'), 'django==1.9\n');
@@ -106,7 +106,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a project, as %s', 
     expect(project.vagga(['args'])).toMatchObject({ stderr: '', stdout: 'x\n' });
   });
 
-  it('is cleaned of builds that are not the newest, or no current version, of copies and of volumes', () => {
+  it('is cleaned of old and unused builds, transient copies and volumes', () => {
     const clean = (...flags: string[]) => project.vagga(['_clean', ...flags]);
     expect(clean()).toMatchObject({ status: 1, stderr: expect.stringContaining('--unused') });
     expect(clean('--global', '--everything').status).toBe(2);
@@ -131,7 +131,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a project, as %s', 
     expect(project.vagga(['hello']).stdout).toContain('filled');
   });
 
-  it('has containers for any program, read-only or in a copy that is thrown away', () => {
+  it('runs any program in a container, read-only or in a temporary copy', () => {
     expect(project.vagga(['_run', 'base', 'cat', '/etc/hello']).stdout).toBe('Hello world!\n');
     expect(project.vagga(['_run', 'base', 'touch', '/etc/new']).status).not.toBe(0);
     expect(project.vagga(['_run', '-W', 'base', 'touch', '/etc/new']).status).toBe(0);
@@ -146,7 +146,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a project, as %s', 
 });
 
 describe.skipIf(noRootless)('several commands in one go', () => {
-  it('run when all of their containers are built, and not at all where one is unknown', () => {
+  it('run after all their containers are built, and not at all if one is unknown', () => {
     const project = host.project(
       'user',
       `
@@ -168,7 +168,7 @@ commands:
   });
 });
 
-describe.skipIf(noRootless)('a project of somebody else', () => {
+describe.skipIf(noRootless)('a project of another user', () => {
   it('is not built by root, unless told to', () => {
     const project = host.project('root', yaml, { 'requirements.txt': '' });
     const theirs = host.project('user', yaml, { 'requirements.txt': '' });

@@ -65,7 +65,7 @@ for (const who of ['user', 'root'] as const) {
       expect(`${done.status}${done.status === 0 ? '' : done.stderr}`).toBe('0');
     });
 
-    it('sees its volumes: tmpfs with folders and files, read-only binds, emptiness', () => {
+    it('sees its volumes: tmpfs with folders and files, read-only binds, empty folders', () => {
       expect(both(run('vol'))).toEqual([0, '700 /vol\n755 /vol/a\n755 /vol/b\n1777 /vol/b/c\nhi0\n']);
       expect(both(run('override'))).toEqual([0, 'file\n']);
       expect(both(run('empty'))).toEqual([0, 'refused\n']);
@@ -81,7 +81,7 @@ for (const who of ['user', 'root'] as const) {
       expect(both(run('heir'))).toEqual([0, `kept\nread-only\nkept\n${resolver}`]);
     });
 
-    it('cannot write to its root, unless it has a copy, which goes with it', () => {
+    it('can write to its root only in a temporary copy', () => {
       expect(both(run('read'))).toEqual([0, 'refused\n']);
       const write = run('write');
       expect([write.status, write.stdout.split('\n').includes('x')]).toEqual([0, true]);
@@ -90,13 +90,13 @@ for (const who of ['user', 'root'] as const) {
       expect(readdirSync(project.file('.vagga/.transient'))).toEqual([]);
     });
 
-    it('has the ids it was given, and files by its outer id', () => {
+    it('runs with the given ids and creates files with its external id', () => {
       expect(both(run('ids'))).toEqual([0, expect.stringMatching(/^uid=1\S* gid=2\S* groups=3/)]);
       expect(both(run('external'))).toEqual([0, '7\n']);
       expect(statSync(project.file('by-external')).uid).toBe(who === 'root' ? 0 : host.uid);
     });
 
-    it('ends with 128 and the signal that ended it', () => {
+    it('exits with 128 + signal when it is killed', () => {
       expect(run('signal').status).toBe(137);
     });
 
@@ -123,7 +123,7 @@ describe.skipIf(noRootless)('a command', () => {
     mkdirSync(project.file('sub/deep'));
   });
 
-  it('has an environment of layers and nothing of the caller’s', () => {
+  it('has a layered environment without the variables of the caller', () => {
     const path = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
     expect(run('env').stdout).toBe(`command /root a b vt100 ${path}\n`);
   });
@@ -135,7 +135,7 @@ describe.skipIf(noRootless)('a command', () => {
     expect([refused.status, refused.stderr]).toEqual([122, expect.stringContaining('unexpected argument "x"')]);
   });
 
-  it('ends with 124 where the container has no such program or place', () => {
+  it('exits with 124 if the program or a path is missing', () => {
     const absent = run('absent');
     expect([absent.status, absent.stderr]).toEqual([124, expect.stringContaining('no-such-program: no such program')]);
     expect([run('no-mountpoint').status, run('cache-empty').stderr, run('cache-absolute').stderr]).toEqual([
@@ -149,7 +149,7 @@ describe.skipIf(noRootless)('a command', () => {
     expect(project.vagga(['_run', 'base', 'which-one']).stdout).toBe('local\n');
   });
 
-  it('starts in the folder of the caller, or where it says', () => {
+  it('starts in the folder of the caller, or in work-dir', () => {
     expect(run('sub').stdout).toBe('/work/sub\n');
     expect(project.vagga(['here'], { cwd: project.file('sub/deep') }).stdout).toBe('/work/sub/deep\n');
   });
@@ -159,12 +159,12 @@ describe.skipIf(noRootless)('a command', () => {
     expect([run('persist').stdout, run('persist').stdout]).toEqual(['1\n5\n', '2\n5\n']);
   });
 
-  it('is alone with lo, or gets a socket that listens', async () => {
+  it('runs with only loopback, or gets a listening socket', async () => {
     expect(run('alone').stdout).toBe('1\n');
     expect(run('socket').stdout).toMatch(/^socket:\[\d+\]\n$/);
   });
 
-  it('is told of ids that are not granted', () => {
+  it('reports ids that are not granted', () => {
     const files = { few: `${account}:200000:100\n`, bad: `${account}:200000\n` };
     for (const [name, text] of Object.entries(files)) writeFileSync(project.file(name), text);
     const launch = (file: string) => project.vagga(['none'], { subuid: project.file(file) });
@@ -178,7 +178,7 @@ describe.skipIf(noRootless)('a command', () => {
     ]);
   });
 
-  it('runs for a user to whom no ids are granted, who is told what that means', () => {
+  it('runs with a warning for a user without subordinate ids', () => {
     const single = host.project(
       'user',
       'containers: { c: { setup: [!Tar { url: ./root.tar.gz }, !Sh "id -u > /data/id"] } }',

@@ -56,14 +56,14 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('!Copy of the projec
   const modes = (folder: string): readonly string[] =>
     ['sub', 'sub/a.c', 'run'].map((path) => mode(image(`${folder}/${path}`)).toString(8));
 
-  it('gives modes by the umask and the executable bit, or as they are', () => {
+  it('derives modes from the umask and the executable bit, or preserves them', () => {
     expect(modes('plain')).toEqual(['775', '664', '775']);
     expect(modes('masked')).toEqual(['750', '640', '750']);
     expect(modes('same')).toEqual(['700', '600', '755']);
     expect(readFileSync(image('file/of/its/own'), 'utf8')).toBe('run');
   });
 
-  it('gives the owner that is asked for, by default the one who runs vagga', () => {
+  it('sets the requested owner, by default the user who runs vagga', () => {
     const owner = (path: string): string => {
       const { uid, gid } = lstatSync(image(path));
       return `${uid}:${gid}`;
@@ -76,13 +76,13 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('!Copy of the projec
     else expect(owner('owned/run')).not.toBe(own);
   });
 
-  it('gives the time 1, or that of the file', () => {
+  it('sets the time to 1, or preserves it', () => {
     expect(lstatSync(image('plain/sub/a.c')).mtimeMs).toBe(1_000);
     expect(lstatSync(image('plain/link')).mtimeMs).toBe(1_000);
     expect(lstatSync(image('timed/sub/a.c')).mtimeMs).toBe(2_000_000);
   });
 
-  it('takes what rules and regexes say, links as they are', () => {
+  it('selects files by rules and regexes, and preserves links', () => {
     expect(readlinkSync(image('plain/link'))).toBe('sub/a.c');
     expect(existsSync(image('plain/left.bak'))).toBe(false);
     const some = ['sub/a.c', 'sub/a.o', 'run'].map((path) => existsSync(image(`some/${path}`)));
@@ -119,7 +119,7 @@ describe.skipIf(noRootless)('an archive of a whole root', () => {
 });
 
 describe.skipIf(noRootless)('proxies', () => {
-  it('are used by downloads, known to steps and commands, and not where a setting says so', async () => {
+  it('apply to downloads, steps and commands, unless a setting disables them', async () => {
     const asked: string[] = [];
     const proxy = createServer((request, answer) => {
       asked.push(request.url ?? '');
@@ -162,7 +162,7 @@ commands:
 });
 
 describe.skipIf(noRootless)('a variable of a command', () => {
-  it('comes from the strongest of the seven layers that has it', () => {
+  it('follows the precedence of the seven layers', () => {
     const names = ['A', 'B', 'C', 'D', 'E', 'F', 'G', 'H'];
     const project = host.project(
       'user',
@@ -227,7 +227,7 @@ commands: { hello: !Command { container: c, run: "stat -c %u:%g /data/of-seven; 
 });
 
 describe.skipIf(noRootless)('the authorities that the host trusts', () => {
-  it('are those of builds where a setting says so, and no part of the image', () => {
+  it('are trusted in builds if configured, and are not stored in the image', () => {
     const project = host.project(
       'user',
       `containers: { c: { setup: [!Tar { url: ./root.tar.gz }, !Sh 'cat "$SSL_CERT_FILE" "$NODE_EXTRA_CA_CERTS" > /data/trusted'] } }\n`,

@@ -81,7 +81,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('storage-dir, of %s'
     });
   });
 
-  it('has a folder for each project, of its name and a number where two have one, and links both ways', () => {
+  it('has a folder for each project, numbered if names collide, with links in both directions', () => {
     expect(vagga('a/app', ['_list']).status).toBe(0);
     expect(existsSync(project.file('a/app/.vagga'))).toBe(false);
     expect(vagga('a/app', ['_build', 'app'])).toMatchObject({ status: 0, stderr: expect.stringContaining('built in') });
@@ -102,7 +102,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('storage-dir, of %s'
     expect(readdirSync(store).sort()).toEqual(['app', 'app-1']);
   });
 
-  it('is refused with a hint where .lnk leads to nothing or elsewhere, or is not there itself', () => {
+  it('is refused with a hint if it is missing, or if .lnk is dangling or points elsewhere', () => {
     renameSync(join(store, 'app'), join(store, 'gone'));
     expect(vagga('a/app', ['_build', 'app'])).toMatchObject({
       status: 126,
@@ -125,7 +125,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('storage-dir, of %s'
     });
   });
 
-  it('has a folder that a variable names, without a link back; a .lnk that is there wins', () => {
+  it('uses the folder named by a variable, without a back link, unless .lnk exists', () => {
     const settings = `{ storage-dir: ${store}, storage-subdir-from-env-var: CI_JOB }`;
     for (const env of [{}, { CI_JOB: '' }]) {
       expect(vagga('c', ['_build', 'app'], settings, env)).toMatchObject({
@@ -139,7 +139,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('storage-dir, of %s'
     expect(existsSync(join(store, 'else'))).toBe(false);
   });
 
-  it('has a folder that _init_storage_dir names, shared where that is asked for', () => {
+  it('uses the folder named by _init_storage_dir, optionally shared', () => {
     const fresh = (): void => rmSync(project.file('c/.vagga'), { recursive: true, force: true });
     fresh();
     expect(vagga('c', ['_init_storage_dir', 'named'], '{}')).toMatchObject({ status: 1 });
@@ -159,7 +159,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('storage-dir, of %s'
     fresh();
   });
 
-  it('is cleaned as a whole, of what was not used for long or of everything', () => {
+  it('is cleaned globally, either by age or completely', () => {
     const clean = (...flags: string[]) => vagga('b/app', ['_clean', '--global', ...flags]);
     expect(vagga('b/app', ['_clean', '--global', '--everything'], '{}').status).toBe(2);
     expect(clean('--old').status).toBe(1);
@@ -179,7 +179,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('storage-dir, of %s'
     expect([readdirSync(store), readdirSync(cache)]).toEqual([[], []]);
   });
 
-  it('is not needed: everything of one project is removed but what the user wrote', () => {
+  it('is not needed to remove all data of a project except the files of the user', () => {
     rmSync(project.file('a/app/.vagga'), { recursive: true });
     mine(project.file('a/app/.vagga'));
     renameSync(project.file('a/app/vagga.yaml'), project.file('a/app/.vagga/vagga.yaml'));
@@ -221,7 +221,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('storage-dir, of %s'
     }
   });
 
-  it('is not compared with vagga.yaml where version-check is off, once something is built', () => {
+  it('skips the version check of existing builds if version-check is off', () => {
     touch(project.file('a/app/dep'), 'changed');
     const off = `{ storage-dir: ${store}, version-check: false }`;
     expect(vagga('a/app', ['_build', 'tidy'], off)).toMatchObject({ status: 0, stderr: '' });
@@ -231,7 +231,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('storage-dir, of %s'
     });
   });
 
-  it('has a line of timings for each step, and unfinished builds by version where that is set', () => {
+  it('records timings for each step, and optionally separates unfinished builds by version', () => {
     const [build = ''] = readdirSync(join(store, 'app/.roots')).filter((name) => name.startsWith('app.'));
     expect(readFileSync(join(store, 'app/.roots', build, 'timings.log'), 'utf8')).toMatch(
       /^( +\d+\.\d{3}){2} Step 1: !Depends\n( +\d+\.\d{3}){2} Step 2: !Text\n( +\d+\.\d{3}){2} Finish\n$/,
@@ -264,7 +264,7 @@ describe.skipIf(noRootless)('cache-dir', () => {
       `containers: { app: { setup: [!Text { /etc/n: "${index}" }, !Download { url: "${server.url}/file", path: /file }] } }`,
     );
 
-  it('must be there', () => {
+  it('must exist', () => {
     const at = project('user', 0);
     const result = at.vagga(['_build', 'app'], { env: { VAGGA_SETTINGS: 'cache-dir: /no/such/cache' } });
     expect(result).toMatchObject({
@@ -273,7 +273,7 @@ describe.skipIf(noRootless)('cache-dir', () => {
     });
   });
 
-  it('is shared by projects and by users: what is wanted at once is downloaded once, and whole', async () => {
+  it('is shared by projects and users, and concurrent requests cause one complete download', async () => {
     const cache = join(outside, 'cache');
     mkdirSync(cache);
     chmodSync(cache, 0o777);
@@ -293,7 +293,7 @@ describe.skipIf(noRootless)('cache-dir', () => {
     ).toEqual(['file', 'file.lock']);
   });
 
-  it('gives nothing half of a build that was killed', async () => {
+  it('provides no partial files from a killed build', async () => {
     const cache = join(outside, 'cache-killed');
     mkdirSync(cache);
     chmodSync(cache, 0o777);
@@ -312,7 +312,7 @@ describe.skipIf(noRootless)('cache-dir', () => {
   });
 });
 
-describe.skipIf(noRootless)('vaggas of one project that begin at once', () => {
+describe.skipIf(noRootless)('concurrent vagga processes in one project', () => {
   it('agree on one folder in storage-dir', async () => {
     const store = join(outside, 'at-once');
     mkdirSync(store);

@@ -111,7 +111,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a supervise, as %s'
     expect(vagga('_build', 'c')).toMatchObject({ status: 0 });
   });
 
-  it('runs its children together, after what it and they say must run before, and tells banner and epilog', () => {
+  it('runs its children together after all prerequisites, and prints banner and epilog', () => {
     const done = vagga('pair', '--exclude', 'three');
     expect(done.stderr).toBe('Two of them.\n');
     const lines = done.stdout.split('\n');
@@ -143,20 +143,20 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a supervise, as %s'
     expect(vagga('pair', '--help')).toMatchObject({ status: 0, stdout: expect.stringContaining('--only <names...>') });
   });
 
-  it('shuts down with the first that ends, whose code it has', () => {
+  it('shuts down when the first child exits, and returns its exit code', () => {
     const done = vagga('fails');
     expect(done.stdout).toMatch(/^---------- Process ends:\d+ exited with code 3\. Shutting down -----------\ntold\n$/);
     expect([done.status, done.stderr]).toEqual([3, '']);
   });
 
-  it('kills who does not end in time', () => {
+  it('kills children that do not exit in time', () => {
     const done = vagga('stubborn');
     expect(done.stdout).toContain('exited with code 4. Shutting down -----------\n');
     expect(done.stdout).toContain('---------- Processes ["deaf"] are still alive. Killing ... -----------\n');
     expect(done.status).toBe(4);
   });
 
-  it('waits for all where it is told to, until one fails', () => {
+  it('optionally waits for all children until one fails', () => {
     const done = vagga('patient');
     expect(done.stdout).toMatch(/^-+ Process b:\d+ exited with code 6\. Shutting down -+\n$/);
     expect([done.status, sleepers()]).toEqual([6, '']);
@@ -168,7 +168,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a supervise, as %s'
     expect([done.status, done.stdout, sleepers()]).toEqual([127, '', '']);
   });
 
-  it('has one network of its own for all children, with lo alone, whoever they are inside', () => {
+  it('puts all children in one loopback-only network, regardless of their users', () => {
     const here = Number(spawnSync('grep', ['-c', ':', '/proc/net/dev'], { encoding: 'utf8' }).stdout);
     const done = vagga('alone');
     expect([done.status, sorted(done.stdout), done.stderr]).toEqual([0, ['1', 'hello'], '']);
@@ -192,7 +192,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a supervise, as %s'
     expect(new Set(sockets.map(([inode]) => inode)).size).toBe(2);
   });
 
-  it('reads options for its children, and names of children beside them', () => {
+  it('parses options for its children together with names of children', () => {
     expect(sorted(vagga('opts', '--port', '80', 'x y').stdout)).toEqual(["a=80,'x y',", 'b=80']);
     expect(vagga('opts', '--only', 'tag', '--port=1').stdout).toBe('b=1\n');
     expect(vagga('opts', '--exclude', 'tag', 'word').stdout).toBe('a=9000,word,\n');
@@ -203,7 +203,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a supervise, as %s'
     });
   });
 
-  it('takes flags of builds after its name', () => {
+  it('accepts build flags after its name', () => {
     expect(vagga('late', '--no-build')).toMatchObject({ status: 29, stdout: '' });
     expect(vagga('late').stdout).toContain('late\n');
     writeFileSync(project.file('late'), '2');
@@ -262,7 +262,7 @@ commands:
 `;
   const limit = Number(readFileSync('/proc/sys/fs/inotify/max_user_watches', 'utf8'));
 
-  it('tells its banner after a while, unless it has ended by then', async () => {
+  it('prints its banner after the delay, unless it has already ended', async () => {
     const project = host.project('user', expected(1));
     const soon = project.vagga(['soon']);
     expect([soon.status, soon.stderr]).toEqual([0, expect.not.stringContaining('Never told.')]);
@@ -277,7 +277,7 @@ commands:
     expect(await ended).toBe(0);
   });
 
-  it('that watches many files says so where it may not, and runs', () => {
+  it('warns if the inotify limit is too low, and still runs', () => {
     const project = host.project('user', expected(limit + 1));
     const warning = `WARNING: fs.inotify.max_user_watches is ${limit}, the command expects ${limit + 1}: sudo -k sysctl fs.inotify.max_user_watches=${limit + 1}\n`;
     expect(project.vagga(['_build', 'c']).status).toBe(0);

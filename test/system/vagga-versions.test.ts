@@ -23,7 +23,7 @@ const built = (project: Project, name: string): string =>
 const image = (project: Project, path: string): string => readFileSync(project.file(`.vagga/${path}`), 'utf8');
 
 describe.skipIf(noRootless)('a version that is known only when something was built', () => {
-  it('of a !Build by content is that of what was built, wherever it came from', () => {
+  it('follows only the built content for a !Build with content-hash', () => {
     const project = host.project(
       'user',
       `${base}  lib:
@@ -46,7 +46,7 @@ describe.skipIf(noRootless)('a version that is known only when something was bui
     expect(built(project, 'app').split(',')).toHaveLength(2);
   });
 
-  it('of a copy that the build itself makes is computed afterwards', () => {
+  it('is computed afterwards if the build creates the source of a copy', () => {
     const project = host.project(
       'user',
       `${base}  app:
@@ -62,7 +62,7 @@ describe.skipIf(noRootless)('a version that is known only when something was bui
     expect(readdirSync(project.file('.vagga/.roots')).filter((name) => /^\.tmp\.app$/.test(name))).toEqual([]);
   });
 
-  it('that no build brings is an error, and leaves the root for a look', () => {
+  it('is an error if still unknown after the build, and the root is kept', () => {
     const project = host.project('user', `${base}  app: { setup: [!Container base, !Depends absent] }\n`);
     const done = project.vagga(['_build', 'app']);
     expect([done.status, done.stderr]).toEqual([
@@ -82,7 +82,7 @@ containers:
 commands: { x: !Command { container: all, run: x } }
 `;
 
-  it('of a file of the project does its steps in place, and follows its changes', () => {
+  it('runs the steps of a project file inline and tracks its changes', () => {
     const yaml = `${base}  app:
     setup: [!SubConfig { path: sub/other.yaml, container: all }, !Sh 'echo "$WHO" > /data/after']
 `;
@@ -96,7 +96,7 @@ commands: { x: !Command { container: all, run: x } }
     expect(image(project, 'app/data/tool')).toBe('two\n');
   });
 
-  it('of a container takes the file from what was built', () => {
+  it('reads the file from a built container', () => {
     const yaml = `${base}  maker:
     setup: [!Container base, !Sh 'printf "%s" "$YAML" > /data/made.yaml']
   app:
@@ -143,7 +143,7 @@ describe.skipIf(noRootless || skipped(noGit === null, '!GitDescribe', noGit ?? '
 });
 
 describe.skipIf(noRootless)('a container that changed', () => {
-  it('is built again by itself and says why; switching back finds the old one', () => {
+  it('is rebuilt automatically with an explanation, and reverting reuses the old build', () => {
     const yaml = `${base}  app: { setup: [!Container base, !Py3Requirements requirements.txt] }\n`.replace(
       '!Py3Requirements requirements.txt',
       '!Depends requirements.txt, !Sh "cp /work/requirements.txt /data/"',
@@ -166,14 +166,14 @@ describe.skipIf(noRootless)('a container that changed', () => {
   });
 });
 
-describe.skipIf(noRootless)('builds that do not stand on each other', () => {
+describe.skipIf(noRootless)('independent builds', () => {
   // Each build waits for a file of the other, so they can only finish if they run at the same time.
   const yaml = `${base}  a: { setup: [!Container base, !Sh "touch /work/a; until test -e /work/b; do sleep 0.1; done; echo of a"] }
   b: { setup: [!Container base, !Sh "touch /work/b; until test -e /work/a; do sleep 0.1; done; echo of b"] }
   both: { setup: [!Container a, !Build { container: b, source: /data, path: /b }] }
 `;
 
-  it('run at once, each line with its name', () => {
+  it('run in parallel, with their name on each line', () => {
     const project = host.project('user', yaml);
     const done = project.vagga(['_build', 'both']);
     expect(done.status).toBe(0);

@@ -14,11 +14,11 @@ const later = (...events: readonly (readonly [number, BuildEvent])[]): RunningBu
   events.reduce((build, [at, event]) => afterEvent(build, event, at).build, begun('app', 0));
 
 describe('the progress of a build', () => {
-  it('is one line a step where there is no terminal', () => {
+  it('prints one line per step without a terminal', () => {
     expect(afterEvent(begun('app', 0), step(2), 10).line).toBe('[app 2/3] !Sh make');
   });
 
-  it('tells of a download every five seconds', () => {
+  it('reports a download every five seconds', () => {
     const early = afterEvent(begun('app', 0), bytes(1e6), 4_999);
     expect(early.line).toBeNull();
     expect(afterEvent(early.build, bytes(2e6), 5_000).line).toBe('[app] http://h/f: 50 % of 4.0 MB');

@@ -23,7 +23,7 @@ const mountsAt = (plan: ReturnType<typeof planCapsule>, target: string) =>
   plan.mounts('/skeleton').filter((mount) => mount.target === target);
 
 describe('a capsule', () => {
-  it('has the programs of the host read-only, where it has them', () => {
+  it('mounts the existing program folders of the host read-only', () => {
     const plan = planCapsule(places, hostWith({ '/bin': '/usr/bin' }, '/gnu', '/nix'));
     expect(mountsAt(plan, '/bin')).toEqual([
       { kind: 'bind', source: '/usr/bin', target: '/bin', readonly: true, exec: true },
@@ -45,7 +45,7 @@ describe('a capsule', () => {
     }
   });
 
-  it('has a store outside of the project at its own path too, where links lead to it', () => {
+  it('also mounts an external store at its host path, so that links work', () => {
     const plan = planCapsule({ ...places, storage: '/storage/project', cache: '/cache' }, hostWith({}));
     expect(plan.folders).toEqual(expect.arrayContaining(['/storage/project', '/cache']));
     expect(mountsAt(plan, '/storage/project')).toHaveLength(1);
@@ -104,7 +104,7 @@ describe('a vagga in a capsule', () => {
   };
   const identity = capsule.uidMap.map(({ inside, count }) => ({ inside, outside: inside, count }));
 
-  it('knows of it by its environment alone', () => {
+  it('detects the capsule from its environment alone', () => {
     expect(ownCapsule({})).toBe(null);
     expect(ownCapsule({ _VAGGA_IN_CAPSULE: capsuleText(capsule) })).toEqual(capsule);
   });
@@ -115,14 +115,14 @@ describe('a vagga in a capsule', () => {
     expect(hostMaps({ uidMap, gidMap }, null)).toEqual({ uidMap, gidMap });
   });
 
-  it('takes no container of other ids', () => {
+  it('refuses containers with different ids', () => {
     expect(otherIds(capsule.uids, capsule.gids, capsule)).toBe(null);
     expect(otherIds([{ first: 0, last: 9 }], capsule.gids, capsule)).toContain('uids and gids of the capsule');
     expect(otherIds(capsule.uids, [], capsule)).not.toBe(null);
     expect(otherIds([], [], null)).toBe(null);
   });
 
-  it('has the settings of the one outside, with external volumes where they are inside', () => {
+  it('inherits the outer settings, with external volumes at their capsule paths', () => {
     const key = fc.stringMatching(/^[A-Za-z_]\w{0,8}$/);
     const maybeText = fc.option(fc.stringMatching(/^[\w./:-]{1,20}$/));
     const settings: fc.Arbitrary<Settings> = fc.record({

@@ -55,7 +55,7 @@ Servers:
 `);
   });
 
-  it('is for programs with options', () => {
+  it('has a machine-readable form with options', () => {
     const flags = { hidden: false, aliases: false, containers: false, verbose: false };
     expect(list(project, { ...flags, hidden: true, verbose: true })).toContain(
       '_init\n                    (from vagga.yaml)\n',
@@ -132,7 +132,7 @@ describe('options of a command', () => {
     });
   });
 
-  it('of any description are read or refused', () => {
+  it('are parsed or refused for arbitrary descriptions', () => {
     const usage = [
       'Usage: ',
       'vagga x ',
@@ -210,7 +210,7 @@ describe('options of a command', () => {
     expect(refused.kind === 'refused' && refused.message).toMatch(/^Unknown flag: '--nope'\n\nUsage: vagga serve/);
   });
 
-  it('of any text and words are read or refused', () => {
+  it('are parsed or refused for arbitrary texts and arguments', () => {
     const word = fc.oneof(
       fc.constantFrom('--port', '-v', '--', '--port=', '<a>', '[options]'),
       fc.string({ maxLength: 6 }),
@@ -254,13 +254,13 @@ describe('completion', () => {
     expect(offered([], '_')).toEqual(expect.arrayContaining(['_init', '_list']));
   });
 
-  it('does not offer twice what can be said once, nor anything for a value', () => {
+  it('offers single-use options only once, and nothing for a value', () => {
     expect(offered(['--no-net'], '--')).not.toContain('--isolate-network');
     expect(offered(['-E', 'A=b'], '-')).toContain('-E');
     expect(offered(['-E'])).toEqual([]);
   });
 
-  it('offers a supervised command what it reads: docopt texts have no flags of builds', () => {
+  it('offers the options of a supervised command, without build flags if it uses docopt', () => {
     const offeredTo = (options: string) => {
       const command = `containers: { c: {} }\ncommands: { s: !Supervise { options: ${JSON.stringify(options)}, children: { a: !Command { container: c, run: a } } } }`;
       return complete({ ...where, project: projectOf(command) }, ['s'], '--').map(({ word }) => word);
@@ -326,13 +326,13 @@ describe('vagga at a prompt', () => {
     expect(run('p')).toMatchObject({ status: 127, stdout: '', stderr: overview(project) });
   });
 
-  it('finds the project from below', () => {
+  it('finds the project from a subfolder', () => {
     expect(run('p/deep/er', '_base_dir').stdout).toBe(`${join(folder, 'p')}\n`);
     expect(run('p/deep/er', '_relative_work_dir').stdout).toBe('deep/er\n');
     expect(run('p', '_relative_work_dir').stdout).toBe('\n');
   });
 
-  it('exits 126 where there is no project, a wrong one, one that wants more, or wrong settings', () => {
+  it('exits 126 for a missing, invalid or too new project, or invalid settings', () => {
     expect(run('typo')).toMatchObject({ status: 126, stderr: expect.stringContaining('the name must be vagga.yaml') });
     expect(run('wrong')).toMatchObject({
       status: 126,
@@ -345,7 +345,7 @@ describe('vagga at a prompt', () => {
     });
   });
 
-  it('tells what is missing or goes in circles, with file, line and key', () => {
+  it('reports missing entries and cycles with file, line and key', () => {
     expect(run('no-run', 'test')).toMatchObject({
       status: 126,
       stderr:
@@ -357,7 +357,7 @@ describe('vagga at a prompt', () => {
     });
   });
 
-  it('tells what is wrong with a container or a command only when it is used', () => {
+  it('reports errors in a container or command only when it is used', () => {
     const path = 'unused/vagga.yaml';
     const zip = "!Unzip { url: ./file.zip, path: /opt, sha256: '12345678' }";
     write(
@@ -381,23 +381,23 @@ describe('vagga at a prompt', () => {
     });
   });
 
-  it('asks for a newer vagga before it tells of tags that it does not know', () => {
+  it('asks for a newer vagga before it reports unknown tags', () => {
     expect(run('new-tags')).toMatchObject({ status: 126, stderr: 'Please upgrade vagga to at least "v99"\n' });
   });
 
-  it('takes files of one’s own and mixins, those that are too new left out with one warning', () => {
+  it('reads local files and mixins, and skips too new ones with one warning', () => {
     expect(run('local', '_list')).toMatchObject({ status: 0, stdout: 'mine\n' });
     const mixed = run('mixed', '_list');
     expect([mixed.status, mixed.stdout]).toEqual([0, 'one\n']);
     expect(mixed.stderr).toBe('vagga: mixin new.yaml is left out: it needs vagga v99, this is 0.8.2\n');
   });
 
-  it('builds nothing for a command that is not there', () => {
+  it('builds nothing for an unknown command', () => {
     expect(run('p', 'nope').status).toBe(121);
     expect(existsSync(join(folder, 'p/.vagga'))).toBe(false);
   });
 
-  it('refuses a command that is not there with 121, and bad options with 122', () => {
+  it('refuses an unknown command with 121, and invalid options with 122', () => {
     expect(run('p', 'tset')).toMatchObject({
       status: 121,
       stderr: 'vagga: command tset not found and is not an alias; did you mean test?\n',
@@ -406,7 +406,7 @@ describe('vagga at a prompt', () => {
     expect(run('p', '_list', '--nope')).toMatchObject({ status: 122 });
   });
 
-  it('says its version without a project', () => {
+  it('prints its version without a project', () => {
     expect(run('.', '--version')).toMatchObject({ status: 0, stdout: expect.stringMatching(/^0\.8\.2 \(Stellwerk /) });
   });
 });
@@ -420,7 +420,7 @@ describe('children of a supervise', () => {
   ]);
   const chosen = (only: string[], exclude: string[]) => [...selectChildren(children, { only, exclude }).keys()];
 
-  it('are chosen by names and tags, where what shall run wins over what shall not', () => {
+  it('are selected by names and tags, and --only overrides --exclude', () => {
     expect(chosen([], [])).toEqual(['web', 'db', 'mail']);
     expect(chosen(['mail', 'http'], [])).toEqual(['web', 'mail']);
     expect(chosen(['svc'], ['db'])).toEqual(['web', 'db']);
@@ -428,7 +428,7 @@ describe('children of a supervise', () => {
     expect(chosen(['none'], [])).toEqual([]);
   });
 
-  it('are named among words that docopt reads', () => {
+  it('can be selected among docopt arguments', () => {
     const known = new Set(['web', 'db', 'svc']);
     const split = (...args: string[]) => splitSelection(args, known);
     expect(split('--only', 'web', 'db', '8080', '--exclude=svc', '-v')).toEqual({

@@ -20,7 +20,7 @@ describe('the environment of a command', () => {
     set: new Map<string, string | null>(),
   };
 
-  it('has nothing of the caller but TERM and proxies', () => {
+  it('inherits only TERM and proxies from the caller', () => {
     const caller = { TERM: 'xterm', HOME: '/home/anna', PATH: '/own', http_proxy: 'http://proxy' };
     expect(commandEnvironment({ ...none, caller })).toEqual({
       TERM: 'xterm',
@@ -30,7 +30,7 @@ describe('the environment of a command', () => {
     expect(commandEnvironment({ ...none, caller, proxies: false })).not.toHaveProperty('http_proxy');
   });
 
-  it('takes each variable from the strongest layer that has it', () => {
+  it('takes each variable from the layer with the highest precedence', () => {
     const layers = [
       { environFile: new Map([['X', 'file']]) },
       { container: new Map([['X', 'container']]) },
@@ -51,7 +51,7 @@ describe('the environment of a command', () => {
     expect(commandEnvironment({ ...all, set: new Map([['X', null]]) })).not.toHaveProperty('X');
   });
 
-  it('of a file is lines of KEY=value; another is told with its number', () => {
+  it('is read from KEY=value lines, and an invalid line is reported by number', () => {
     expect(parseEnvironFile('A=1\n\nB="x y"\n', '/e')).toEqual({
       value: new Map([
         ['A', '1'],
@@ -73,7 +73,7 @@ describe('the environment of a command', () => {
 describe('the words of a command', () => {
   const shell = ['/bin/sh', '-c', '$cmdline', '--'];
 
-  it('are those of a list with the arguments, or of the shell', () => {
+  it('are the list plus the arguments, or a call of the shell', () => {
     const list = { run: { kind: 'words', words: ['a'] }, acceptsArguments: null, defaultShell: shell } as const;
     expect(commandWords(list, ['b'])).toEqual({ words: ['a', 'b'] });
     const script = { run: { kind: 'shell', script: 'echo $1' }, acceptsArguments: true, defaultShell: shell } as const;
@@ -81,7 +81,7 @@ describe('the words of a command', () => {
     expect(commandWords({ ...script, acceptsArguments: null }, ['b'])).toHaveProperty('problem');
   });
 
-  it('name a program that is looked for along PATH, unless they have its path', () => {
+  it('name a program that is searched in PATH, unless it is a path', () => {
     expect(programCandidates('x', '/a:/b')).toEqual(['/a/x', '/b/x']);
     expect(programCandidates('./x', '/a:/b')).toEqual(['./x']);
   });
@@ -158,7 +158,7 @@ describe('the mounts of a command', () => {
     });
     expect(planMounts(request([['/mnt', { tag: 'BindRO', value: '/vagga/root/tmp/a' }]]))).toEqual({
       kind: 'problem',
-      problem: 'mount !BindRO /mnt: /vagga/root/tmp/a lies in the !Tmpfs at /tmp',
+      problem: 'mount !BindRO /mnt: /vagga/root/tmp/a is inside the !Tmpfs at /tmp',
     });
   });
 
@@ -191,14 +191,14 @@ describe('ids of a command', () => {
     externalUserId: null,
   };
 
-  it('with an outer id are a map of that one', () => {
+  it('are a single-id map if there is an external id', () => {
     expect(commandMaps(maps, { ...ids, userId: 7, externalUserId: 0 })).toEqual({
       uidMap: [{ inside: 7, outside: 1000, count: 1 }],
       gidMap: map,
     });
   });
 
-  it('that the container has not are refused', () => {
+  it('are refused if the container does not map them', () => {
     expect(commandMaps(maps, { ...ids, userId: 11 })).toEqual({ problem: 'user id 11 is not mapped in the container' });
     expect(commandMaps(maps, { ...ids, supplementaryGids: [12] })).toHaveProperty('problem');
   });
@@ -208,12 +208,12 @@ describe('job control', () => {
   const kinds = (...args: Parameters<typeof jobStep>) =>
     jobStep(...args).map((effect) => ('signal' in effect ? `${effect.kind} ${effect.signal}` : effect.kind));
 
-  it('sends interrupts to the group and ends to the command', () => {
+  it('sends interrupts to the group and termination signals to the command', () => {
     expect(kinds({ kind: 'signal', signal: 'SIGINT' }, true)).toEqual(['signal-group SIGINT']);
     expect(kinds({ kind: 'signal', signal: 'SIGTERM' }, true)).toEqual(['signal-command SIGTERM']);
   });
 
-  it('stops with the command, and hands the terminal over when it goes on in the foreground', () => {
+  it('stops with the command, and passes the terminal on when it resumes in the foreground', () => {
     expect(kinds({ kind: 'stopped', by: 'stop' }, true)).toEqual(['stop-self']);
     expect(kinds({ kind: 'signal', signal: 'SIGCONT' }, true)).toEqual(['hand-over-terminal', 'signal-group SIGCONT']);
     expect(kinds({ kind: 'signal', signal: 'SIGCONT' }, false)).toEqual(['signal-group SIGCONT']);

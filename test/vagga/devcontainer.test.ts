@@ -5,7 +5,7 @@ import { parseDevcontainer } from '../../src/vagga/config/devcontainer.ts';
 const read = (text: string) => parseDevcontainer('d.json', text);
 
 describe('a devcontainer.json', () => {
-  it('gives its image and the variables of its container; comments and closing commas are taken', () => {
+  it('provides the image and variables, and may have comments and trailing commas', () => {
     const text = `// made by an editor
 {
   "image": "ghcr.io/team/base:1", /* pinned elsewhere */
@@ -23,7 +23,7 @@ describe('a devcontainer.json', () => {
     });
   });
 
-  it('says what it leaves out', () => {
+  it('reports ignored keys', () => {
     const text = JSON.stringify({ image: 'a', containerEnv: { H: `$\{localEnv:HOME}` }, postCreateCommand: 'make' });
     expect(read(text)).toMatchObject({
       containerEnv: new Map(),
@@ -38,11 +38,11 @@ describe('a devcontainer.json', () => {
     ['{"build": {"dockerfile": "Dockerfile"}}', 'd.json: build: a Dockerfile is not built here; expected an image'],
     [
       '{"dockerComposeFile": "x", "image": "a"}',
-      'd.json: dockerComposeFile: a composition is not built here; expected an image',
+      'd.json: dockerComposeFile: Docker Compose is not supported; expected an image',
     ],
     [
       '{"image": "a", "features": {"x": {}}}',
-      'd.json: features: features are not installed here; put what they install into steps behind !Devcontainer',
+      'd.json: features: features are not installed here; install their content in steps after !Devcontainer',
     ],
     ['{}', 'd.json: image: expected the name of an image'],
     [
@@ -53,15 +53,15 @@ describe('a devcontainer.json', () => {
     ['[]', 'd.json: expected an object'],
   ])('%s is refused', (text, reason) => expect(read(text)).toEqual({ kind: 'refused', reason }));
 
-  it('that is no JSON is refused with its line', () => {
+  it('is refused with a line number if it is invalid JSON', () => {
     expect(read('{\n  "image": "a"\n  "b": 1\n}')).toMatchObject({ reason: expect.stringMatching(/^d\.json:3:3: /) });
   });
 
-  it('with an empty list of features has none', () => {
+  it('may have an empty list of features', () => {
     expect(read('{"image": "a", "features": {}}').kind).toBe('read');
   });
 
-  it('of any text is read or refused with a reason', () => {
+  it('is parsed or refused with a reason for arbitrary text', () => {
     const json = fc.json().map((text) => text.replace('{', '{"image": "a",'));
     fc.assert(
       fc.property(fc.oneof(fc.string(), json), (text) => {

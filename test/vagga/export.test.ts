@@ -57,7 +57,7 @@ describe('an exported image', () => {
     expect(config.Env).toEqual(['PATH=/opt/bin']);
   });
 
-  it('takes the place of its tag in an index, whatever else is in it', () => {
+  it('replaces its tag in any index', () => {
     const { manifest } = imageBlobs(image);
     fc.assert(
       fc.property(fc.jsonValue(), fc.constantFrom('latest', 'v1'), (before, tag) => {
@@ -69,7 +69,7 @@ describe('an exported image', () => {
     );
   });
 
-  it('goes into a layout beside its other tags', () => {
+  it('keeps the other tags of a layout', () => {
     const folder = join(dir, 'layout');
     expect(folderProblem(folder)).toBeNull();
     writeLayoutFolder(folder, content('one'));
@@ -84,7 +84,7 @@ describe('an exported image', () => {
     expect(readdirSync(folder).sort()).toEqual(['blobs', 'index.json', 'oci-layout']);
   });
 
-  it('goes into no folder that holds other things', () => {
+  it('is not written to a folder with other content', () => {
     mkdirSync(join(dir, 'full'));
     writeFileSync(join(dir, 'full/thesis'), '');
     expect(folderProblem(join(dir, 'full'))).toContain('holds other things than an OCI layout');
@@ -101,7 +101,7 @@ describe('an exported image', () => {
     expect(listed.stdout.split('\n').slice(-3)).toEqual(['index.json', 'oci-layout', '']);
   });
 
-  it('leaves nothing where it cannot be written', async () => {
+  it('leaves no files if writing fails', async () => {
     rmSync(join(dir, 'layer'));
     await expect(writeLayoutArchive(join(dir, 'x.tar'), content('latest'))).rejects.toThrow('ENOENT');
     expect(readdirSync(dir)).toEqual([]);

@@ -13,7 +13,7 @@ const anna = { name: 'anna', uid: 1000, gid: 1000 };
 const parse = (text: string) => subordinateIds(text, '/etc/subuid', anna, anna.uid);
 
 describe('/etc/subuid', () => {
-  it('grants the lines of the user, by name or by number, and passes over comments', () => {
+  it('matches the user by name or number, and skips comments', () => {
     expect(parse('# ids\nbert:100000:65536\nanna:165536:65536 # hers\n1000:300000:10\n')).toEqual({
       value: [
         { first: 165536, count: 65536 },
@@ -23,25 +23,25 @@ describe('/etc/subuid', () => {
     });
   });
 
-  it('is refused with the number of the line that is none', () => {
+  it('is refused with the number of an invalid line', () => {
     expect(parse('anna:100000:65536\nanna:x:1\n')).toEqual({ problem: '/etc/subuid:2: Bad syntax: "anna:x:1"' });
     expect(parse('anna:4294967290:100')).toHaveProperty('problem');
   });
 
-  it('may not hold the own id of the user', () => {
+  it('must not contain the id of the user', () => {
     expect(parse('anna:900:200')).toEqual({
       problem: '/etc/subuid:1: the range 900-1099 includes original id 1000',
     });
   });
 
-  it('that starts among ids in use is warned of', () => {
+  it('causes a warning if a range starts among ids in use', () => {
     expect(parse('anna:2000:10')).toEqual({
       value: [{ first: 2000, count: 10 }],
       warnings: ['/etc/subuid:1: the range starts at 2000; ids below 65536 are in use'],
     });
   });
 
-  it('never makes anything but spans or a problem of any text', () => {
+  it('yields spans or a problem for arbitrary text', () => {
     fc.assert(
       fc.property(fc.oneof(fc.string(), fc.stringMatching(/^(anna|bert|1000|#)?:?\d{0,12}:?\d{0,12}\n?$/)), (text) => {
         const outcome = parse(text);
@@ -89,7 +89,7 @@ describe('the map of a container', () => {
     });
   });
 
-  it('of a root to whom nothing is granted is what it has itself', () => {
+  it('is the identity map for root without subordinate ids', () => {
     expect(identityMap('         0       1000          1\n         1     100000      65535\n')).toEqual([
       { inside: 0, outside: 0, count: 1 },
       { inside: 1, outside: 1, count: 65535 },
@@ -99,7 +99,7 @@ describe('the map of a container', () => {
   const span = fc.record({ first: fc.integer({ min: 0, max: 500 }), count: fc.integer({ min: 1, max: 60 }) });
   const spans = fc.array(span, { maxLength: 6 });
 
-  it('names no id twice, inside or outside, and each that was asked for', () => {
+  it('maps every requested id, and no id twice on either side', () => {
     fc.assert(
       fc.property(spans, spans, (asked, given) => {
         const wanted = asked.map(({ first, count }) => ({ first, last: first + count - 1 }));
@@ -122,7 +122,7 @@ describe('the map of a container', () => {
     );
   });
 
-  it('within the widest one has the same ids of the host behind it', () => {
+  it('keeps its host ids when nested in the maximum map', () => {
     fc.assert(
       fc.property(spans, spans, (asked, given) => {
         const wanted = asked.map(({ first, count }) => ({ first, last: first + count - 1 }));
@@ -140,7 +140,7 @@ describe('the map of a container', () => {
     expect(mapWithin([{ inside: 0, outside: 5, count: 2 }], [{ inside: 0, outside: 6, count: 2 }])).toBe(null);
   });
 
-  it('of the widest kind counts on from 1 over all that is granted', () => {
+  it('numbers all granted ids from 1 if it is the maximum map', () => {
     fc.assert(
       fc.property(spans, (given) => {
         const outsides = new Set(given.flatMap(({ first, count }) => numbers(first, count)));

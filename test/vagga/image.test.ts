@@ -105,7 +105,7 @@ describe('an image', () => {
     expect(folderStat.mtimeMs).toBe(Math.floor(lstatSync(join(root, 'folder')).mtimeMs / 1000) * 1000);
   });
 
-  it('of any bytes is refused with a reason, or stays within its folder', async () => {
+  it('is refused with a reason or stays in its folder for arbitrary bytes', async () => {
     const root = fresh('valid');
     write(root, { a: 'text', b: { c: { link: '../../..' } } });
     const valid = await packed(root);
@@ -133,7 +133,7 @@ describe('an image', () => {
     );
   });
 
-  it('does not get out of its folder by links that it brings along', async () => {
+  it('cannot escape its folder through its own links', async () => {
     const archive = pack();
     archive.entry({ name: 'out', type: 'symlink', linkname: '../..' });
     archive.entry({ name: 'out/file', type: 'file' }, 'escaped');

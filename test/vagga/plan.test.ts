@@ -31,7 +31,7 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 /** A time so much later that all files count as old. */
 const later = Date.now() + 3_600_000;
 
-describe('what a plan depends on', () => {
+describe('the condition of a plan', () => {
   const input = (name: string, look: 'file' | 'entry' | 'exists', existed = true) => ({
     look,
     path: join(folder, name),
@@ -43,7 +43,7 @@ describe('what a plan depends on', () => {
     return looked.conditions;
   };
 
-  it('holds while nothing changes, and no longer when a file is replaced, comes or goes', () => {
+  it('holds until a file is replaced, created or removed', () => {
     writeFileSync(join(folder, 'file'), 'abc');
     symlinkSync('file', join(folder, 'link'));
     const conditions = whole(
@@ -62,18 +62,20 @@ describe('what a plan depends on', () => {
     expect(conditions.map(holds)).toEqual([false, false, false, false]);
   });
 
-  it('is not certain where a file is young, or came or went meanwhile', () => {
+  it('is unreliable if a file was just modified, created or removed', () => {
     writeFileSync(join(folder, 'file'), '');
     expect(conditionsOf([input('file', 'file')], Date.now())).toEqual({
       problem: expect.stringContaining('less than 2 seconds'),
     });
     expect(conditionsOf([input('file', 'file', false)], later)).toEqual({
-      problem: expect.stringContaining('came or went'),
+      problem: expect.stringContaining('created or removed'),
     });
-    expect(conditionsOf([input('none', 'file')], later)).toEqual({ problem: expect.stringContaining('came or went') });
+    expect(conditionsOf([input('none', 'file')], later)).toEqual({
+      problem: expect.stringContaining('created or removed'),
+    });
   });
 
-  it('is not certain on a file system whose times are not of this host', () => {
+  it('is unreliable on a file system with non-local timestamps', () => {
     expect(conditionsOf([{ look: 'file', path: '/proc/self/status', existed: true }], later)).toMatchObject({
       problem: expect.stringContaining('/proc/self/status'),
     });
@@ -81,7 +83,7 @@ describe('what a plan depends on', () => {
 });
 
 describe('the folder of plans', () => {
-  it('is trusted where it is the user’s own alone and outside of the project', () => {
+  it('is trusted if it is private to the user and outside the project', () => {
     const env = { XDG_CACHE_HOME: folder };
     const plans = join(folder, 'stellwerk/vagga-plans');
     expect(trustedFolder(env, '/nowhere')).toBe(null);
@@ -110,7 +112,7 @@ describe('the folder of plans', () => {
   });
 });
 
-describe('a kept configuration', () => {
+describe('a cached configuration', () => {
   type Value =
     | null
     | string
@@ -132,7 +134,7 @@ describe('a kept configuration', () => {
     ),
   })).value;
 
-  it('comes back as it was, through JSON', () => {
+  it('round-trips through JSON', () => {
     fc.assert(
       fc.property(value, (given) => {
         const encoded = encodeValue(given);
@@ -142,7 +144,7 @@ describe('a kept configuration', () => {
     );
   });
 
-  it('is not kept with what JSON cannot say', () => {
+  it('is not stored if JSON cannot represent it', () => {
     for (const odd of [undefined, Number.NaN, -0, 1n, new Set(), new Date(), () => 1, Symbol('x')]) {
       expect(encodeValue({ list: [new Map([['key', odd]])] })).toBe(undefined);
     }
@@ -162,12 +164,12 @@ describe('a container of the fast path', () => {
       ...change,
     });
 
-  it('is one that commands have, with or without a network', () => {
+  it('is accepted for ordinary commands, with or without a network', () => {
     expect(unusualSpec(spec())).toBe(null);
     expect(unusualSpec(spec({ namespaces: { ...namespaces, net: true } }))).toBe(null);
   });
 
-  it('is refused where the native program would start another one', () => {
+  it('is refused if the native program would start it differently', () => {
     const odd: readonly Partial<ContainerSpec>[] = [
       { writableRoot: true },
       { passedFds: [{ from: 4, to: 3 }] },
@@ -184,7 +186,7 @@ describe('a container of the fast path', () => {
 });
 
 describe('a command line that begins without an option', () => {
-  it('has the options that Commander finds in none', () => {
+  it('has the same default options as with Commander', () => {
     expect(parseGlobal(['run', '--not', 'ours'])).toEqual({
       kind: 'parsed',
       words: ['run', '--not', 'ours'],

@@ -48,7 +48,7 @@ describe('bin/vagga', () => {
     expect(run('own/bin/vagga')).toBe(fast);
   });
 
-  it('finds itself behind the link of npm, a link in any folder and a chain of them', () => {
+  it('finds its package through the link of npm, any other link, and a chain of links', () => {
     install('x/node_modules/stellwerk');
     buildFastPath('x/node_modules/stellwerk');
     link('x/node_modules/.bin/vagga', '../stellwerk/bin/vagga');
@@ -61,14 +61,14 @@ describe('bin/vagga', () => {
     expect(run('node_modules/.bin/vagga', at('x'))).toBe(fast);
   });
 
-  it('starts nothing that only lies beside a link to it', () => {
+  it('does not start files that are merely next to a link to it', () => {
     install('own');
     link('other/bin/vagga', at('own/bin/vagga'));
     buildFastPath('other');
     expect(run(at('other/bin/vagga'))).toBe(node);
   });
 
-  it('is found where a shell was told its bare name', () => {
+  it('finds its package when a shell runs it by its bare name', () => {
     install('own');
     const { stdout } = spawnSync('sh', ['vagga', 'a b', ''], { cwd: at('own/bin'), encoding: 'utf8' });
     expect(stdout).toBe(node);

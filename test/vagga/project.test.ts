@@ -109,7 +109,7 @@ describe('a vagga.yaml', () => {
     });
   });
 
-  it('tells all mistakes at once, each with its place, the key and what was probably meant', () => {
+  it('reports all errors at once, each with position, key and a suggestion', () => {
     expect(
       problemsIn(
         'containers:\n  a:\n    setup:\n    - !Contaner b\n    environs: {}\ncommands:\n  x: !Command\n    container: c\n',
@@ -121,7 +121,7 @@ describe('a vagga.yaml', () => {
     ]);
   });
 
-  it('names containers that are not there, and circles', () => {
+  it('reports missing containers and cycles', () => {
     expect(
       problemsIn(
         'containers: { base: {}, a: { setup: [!Container bas] } }\ncommands: { x: !Command { container: qqqq, run: a } }',
@@ -134,7 +134,7 @@ describe('a vagga.yaml', () => {
     expect(last).toMatch(/^vagga\.yaml:1:\d+: containers\.\w: Container "\w" has cyclic dependency$/);
   });
 
-  it('says which version it needs before anything that this one does not know', () => {
+  it('reports its minimum version before any unknown syntax', () => {
     expect(load({ 'vagga.yaml': 'minimum-vagga: v99.1\ncontainers: { a: { setup: [!Future x] } }' })).toEqual({
       kind: 'too-old',
       needs: 'v99.1',
@@ -167,13 +167,13 @@ describe('includes', () => {
     expect(containers.get('a')?.environ).toEqual(new Map([['A', 'b']]));
   });
 
-  it('tell a mistake with the name of the included file', () => {
+  it('report errors with the name of the included file', () => {
     expect(
       problemsIn('containers:\n  a: !*Include parts/a.yaml\n', { 'parts/a.yaml': 'setup: []\n\nenvirons: {}\n' }),
     ).toEqual(['parts/a.yaml:3:1: containers.a.environs: unknown key in a container; did you mean environ?']);
   });
 
-  it('stay within the folder, and end', () => {
+  it('stay within the folder and cannot loop', () => {
     expect(problemsIn('containers: !*Include ../x.yaml')[0]).toContain('without ..');
     expect(problemsIn('containers: !*Include b.yaml', { 'b.yaml': 'x: !*Include b.yaml' })[0]).toContain(
       'includes itself',
@@ -181,7 +181,7 @@ describe('includes', () => {
     expect(problemsIn('containers: !*Include b.yaml')[0]).toContain('!*Include b.yaml: cannot be read (ENOENT)');
   });
 
-  it('merge mappings: what is there wins, then the earlier', () => {
+  it('merge mappings: existing keys win, then earlier mappings', () => {
     const { containers } = projectIn({
       'vagga.yaml':
         'containers:\n  a: &a { setup: [!Sh a], auto-clean: true, volumes: { /x: !Tmpfs {} } }\n  b: &b { setup: [!Sh b] }\n  c:\n    <<: [*b, *a]\n    auto-clean: false\n',
@@ -190,7 +190,7 @@ describe('includes', () => {
     expect(containers.get('c')?.volumes.get('/x')?.tag).toBe('Tmpfs');
   });
 
-  it('of any text give values or problems', () => {
+  it('yield values or problems for arbitrary text', () => {
     const piece = fc.constantFrom(
       'a: &a',
       '<<: *a',
@@ -223,7 +223,7 @@ describe('mixins', () => {
   const descriptions = (files: Files) =>
     Object.fromEntries([...projectIn(files).commands].map(([name, { value }]) => [name, value.description]));
 
-  it('give way to the main file; of two the later, and one’s own, win', () => {
+  it('are overridden by the main file, and by later and local mixins', () => {
     const mixed = 'mixins: [one.yaml, sub/two.yaml]\n';
     expect(
       descriptions({ 'vagga.yaml': mixed, 'one.yaml': command('x', 'one'), 'sub/two.yaml': command('x', 'two') }),
@@ -242,7 +242,7 @@ describe('mixins', () => {
     });
   });
 
-  it('name files from where they are', () => {
+  it('resolve paths relative to their own file', () => {
     expect(
       descriptions({
         'vagga.yaml': 'mixins: [sub/one.yaml]',
@@ -252,7 +252,7 @@ describe('mixins', () => {
     ).toEqual({ x: 'two' });
   });
 
-  it('that are missing, wrong, too new or circular are left out, and said', () => {
+  it('are skipped with a warning if missing, invalid, too new or circular', () => {
     const { warnings, commands } = projectIn({
       'vagga.yaml': `mixins: [gone.yaml, wrong.yaml, new.yaml, round.yaml]\n${command('x', 'main')}`,
       'wrong.yaml': 'comands: {}',
@@ -268,7 +268,7 @@ describe('mixins', () => {
     ]);
   });
 
-  it('of one’s own make a project where there is no main file', () => {
+  it('define a project without a main file if they are local', () => {
     expect(descriptions({ 'vagga.local.yaml': command('x', 'local') })).toEqual({ x: 'local' });
   });
 });
@@ -283,7 +283,7 @@ describe('versions', () => {
     expect(isAtLeast('0.8', '0.8.1')).toBe(false);
   });
 
-  it('are in a row: of any two one is at least the other', () => {
+  it('are totally ordered', () => {
     const version = fc
       .array(fc.oneof(fc.nat(30).map(String), fc.constantFrom('rc', 'beta')), { maxLength: 4 })
       .map((parts) => parts.join('.'));

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { httpClient } from '../../src/vagga/build/http.ts';
 
 describe('a download from a server that closes its connections', () => {
-  it('is whole, however slowly it is read', async () => {
+  it('is complete even with a slow reader', async () => {
     const body = Buffer.alloc(1024 ** 2, 'a');
     const server = createServer((socket) => {
       socket.on('error', () => {});
@@ -32,8 +32,8 @@ describe('a download from a server that closes its connections', () => {
   });
 });
 
-describe('a download from nowhere', () => {
-  it('says so', async () => {
+describe('a download from an unreachable server', () => {
+  it('reports the error', async () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/x`;

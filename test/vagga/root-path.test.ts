@@ -18,13 +18,13 @@ describe('a path inside a root', () => {
     expect(pathInRoot('/r', '/lib', false, lookUp)).toBe('/r/lib');
   });
 
-  it('ends with an error where links go round', () => {
+  it('fails on a loop of links', () => {
     expect(() => pathInRoot('/r', '/a', true, withLinks({ '/r/a': 'b', '/r/b': 'a' }))).toThrow(
       'too many symbolic links',
     );
   });
 
-  it('never leads out, wherever links and dots point', () => {
+  it('never escapes the root through links or dots', () => {
     const part = fc.constantFrom('a', 'b', 'c', '..', '.', '');
     const path = fc.array(part, { maxLength: 6 }).map((parts) => parts.join('/'));
     const target = fc.tuple(fc.constantFrom('', '/'), path).map(([slash, rest]) => slash + rest);
@@ -53,11 +53,11 @@ describe('an entry of an archive', () => {
     expect(entryPath('/abs/file', '')).toBe('abs/file');
   });
 
-  it('that leads out is refused', () => {
+  it('is refused if it escapes the folder', () => {
     expect(() => entryPath('a/../../etc/passwd', '')).toThrow('leads out of the folder');
   });
 
-  it('of any name has no dots and no closing slash', () => {
+  it('never has dot components or a trailing slash', () => {
     fc.assert(
       fc.property(fc.string(), (name) => {
         if (name.split('/').includes('..')) return;
@@ -70,7 +70,7 @@ describe('an entry of an archive', () => {
     );
   });
 
-  it('is decompressed by what the file begins with', () => {
+  it('is decompressed according to the first bytes of the file', () => {
     expect(compressionOf(Uint8Array.of(0x1f, 0x8b, 8))).toBe('gzip');
     expect(compressionOf(Uint8Array.of(0xfd, 0x37, 0x7a, 0x58, 0x5a, 0))).toBe('xz');
     expect(compressionOf(Uint8Array.of(0x42, 0x5a, 0x68))).toBe('bzip2');

@@ -145,7 +145,7 @@ const isTaken = (yaml: string): boolean => {
 };
 
 describe('the JSON Schema of vagga.yaml', () => {
-  it('takes all that vagga takes', () => {
+  it('accepts everything that vagga accepts', () => {
     expect(problems(everything)).toEqual([]);
     // vagga itself reads the same text, including its includes.
     const loaded = loadProject('/p', ['vagga.yaml'], (path) =>
@@ -160,9 +160,9 @@ describe('the JSON Schema of vagga.yaml', () => {
     expect(isTaken(yaml)).toBe(false);
   });
 
-  it('tells what keys and tags are for', () => {
+  it('describes keys and tags', () => {
     const text = JSON.stringify(vaggaJsonSchema());
-    expect(text).toContain('"title":"!Unzip","description":"what a zip archive holds"');
+    expect(text).toContain('"title":"!Unzip","description":"unpack a zip archive"');
     const { definitions } = vaggaJsonSchema() as { definitions: Record<string, { properties: object }> };
     expect(definitions.container?.properties).toMatchObject({
       setup: { description: expect.stringContaining('build steps') },
@@ -170,7 +170,7 @@ describe('the JSON Schema of vagga.yaml', () => {
     });
   });
 
-  it('takes numbers exactly where vagga does', () => {
+  it('accepts numbers exactly where vagga does', () => {
     const suffix = fc.constantFrom('', 'k', 'M', 'Mi', 'Ki', 'ki', 'm', 'b', '.5', 'e3');
     fc.assert(
       fc.property(fc.integer({ min: -5, max: 5000 }), suffix, (number, unit) => {
@@ -184,7 +184,7 @@ describe('the JSON Schema of vagga.yaml', () => {
     );
   });
 
-  it('names the tags that editors must be told of', () => {
+  it('lists the custom tags for editors', () => {
     const tags = customTags();
     for (const tag of ['!Sh scalar', '!Tar mapping', '!Cmd sequence', '!Depends mapping', '!Depends scalar']) {
       expect(tags).toContain(tag);
@@ -196,7 +196,7 @@ describe('the JSON Schema of vagga.yaml', () => {
 });
 
 describe('the JSON Schema of settings', () => {
-  it('takes what vagga takes, and refuses the rest', () => {
+  it('accepts exactly what vagga accepts', () => {
     const good =
       'storage-dir: ~/.vagga\nexternal_volumes: { music: ~/music }\nsite-settings: { /p: { version-check: false } }\n';
     expect([isSettings(seen(good)), readConfig('x', Buffer.from(good), userSettingsSchema).kind]).toEqual([

@@ -17,7 +17,7 @@ const settingsIn = (files: Readonly<Record<string, string>>, variable: string | 
 };
 
 describe('settings', () => {
-  it('are the defaults where there are none', () => {
+  it('have defaults if no file exists', () => {
     expect(settingsIn({})).toEqual(defaultSettings);
   });
 
@@ -47,13 +47,13 @@ describe('settings', () => {
     expect(settings.externalVolumes).toEqual(new Map([['music', '/home/me/music']]));
   });
 
-  it('of a site hold for that project only', () => {
+  it('in site-settings apply only to that project', () => {
     const file = '/home/me/.vagga.yaml';
     expect(settingsIn({ [file]: 'site-settings: { ~/p: { build-lock-wait: false } }\n' }).buildLockWait).toBe(false);
     expect(settingsIn({ [file]: 'site-settings: { /other: { build-lock-wait: false } }\n' }).buildLockWait).toBe(true);
   });
 
-  it('of a project may not reach out of it', () => {
+  it('in a project cannot grant access outside it', () => {
     const result = read({
       '/home/me/p/.vagga.settings.yaml': 'external-volumes: { root: / }\npush-image-script: "rm"\n',
     });
@@ -63,7 +63,7 @@ describe('settings', () => {
     ]);
   });
 
-  it('that are wrong are all told, with file and line', () => {
+  it('report all errors with file and line', () => {
     const result = read({ '/home/me/.vagga.yaml': 'storage-dri: x\n' }, 'proxy-env-vars: maybe\n');
     expect(result.kind === 'refused' && result.problems.map(formatProblem)).toEqual([
       '$VAGGA_SETTINGS:1:17: proxy-env-vars: "maybe"; expected true or false',

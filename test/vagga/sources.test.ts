@@ -29,7 +29,7 @@ const job = () =>
   }) as unknown as BuildJob;
 
 describe('a git repository without a branch', () => {
-  it('gives its default branch, also after that has got another name', async () => {
+  it('uses its default branch, even after a rename', async () => {
     const repository = join(dir, 'project/repository');
     const git = (...args: string[]): void =>
       void execFileSync('git', ['-C', repository, '-c', 'user.name=a', '-c', 'user.email=a@b', ...args], {
@@ -55,7 +55,7 @@ describe('a git repository without a branch', () => {
 });
 
 describe('a download', () => {
-  it('has the bytes of the file, whatever encoding the server calls it', async () => {
+  it('keeps the bytes of the file regardless of Content-Encoding', async () => {
     const bytes = gzipSync('content');
     const server = createServer((_, answer) => {
       answer.writeHead(200, { 'content-type': 'application/x-tar', 'content-encoding': 'x-gzip' });
@@ -72,7 +72,7 @@ describe('a download', () => {
 });
 
 describe('a signed release', () => {
-  it('needs one valid signature; one by an expired key beside it does no harm', async () => {
+  it('needs one valid signature and tolerates another by an expired key', async () => {
     const home = join(dir, 'gnupg');
     mkdirSync(home, { mode: 0o700 });
     const gpg = (...args: string[]): void =>

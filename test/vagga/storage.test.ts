@@ -36,8 +36,8 @@ const made = (...parts: readonly string[]): string => {
 };
 const settings = { storageDir: null, cacheDir: null, storageSubdirFromEnvVar: null, versionedBuildDir: false } as const;
 
-describe('the place of builds', () => {
-  it('is in the project where settings name no other', () => {
+describe('the storage folder', () => {
+  it('is in the project by default', () => {
     const store = storeOf('/p', settings, {});
     expect(store).toMatchObject({
       storage: '/p/.vagga',
@@ -47,7 +47,7 @@ describe('the place of builds', () => {
     });
   });
 
-  it('is the one that leads back to the project, where a vagga was killed before it linked it', () => {
+  it('is found by its back link if vagga was killed before linking to it', () => {
     const [project, storageDir] = [made('p'), made('store')];
     made('store/p');
     symlinkSync(project, join(storageDir, 'p/.lnk'));
@@ -73,7 +73,7 @@ describe('the place of builds', () => {
     expect(storeOf(project, { ...settings, storageDir }, {}).storage).toBe(join(folder, 'real/p'));
   });
 
-  it('named by a variable is a plain name, whatever the variable says', () => {
+  it('has a sanitized name if a variable names it', () => {
     fc.assert(
       fc.property(fc.string(), (value) => {
         let name: string | null;
@@ -100,7 +100,7 @@ describe('the place of builds', () => {
     expect(initStorage(project, { storageDir }, 'y', true)).toContain('already');
   });
 
-  it('is removed as a whole, but for what the user wrote', () => {
+  it('is removed completely, except for the files of the user', () => {
     const project = made('p');
     const store = storeOf(project, settings, {});
     expect(everythingOf(store)).toEqual([]);
@@ -131,8 +131,8 @@ describe('a cache of several users', () => {
   });
 });
 
-describe('what stands beside a build, and on stderr', () => {
-  it('are seconds since its begin and of each step', () => {
+describe('timings and log output', () => {
+  it('show the seconds since the start and for each step', () => {
     let now = 1000;
     const clock = timings(join(made('build'), 'root'), () => now);
     now = 1250;
@@ -145,7 +145,7 @@ describe('what stands beside a build, and on stderr', () => {
     expect(timingLine(12_500, 250, 'x')).toBe('   12.500     0.250 x\n');
   });
 
-  it('are warnings, unless only errors are wanted', () => {
+  it('include warnings unless the level is error', () => {
     expect(logLevel(undefined)).toEqual({ level: 'warn', problem: null });
     expect(logLevel('info').level).toBe('warn');
     expect(logLevel('toString').problem).toContain('not one of');

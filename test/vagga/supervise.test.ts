@@ -62,7 +62,7 @@ describe('children of a supervise', () => {
     }
   });
 
-  it('may end well one after the other where all are waited for, and only failure ends all', () => {
+  it('may succeed one by one when all are awaited, and only a failure stops the rest', () => {
     const state = running(['a', 'b'], 'wait-all-successful');
     expect(effectsOf(state, [exited('a', 0)])).toEqual([]);
     expect(effectsOf(state, [exited('a', 0), exited('b', 0)])).toEqual([{ kind: 'end', exitCode: 0 }]);
@@ -81,7 +81,7 @@ describe('children of a supervise', () => {
     expect(effectsOf(state, [{ kind: 'timeout' }])).toEqual([]);
   });
 
-  it('get INT and QUIT as groups, TERM and HUP themselves, and the code is 128 and the first signal', () => {
+  it('get INT and QUIT as groups and TERM and HUP directly, with exit code 128 + the first signal', () => {
     const state = running(['a']);
     const got = (signal: 'SIGINT' | 'SIGQUIT' | 'SIGTERM' | 'SIGHUP') =>
       effectsOf(state, [{ kind: 'signal', signal }])[0];
@@ -97,7 +97,7 @@ describe('children of a supervise', () => {
     expect(effectsOf(state, [...twice, exited('a', 0)])).toEqual([{ kind: 'end', exitCode: 130 }]);
   });
 
-  it('end with 127 when one cannot be started, and no further one is', () => {
+  it('exit with 127 if one cannot start, and later ones are not started', () => {
     const { state } = superviseStep(
       beginSupervision(['a', 'b', 'c'], 'stop-on-failure', 2000).state,
       { kind: 'started', name: 'a', pid: 7 },
@@ -123,7 +123,7 @@ describe('children at a terminal', () => {
   });
   const cont: SuperviseEvent = { kind: 'signal', signal: 'SIGCONT' };
 
-  it('have it one after the other, as each reads', () => {
+  it('get the terminal in the order in which they read', () => {
     const state = running(['a', 'b', 'c'], 'wait-all-successful');
     expect(effectsOf(state, [[wants('b'), supervisor]])).toEqual([
       { kind: 'hand-over-terminal', name: 'b' },
@@ -144,7 +144,7 @@ describe('children at a terminal', () => {
     ).toEqual([{ kind: 'take-terminal' }, { kind: 'hand-over-terminal', name: 'a' }, group('a', 'SIGCONT')]);
   });
 
-  it('all stop at Ctrl-Z, the supervisor after them, and all go on', () => {
+  it('all stop at Ctrl-Z before the supervisor, and all resume', () => {
     const state = running(['a', 'b']);
     const suspend: SuperviseEvent = { kind: 'signal', signal: 'SIGTSTP' };
     expect(effectsOf(state, [[suspend, supervisor]])).toEqual([
@@ -188,14 +188,14 @@ describe('children at a terminal', () => {
     ]);
   });
 
-  it('are woken to end: a stopped process gets no SIGTERM', () => {
+  it('are continued at shutdown, because a stopped process cannot handle SIGTERM', () => {
     expect(effectsOf(running(['a', 'b']), [[stop('a'), supervisor], exited('b', 1)])).toContainEqual(
       group('a', 'SIGCONT'),
     );
   });
 });
 
-describe('any course of a supervise', () => {
+describe('any run of a supervise', () => {
   const names = ['a', 'b', 'c', 'd'];
   const someName = fc.constantFrom(...names);
   const anyForeground = fc.oneof(
@@ -219,7 +219,7 @@ describe('any course of a supervise', () => {
     anyForeground,
   );
 
-  it('ends once, with no child left, and leaves none untold', () => {
+  it('ends once, leaves no child, and signals all children at shutdown', () => {
     fc.assert(
       fc.property(
         fc.subarray(names, { minLength: 1 }),

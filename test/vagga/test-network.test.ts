@@ -68,7 +68,7 @@ describe('the partition of a test network', () => {
     expect(bridgeFilter(abc, state).forward).toEqual({ ...closed, drop: ['172.23.0.2'], pass: true });
   });
 
-  it('drops what comes from nodes of other groups, each for itself', () => {
+  it('makes each node drop packets from other groups', () => {
     const state = stateAfter(abc, 'disjoint a b -- c');
     expect(reach(abc, state)).toEqual(['a>b', 'b>a']);
     expect(abc.map(({ name }) => filterOf(abc, state, name).input.drop)).toEqual([
@@ -78,20 +78,20 @@ describe('the partition of a test network', () => {
     ]);
   });
 
-  it('splits into groups that overlap; who is in none is isolated', () => {
+  it('splits into overlapping groups and isolates nodes without a group', () => {
     expect(reach(abc, stateAfter(abc, 'split a b -- b c'))).toEqual(['a>b', 'b>a', 'b>c', 'c>b']);
     expect(reach(abc, stateAfter(abc, 'split a b'))).toEqual(['a>b', 'b>a']);
     expect(stateAfter(abc, 'split a b').links.get('c')).toEqual({ kind: 'isolated' });
   });
 
-  it('loses packets whatever the partition, until told otherwise', () => {
+  it('keeps packet loss across partitions until it is reset', () => {
     const lossy = stateAfter(abc, 'loss 30% a', 'loss 100 b', 'isolate c', 'fullmesh');
     expect(abc.map(({ name }) => filterOf(abc, lossy, name).input.lossPercent)).toEqual([30, 100, 0]);
     expect(stateAfter(abc, 'loss 30 a', 'loss 50', 'loss 0 a b').loss).toEqual(new Map([['c', 50]]));
     expect(stateAfter(abc, 'loss 30 a', 'loss 0').loss).toEqual(new Map());
   });
 
-  it('refuses what it does not understand, and says what it knows', () => {
+  it('refuses invalid requests and lists the valid choices', () => {
     expect(['isolate', 'isolate aa', 'fullmesh a', 'disjoint a -- b', 'disjoint a b -- b c'].map(problemOf)).toEqual([
       'isolate needs the name of a node',
       expect.stringMatching(/^there is no node aa.* \(nodes: a, b, c\)$/),
@@ -110,12 +110,12 @@ describe('the partition of a test network', () => {
       'run needs a node and a program',
       'run needs a node and a program',
       expect.stringContaining('there is no node x'),
-      expect.stringContaining('_network knows no mesh'),
-      '_network needs to be told what to do',
+      expect.stringContaining('_network has no command mesh'),
+      '_network needs a command',
     ]);
   });
 
-  it('says who reaches whom', () => {
+  it('reports which nodes reach each other', () => {
     const decision = decide(abc, stateAfter(abc, 'split a b', 'loss 5 b'), ['status']);
     expect(decision).toEqual({
       kind: 'text',
@@ -157,7 +157,7 @@ describe('the partition of a test network', () => {
     );
   });
 
-  it('answers any words without a change unless it says so', () => {
+  it('answers arbitrary arguments and changes only when it reports a change', () => {
     const word = fc.oneof(
       fc.constantFrom('a', 'b', 'c', '--', 'fullmesh', 'isolate', 'disjoint', 'split', 'loss', 'run', 'status', '50'),
       fc.string(),
@@ -181,7 +181,7 @@ describe('the partition of a test network', () => {
     );
   });
 
-  it('is what it was where the kernel refuses a node: those before it get their old filters back', () => {
+  it('is rolled back if the kernel refuses the filter of a node', () => {
     const written: string[] = [];
     let broken = false;
     const control = networkControl(abc, (at, { input, forward }) => {
@@ -224,7 +224,7 @@ describe('the nodes of a !Supervise', () => {
     return planGuests(value as unknown as Parameters<typeof planGuests>[0]);
   };
 
-  it('are named as the children are, unless they say otherwise', () => {
+  it('use the names of the children by default', () => {
     const planned = children({ one: {}, two: { ip: '172.23.0.2', hostname: 'zwei', ports: new Map([['8080', 80]]) } });
     expect(planned).toEqual({
       guests: [
@@ -237,7 +237,7 @@ describe('the nodes of a !Supervise', () => {
     );
   });
 
-  it('have each an address, a host name and ports of the host of its own', () => {
+  it('need unique addresses, host names and host ports', () => {
     const two = (fields: object) =>
       children({ a: { ports: new Map([['80', 1]]) }, b: { ip: '172.23.0.2', ...fields } });
     expect(two({ ip: '172.23.0.1' })).toEqual({ problem: 'children a and b have the same ip 172.23.0.1' });
@@ -246,7 +246,7 @@ describe('the nodes of a !Supervise', () => {
       problem: 'children a and b have the same port 80 of the host',
     });
     expect(two({ hostname: 'x y' })).toEqual({
-      problem: expect.stringContaining('child b: hostname "x y" is no host name'),
+      problem: expect.stringContaining('child b: hostname "x y" is invalid'),
     });
   });
 

@@ -130,10 +130,10 @@ TEST_F(PlanFile, IsRefusedWhereContainersOfTheProjectCouldWriteIt) {
 TEST_F(PlanFile, IsRefusedWhereOthersMayWriteOrReadIt) {
   write("plan", "bytes");
   ASSERT_EQ(chmod(path("plan").c_str(), 0644), 0);
-  EXPECT_EQ(why(), "plan is not the user's own alone");
+  EXPECT_EQ(why(), "plan is not private to the user");
   ASSERT_EQ(chmod(path("plan").c_str(), 0600), 0);
   ASSERT_EQ(chmod(folder_.c_str(), 0770), 0);
-  EXPECT_EQ(why(), folder_ + " is not the user's own alone");
+  EXPECT_EQ(why(), folder_ + " is not private to the user");
 }
 
 TEST_F(PlanFile, IsRefusedWhereItIsALinkOrHasASecondNameOrIsNoFile) {
@@ -143,10 +143,10 @@ TEST_F(PlanFile, IsRefusedWhereItIsALinkOrHasASecondNameOrIsNoFile) {
   EXPECT_EQ(why(), "plan cannot be opened");
   ASSERT_EQ(unlink(path("plan").c_str()), 0);
   ASSERT_EQ(link(path("real").c_str(), path("plan").c_str()), 0);
-  EXPECT_EQ(why(), "plan is not the user's own alone");
+  EXPECT_EQ(why(), "plan is not private to the user");
   ASSERT_EQ(unlink(path("plan").c_str()), 0);
   ASSERT_EQ(mkfifo(path("plan").c_str(), 0600), 0);
-  EXPECT_EQ(why(), "plan is not the user's own alone");
+  EXPECT_EQ(why(), "plan is not private to the user");
 }
 
 TEST_F(PlanFile, OfAnotherOwnerIsRefused) {
@@ -156,7 +156,7 @@ TEST_F(PlanFile, OfAnotherOwnerIsRefused) {
   write("plan", "bytes");
   ASSERT_EQ(chmod(path("plan").c_str(), 0600), 0);
   ASSERT_EQ(chown(path("plan").c_str(), 1, 1), 0);
-  EXPECT_EQ(why(), "plan is not the user's own alone");
+  EXPECT_EQ(why(), "plan is not private to the user");
 }
 
 TEST_F(PlanFile, OfMoreThanAPlanMayHaveIsRefused) {

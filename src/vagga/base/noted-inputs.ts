@@ -34,7 +34,7 @@ export function noteInput(look: Look, path: string, existed = isThere(look, path
   else if (inputs.size === mostInputs && !obstacles.includes(tooMany)) obstacles.push(tooMany);
 }
 
-const tooMany = `more than ${mostInputs} files go into it`;
+const tooMany = `it depends on more than ${mostInputs} files`;
 
 /** Records a reason why the next run cannot reuse the result of this one. */
 export function noteObstacle(why: string): void {
@@ -51,6 +51,6 @@ function isThere(look: Look, path: string): boolean {
       (look === 'entry' || look === 'folder' ? lstatSync : statSync)(path, { throwIfNoEntry: false }) !== undefined
     );
   } catch {
-    return false; // whoever reads it will tell
+    return false; // the reader reports the error
   }
 }

@@ -31,7 +31,7 @@ export async function makeBasesReady(setup: readonly Step[], bases: Bases): Prom
       const folder = source.tag === 'Container' ? folders.get(source.value) : root;
       const loaded =
         folder === undefined ? null : loadSubConfig(source.tag === 'Container' ? join(folder, 'root') : folder, path);
-      if (loaded?.kind !== 'containers') continue; // the version says what is wrong
+      if (loaded?.kind !== 'containers') continue; // computing the version reports the error
       await goInto(`${folder}/${path}:${container}`, loaded.containers.get(container), loaded.containers);
     }
   };

@@ -131,9 +131,9 @@ async function executeSteps(job: BuildJob, state: BuildState, steps: readonly St
 }
 
 async function describe(job: BuildJob, { repo, outputFile, pattern }: StepOf<'GitDescribe'>): Promise<void> {
-  if (outputFile === null) return; // it counts in the version, and that is all
+  if (outputFile === null) return; // the step only affects the version
   const path = projectPath(repo);
-  if (path === null) throw new Error(`${repo} lies outside of the project`);
+  if (path === null) throw new Error(`${repo} is outside of the project`);
   const described = await gitDescribe(join(job.project, path), pattern);
   if (described.kind === 'failed') throw new Error(described.reason);
   ensureFolder(job.root, dirname(outputFile));

@@ -68,7 +68,7 @@ async function withClone(
       renameSync(`${clone}.part`, clone);
     }
     const tree = source.revision ?? (source.branch === null ? 'HEAD' : `refs/heads/${source.branch}`);
-    if (tree.startsWith('-')) throw new Error(`${tree}: no revision begins with -`);
+    if (tree.startsWith('-')) throw new Error(`${tree}: a revision must not begin with -`);
     if (isLocked(job, source) && !(await hasCommit(job, clone, tree))) {
       throw new Error(`commit ${tree} is not in ${source.url}${updateHint}`);
     }

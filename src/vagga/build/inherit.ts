@@ -60,7 +60,7 @@ function inheritSteps(job: BuildJob, state: BuildState, setup: readonly Step[]):
       case 'CacheDirs':
         now = cacheDirs(job, now, step.value);
         break;
-      default: // it has done its work, which was copied; only settings are for later steps
+      default: // the step's result is already in the root; only settings affect later steps
         now = withSettings(now, step);
     }
   }

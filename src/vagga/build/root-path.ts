@@ -6,7 +6,7 @@ import { join } from 'node:path';
 /** Inspects a host path. */
 export type LookUp = (path: string) => { readonly kind: 'link'; readonly to: string } | { readonly kind: 'other' };
 
-const mostLinks = 40; // as the kernel
+const mostLinks = 40; // the kernel's limit
 
 /**
  * Returns the host path of `path` inside `root`. Resolves links within the root, in the last component only if

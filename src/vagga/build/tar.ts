@@ -29,7 +29,7 @@ export async function unpackTar(file: string, target: Target): Promise<void> {
   let entries = 0;
   const archive = extract();
   const feeding = pipeline(Readable.from(wholeTar(stream, true), { objectMode: false }), archive);
-  feeding.catch(() => {}); // told below, where the reading ends
+  feeding.catch(() => {}); // reported below, after reading
   try {
     for await (const entry of archive) {
       const { name, type, mode = 0o644, mtime, linkname } = entry.header;
@@ -113,8 +113,8 @@ function throughProgram(program: string, from: Readable): Decompressed {
       code === 0 ? resolve() : reject(new Error(`${program} ended with exit code ${code}`)),
     );
   });
-  ended.catch(() => undefined); // told by whoever awaits it, or by the stream first
-  child.stdin.on('error', () => undefined); // it has ended, and `ended` says how
+  ended.catch(() => undefined); // reported by the caller that awaits it, or earlier by the stream
+  child.stdin.on('error', () => undefined); // `ended` reports why the program exited
   from.on('error', (error) => child.stdout.destroy(error));
   from.pipe(child.stdin);
   return { stream: child.stdout, ended };

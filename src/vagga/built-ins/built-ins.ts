@@ -45,13 +45,13 @@ export const builtIns: Readonly<Record<string, BuiltIn>> = {
     summary: 'list commands, or containers',
     command: ({ project, print }) =>
       new Command('_list')
-        .option('-A, --all', 'hidden commands too, and the built-in ones')
+        .option('-A, --all', 'include hidden and built-in commands')
         .option('--builtin', 'only for compatibility')
-        .option('--hidden', 'names that begin with _ too')
+        .option('--hidden', 'include names that begin with _')
         .option('--no-aliases', 'leave out aliases')
         .option('--containers', 'containers instead of commands')
         .option('--zsh', 'name:description, for completion')
-        .option('-v, --verbose', 'and which file each comes from')
+        .option('-v, --verbose', 'show the file that defines each entry')
         .action((flags: ListFlags) => {
           if (flags.zsh === true) return print(listForZsh(project));
           const all = flags.all ?? false;
@@ -97,7 +97,7 @@ export const builtIns: Readonly<Record<string, BuiltIn>> = {
         }),
   },
   _help: {
-    summary: 'tell of a command, built-in or of vagga.yaml',
+    summary: 'describe a built-in command or a command of vagga.yaml',
     command: (context) =>
       new Command('_help').argument('<command>').action((name: string) => context.print(helpText(context, name))),
   },

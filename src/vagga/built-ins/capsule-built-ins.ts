@@ -27,7 +27,7 @@ export const capsuleBuiltIns: Readonly<Record<string, BuiltIn>> = {
       }),
   },
   _capsule: {
-    summary: 'what works in a capsule: build and run containers, fetch files and scripts',
+    summary: 'commands for capsules: build and run containers, fetch files and scripts',
     command: (context) => {
       const command = new Command('_capsule').passThroughOptions().enablePositionalOptions();
       for (const sub of [build(context), run(context), script(context), download(context)]) command.addCommand(sub);
@@ -44,7 +44,7 @@ function build(context: BuiltInContext): Command {
   return new Command('build')
     .description('build a container, if it is not built yet')
     .argument('<container>')
-    .option('--force', 'build although it is there')
+    .option('--force', 'build even if it is up to date')
     .option('--print-version', 'print NAME.HASH of what was built')
     .action(async (name: string, flags: { force?: true; printVersion?: true }) => {
       const folder = await containersFor(context, flags.force ?? false).ready(name);
@@ -54,7 +54,7 @@ function build(context: BuiltInContext): Command {
 
 function run(context: BuiltInContext): Command {
   return new Command('run')
-    .description('run a program in a container, which is built where need be')
+    .description('run a program in a container, building it if necessary')
     .argument('<container>')
     .argument('<program>')
     .argument('[args...]')
@@ -66,13 +66,13 @@ function run(context: BuiltInContext): Command {
 
 function withFetchOptions(command: Command): Command {
   return command
-    .option('--sha256 <sum>', 'refuse the file unless it has this sum')
-    .option('--refresh', 'fetch it again although it is in the cache');
+    .option('--sha256 <sum>', 'require this SHA-256 checksum')
+    .option('--refresh', 'fetch the file even if it is cached');
 }
 
 function download(context: BuiltInContext): Command {
   return withFetchOptions(new Command('download'))
-    .description('fetch a file and print where the cache has it')
+    .description('fetch a file and print its path in the cache')
     .argument('<url>')
     .action(async (url: string, flags: Fetched) => {
       context.print(`${await fetched(context, url, flags)}\n`);

@@ -36,18 +36,18 @@ export const cleanBuiltIn: BuiltIn = {
       .option('--tmp-folders', 'the same')
       .option('--old', 'builds that are not the newest of their container')
       .option('--old-containers', 'the same')
-      .option('--unused', 'builds that are no current version of a container')
-      .option('--at-least <duration>', 'with --unused: not used for so long, as 10days', period)
+      .option('--unused', 'builds that are not the current version of a container')
+      .option('--at-least <duration>', 'with --unused: not used for this long, such as 10days', period)
       .option('--transient', 'copies that writable runs have left')
       .option('--unused-volumes', 'persistent volumes that vagga.yaml does not name')
       .option('--volumes', 'all persistent volumes')
-      .option('--everything', 'all that vagga keeps of this project')
-      .option('--global', 'of all projects; needs the setting storage-dir')
-      .option('-n, --dry-run', 'only tell what would be removed')
-      .option('--layers', 'what the steps of builds have made; with --at-least: what was not used for so long')
+      .option('--everything', 'all data that vagga stores for this project')
+      .option('--global', 'in all projects; needs the setting storage-dir')
+      .option('-n, --dry-run', 'only print what would be removed')
+      .option('--layers', 'cached layers of build steps; with --at-least: only those not used for that long')
       .option(
         '--layers-over <size>',
-        'of these the least recently used, until all have at most that, as 5G',
+        'least recently used layers, until the rest fit this size, such as 5G',
         bytesOfText,
       )
       .action(async (flags: CleanFlags) => context.end(await cleanAll(context, flags))),
@@ -88,7 +88,7 @@ async function clean({ place, print, options }: BuiltInContext, flags: CleanFlag
   }
   if (global && (old || volumes === 'unused' || (unused && atLeast === 0))) {
     tell('vagga: _clean: with --global only --everything, --tmp, --transient, --volumes and --unused --at-least …');
-    tell('hint: what is old or unused otherwise is known in a project only');
+    tell('hint: other selections need the configuration of a project');
     return usage;
   }
   const wanted: Wanted = { unfinished, old, unused: unused ? { atLeastMs: atLeast } : null, transient, volumes };
@@ -196,5 +196,5 @@ function period(text: string): number {
   const duration = parseHumanDuration(text);
   if ('problem' in duration) throw new InvalidArgumentError(duration.problem);
   if (duration.ms > 0) return duration.ms;
-  throw new InvalidArgumentError('expected more than no time.');
+  throw new InvalidArgumentError('expected a duration greater than zero.');
 }

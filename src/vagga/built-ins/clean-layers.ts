@@ -34,7 +34,7 @@ export async function cleanLayers(
   if ('problem' in maps) throw new Refusal('launcher', maps.problem);
   const problem = await removeAsNamespaceRoot(maps.value, trash);
   const bytes = layers.reduce((sum, layer) => sum + layer.bytes, 0);
-  if (layers.length > 0) place.tell(`Removed what ${layers.length} steps have made (${sizeText(bytes)})`);
+  if (layers.length > 0) place.tell(`Removed ${layers.length} layers (${sizeText(bytes)})`);
   return problem;
 }
 

@@ -26,16 +26,16 @@ function option(names: readonly string[], about: string, more: Partial<OptionSha
 /** Options that come before the command. */
 const globalOptions: readonly OptionShape[] = [
   option(['-V', '--version'], 'print the version'),
-  option(['-h', '--help'], 'tell of all options'),
+  option(['-h', '--help'], 'show all options'),
   option(['-E', '--env', '--environ'], 'set a variable for the command', { many: true, value: true }),
-  option(['-e', '--use-env'], 'let a variable of this shell through', { many: true, value: true }),
-  option(['--ignore-owner-check'], 'do not look at who owns the project'),
+  option(['-e', '--use-env'], 'pass a variable from this shell', { many: true, value: true }),
+  option(['--ignore-owner-check'], 'skip the check of the project’s owner'),
   option(['--no-prerequisites'], 'run only the command itself'),
   option(['--containers-only'], 'build containers and run nothing'),
   option(['--isolate-network', '--no-network', '--no-net'], 'run with loopback only'),
-  option(['--no-image-download'], 'do not ask image-cache-url'),
-  option(['--no-build'], 'fail where a build is needed'),
-  option(['--no-version-check'], 'take what was built last'),
+  option(['--no-image-download'], 'ignore image-cache-url'),
+  option(['--no-build'], 'fail if a build is needed'),
+  option(['--no-version-check'], 'use the last build'),
   option(['-m', '--run-multi'], 'run several commands'),
 ];
 
@@ -45,12 +45,12 @@ const childrenOptions: readonly OptionShape[] = [
 ];
 
 const buildingOptions: readonly OptionShape[] = [
-  option(['--no-image-download'], 'do not ask image-cache-url'),
-  option(['--no-build'], 'fail where a build is needed'),
-  option(['--no-version-check'], 'take what was built last'),
+  option(['--no-image-download'], 'ignore image-cache-url'),
+  option(['--no-build'], 'fail if a build is needed'),
+  option(['--no-version-check'], 'use the last build'),
 ];
 
-const helpOption = option(['-h', '--help'], 'tell of the command');
+const helpOption = option(['-h', '--help'], 'describe the command');
 
 /** The sources of candidates. */
 export interface Completing {

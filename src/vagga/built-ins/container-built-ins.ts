@@ -40,11 +40,11 @@ async function knownVersion(
 
 export const containerBuiltIns: Readonly<Record<string, BuiltIn>> = {
   _build: {
-    summary: 'build containers, if they are not built yet, at once those that do not stand on each other',
+    summary: 'build containers that are not built yet, independent ones in parallel',
     command: (context) =>
       new Command('_build')
         .argument('<container...>')
-        .option('--force', 'build although they are there')
+        .option('--force', 'build even if they are up to date')
         .action(async (names: readonly string[], flags: { force?: true }) => {
           await containersFor(context, { force: flags.force ?? false }).allReady(names);
         }),
@@ -68,9 +68,9 @@ export const containerBuiltIns: Readonly<Record<string, BuiltIn>> = {
     command: (context) =>
       new Command('_version_hash')
         .argument('<container>')
-        .option('-s, --short', 'its first eight digits')
-        .option('--debug-versioning', 'and on stderr what goes into it')
-        .option('--dump-version-data', 'and on stderr what goes into it, file by file')
+        .option('-s, --short', 'print only the first eight digits')
+        .option('--debug-versioning', 'also print the inputs of the version to stderr')
+        .option('--dump-version-data', 'also print the inputs of the version to stderr, file by file')
         .action(async (name: string, flags: { short?: true; debugVersioning?: true; dumpVersionData?: true }) => {
           const version = await knownVersion(context, name, flags.dumpVersionData ?? false);
           if (flags.debugVersioning === true || flags.dumpVersionData === true) {

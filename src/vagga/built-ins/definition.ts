@@ -30,11 +30,11 @@ export function vaggaDefinition(): Command {
     ],
     environment: [
       ['VAGGA_LOG', 'log level: error, warn, info or debug'],
-      ['VAGGA_SETTINGS', 'settings as YAML or JSON, over those of the files'],
+      ['VAGGA_SETTINGS', 'settings as YAML or JSON; they override the settings files'],
     ],
     files: [
       ['vagga.yaml', 'containers and commands of a project'],
-      ['vagga.local.yaml', 'changes of one user'],
+      ['vagga.local.yaml', 'personal overrides'],
       ['.vagga/', 'built containers of a project'],
       ['~/.vagga.yaml, ~/.config/vagga/settings.yaml', 'settings of the user'],
     ],

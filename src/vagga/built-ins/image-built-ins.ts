@@ -55,7 +55,7 @@ async function packImage(context: BuiltInContext, name: string, flags: PackFlags
   const chosen = (['gzip', 'bzip2', 'xz'] as const).filter((each) => flags[each] === true);
   if (chosen.length > 1) throw new Refusal('arguments', `--${chosen.join(' and --')}: expected one of them`);
   if (flags.file === undefined && isatty(standardOutput)) {
-    throw new Refusal('arguments', 'an archive is nothing for a terminal: use --file, or send stdout elsewhere');
+    throw new Refusal('arguments', 'cannot write an archive to a terminal: use --file, or redirect stdout');
   }
   const containers = readyContainers(context);
   const built = await containers.ready(name);

@@ -16,14 +16,14 @@ import type { BuiltIn, BuiltInContext } from './built-in.ts';
 
 export const indexBuiltIns: Readonly<Record<string, BuiltIn>> = {
   _verify: {
-    summary: 'compare a container with what it was when it was built',
+    summary: 'check that a container is unchanged since its build',
     command: (context) =>
       new Command('_verify').argument('<container>').action(async (name: string) => {
         context.end(await verify(context, name));
       }),
   },
   _hardlink: {
-    summary: 'make files that are the same in several containers one file of the disk',
+    summary: 'hard-link identical files across containers',
     command: (context) =>
       new Command('_hardlink')
         .option('--global', 'in all projects; needs the setting storage-dir')

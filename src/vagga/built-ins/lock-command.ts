@@ -21,16 +21,16 @@ export const lockBuiltIn: BuiltIn = {
   summary: `write ${lockName}: exact digests of what builds fetch`,
   command: (context) =>
     new Command('_lock')
-      .argument('[containers...]', 'whose entries are written or updated; without: all')
-      .option('--update', 'ask every source anew, and take what is there now')
-      .option('--check', 'change nothing; exit 1 where lock, vagga.yaml and sources do not agree')
-      .option('--offline', 'with --check: ask no source')
+      .argument('[containers...]', 'containers whose entries are written or updated (default: all)')
+      .option('--update', 'query every source again and lock its current content')
+      .option('--check', 'change nothing; exit 1 if the lock, vagga.yaml and the sources do not agree')
+      .option('--offline', 'with --check: do not query the sources')
       .action(async (names: readonly string[], flags: LockFlags) => {
         if (flags.check === true && flags.update === true) {
           throw new Refusal('arguments', '--check and --update; expected one of the two');
         }
         if (flags.offline === true && flags.check !== true)
-          throw new Refusal('arguments', '--offline goes with --check');
+          throw new Refusal('arguments', '--offline requires --check');
         const { project } = context;
         for (const name of names) namedContainer(project, name);
         if (flags.check === true) context.end(await check(context, names, flags.offline === true));

@@ -28,7 +28,7 @@ interface SetUpFlags {
 function setUpCommand(name: string): Command {
   return new Command(name)
     .option('--dry-run', 'only print the commands')
-    .option('--no-iptables', 'for compatibility: no rules of a firewall are made in any case');
+    .option('--no-iptables', 'for compatibility: vagga never creates firewall rules on the host');
 }
 
 /** Prints and runs each command. Throws a Refusal if one fails. */
@@ -56,7 +56,7 @@ function networkToEnter({ place }: BuiltInContext, pid: number | undefined): Sha
   const [at] = keepers;
   if (at === undefined) throw new Refusal('launcher', 'no test network of this project runs now');
   if (keepers.length > 1) {
-    throw new Refusal('launcher', `${keepers.length} test networks of this project run now; --pid of a process in one`);
+    throw new Refusal('launcher', `${keepers.length} test networks of this project run now; select one with --pid`);
   }
   const maps = maximumIdMaps();
   if ('problem' in maps) throw new Refusal('launcher', maps.problem);
@@ -79,7 +79,7 @@ export const networkBuiltIns: Readonly<Record<string, BuiltIn>> = {
       }),
   },
   _destroy_netns: {
-    summary: 'take back what _create_netns has done',
+    summary: 'undo _create_netns',
     command: (context) =>
       setUpCommand('_destroy_netns').action(({ dryRun = false }: SetUpFlags) => {
         if (!dryRun && !hasOriginalAddress()) return context.place.tell('There is nothing to destroy');
@@ -90,7 +90,7 @@ export const networkBuiltIns: Readonly<Record<string, BuiltIn>> = {
     summary: 'run any program of a container in a running test network',
     command: (context) =>
       new Command('_run_in_netns')
-        .option('--pid <pid>', 'in the network of this process; default: in that of the bridge', Number)
+        .option('--pid <pid>', 'use the network of this process (default: the network of the bridge)', Number)
         .argument('<container>')
         .argument('<program>')
         .argument('[args...]')

@@ -16,7 +16,7 @@ interface SchemaFlags {
 
 export const projectlessBuiltIns: Readonly<Record<string, ProjectlessBuiltIn>> = {
   _completion: {
-    summary: 'print the completion of a shell, to be sourced by it',
+    summary: 'print a completion script for a shell',
     command: ({ print }) =>
       new Command('_completion')
         .addArgument(new Argument('<shell>').choices(completingShells))
@@ -26,8 +26,8 @@ export const projectlessBuiltIns: Readonly<Record<string, ProjectlessBuiltIn>> =
     summary: 'print the JSON Schema of vagga.yaml, for editors',
     command: ({ print }) =>
       new Command('_schema')
-        .option('--settings', 'of settings files instead')
-        .option('--tags', 'instead the tags, as yaml.customTags of the YAML language server takes them')
+        .option('--settings', 'print the schema of settings files instead')
+        .option('--tags', 'print the tags for yaml.customTags of the YAML language server instead')
         .action(({ settings = false, tags = false }: SchemaFlags) =>
           print(
             `${JSON.stringify(tags ? customTags() : settings ? settingsJsonSchema() : vaggaJsonSchema(), null, 2)}\n`,

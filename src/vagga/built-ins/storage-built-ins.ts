@@ -14,11 +14,11 @@ const ioTrouble = 2;
 
 export const storageBuiltIns: Readonly<Record<string, BuiltIn>> = {
   _init_storage_dir: {
-    summary: 'name the project’s folder in storage-dir (storage-subdir-from-env-var does it better)',
+    summary: 'name the project’s folder in storage-dir (prefer storage-subdir-from-env-var)',
     command: (context) =>
       new Command('_init_storage_dir')
         .argument('<subdir>')
-        .option('--allow-multiple', 'share the folder if it is there')
+        .option('--allow-multiple', 'share the folder if it exists')
         .action((name: string, flags: { allowMultiple?: true }) => {
           const { project, place } = context;
           const problem = initStorage(project.root, place.settings, name, flags.allowMultiple ?? false);

@@ -28,7 +28,7 @@ export function updateSymlinks(
 ): number {
   if (localOnly && userOnly) throw new Refusal('arguments', '--local-only and --user-only; expected one of the two');
   if (!localOnly && home === undefined) {
-    throw new Refusal('config', 'HOME is not set: there is no ~/.vagga/cmd (--local-only does without)');
+    throw new Refusal('config', 'HOME is not set: there is no ~/.vagga/cmd (use --local-only)');
   }
   const names = symlinkNames(project);
   const local = join(project.root, '.vagga', '.cmd');
@@ -41,7 +41,7 @@ export function updateSymlinks(
     mkdirSync(folder, { recursive: true });
     for (const name of names) {
       if (link(join(folder, name), program)) continue;
-      place.tell(`WARNING: ${join(folder, name)} is no symbolic link: left as it is`);
+      place.tell(`WARNING: ${join(folder, name)} is not a symbolic link: left as it is`);
       code = exitCodes.failed;
     }
     // The folder in the user's home also contains links of other projects.

@@ -57,9 +57,9 @@ function plainLine(
     .description(description?.trim() ?? '')
     .option('--only <names...>', 'only the children and tags with these names')
     .option('--exclude <names...>', 'all children but those with these names or tags; --only wins')
-    .option('--no-image-download', 'build even where image-cache-url has an image')
-    .option('--no-build', 'fail where a container must be built first')
-    .option('--no-version-check', 'take the containers as they were last built, whatever has changed since')
+    .option('--no-image-download', 'build even if image-cache-url has an image')
+    .option('--no-build', 'fail if a container must be built first')
+    .option('--no-version-check', 'use the last builds of the containers, even if they are out of date')
     .helpOption('-h, --help', 'this text')
     .exitOverride()
     .configureOutput({ writeErr: () => {}, writeOut: print });

@@ -24,8 +24,8 @@ const usualPlaces = ['.devcontainer/devcontainer.json', '.devcontainer.json'] as
 const notHere: Readonly<Record<string, string>> = {
   build: 'a Dockerfile is not built here; expected an image',
   dockerFile: 'a Dockerfile is not built here; expected an image',
-  dockerComposeFile: 'a composition is not built here; expected an image',
-  features: 'features are not installed here; put what they install into steps behind !Devcontainer',
+  dockerComposeFile: 'Docker Compose is not supported; expected an image',
+  features: 'features are not installed here; install their content in steps after !Devcontainer',
 };
 /** Hooks that editors run in the container. They are reported, because users may expect them to run. */
 const ofEditors = ['onCreateCommand', 'updateContentCommand', 'postCreateCommand', 'mounts', 'runArgs', 'remoteEnv'];
@@ -33,7 +33,7 @@ const ofEditors = ['onCreateCommand', 'updateContentCommand', 'postCreateCommand
 /** `path` is relative to the project. Null searches the default locations of editors. */
 export function readDevcontainer(project: string, path: string | null): Devcontainer {
   const file = path === null ? usualPlaces.find((each) => existsSync(join(project, each))) : projectPath(path);
-  if (file === null) return { kind: 'refused', reason: `${path} lies outside of the project` };
+  if (file === null) return { kind: 'refused', reason: `${path} is outside of the project` };
   if (file === undefined) return { kind: 'absent', reason: `neither ${usualPlaces.join(' nor ')} is there` };
   if (!existsSync(join(project, file))) return { kind: 'absent', reason: `${file} does not exist` };
   return parseDevcontainer(file, readFileSync(join(project, file), 'utf8'));

@@ -23,7 +23,7 @@ export type ProjectFile =
 /** `path` as in a step: see projectPath. */
 export function readProjectFile(root: string, path: string): ProjectFile {
   const relative = projectPath(path);
-  if (relative === null) return { kind: 'unreadable', message: `${path} lies outside of the project` };
+  if (relative === null) return { kind: 'unreadable', message: `${path} is outside of the project` };
   noteInput('file', join(root, relative));
   try {
     return { kind: 'read', bytes: readFileSync(join(root, relative)) };

@@ -29,7 +29,7 @@ export function conditionsOf(
   const devices = new Set<bigint>();
   for (const { look, path, existed } of inputs) {
     const identity = look === 'entry' || look === 'folder' ? lookAt(path, lstatSync) : lookAt(path, statSync);
-    if ((identity !== null) !== existed) return { problem: `${path} came or went meanwhile` };
+    if ((identity !== null) !== existed) return { problem: `${path} was created or removed during the run` };
     if (identity === null) {
       conditions.push({ kind: 'absent', path });
       continue;
@@ -42,8 +42,7 @@ export function conditionsOf(
       return { problem: `${path} has changed less than ${youngestMs / 1000} seconds before` };
     }
     if (!devices.has(identity.dev)) {
-      if (!localFileSystems.has(statfsSync(path).type))
-        return { problem: `${path} is on a file system of its own kind` };
+      if (!localFileSystems.has(statfsSync(path).type)) return { problem: `${path} is on an unsupported file system` };
       devices.add(identity.dev);
     }
     conditions.push({ kind: look, path, identity });
@@ -65,7 +64,7 @@ export function holds(condition: Condition): boolean {
       return now !== null && (Object.keys(was) as (keyof Identity)[]).every((key) => now[key] === was[key]);
     }
     default:
-      return false; // only the fast path proves the others
+      return false; // only the fast path checks the other kinds
   }
 }
 

@@ -52,7 +52,7 @@ export function findConfig(root: string): Config | null {
     for (const { kind, path } of conditions) noteInput('file', path, kind !== 'absent');
     return config;
   } catch {
-    return null; // it is read anew then
+    return null; // the caller reads the files again
   }
 }
 

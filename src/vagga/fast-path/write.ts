@@ -145,7 +145,7 @@ function planOf({ word, args, command, place, start, spec }: StartedCommand): Re
 
 /**
  * Replaces a condition on a subordinate id file with one on this account's ranges, so that other accounts do not
- * matter. Returns null if the file has changed.
+ * matter. Returns null if the file has become invalid.
  */
 function grantsInstead(condition: Condition, name: string, uid: number): Condition | null {
   const { path } = condition;

@@ -26,7 +26,7 @@ export interface ChildrenNetwork {
 export function planNetwork(name: string, children: ReadonlyMap<string, Child>, isolated: boolean): NetworkPlan {
   if (!wantsTestNetwork(children.values())) return { kind: isolated ? 'isolated' : 'host' };
   if (isolated) {
-    throw new Refusal('config', `${name}: its children have a network: an isolated one does not go together with it`);
+    throw new Refusal('config', `${name}: isolate-network cannot be combined with children that have a network`);
   }
   const planned = planGuests(children);
   if ('problem' in planned) throw new Refusal('config', `${name}: ${planned.problem}`);

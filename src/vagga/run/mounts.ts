@@ -205,7 +205,7 @@ function bindOwn(target: string, { tag, value }: Extract<Volume, { value: string
     };
   }
   const source = volume.tag === 'BindRW' || volume.tag === 'BindRO' ? hostPath(volume.value, request.places) : null;
-  if (source === null) return { problem: `mount !${tag} ${target}: ${value} lies in the !${volume.tag} at ${at}` };
+  if (source === null) return { problem: `mount !${tag} ${target}: ${value} is inside the !${volume.tag} at ${at}` };
   const readonly = tag === 'BindRO' || volume.tag === 'BindRO';
   return {
     mounts: [{ kind: 'bind', source: join(source, path.slice(at.length)), target, readonly, exec: true }],

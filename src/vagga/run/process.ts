@@ -124,7 +124,7 @@ function isAlive(group: number | NativeFailure): boolean {
 
 /** Reads waitpid(2) statuses of stops: the low byte is 0x7f, and the next byte is the signal. */
 export function readStops(fd: number, tell: (event: Extract<JobEvent, { kind: 'stopped' }>) => void): Socket {
-  const intBytes = 4; // a write of one is never split (pipe(7))
+  const intBytes = 4; // a write of this size is atomic (pipe(7))
   const [ttin, ttou] = [21, 22];
   const stream = new Socket({ fd, readable: true, writable: false });
   stream.unref();

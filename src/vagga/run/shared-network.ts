@@ -28,6 +28,7 @@ export function closeNetwork({ join }: SharedNetwork): void {
 export function inNetwork(spec: ContainerSpec, { maps, join }: SharedNetwork): ContainerSpec | { problem: string } {
   const uidMap = mapWithin(maps.uidMap, spec.uidMap);
   const gidMap = mapWithin(maps.gidMap, spec.gidMap);
-  if (uidMap === null || gidMap === null) return { problem: 'the user namespace of the network lacks ids of it' };
+  if (uidMap === null || gidMap === null)
+    return { problem: 'some of its ids are not mapped in the user namespace of the network' };
   return { ...spec, uidMap, gidMap, join, namespaces: { ...spec.namespaces, net: false } };
 }

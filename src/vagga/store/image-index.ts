@@ -87,11 +87,11 @@ export function parseIndex(text: string): readonly IndexEntry[] | { readonly pro
   const [, body = '', sum] = /^(.*\n)end ([0-9a-f]{64})\n$/s.exec(text) ?? [];
   if (sum === undefined || sum !== sumOf(body)) return { problem: 'it is damaged' };
   const [first, ...lines] = body.trimEnd().split('\n');
-  if (first !== head) return { problem: `it is of another kind: ${first}` };
+  if (first !== head) return { problem: `unsupported format: ${first}` };
   const entries: IndexEntry[] = [];
   for (const line of lines) {
     const entry = parseEntry(line);
-    if (entry === null) return { problem: `a line that is no entry: ${line}` };
+    if (entry === null) return { problem: `invalid line: ${line}` };
     entries.push(entry);
   }
   return entries;

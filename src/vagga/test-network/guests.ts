@@ -37,7 +37,7 @@ export function planGuests(
     const hostname = network.hostname ?? name;
     if (!/^[A-Za-z0-9_]([A-Za-z0-9_.-]{0,62})$/.test(hostname)) {
       return {
-        problem: `child ${name}: hostname "${hostname}" is no host name (letters, digits, - and ., 63 at most)`,
+        problem: `child ${name}: hostname "${hostname}" is invalid (letters, digits, - and ., 63 at most)`,
       };
     }
     const guest: Guest = {

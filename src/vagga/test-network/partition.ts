@@ -34,8 +34,8 @@ export const usage = `Usage: vagga _network COMMAND
   fullmesh             every node reaches every other
   isolate NODE…        these reach no other; the rest reach each other
   disjoint A B -- C    nodes reach those of their group; each node is in one
-  split A B -- B C     nodes reach those of all groups that they are in; who is in none is isolated
-  loss PERCENT [NODE…] so many packets of other nodes do not arrive at these, or at all; 0 ends it
+  split A B -- B C     nodes reach those of all their groups; a node in no group is isolated
+  loss PERCENT [NODE…] drop this share of packets from other nodes to these nodes (default: all); 0 ends it
   run NODE PROGRAM…    a program in the network of a node, on the files of this container
   status               what holds now
 `;
@@ -70,13 +70,13 @@ export function decide(nodes: readonly Node[], state: NetworkState, words: reado
     case 'status':
       return { kind: 'text', text: statusText(nodes, state) };
     case undefined:
-      return refused(`_network needs to be told what to do\n${usage.trimEnd()}`);
+      return refused(`_network needs a command\n${usage.trimEnd()}`);
     case '-h':
     case '--help':
       return { kind: 'text', text: usage };
     default: {
       const known = ['fullmesh', 'isolate', 'disjoint', 'split', 'loss', 'run', 'status'];
-      return refused(`_network knows no ${command}${suggestion(command, known)}\n${usage.trimEnd()}`);
+      return refused(`_network has no command ${command}${suggestion(command, known)}\n${usage.trimEnd()}`);
     }
   }
 }

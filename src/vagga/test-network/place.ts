@@ -28,7 +28,8 @@ export function placeChild(
 ): ContainerSpec | { readonly problem: string } {
   const uidMap = mapWithin(spaces.maps.uidMap, spec.uidMap);
   const gidMap = mapWithin(spaces.maps.gidMap, spec.gidMap);
-  if (uidMap === null || gidMap === null) return { problem: 'the user namespace of the network lacks ids of it' };
+  if (uidMap === null || gidMap === null)
+    return { problem: 'some of its ids are not mapped in the user namespace of the network' };
   const guest = spaces.guests.get(name);
   const join: JoinedNamespaces = { user: spaces.user, ...(guest ?? { net: spaces.bridge }) };
   return { ...spec, uidMap, gidMap, join };

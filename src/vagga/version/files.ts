@@ -74,7 +74,7 @@ function noteTree(root: string, source: string, paths: readonly string[]): void 
   const parts = source.split('/');
   for (let depth = 1; depth < parts.length; depth++) {
     const folder = join(root, ...parts.slice(0, depth));
-    if (kindOf(folder) !== true) noteObstacle(`${folder} is no folder, but a way to one`);
+    if (kindOf(folder) !== true) noteObstacle(`${folder} is not a plain folder`);
     noteInput('folder', folder, true);
   }
   noteInput('entry', join(root, source), true);
@@ -88,6 +88,6 @@ function kindOf(path: string): boolean | null {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT' || code === 'ENOTDIR') return null;
-    return false; // looking at it will tell what is wrong
+    return false; // examining the path reports the error
   }
 }

@@ -40,7 +40,7 @@ export function parseRule(text: string): ParsedRule {
   if (takes && !anchored) return invalid('a rule that takes files starts with /, as /src/');
   const folders = pattern.endsWith('/') && !endsEscaped(pattern.slice(0, -1));
   const words = splitParts(pattern).filter((part) => part !== '');
-  if (words.some((word) => word === '.' || word === '..')) return invalid('. and .. are no parts of it');
+  if (words.some((word) => word === '.' || word === '..')) return invalid('. and .. are not allowed');
   // null represents `**`: zero or more components.
   const parts: (string | null)[] = anchored ? [] : [null];
   for (const word of words) {

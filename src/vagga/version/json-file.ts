@@ -10,10 +10,11 @@ export function jsonFile(root: string, path: string): { readonly value: JsonObje
   if (read.kind === 'unreadable') return failed(read.message);
   try {
     const value: unknown = JSON.parse(read.bytes.toString('utf8'));
-    if (typeof value !== 'object' || value === null || Array.isArray(value)) return failed(`${path} is no JSON object`);
+    if (typeof value !== 'object' || value === null || Array.isArray(value))
+      return failed(`${path} is not a JSON object`);
     return { value: value as JsonObject };
   } catch (error) {
-    return failed(`${path} is no JSON: ${error instanceof Error ? error.message : String(error)}`);
+    return failed(`${path} is not valid JSON: ${error instanceof Error ? error.message : String(error)}`);
   }
 }
 

@@ -18,7 +18,7 @@ export function requirementLines(
   within: readonly string[] = [],
 ): readonly RequirementLine[] | Stop {
   const name = posix.normalize(file);
-  if (within.includes(name)) return failed(`requirements go round in a circle: ${[...within, name].join(' -> ')}`);
+  if (within.includes(name)) return failed(`circular requirements: ${[...within, name].join(' -> ')}`);
   const read = readProjectFile(root, name);
   const from = within.length === 0 ? '' : ` (named in ${within.at(-1)})`;
   if (read.kind === 'absent') return failed(`${name} does not exist${from}`);

@@ -59,7 +59,7 @@ export function escapeOf(place: Place, refuse: Refuse): Escape {
   const number = hex.exec(rest);
   if (number !== null) {
     const code = Number.parseInt(number.slice(1).find((digits) => digits !== undefined) ?? '', 16);
-    if (code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff)) refuse('a number that is no character');
+    if (code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff)) refuse('an invalid code point');
     take(number[0].length);
     return { kind: 'literal', char: String.fromCodePoint(code) };
   }
@@ -160,7 +160,7 @@ function range(place: Place, refuse: Refuse): string {
   place.at++;
   const to = member(place, refuse);
   if (from.kind === 'class' || to.kind === 'class') return refuse('a range of classes');
-  if ((from.char.codePointAt(0) ?? 0) > (to.char.codePointAt(0) ?? 0)) refuse('a range from more to less');
+  if ((from.char.codePointAt(0) ?? 0) > (to.char.codePointAt(0) ?? 0)) refuse('a range in descending order');
   return `${escapeLiteral(from.char)}-${escapeLiteral(to.char)}`;
 }
 

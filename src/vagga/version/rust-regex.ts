@@ -90,7 +90,7 @@ function repeated(parser: Parser, flags: Flags): RegexNode {
     if (peek(parser) === '?') parser.at++; // lazy
     const { least, most } = bounds(quantifier);
     if (least > 1000 || (most ?? 0) > 1000) throw new Refused('a repetition of more than 1000');
-    if (most !== null && most < least) throw new Refused('a repetition from more to less');
+    if (most !== null && most < least) throw new Refused('a repetition whose minimum exceeds its maximum');
     atom = { kind: 'repeat', item: atom, least, most };
   }
   if (peek(parser) === '{') throw new Refused('a { that repeats nothing; write \\{');

@@ -142,7 +142,7 @@ async function copy(context: StepContext, step: StepOf<'Copy'>): Promise<Stop | 
 
 async function depends(context: StepContext, step: StepOf<'Depends'>): Promise<Stop | null> {
   const source = projectPath(step.path);
-  if (source === null) return failed(`${step.path} lies outside of the project`);
+  if (source === null) return failed(`${step.path} is outside of the project`);
   const { root } = context.project;
   return tree(context, { ...asTheyAre, root, rootName: workFolder, source, form: 'depends' }, compileSelection(step));
 }
@@ -204,7 +204,7 @@ async function subConfig(context: StepContext, step: StepOf<'SubConfig'>, nestin
 async function describe(context: StepContext, step: StepOf<'GitDescribe'>): Promise<Stop | null> {
   const { stream, project } = context;
   const path = projectPath(step.repo);
-  if (path === null) return failed(`${step.repo} lies outside of the project`);
+  if (path === null) return failed(`${step.repo} is outside of the project`);
   const described = await gitDescribe(path === '' ? project.root : `${project.root}/${path}`, step.pattern);
   if (described.kind === 'failed') return failed(described.reason);
   stream.value('repo', step.repo);

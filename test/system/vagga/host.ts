@@ -81,7 +81,7 @@ export async function vaggaHost() {
 
   const project = (who: Who, yaml: string, files: Readonly<Record<string, string>> = {}): Project => {
     const folder = mkdtempSync(join(home, 'project-'));
-    chmodSync(folder, 0o755); // users of containers other than root come here too
+    chmodSync(folder, 0o755); // non-root users of containers need access too
     cpSync(tar, join(folder, 'root.tar.gz'));
     for (const [path, text] of Object.entries({ ...files, 'vagga.yaml': yaml })) {
       mkdirSync(dirname(join(folder, path)), { recursive: true });

@@ -7,7 +7,7 @@ import { closure } from '../../../src/vagga/build/distro/closure.ts';
 import { type Made, makeIndex, makePackage, makeSigner, type Signer } from './alpine-packages.ts';
 
 describe('gzip members', () => {
-  it('are parted where each ends, whatever they hold', () => {
+  it('are split at their boundaries, regardless of content', () => {
     fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 300 }), { minLength: 1, maxLength: 4 }),
@@ -33,7 +33,7 @@ describe('gzip members', () => {
     expect(gzipMembers(Buffer.concat([named, plain]), 2)).toEqual([named.length, plain.length]);
   });
 
-  it('that are broken in any way are refused, or lie within what there is', () => {
+  it('are refused or stay within bounds if damaged', () => {
     const whole = Buffer.concat([gzipSync('one'), gzipSync('two')]);
     fc.assert(
       fc.property(fc.nat(whole.length), fc.nat(whole.length - 1), fc.integer({ min: 0, max: 255 }), (end, at, byte) => {
@@ -69,7 +69,7 @@ describe('an index of Alpine', () => {
     });
   });
 
-  it('prefers of several that provide the same the one of the highest priority', () => {
+  it('prefers the provider with the highest priority', () => {
     const text = [
       paragraph('x', 'p:/bin/sh\nk:1\n'),
       paragraph('y', 'p:/bin/sh\nk:9\n'),
@@ -79,7 +79,7 @@ describe('an index of Alpine', () => {
     expect(result.kind === 'closed' && result.packages.map(({ name }) => name)).toEqual(['a', 'y']);
   });
 
-  it('may hold anything; no name of it leads anywhere else', () => {
+  it('yields only safe names for arbitrary input', () => {
     const part = fc.oneof(fc.constantFrom('P:', 'V:', 'C:Q1', 'D:', '\n', '\n\n', '../', 'a'), fc.string());
     fc.assert(
       fc.property(fc.array(part), (parts) => {
@@ -90,7 +90,7 @@ describe('an index of Alpine', () => {
   });
 });
 
-describe('what Alpine signs', () => {
+describe('a signed Alpine file', () => {
   let signer: Signer;
   let made: Made;
   let index: Buffer;
@@ -140,7 +140,7 @@ describe('what Alpine signs', () => {
     );
   });
 
-  it('has its files behind its description', async () => {
+  it('has its files after its metadata', async () => {
     const data = await checkedData(made.bytes, made.checksum, 'a');
     expect(gzipMembers(data, 2)).toEqual([data.length]);
   });

@@ -36,7 +36,7 @@ describe('an ar archive', () => {
     );
   });
 
-  it('that is broken in any way is refused, and read no further than its end', () => {
+  it('is refused without reading past its end if damaged', () => {
     const whole = Buffer.concat([
       Buffer.from('!<arch>\n'),
       member('debian-binary', Buffer.from('2.0\n')),
@@ -66,7 +66,7 @@ describe('a public key', () => {
     );
   });
 
-  it('is taken out of its armor; bytes stay as they are', () => {
+  it('is decoded from armor, and binary input is unchanged', () => {
     const base64 = ubuntu.toString('base64').replace(/.{64}/g, '$&\n');
     const armor = `noise\r\n-----BEGIN PGP PUBLIC KEY BLOCK-----\r\nComment: x\n\n${base64}\n=abcd\n-----END PGP PUBLIC KEY BLOCK-----\n`;
     expect(dearmored(Buffer.from(armor))).toEqual(ubuntu);

@@ -46,7 +46,7 @@ Components: main
 `;
 
 describe('sources of a host', () => {
-  it('are read from .sources files: comments, several suites, what is switched off left out', () => {
+  it('are read from .sources files with comments, several suites and disabled entries', () => {
     const sources = parseSourcesFile(sourcesFile);
     expect(sources.map(({ uris, suites, components }) => [uris, suites, components])).toEqual([
       [['http://mirror.test/debian/'], ['bookworm', 'bookworm-updates'], ['main', 'contrib']],
@@ -56,7 +56,7 @@ describe('sources of a host', () => {
     expect(sources[0]?.options.get('signed-by')).toBe('/usr/share/keyrings/debian-archive-keyring.gpg');
   });
 
-  it('are read from sources.list: options, comments, no sources of source packages', () => {
+  it('are read from sources.list with options and comments, ignoring source packages', () => {
     const text = `deb [arch=amd64,arm64 signed-by=/a.gpg] http://a.test/debian bookworm main # own
 # deb http://b.test/debian bookworm main
 deb-src http://a.test/debian bookworm main
@@ -83,7 +83,7 @@ deb [ trusted=yes ] file:/srv/repo ./
     expect(hostArchive(parseSourcesList('deb cdrom:[Debian]/ bookworm main'), 'bookworm')).toBeNull();
   });
 
-  it('come back from either format as they were written', () => {
+  it('round-trip through both formats', () => {
     const word = fc.stringMatching(/^[a-z][a-z0-9./-]{0,8}$/);
     const some = fc.array(word, { minLength: 1, maxLength: 3 });
     fc.assert(
@@ -97,7 +97,7 @@ deb [ trusted=yes ] file:/srv/repo ./
     );
   });
 
-  it('may hold anything: what is no source is skipped', () => {
+  it('skip invalid entries in arbitrary input', () => {
     const line = fc.constantFrom(
       'deb ',
       'deb [',
@@ -125,7 +125,7 @@ deb [ trusted=yes ] file:/srv/repo ./
   });
 });
 
-it('a stanza ends at a line of white space, a value goes on where a line is indented', () => {
+it('a stanza ends at a blank line, and indented lines continue a value', () => {
   expect(parseStanzas('A: 1\n b\n# c\n c\n \nB:2\nnonsense\n')).toEqual([
     new Map([['a', '1\nb\nc']]),
     new Map([['b', '2']]),
@@ -141,7 +141,7 @@ it('os-release is read with its quotes', () => {
   ]);
 });
 
-it('the security updates of a release are where its time put them', () => {
+it('the location of security updates depends on the release', () => {
   const suites = (codename: string, security: string | null = null): readonly string[] =>
     debianSuites(codename, { mirror: 'http://m/debian', security }).map(({ mirror, suite }) => `${mirror} ${suite}`);
   const own = ['http://m/debian bookworm', 'http://m/debian bookworm-updates'];
@@ -214,12 +214,12 @@ describe('an index of packages', () => {
     });
   });
 
-  it('is of use with the newest version of each name', () => {
+  it('provides the newest version of each package', () => {
     const old = paragraph('a');
     expect(index(old, old.replace('Version: 1', 'Version: 1.1'), old).get('a')?.version).toBe('1.1');
   });
 
-  it('gives a package with all that it needs: by name, by what is chosen already, by who provides it', () => {
+  it('resolves dependencies by name, by earlier selection and by provider', () => {
     const known = index(
       paragraph('a', 'Depends: x | b, mail, c\n'),
       ...[paragraph('b', 'Depends: a\n'), paragraph('c', 'Depends: d | x | b\n'), paragraph('d')],
@@ -231,12 +231,12 @@ describe('an index of packages', () => {
     expect(chosen.kind === 'closed' && names(chosen.packages)).toEqual(['a', 'b', 'c', 'post']);
   });
 
-  it('tells what is missing, and for whom', () => {
+  it('reports a missing dependency and the package that needs it', () => {
     const known = index(paragraph('a', 'Depends: x | y\n'));
     expect(closure(known, ['a'])).toEqual({ kind: 'missing', needed: ['x', 'y'], by: 'a' });
   });
 
-  it('is put in an order in which what is needed comes first, circles or not', () => {
+  it('sorts dependencies first and tolerates cycles', () => {
     const name = fc.constantFrom('a', 'b', 'c', 'd', 'e');
     fc.assert(
       fc.property(fc.uniqueArray(fc.tuple(name, fc.array(name)), { selector: ([first]) => first }), (list) => {
@@ -246,7 +246,7 @@ describe('an index of packages', () => {
         const all = [...known.values()];
         const order = names(dependenciesFirst(all));
         expect([...order].sort()).toEqual([...known.keys()].sort());
-        const forward = list.every(([each, needs]) => needs.every((need) => need > each)); // no circle then
+        const forward = list.every(([each, needs]) => needs.every((need) => need > each)); // so no cycle
         if (forward) {
           for (const [each, needs] of list) {
             for (const need of needs.filter((other) => known.has(other))) {

@@ -50,7 +50,7 @@ const line = (words: readonly string[]): string => words.join(' ');
 const { pip, npm, gem, composer } = defaultSettings;
 
 describe('the settings of languages', () => {
-  it('are those of the schemas where no step says others', () => {
+  it('match the schema defaults unless a step changes them', () => {
     const written = steps('!PipConfig {}', '!NpmConfig {}', '!GemConfig {}', '!ComposerConfig {}');
     expect(written.reduce(configured, defaultSettings)).toEqual(defaultSettings);
   });
@@ -90,13 +90,13 @@ describe('pip', () => {
     );
   });
 
-  it('is asked for a report by the words it installs with', () => {
+  it('requests a report with the arguments of the installation', () => {
     expect(line(pipReport(pip, ['python3', '/w/pip'], packages))).toBe(
       'python3 /w/pip install --dry-run --quiet --report=- --no-deps -- six a==1',
     );
   });
 
-  it('needs compilers only where a report has something that is no wheel, or cannot be read', () => {
+  it('needs compilers only if the report lists a source package or is unreadable', () => {
     const report = (...urls: readonly string[]): string =>
       JSON.stringify({ version: '1', install: urls.map((url) => ({ download_info: { url } })) });
     expect(hasSources(report('https://i/six-1-py3-none-any.whl', 'https://i/a.whl?x=y#sha256=00'))).toBe(false);
@@ -116,18 +116,18 @@ describe('pip', () => {
     expect(own.build.alpine).toEqual(['git']);
   });
 
-  it('has wheels of one distribution only, and none where they are not to be kept', () => {
+  it('caches wheels per distribution, unless caching is disabled', () => {
     const caches = (config: typeof pip): readonly string[] => [...pipSurroundings(config, 'debian-x').caches.values()];
     expect(caches(pip)).toEqual(['pip-cache-http', 'pip-cache-http-v2', 'pip-cache-wheels-debian-x']);
     expect(caches({ ...pip, cacheWheels: false })).toEqual(['pip-cache-http', 'pip-cache-http-v2']);
   });
 
-  it('is put aside in another version where its words are given', () => {
+  it('is installed separately if get-pip-args is set', () => {
     const config = { ...pip, getPipArgs: ['pip<24'] };
     expect(line(ownPipInstall(config, ['pip']))).toBe('pip install --upgrade --target=/tmp/vagga-pip pip<24');
   });
 
-  it('is started from a wheel, else as a module, and its absence is told', () => {
+  it('runs from a wheel or as a module, and is reported if missing', () => {
     expect(pipWords('python3', '/w/pip-1-py3-none-any.whl/pip\n')).toEqual([
       'python3',
       '/w/pip-1-py3-none-any.whl/pip',
@@ -138,13 +138,13 @@ describe('pip', () => {
 });
 
 describe('npm', () => {
-  it('installs for all, below /usr', () => {
+  it('installs globally below /usr', () => {
     expect(line(npmInstall(npm, ['a', 'b@1']))).toBe(
       'npm install --global --prefix=/usr --no-audit --no-fund -- a b@1',
     );
   });
 
-  it('takes git along only for what comes from git', () => {
+  it('installs git only for git dependencies', () => {
     const asksForGit = (spec: string): boolean => npmNeeds(npm, [spec]).build.debian.includes('git');
     for (const spec of [
       ...['git+https://h/x.git', 'x@git+ssh://git@h/x', 'x@git://h/x', 'owner/name', 'x@owner/name#v1', 'x@github:o/n'],
@@ -166,7 +166,7 @@ describe('npm', () => {
     }
   });
 
-  it('is given each dependency by name and version, a bundled one as the other section has it', () => {
+  it('gets each dependency by name and version, preferring other sections to bundled ones', () => {
     const one = (section: string, name: string, version: string) => ({ section, name, version });
     expect(
       dependencySpecs([
@@ -178,7 +178,7 @@ describe('npm', () => {
     ).toEqual(['a@^1', '@s/b@2', 'c@*']);
   });
 
-  it('brings what it stands on, unless the root has it', () => {
+  it('installs its runtime unless the root provides it', () => {
     expect(npmNeeds(npm, []).keep.alpine).toEqual(['nodejs', 'npm']);
     expect(npmNeeds({ ...npm, installNode: false }, [])).toEqual({
       keep: { debian: [], alpine: [] },
@@ -213,17 +213,17 @@ describe('yarn', () => {
 });
 
 describe('gem and bundler', () => {
-  it('install without documentation, programs where all find them', () => {
+  it('install programs globally and skip documentation', () => {
     expect(line(gemInstall(gem, ['a:1']))).toBe('/usr/bin/gem install --no-document --bindir=/usr/local/bin a:1');
   });
 
-  it('bring a gem up to date that is too old, if that is wanted', () => {
+  it('update an outdated gem if enabled', () => {
     expect(gemUpdate(gem, '2.7.6\n')).toEqual(['/usr/bin/gem', 'update', '--system', '--no-document']);
     expect(gemUpdate(gem, '3.3.15\n')).toBeNull();
     expect(gemUpdate({ ...gem, updateGem: false }, '2.7.6')).toBeNull();
   });
 
-  it('take a trust policy of three', () => {
+  it('accept only three trust policies', () => {
     const step = (policy: string) => stepOf('GemBundle', `!GemBundle { trust-policy: ${policy} }`);
     expect(gemBundleProblem(step('HighSecurity'))).toBeNull();
     expect(bundleInstall(step('LowSecurity'))).toEqual(['bundle', 'install', '--trust-policy=LowSecurity']);
@@ -232,7 +232,7 @@ describe('gem and bundler', () => {
     );
   });
 
-  it('hold to the lock where there is one, and leave groups out', () => {
+  it('follow the lock file if present, and exclude groups', () => {
     const step = stepOf('GemBundle', '!GemBundle { without: [development, test] }');
     expect(bundleVariables('/work/Gemfile', step, true)).toEqual({
       BUNDLE_GEMFILE: '/work/Gemfile',
@@ -244,7 +244,7 @@ describe('gem and bundler', () => {
     });
   });
 
-  it('take git along for a Gemfile that names it', () => {
+  it('install git for a Gemfile that uses it', () => {
     const asksForGit = (gemfile: string): boolean => gemNeeds(gem, 'bundle', gemfile).build.debian.includes('git');
     expect(asksForGit("gem 'x', git: 'https://h/x'")).toBe(true);
     expect(asksForGit("gem 'x', :github => 'o/n'")).toBe(true);
@@ -254,7 +254,7 @@ describe('gem and bundler', () => {
 });
 
 describe('composer', () => {
-  it('requires packages for all', () => {
+  it('installs packages globally', () => {
     expect(line(composerRequire(['composer'], ['a/b:1']))).toBe(
       'composer global require --no-interaction --no-progress --no-ansi --prefer-dist --update-no-dev -- a/b:1',
     );
@@ -293,7 +293,7 @@ describe('composer', () => {
     expect(composerWords(config, '/usr/bin/composer')).toEqual(['/usr/bin/php8', '/usr/bin/composer']);
   });
 
-  it('lists what is installed, as both its generations write it down', () => {
+  it('lists installed packages from the formats of Composer 1 and 2', () => {
     const packages = [
       { name: 'b/b', version: 'v2' },
       { name: 'a/a', version: '1.0' },
@@ -304,8 +304,8 @@ describe('composer', () => {
   });
 });
 
-describe('arguments that cannot be right', () => {
-  it('are told before anything is built, with the number of the step', () => {
+describe('invalid arguments', () => {
+  it('are reported with the step number before the build', () => {
     const bad = steps('!Sh "true"', '!GemBundle { trust-policy: x }');
     expect(() => checkLanguageSteps(bad)).toThrow('step 2 of 2, !GemBundle: trust-policy "x"');
     const worse = steps('!ComposerDependencies { prefer: x }');

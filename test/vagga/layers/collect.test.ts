@@ -20,26 +20,26 @@ const remove = (layers: readonly KeptLayer[], policy: Partial<typeof everyLayer>
 describe('layers that are removed', () => {
   const chain = [layer('a', null, 100), layer('b', 'a', 500), layer('c', 'a', 200)];
 
-  it('are those that were not used for so long', () => {
+  it('include those unused for the maximum age', () => {
     expect(remove(chain, { unusedForMs: 600 })).toEqual(['c']);
   });
 
-  it('are not what a younger one stands on, however old that is', () => {
+  it('exclude old layers below a recently used one', () => {
     expect(remove(chain, { unusedForMs: 501 })).toEqual(['c']);
     expect(remove(chain, { unusedForMs: 500 })).toEqual(['a', 'b', 'c']);
   });
 
-  it('are the least recently used, until the others have room', () => {
+  it('are the least recently used, until the rest fit', () => {
     expect(remove(chain, { mostBytes: 20 })).toEqual(['c']);
     expect(remove(chain, { mostBytes: 19 })).toEqual(['b', 'c']);
     expect(remove(chain, { mostBytes: 30 })).toEqual([]);
   });
 
-  it('are none that a build uses, nor what these stand on', () => {
+  it('exclude layers in use and those below them', () => {
     expect(remove(chain, everyLayer, new Set(['c']))).toEqual(['b']);
   });
 
-  it('are those that stand on one that is gone', () => {
+  it('include those whose base is missing', () => {
     expect(remove([layer('a', null, 900), layer('b', 'gone', 900)], {})).toEqual(['b']);
   });
 });
@@ -54,7 +54,7 @@ function neededBy(layers: readonly KeptLayer[], inUse: ReadonlySet<string>): Rea
   return needed;
 }
 
-describe('whatever the layers and the policy', () => {
+describe('for any layers and policy', () => {
   const layers = fc
     .array(
       fc.record({ below: fc.nat(12), lastUseMs: fc.nat(1000), bytes: fc.nat(100), lost: fc.nat(20), used: fc.nat(6) }),
@@ -71,7 +71,7 @@ describe('whatever the layers and the policy', () => {
     mostBytes: fc.option(fc.nat(600)),
   });
 
-  it('what stays can be used: all that it stands on stays too', () => {
+  it('all layers below a kept layer are kept', () => {
     fc.assert(
       fc.property(layers, policy, ({ layers: all, inUse }, wanted) => {
         const gone = new Set(layersToRemove(all, inUse, wanted, 1000));
@@ -85,7 +85,7 @@ describe('whatever the layers and the policy', () => {
     );
   });
 
-  it('nothing that a build uses goes, nor what that stands on', () => {
+  it('layers in use and those below them are kept', () => {
     fc.assert(
       fc.property(layers, policy, ({ layers: all, inUse }, wanted) => {
         const gone = new Set(layersToRemove(all, inUse, wanted, 1000));

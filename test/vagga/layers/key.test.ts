@@ -19,25 +19,25 @@ const script = (step: string, value: string): Field => ({
 });
 const sh = (step: string, value: string): readonly Field[] => [command(step), script(step, value)];
 
-describe('a layer is found by', () => {
+describe('the key of a layer depends on', () => {
   const key = layerKey(world, 'below', [sh('1', 'make')], []);
 
-  it('what goes into its step, wherever that stands', () => {
+  it('the inputs of its step, regardless of position', () => {
     expect(layerKey(world, 'below', [sh('7', 'make')], [])).toBe(key);
     expect(layerKey(world, 'below', [sh('1', 'make all')], [])).not.toBe(key);
   });
 
-  it('the very layer that it stands on', () => {
+  it('the exact layer below it', () => {
     expect(layerKey(world, 'other', [sh('1', 'make')], [])).not.toBe(key);
     expect(layerKey(world, null, [sh('1', 'make')], [])).not.toBe(key);
   });
 
-  it('the steps before it that have none', () => {
+  it('preceding steps that have no layer', () => {
     const depends: readonly Field[] = [command('0', 'Depends')];
     expect(layerKey(world, 'below', [depends, sh('1', 'make')], [])).not.toBe(key);
   });
 
-  it('the content that the version does not count', () => {
+  it('content that is not part of the version', () => {
     expect(layerKey(world, 'below', [sh('1', 'make')], ['sum of an archive'])).not.toBe(key);
   });
 
@@ -51,7 +51,7 @@ describe('a layer is found by', () => {
     expect(layerKey({ ...world, [name]: value }, 'below', [sh('1', 'make')], [])).not.toBe(key);
   });
 
-  it('each file that it takes, not by how many there are', () => {
+  it('each input file, not just their number', () => {
     const files = (digest: string): readonly Field[] => [
       command('0', 'Copy'),
       {
@@ -74,13 +74,13 @@ describe('a layer is found by', () => {
     expect(() => layerKey(world, null, [[counted]], [])).toThrow('digest of each file');
   });
 
-  it('what is done at the end, for the root as it is at last', () => {
+  it('the final actions, for the finished root', () => {
     expect(finishKey(world, 'below', ['/data'])).not.toBe(finishKey(world, 'below', []));
     expect(finishKey(world, 'below', [])).not.toBe(layerKey(world, 'below', [], []));
   });
 });
 
-it('a step has its own fields and those of what it brings', () => {
+it('a step has its own fields and those of its nested steps', () => {
   const fields = [...sh('1', 'a'), ...sh('1.0', 'b'), ...sh('10', 'c'), ...sh('11.1', 'd')];
   expect(fieldsOfStep(fields, 1)).toEqual([...sh('1', 'a'), ...sh('1.0', 'b')]);
 });

@@ -22,7 +22,7 @@ const state: BuildState = {
   ]),
 };
 
-it('what a step leaves holds in another project that shares its layer', () => {
+it('the state of a step is valid in another project that shares its layer', () => {
   const packed = packState(first, state);
   expect(unpackState(second, packed ?? '')).toEqual({
     ...state,
@@ -33,13 +33,13 @@ it('what a step leaves holds in another project that shares its layer', () => {
   });
 });
 
-it('what speaks of one project’s own paths is not kept', () => {
+it('a state with project-specific paths is not stored', () => {
   const bound = new Map([['/x', { source: '/home/one/src', readonly: true }]]);
   expect(packState(first, { ...state, binds: bound })).toBeNull();
   expect(packState(first, { ...state, env: new Map([['HERE', '/home/one/src']]) })).toBeNull();
 });
 
-it('what mounts a container is of no use where that is not built', () => {
+it('a state that mounts an unbuilt container is not used', () => {
   const packed = packState(first, state);
   expect(unpackState({ ...second, built: new Map() }, packed ?? '')).toBeNull();
 });

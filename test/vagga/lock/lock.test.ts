@@ -24,7 +24,7 @@ const versionWith = async (lock: Lock, ...steps: readonly string[]) =>
   known(await project.version(setup(...steps), { lock, details: true }));
 
 describe('vagga.lock', () => {
-  it('has one line an entry, in the order of their names', () => {
+  it('has one line per entry, sorted by name', () => {
     const lock: Lock = {
       downloads: new Map([
         ['https://b', { sha256: sum('b'), size: 2 }],
@@ -50,7 +50,7 @@ describe('vagga.lock', () => {
     ]);
   });
 
-  it('is read as it was written, whatever the names are', () => {
+  it('round-trips with arbitrary names', () => {
     const digit = fc.constantFrom(...'0123456789abcdef');
     const hex = (digits: number) => fc.string({ unit: digit, minLength: digits, maxLength: digits });
     const word = fc.string({ minLength: 1, unit: 'grapheme' }).filter((text) => !/[\s\0]/.test(text));
@@ -82,7 +82,7 @@ describe('vagga.lock', () => {
     );
   });
 
-  it('of any text is read or refused', () => {
+  it('is parsed or refused for arbitrary text', () => {
     fc.assert(
       fc.property(
         fc.oneof(
@@ -98,11 +98,11 @@ describe('vagga.lock', () => {
   });
 });
 
-describe('what is locked', () => {
+describe('locked sources', () => {
   const names = (yaml: string) =>
     [...lockablesOf({ root: project.root, containers: containersOf(yaml) }, ['c']).values()].map(lockableName);
 
-  it('are downloads, git and images that say not exactly what they are', () => {
+  it('are downloads, git repositories and images without a digest', () => {
     project.write('.devcontainer.json', '{"image": "dev/image"}');
     const yaml = setup(
       `!Tar { url: "${url}" }`,
@@ -129,7 +129,7 @@ describe('what is locked', () => {
     ]);
   });
 
-  it('is what containers below and beside fetch too', () => {
+  it('include those of referenced containers', () => {
     project.write('sub.yaml', setup('!Tar { url: "https://sub" }'));
     const yaml = `
 containers:
@@ -144,7 +144,7 @@ containers:
     expect(names(yaml).sort()).toEqual(['https://base', 'https://sub', 'https://tools', 'https://volume']);
   });
 
-  it('is an annotated tag’s commit, a tag before a branch', () => {
+  it('resolve annotated tags to commits, and prefer tags to branches', () => {
     const listing = [
       `${'1'.repeat(40)}\tHEAD`,
       `${'2'.repeat(40)}\trefs/heads/v1`,
@@ -158,7 +158,7 @@ containers:
 });
 
 describe('a step with an entry in the lock', () => {
-  it('is the step with that digest written in it', async () => {
+  it('equals the step with an explicit digest', async () => {
     const tar = `!Tar { url: "${url}" }`;
     const written = `!Tar { url: "${url}", sha256: ${sum('a')} }`;
     expect((await versionWith(withDownload('a'), tar)).hash).toBe((await versionWith(noLock, written)).hash);
@@ -171,12 +171,12 @@ describe('a step with an entry in the lock', () => {
     expect(image.hash).toBe((await versionWith(noLock, `!OciImage debian:12@sha256:${sum('d')}`)).hash);
   });
 
-  it('changes no version of a step that says itself what it is, nor of any without an entry', async () => {
+  it('does not affect the versions of already pinned or unlocked steps', async () => {
     const steps = [`!Tar { url: "${url}", sha256: ${sum('1')} }`, '!Tar { url: "https://other" }', '!Sh make'];
     expect((await versionWith(withDownload('a'), ...steps)).hash).toBe((await versionWith(noLock, ...steps)).hash);
   });
 
-  it('is named where the lock changed', async () => {
+  it('is named in the explanation if the lock changed', async () => {
     const tar = `!Tar { url: "${url}" }`;
     const [before, after] = [await versionWith(withDownload('a'), tar), await versionWith(withDownload('b'), tar)];
     expect(explainDifference(before.fields, after.fields)).toEqual([
@@ -184,20 +184,20 @@ describe('a step with an entry in the lock', () => {
     ]);
   });
 
-  it('is left as it is where there is none', () => {
+  it('is unchanged without that entry', () => {
     const step = { tag: 'Sh', value: 'make' } as const;
     expect(pinnedStep(withDownload('a'), step)).toEqual({ step, by: null });
   });
 });
 
 describe('an image in a version', () => {
-  it('is its digest where it has one, whatever its name', async () => {
+  it('is identified by its digest if it has one, regardless of its name', async () => {
     const at = (name: string) => versionWith(noLock, `!OciImage ${name}@sha256:${sum('d')}`);
     expect((await at('debian:12')).hash).toBe((await at('mirror.local/debian')).hash);
     expect((await versionWith(noLock, '!OciImage debian:12')).hash).not.toBe((await at('debian:12')).hash);
   });
 
-  it('of a layout in the project is what its tag leads to', async () => {
+  it('is identified by the target of its tag for a project layout', async () => {
     const index = (digit: string) =>
       JSON.stringify({
         manifests: [
@@ -217,7 +217,7 @@ describe('an image in a version', () => {
     expect(await project.version(setup('!OciImage ./absent'))).toMatchObject({ kind: 'not-ready' });
   });
 
-  it('of a devcontainer.json counts with its variables', async () => {
+  it('includes the variables of a devcontainer.json', async () => {
     project.write('.devcontainer/devcontainer.json', '{"image": "a"}');
     const first = await versionWith(noLock, '!Devcontainer');
     project.write('.devcontainer/devcontainer.json', '{"image": "a", "containerEnv": {"A": "1"}}');
@@ -235,7 +235,7 @@ describe('the next lock', () => {
   const entry = (digit: string): Entry => ({ kind: 'download', sha256: sum(digit), size: 3 });
   const answers = (digit: string) => new Map([[`download ${url}`, entry(digit)]]);
 
-  it('has what is new and what changed, and not what nothing fetches', () => {
+  it('adds new entries, updates changed ones and drops unused ones', () => {
     expect(nextLock(noLock, [lockable], answers('a'))).toMatchObject({
       lock: withDownload('a'),
       changes: [{ kind: 'new' }],

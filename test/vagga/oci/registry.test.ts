@@ -106,7 +106,7 @@ describe('a registry', () => {
     expect(asked).toEqual([]);
   });
 
-  it('that wants a token gives one to everybody, at the place that it names', async () => {
+  it('that requires a token is asked for an anonymous one at its realm', async () => {
     authorised = (request, response) => {
       if (request.url?.startsWith('/token')) {
         response.end('{"access_token":"abc"}');
@@ -131,16 +131,16 @@ describe('a registry', () => {
       response.end();
       return false;
     };
-    await expect(fetched(`http://${host}/team/base:1`)).rejects.toThrow('the registry wants a login');
+    await expect(fetched(`http://${host}/team/base:1`)).rejects.toThrow('the registry requires a login');
   });
 
-  it('without the tag says so in its own words', async () => {
+  it('has its error message reported for a missing tag', async () => {
     await expect(fetched(`http://${host}/team/base:2`)).rejects.toThrow(
       `http://${host}/v2/team/base/manifests/2: status 404 Not Found: manifest unknown`,
     );
   });
 
-  it('that gives another blob than it was asked for is refused, and nothing of it is kept', async () => {
+  it('that sends the wrong blob is refused, and the blob is discarded', async () => {
     const { layer, config } = images();
     answers.set(`/v2/team/base/blobs/sha256:${sha(layer)}`, 'layer bytez');
     await expect(fetched(`http://${host}/team/base:1`)).rejects.toThrow(`expected sha256:${sha(layer)}`);
@@ -153,7 +153,7 @@ describe('a registry', () => {
     expect(readdirSync(join(cache, 'oci/sha256'))).not.toContain(sha(layer));
   });
 
-  it('that gives another manifest than the digest that was asked for is refused', async () => {
+  it('that sends a manifest with the wrong digest is refused', async () => {
     const { index } = images();
     answers.set(`/v2/team/base/manifests/sha256:${sha(index)}`, '{}');
     await expect(fetched(`http://${host}/team/base@sha256:${sha(index)}`)).rejects.toThrow(/has the digest/);
@@ -172,7 +172,7 @@ describe('a layout on a web server', () => {
     await opened.close();
   });
 
-  it('that is not there says where it was looked for', async () => {
+  it('is reported with its URL if missing', async () => {
     await expect(fetched(`oci:http://${host}/none`)).rejects.toThrow(`http://${host}/none/index.json: status 404`);
   });
 });
@@ -184,13 +184,13 @@ describe('a challenge', () => {
     expect(Object.fromEntries(read?.parameters ?? [])).toEqual({ realm: 'https://a/t', service: 'b', scope: 'x "y"' });
   });
 
-  it('leads to http and https only', () => {
+  it('allows only http and https realms', () => {
     for (const realm of ['file:///etc/passwd', 'ftp://a', 'nothing', '']) {
       expect(tokenAddress({ scheme: 'bearer', parameters: new Map([['realm', realm]]) }, 'a')).toBeNull();
     }
   });
 
-  it('of any text is read in no time, or is none', () => {
+  it('is parsed or rejected quickly for arbitrary text', () => {
     const words = fc.constantFrom('Bearer ', 'realm', '=', '"', ',', ' ', '\\', 'https://a', 'é');
     fc.assert(
       fc.property(

@@ -39,7 +39,7 @@ describe('a finished build', () => {
     expect(kindWith([{ inside: 0, outside: 1001, count: 1 }])).toBe('other-ids');
   });
 
-  it('is built anew where a file beside its root is damaged, which is named until then', () => {
+  it('with a damaged metadata file is reported and rebuilt', () => {
     for (const file of ['image-environ.json', 'layers.json']) {
       writeFileSync(join(build, file), '');
       expect(keptBuild(store, 'app', hash, { uidMap: granted, gidMap: granted })).toEqual({
@@ -58,7 +58,7 @@ describe('a map of ids', () => {
     for (const text of ['', '0 1000', '0 1000 1\n1 x 2\n']) expect(mapOfText(text)).toBeNull();
   });
 
-  it('is part of another where each id means the same', () => {
+  it('is part of another if each id maps to the same host id', () => {
     expect(
       isPartOf(
         [{ inside: 0, outside: 0, count: 10 }],

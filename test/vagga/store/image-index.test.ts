@@ -66,7 +66,7 @@ describe('an index', () => {
     }),
   );
 
-  it('is read as it was written, whatever names there are', () => {
+  it('round-trips with arbitrary names', () => {
     fc.assert(
       fc.property(fc.array(entry), (entries) => {
         expect(parseIndex(formatIndex(entries))).toEqual(entries);
@@ -88,7 +88,7 @@ describe('an index', () => {
     );
   });
 
-  it('of anything else is a problem, not an exception', () => {
+  it('yields a problem instead of an exception for invalid input', () => {
     fc.assert(
       fc.property(fc.string(), (text) => {
         expect(parseIndex(text)).toHaveProperty('problem');
@@ -97,7 +97,7 @@ describe('an index', () => {
     );
   });
 
-  it('tells what all entries are', async () => {
+  it('describes every kind of entry', async () => {
     const folder = build('a', { 'etc/hello': 'hello' });
     chmodSync(join(folder, 'root/etc'), 0o1750);
     chmodSync(join(folder, 'root/etc/hello'), 0o4755);
@@ -133,12 +133,12 @@ describe('an index', () => {
   });
 });
 
-describe('files that are the same', () => {
+describe('identical files', () => {
   const indexed = async (...folders: readonly string[]) =>
     Promise.all(folders.map(async (folder) => ({ folder, entries: await look(folder) })));
   const inode = (folder: string, path: string): number => statSync(join(folder, 'root', path)).ino;
 
-  it('become one, and are counted', async () => {
+  it('are linked and counted', async () => {
     const [a, b] = [build('a', { 'etc/x': 'Hello world!', 'etc/y': 'a' }), build('b', { 'etc/x': 'Hello world!' })];
     utimesSync(join(b, 'root/etc'), 5, 7);
     const kept = inode(a, 'etc/x');
@@ -148,28 +148,28 @@ describe('files that are the same', () => {
     expect(linkIdentical(await indexed(a, b))).toEqual({ files: 0, bytes: 0 });
   });
 
-  it('stay apart where mode, path or content differ, and where they are empty', async () => {
+  it('are not linked if they are empty or differ in mode, path or content', async () => {
     const a = build('a', { 'etc/mode': 'x', 'etc/path': 'x', 'etc/content': 'x', 'etc/empty': '' });
     const b = build('b', { 'etc/mode': 'x', 'etc/other': 'x', 'etc/content': 'y', 'etc/empty': '' });
     chmodSync(join(b, 'root/etc/mode'), 0o600);
     expect(linkIdentical(await indexed(a, b))).toEqual({ files: 0, bytes: 0 });
   });
 
-  it('stay apart where one was changed behind the index', async () => {
+  it('are not linked if one changed after indexing', async () => {
     const [a, b] = [build('a', { 'etc/x': 'same' }), build('b', { 'etc/x': 'same' })];
     const roots = await indexed(a, b);
     writeFileSync(join(a, 'root/etc/x'), 'evil');
     expect(linkIdentical(roots)).toEqual({ files: 0, bytes: 0 });
   });
 
-  it('are passed over where they are gone', async () => {
+  it('are skipped if they were removed', async () => {
     const [a, b] = [build('a', { 'etc/x': 'same' }), build('b', { 'etc/x': 'same' })];
     const roots = await indexed(a, b);
     rmSync(a, { recursive: true });
     expect(linkIdentical(roots)).toEqual({ files: 0, bytes: 0 });
   });
 
-  it('that have several names already stay what they are', async () => {
+  it('stay intact if they already have several links', async () => {
     const [a, b] = [build('a', { 'etc/x': 'same' }), build('b', {})];
     linkSync(join(a, 'root/etc/x'), join(b, 'root/etc/x'));
     expect(linkIdentical(await indexed(a, b))).toEqual({ files: 0, bytes: 0 });

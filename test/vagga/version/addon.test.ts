@@ -17,7 +17,7 @@ describe('the hash addon', () => {
     );
   });
 
-  it('takes no state that is none', () => {
+  it('rejects an invalid state', () => {
     const state = addon.initial(64);
     expect(() => addon.update(state.subarray(1), Buffer.alloc(0))).toThrow(TypeError);
     expect(() => addon.digest(Buffer.alloc(state.length))).toThrow(TypeError);
@@ -30,7 +30,7 @@ describe('the hash addon', () => {
     expect(isFailure(listed) ? listed.message : listed).toBe('list folder: open: /nowhere: No such file or directory');
   });
 
-  it('refuses arguments of other kinds instead of reading them', () => {
+  it('rejects arguments of the wrong type', () => {
     const wrong = addon as unknown as Record<string, (...words: unknown[]) => unknown>;
     for (const name of ['update', 'digest', 'listFolders', 'lookAtFiles', 'hashFiles']) {
       expect(() => wrong[name]?.()).toThrow(TypeError);

@@ -104,7 +104,7 @@ describe('the cache of hashed files', () => {
     expect(cache.hits()).toBeGreaterThan(0);
   });
 
-  it('takes no entry that is damaged', async () => {
+  it('ignores damaged entries', async () => {
     laterBy(10_000);
     project.write('dir/a', 'first');
     const plain = await hashed(folderCache(store));
@@ -122,7 +122,7 @@ describe('the cache of hashed files', () => {
     }
   });
 
-  it('keeps some hundred entries, those of the latest use', () => {
+  it('keeps a few hundred most recently used entries', () => {
     const cache = folderCache(store);
     const files = (number: number) => ({ fingerprint: Buffer.from([number >> 8, number & 255]), newestChangeNs: 0n });
     const state = Buffer.from('state');
@@ -133,7 +133,7 @@ describe('the cache of hashed files', () => {
     expect(cache.find(state, files(699).fingerprint)).toEqual(state);
   });
 
-  it('is done without where its folder cannot be made', async () => {
+  it('is skipped if its folder cannot be created', async () => {
     laterBy(10_000);
     project.write('dir/a', 'first');
     project.write('.vagga', 'a file');

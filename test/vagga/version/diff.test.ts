@@ -24,7 +24,7 @@ describe('what differs between two versions', () => {
     expect(await difference(['!Sh "make"'], ['!Sh "make"'])).toEqual([]);
   });
 
-  it('a line of requirements, by the file that it stands in', async () => {
+  it('a requirement line, with the name of its file', async () => {
     const steps = ['!Py3Requirements requirements.txt'];
     project.write('requirements.txt', 'django==1.8\n-r more/base.txt\nold\n');
     project.write('more/base.txt', 'six==1.0\n');
@@ -70,7 +70,7 @@ describe('what differs between two versions', () => {
     ]);
   });
 
-  it('steps that came and went, among others that stayed', async () => {
+  it('added and removed steps among unchanged ones', async () => {
     expect(
       await difference(['!Alpine v3.4', '!Sh "a"', '!EnsureDir /x'], ['!Install [b]', '!Alpine v3.4', '!EnsureDir /x']),
     ).toEqual(['step !Install packages `b` is new', 'step !Sh script `a` is gone']);
@@ -92,7 +92,7 @@ describe('what differs between two versions', () => {
     ]);
   });
 
-  it('a hundred files are not a hundred lines', async () => {
+  it('many changed files are summarized', async () => {
     project.write('dir/x', '');
     const before = await fieldsOf('!Depends dir');
     for (let index = 0; index < 100; index++) project.write(`dir/${index}`, '');
@@ -113,7 +113,7 @@ describe('what differs between two versions', () => {
     '!Remove /x',
   );
 
-  it('says something exactly where the hashes differ', async () => {
+  it('reports a difference exactly if the hashes differ', async () => {
     const setups = fc.array(step, { minLength: 1, maxLength: 5 });
     await fc.assert(
       fc.asyncProperty(setups, setups, async (a, b) => {

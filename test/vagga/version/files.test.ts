@@ -21,7 +21,7 @@ const copy = '!Copy { source: /work/dir, path: /dir }';
 const depends = '!Depends dir';
 
 describe.each([copy, depends])('%s', (step) => {
-  it('does not change with what a umask takes from folders and files', async () => {
+  it('does not depend on the umask', async () => {
     const before = await hashOf(step);
     chmodSync(join(project.root, 'dir/sub'), 0o750);
     chmodSync(join(project.root, 'dir/a'), 0o600);
@@ -42,7 +42,7 @@ describe.each([copy, depends])('%s', (step) => {
     expect(new Set(seen).size).toBe(seen.length);
   });
 
-  it('does not change with what is ignored', async () => {
+  it('does not depend on ignored files', async () => {
     const before = await hashOf(step);
     project.write('dir/.git/HEAD', 'x');
     project.write('dir/.vagga/big', 'x');
@@ -50,7 +50,7 @@ describe.each([copy, depends])('%s', (step) => {
     expect(await hashOf(step)).toBe(before);
   });
 
-  it('does not look into what a symbolic link points to', async () => {
+  it('does not follow symbolic links', async () => {
     project.link('dir/out', '/proc');
     const before = await hashOf(step);
     project.link('dir/sub/loop', '..');
@@ -59,7 +59,7 @@ describe.each([copy, depends])('%s', (step) => {
 });
 
 describe('which files go into a version', () => {
-  it('rules and a regex that take the same give the same', async () => {
+  it('equivalent rules and regexes give the same hash', async () => {
     project.write('dir/x.c', '');
     project.write('dir/sub/y.c', '');
     const regex = await hashOf('!Depends { path: dir, include-regex: "\\\\.c$" }');
@@ -68,7 +68,7 @@ describe('which files go into a version', () => {
     expect(await hashOf('!Depends { path: dir, rules: ["/*.c"] }')).not.toBe(regex);
   });
 
-  it('rules that only leave out take the folder alone, and warn', async () => {
+  it('exclude-only rules select just the folder, with a warning', async () => {
     const warnings: string[] = [];
     const options = { warn: (message: string) => warnings.push(message) };
     const before = known(await project.version(setup('!Depends { path: dir, rules: ["!*.o"] }'), options)).hash;
@@ -77,7 +77,7 @@ describe('which files go into a version', () => {
     expect(await hashOf('!Depends { path: dir, rules: ["!*.o"] }')).toBe(before);
   });
 
-  it('what is no file is left out, and a rule that names a folder takes nothing of it: both warn', async () => {
+  it('special files and rules that only name a folder cause warnings', async () => {
     execFileSync('mkfifo', [join(project.root, 'dir/pipe')]);
     const warnings: string[] = [];
     const warn = (message: string): void => void warnings.push(message);
@@ -90,7 +90,7 @@ describe('which files go into a version', () => {
     ]);
   });
 
-  it('an empty folder is there only where a rule names it', async () => {
+  it('an empty folder is included only if a rule names it', async () => {
     const [named, other] = [
       '!Depends { path: dir, rules: ["/empty/"] }',
       '!Depends { path: dir, rules: ["/empty/**"] }',
@@ -101,7 +101,7 @@ describe('which files go into a version', () => {
     expect(await hashOf(other)).toBe(before[1]);
   });
 
-  it('a source that is not there is not ready', async () => {
+  it('a missing source is not ready', async () => {
     expect(await project.version(setup(copy.replace('/work/dir', '/work/gone')))).toEqual({
       kind: 'not-ready',
       reason: '!Copy: /work/gone does not exist',
@@ -117,9 +117,9 @@ describe('which files go into a version', () => {
     expect(await hashOf('!Depends dir/a')).toBe(seen[2]);
   });
 
-  it('outside of the project nothing is depended on', async () => {
+  it('files outside the project cannot be dependencies', async () => {
     const version = await project.version(setup('!Depends ../x'));
-    expect(version).toEqual({ kind: 'failed', reason: '!Depends: ../x lies outside of the project' });
+    expect(version).toEqual({ kind: 'failed', reason: '!Depends: ../x is outside of the project' });
   });
 
   describe('a tree that is written to while it is read', () => {
@@ -137,21 +137,21 @@ describe('which files go into a version', () => {
       expect(known(version).hash).toBe(await hashOf(depends));
     });
 
-    it('is given up after some tries, and the message says which file it was', async () => {
+    it('fails after several attempts, and the message names the file', async () => {
       const version = await project.version(setup(depends), { cache: writing(1000) });
       expect(version).toMatchObject({ kind: 'failed' });
       expect(JSON.stringify(version)).toMatch(/dir\/a: .*it is being written to; tried 4 times/);
     });
   });
 
-  it('a container that does not exist is told', async () => {
+  it('a missing container is reported', async () => {
     expect(await project.version(setup(depends), {}, 'other')).toEqual({
       kind: 'failed',
       reason: 'container "other" does not exist',
     });
   });
 
-  it('a name that is no UTF-8 is told', async () => {
+  it('a name that is not UTF-8 is reported', async () => {
     const path = Buffer.concat([Buffer.from(`${project.root}/dir/bad`), Buffer.from([0xff])]);
     mkdirSync(path);
     const version = await project.version(setup(copy));
@@ -159,7 +159,7 @@ describe('which files go into a version', () => {
     expect(JSON.stringify(version)).toContain('name is no UTF-8');
   });
 
-  it('a file of one owner in the image gives one hash, whoever has it here', async () => {
+  it('the hash depends on the owner in the image, not on the host', async () => {
     const step = '!Copy { source: /work/dir, path: /dir, owner-uid: 1, owner-gid: 2 }';
     const elsewhere = { uidMap: [{ inside: 7, outside: process.getuid?.() ?? 0, count: 1 }] };
     const here = known(await project.version(setup(step))).hash;

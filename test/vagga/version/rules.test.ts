@@ -33,7 +33,7 @@ describe('which files a step takes', () => {
     expect(taken(judge, ['a.c', 'old/a.c', 'a.h', 'dir/'])).toEqual(['a.c']);
   });
 
-  it('a rule takes the very file; with / at its end a folder and all that is in it', () => {
+  it('a rule selects exactly one file, or with a trailing / a folder and its content', () => {
     const judge = judgeOf({ rules: ['/one', '/all/'] });
     expect(taken(judge, ['one', 'one/', 'one/x', 'two', 'all', 'all/', 'all/x', 'all/x/', 'a/all/x'])).toEqual([
       'one',
@@ -43,7 +43,7 @@ describe('which files a step takes', () => {
     ]);
   });
 
-  it('a rule with ! leaves out at any depth, and all that is below', () => {
+  it('a rule with ! excludes at any depth, including content', () => {
     const judge = judgeOf({ rules: ['/src/', '!node_modules', '!/src/gen/', '!*.o'] });
     expect(
       taken(judge, [
@@ -78,7 +78,7 @@ describe('which files a step takes', () => {
     expect(judgeOf({ rules: ['/a/'] }).prunes('a/.git')).toBe(true);
   });
 
-  it('rules that only leave out take nothing, and say so', () => {
+  it('exclude-only rules select nothing, with a warning', () => {
     const judge = judgeOf({ rules: ['!*.o'] });
     expect(taken(judge, ['a', 'a/'])).toEqual([]);
     expect(judge.warnings.join()).toContain("You didn't add any include rules");
@@ -109,7 +109,7 @@ describe('which files a step takes', () => {
 
   it.each([
     [['src/'], 'starts with /'],
-    [['/a/../b'], '. and .. are no parts of it'],
+    [['/a/../b'], '. and .. are not allowed'],
     [['!'], 'empty'],
     [['/a\\'], 'a \\ at the end'],
   ])('%j is refused', (rules, why) => {
@@ -164,7 +164,7 @@ const rule = fc
 const path = fc.array(fc.constantFrom('a', 'b', 'ab', 'bb', 'a~', '.git'), { minLength: 1, maxLength: 4 });
 
 describe('rules as regexes', () => {
-  it('take what a naive reading of them takes', () => {
+  it('select the same files as a naive model', () => {
     fc.assert(
       fc.property(
         fc.array(rule, { minLength: 1, maxLength: 5 }),

@@ -61,18 +61,18 @@ describe('regexes in the syntax of Rust', () => {
     ['a)', 'a ) too many'],
     ['[a', 'a [ without its ]'],
     ['a\\', 'a \\ at the end'],
-    ['[z-a]', 'a range from more to less'],
+    ['[z-a]', 'a range in descending order'],
     ['\\p{Nothing}', 'the property "Nothing"'],
     ['\\y', '\\y'],
     ['(a{1000}){1000}', 'too large'],
-    ['a{3,2}', 'a repetition from more to less'],
+    ['a{3,2}', 'a repetition whose minimum exceeds its maximum'],
     ['a{99999}', 'a repetition of more than 1000'],
     [`${'('.repeat(5000)}${')'.repeat(5000)}`, 'nested too deep'],
   ])('%s is refused, and the message says why', (pattern, why) => {
     expect(refusal(pattern)).toContain(why);
   });
 
-  it('says whether a beginning matches whatever follows', () => {
+  it('report whether a prefix matches with any suffix', () => {
     const compiled = compileRustRegex('(^|/)\\.git($|/)|~$|^a\\b');
     if (compiled.kind === 'invalid') throw new Error(compiled.message);
     expect(compiled.regex.matchesWhateverFollows('x/.git/')).toBe(true);
@@ -82,7 +82,7 @@ describe('regexes in the syntax of Rust', () => {
     expect(compiled.regex.matchesWhateverFollows('.github/')).toBe(false);
   });
 
-  it('matches in a time that grows with the text only', () => {
+  it('match in linear time', () => {
     const started = process.cpuUsage();
     for (const pattern of ['^(\\w+/?)+\\.pyc$', '(a|a)*$', '(a*)*b', '(.*)(.*)(.*)(.*)x$']) {
       expect(matches(pattern, `${'a'.repeat(4000)}!`)).toBe(pattern === '(a|a)*$');
@@ -135,7 +135,7 @@ describe('regexes in the syntax of Rust', () => {
     );
   });
 
-  it('what matches whatever follows matches with whatever follows', () => {
+  it('a prefix accepted by matchesWhateverFollows matches with any suffix', () => {
     fc.assert(
       fc.property(pattern, text, text, (source, start, rest) => {
         const compiled = compileRustRegex(source);

@@ -289,7 +289,7 @@ describe('fields of a step', () => {
 });
 
 describe('requirements', () => {
-  it('are hashed line by line, those of other files in their place', async () => {
+  it('are hashed line by line, with included files inline', async () => {
     project.write(
       'py/requirements.txt',
       '# comment\n  a==1 \n\n-r more/base.txt\n--constraint=c.txt\n-e git+https://x/y\nb\n',
@@ -304,7 +304,7 @@ describe('requirements', () => {
     );
   });
 
-  it('change the hash where a file changes that they name', async () => {
+  it('change the hash when an included file changes', async () => {
     project.write('requirements.txt', '-r other.txt\n');
     project.write('other.txt', 'a==1\n');
     const before = known(await versionOfSteps(['!Py3Requirements requirements.txt'])).hash;
@@ -312,12 +312,12 @@ describe('requirements', () => {
     expect(known(await versionOfSteps(['!Py3Requirements requirements.txt'])).hash).not.toBe(before);
   });
 
-  it('that name themselves or nothing are told', async () => {
+  it('report circular and missing includes', async () => {
     project.write('a.txt', '-r b.txt\n');
     project.write('b.txt', '-r ./a.txt\n');
     expect(await versionOfSteps(['!Py3Requirements a.txt'])).toEqual({
       kind: 'failed',
-      reason: '!Py3Requirements: requirements go round in a circle: a.txt -> b.txt -> a.txt',
+      reason: '!Py3Requirements: circular requirements: a.txt -> b.txt -> a.txt',
     });
     project.write('b.txt', '-r gone.txt\n');
     expect(await versionOfSteps(['!Py3Requirements a.txt'])).toEqual({
@@ -357,7 +357,7 @@ describe('packages of other languages', () => {
     );
   });
 
-  it('npm: a package.json that is absent or no JSON is told', async () => {
+  it('npm: a missing or invalid package.json is reported', async () => {
     expect(await versionOfSteps(['!NpmDependencies {}'])).toMatchObject({
       reason: '!NpmDependencies: package.json does not exist',
     });
@@ -365,7 +365,7 @@ describe('packages of other languages', () => {
     expect(await versionOfSteps(['!NpmDependencies {}'])).toMatchObject({ kind: 'failed' });
   });
 
-  it('yarn: is not ready before the lock file has all', async () => {
+  it('yarn: is not ready until the lock file is complete', async () => {
     project.write('js/package.json', JSON.stringify({ dependencies: { b: '^1' }, devDependencies: { '@s/d': '2' } }));
     const step = '!YarnDependencies { dir: js }';
     expect(await versionOfSteps([step])).toEqual({
@@ -443,13 +443,13 @@ describe('containers within containers', () => {
     ['path', '/x'],
   ];
 
-  it('stand inline, without their ids', async () => {
+  it('are hashed inline, without their ids', async () => {
     const version = known(await project.version(two('!Container base')));
     expect(version.hash).toBe(hashOf([['COMMAND', 'Container'], ...base]));
     expect(version.fields.map(({ at }) => at.step)).toEqual(['', '', '0', '0.0', '0.0', '0.1', '0.1.0', '0.1.0']);
   });
 
-  it('!Build has its own parameters too, behind a format of its own', async () => {
+  it('!Build also hashes its own parameters, after a format number', async () => {
     const words: readonly Word[] = [
       ['COMMAND', 'Build'],
       ['format', '2'],
@@ -523,7 +523,7 @@ describe('containers within containers', () => {
     expect(JSON.stringify(await project.version(yaml))).toContain('sub/vagga.yaml:1:');
   });
 
-  it('that are in a circle or absent are told', async () => {
+  it('are reported if circular or missing', async () => {
     const circle = 'containers:\n  c: { setup: [!Container d] }\n  d: { setup: [!Container c] }\n';
     expect(await project.version(circle)).toEqual({
       kind: 'failed',
@@ -548,7 +548,7 @@ describe.skipIf(skipped(noGit === null, 'versions by !GitDescribe', noGit ?? '')
   const step = '!GitDescribe /version.txt';
   const hash = async (text: string) => known(await versionOfSteps([text])).hash;
 
-  it('changes with commits and tags, by a pattern with those alone that it matches', async () => {
+  it('changes with commits and tags, or only matching tags if there is a pattern', async () => {
     git('init', '-q');
     git('commit', '-q', '--allow-empty', '-m', 'one');
     git('tag', 'v1.0');
@@ -577,7 +577,7 @@ describe.skipIf(skipped(noGit === null, 'versions by !GitDescribe', noGit ?? '')
     expect(await hash(step)).toBe(before);
   });
 
-  it('tells where there is no repository', async () => {
+  it('reports a missing repository', async () => {
     mkdirSync(join(project.root, 'none'));
     rmSync(join(project.root, '.git'), { recursive: true, force: true });
     const version = await versionOfSteps(['!GitDescribe { repo: /work/none, output-file: /v }']);
@@ -586,7 +586,7 @@ describe.skipIf(skipped(noGit === null, 'versions by !GitDescribe', noGit ?? '')
   });
 });
 
-describe('whatever is in a file of the project', () => {
+describe('for arbitrary content of a project file', () => {
   const json = fc.json({ maxDepth: 3 });
   const section = fc.constantFrom(
     'dependencies',
@@ -607,7 +607,7 @@ describe('whatever is in a file of the project', () => {
       .map((parts) => parts.join('')),
   );
 
-  it('there is a version, or words on why there is none', async () => {
+  it('the result is a version or an error message', async () => {
     const steps = [
       '!Py3Requirements f',
       '!NpmDependencies { file: f }',

@@ -44,7 +44,7 @@ export async function executeDistributionStep(
     case 'AlpineRepo': {
       const distro = distributionOf(job, state);
       if (distro?.kind !== 'alpine')
-        throw new Error('the container is not of Alpine; put !Alpine v3.22 before this step');
+        throw new Error('the container does not use Alpine; put !Alpine v3.22 before this step');
       return addAlpineRepository(job, state, distro, step.value);
     }
     case 'Repo': {
@@ -65,14 +65,14 @@ export async function executeDistributionStep(
 
 function withoutOther(job: BuildJob, state: BuildState): BuildState {
   const distro = distributionOf(job, state);
-  if (distro !== null) throw new Error(`the container is of ${distro.kind} already; a container has one distribution`);
+  if (distro !== null) throw new Error(`the container already uses ${distro.kind}; a container has one distribution`);
   return state;
 }
 
 function aptOf(job: BuildJob, state: BuildState): AptDistribution {
   const distro = distributionOf(job, state);
   if (distro === null || distro.kind === 'alpine') {
-    const found = distro === null ? 'no distribution is selected' : 'the container is of Alpine';
+    const found = distro === null ? 'no distribution is selected' : 'the container uses Alpine';
     throw new Error(`${found}; put !Debian bookworm or !Ubuntu noble before this step`);
   }
   return distro;

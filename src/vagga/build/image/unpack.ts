@@ -53,7 +53,7 @@ async function put(
   const own = (isLink: boolean): void => {
     const place = pathInRoot(target.root, path, false);
     lchownSync(place, Number(records.uid ?? uid), Number(records.gid ?? gid));
-    if (!isLink) chmodSync(place, mode & 0o7777); // a change of the owner takes setuid away
+    if (!isLink) chmodSync(place, mode & 0o7777); // changing the owner clears setuid
   };
   switch (type) {
     case 'directory':
@@ -75,7 +75,7 @@ async function put(
       own(false);
       lutimesSync(pathInRoot(target.root, path, false), mtime, mtime);
       return;
-    default: // pipes are made by who needs them; devices are the host's
+    default: // programs create their own pipes, and devices come from the host
   }
 }
 

@@ -33,7 +33,7 @@ export function gemSurroundings(gemFolder: string): Surroundings {
       // Debian's gem refuses to update itself without this variable.
       REALLY_GEM_UPDATE_SYSTEM: '1',
       BUNDLE_SILENCE_ROOT_WARNING: '1',
-      BUNDLE_APP_CONFIG: '/tmp/bundle', // else .bundle of the project
+      BUNDLE_APP_CONFIG: '/tmp/bundle', // the default is .bundle in the project
       BUNDLE_SYSTEM_BINDIR: '/usr/local/bin',
     },
     caches: new Map([[`${gemFolder}/cache`, 'gems-cache']]),

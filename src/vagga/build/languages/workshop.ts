@@ -18,7 +18,7 @@ import type { PackageManager } from './settings.ts';
 export async function provide(job: BuildJob, before: BuildState, { keep, build }: Needs): Promise<BuildState> {
   const none = distributionOf(job, before) === null;
   if (none && isNothing(keep)) return before;
-  if (none) warn('no distribution is chosen before this step: it takes Alpine');
+  if (none) warn('no distribution is chosen before this step: using Alpine');
   let state = none ? await ensureDistribution(job, before) : before;
   const distro = distributionOf(job, state);
   if (distro?.kind === 'ubuntu') state = ensureUniverse(job, state, distro);
@@ -81,7 +81,7 @@ export function programInside(job: BuildJob, state: BuildState, name: string): s
 /** Converts a project path to a path in the container. */
 export function insideProject(path: string): string {
   const relative = projectPath(path);
-  if (relative === null) throw new Error(`${path} lies outside of the project`);
+  if (relative === null) throw new Error(`${path} is outside of the project`);
   return relative === '' ? '/work' : `/work/${relative}`;
 }
 

@@ -84,7 +84,7 @@ async function findLayers(job: BuildJob, plan: LayerPlan, session: LayerSession)
     const name = await useLayerOfKey(session, key);
     const layer = name === null ? null : readLayer(session.store, name);
     if (name !== null && layer !== null && !isWhole(layerFiles(session.store, name), layer)) {
-      process.stderr.write(`WARNING: somebody has written into what !${step.tag} has made: it is run again\n`);
+      process.stderr.write(`WARNING: the cached layer of !${step.tag} was modified; running the step again\n`);
       await forgetKeys(session.store, [key]);
       break;
     }

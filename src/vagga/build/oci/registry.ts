@@ -60,7 +60,7 @@ async function anonymousToken(
 ): Promise<string> {
   const challenge = header === null ? null : parseChallenge(header);
   const address = challenge === null ? null : tokenAddress(challenge, repository);
-  if (address === null) throw new Error(`${url}: the registry wants a login; only what everybody may read can be used`);
+  if (address === null) throw new Error(`${url}: the registry requires a login; only public images are supported`);
   const answer = await client.get(address);
   if (!answer.ok) throw new Error(`${address}: no anonymous token: ${await complaint(answer)}`);
   const text = (await limited(answer, mostManifestBytes, address)).toString('utf8');

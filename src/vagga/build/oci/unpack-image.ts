@@ -67,7 +67,7 @@ function keepSystemFolders(root: string): void {
 
 function lossMessages({ owners, devices, attributes }: Losses): readonly string[] {
   return [
-    ...(owners > 0 ? [`${owners} files belong to root: the container has not the ids of their owners`] : []),
+    ...(owners > 0 ? [`${owners} files belong to root: their owners are not mapped in the container`] : []),
     ...(devices > 0 ? [`${devices} device files and pipes left out`] : []),
     ...(attributes > 0 ? [`${attributes} extended attributes left out`] : []),
   ];

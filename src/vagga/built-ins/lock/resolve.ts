@@ -125,7 +125,7 @@ async function resolveGit(places: SourcePlaces, url: string, reference: string):
   const commit = commitOf(listing.stdout, reference);
   if (commit !== null) return { kind: 'git', commit };
   if (/^[0-9a-f]{4,}$/.test(reference)) return null;
-  throw new Error(`${url}: ${reference} is no branch, no tag and no commit there`);
+  throw new Error(`${url}: ${reference} is not a branch, tag or commit`);
 }
 
 /** Searches `git ls-remote` output (`COMMIT<tab>REFERENCE`). The commit of an annotated tag has the suffix `^{}`. */

@@ -146,7 +146,7 @@ export async function supervise({ children, mode, killAfterMs, print, tell }: Su
 }
 
 function send(to: number, signal: JobSignal): void {
-  if (to === 0) return; // it would be this process's own group
+  if (to === 0) return; // 0 would signal our own process group
   try {
     process.kill(to, signal);
   } catch {

@@ -21,7 +21,7 @@ export function gzipMembers(bytes: Buffer, count: number): readonly number[] {
     } catch (error) {
       throw new Error(`broken gzip data at byte ${at}: ${(error as Error).message}`);
     }
-    const trailer = 8; // check sum and size
+    const trailer = 8; // checksum and size
     const end = start + used + trailer;
     if (end > bytes.length) throw new Error(`broken gzip data at byte ${at}: it is cut off`);
     lengths.push(end - at);

@@ -112,7 +112,7 @@ export async function finishApt(job: BuildJob, state: BuildState, distro: AptDis
     await runApt(job, state, ['apt-get', ...options(job), ...important, '-qq', 'autoremove', '--purge', '--yes']);
   }
   for (const name of ['pkgcache.bin', 'srcpkgcache.bin']) {
-    rmSync(pathInRoot(job.root, `/var/cache/apt/${name}`), { force: true }); // made anew whenever they are needed
+    rmSync(pathInRoot(job.root, `/var/cache/apt/${name}`), { force: true }); // apt recreates them on demand
   }
   if (existsSync(join(job.root, 'var/lib/dpkg/status'))) {
     const format = `\${Package} \${Version} \${Architecture}\\n`;

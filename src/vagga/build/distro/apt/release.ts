@@ -60,7 +60,7 @@ export async function signedText(inRelease: Uint8Array, keyrings: readonly strin
       const unknown = [...status.matchAll(/^\[GNUPG:\] NO_PUBKEY (\w+)/gm)].map(([, id]) => id);
       const why =
         unknown.length > 0
-          ? `signed by ${unknown.join(', ')}, of which no keyring here knows one`
+          ? `signed by ${unknown.join(', ')}, not found in any available keyring`
           : (Object.entries(faults).find(([word]) => status.includes(`[GNUPG:] ${word} `))?.[1] ?? 'not signed');
       throw new Error(`${subject}: ${why}`);
     }

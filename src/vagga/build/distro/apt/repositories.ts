@@ -129,7 +129,8 @@ export async function addPpa(
   distro: AptDistribution,
   name: string,
 ): Promise<BuildState> {
-  if (distro.kind !== 'ubuntu') throw new Error(`${name}: a PPA has packages for Ubuntu, this container is of Debian`);
+  if (distro.kind !== 'ubuntu')
+    throw new Error(`${name}: a PPA has packages for Ubuntu, but this container uses Debian`);
   const [, owner, archive] = /^(?:ppa:)?([a-z0-9][a-z0-9.+-]*)\/([a-z0-9][a-z0-9.+-]*)$/.exec(name) ?? [];
   if (owner === undefined || archive === undefined) throw new Error(`"${name}": expected OWNER/NAME of a PPA`);
   const fetcher = openFetcher(job.environment);

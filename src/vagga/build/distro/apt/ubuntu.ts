@@ -77,7 +77,7 @@ async function fromArchive(job: BuildJob, before: BuildState, url: string): Prom
   await ended;
   hostFiles(job.root, job.container);
   const distro = detectDistribution(job.root);
-  if (distro === null || distro.kind === 'alpine') throw new Error(`${url}: no root of Ubuntu`);
+  if (distro === null || distro.kind === 'alpine') throw new Error(`${url}: not an Ubuntu root file system`);
   return withApt(job, before, distro);
 }
 
@@ -100,7 +100,7 @@ async function resolvedMirror(job: BuildJob, setting: string): Promise<string> {
 async function withLocales(job: BuildJob, state: BuildState): Promise<BuildState> {
   const distro = state.distro as AptDistribution;
   const now = await addAptPackages(job, state, distro, ['locales'], true);
-  const file = pathInRoot(job.root, '/etc/locale.gen'); // where it is looked for depends on the release
+  const file = pathInRoot(job.root, '/etc/locale.gen'); // the location depends on the release
   const line = 'en_US.UTF-8 UTF-8\n';
   const before = existsSync(file) ? readFileSync(file, 'utf8') : '';
   if (!before.split('\n').includes(line.trim())) writeFileSync(file, before.replace(/([^\n])$/, '$1\n') + line);
