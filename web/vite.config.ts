@@ -39,9 +39,9 @@ export default defineConfig({
     target: 'es2022',
     // The page's policy is default-src 'self': no asset may become a data: address.
     assetsInlineLimit: 0,
-    // What every page loads compresses better as one file.
+    // Code that every page loads compresses better as one file.
     rolldownOptions: { output: { codeSplitting: { groups: [{ name: 'shell', tags: ['$initial'] }] } } },
-    // The names of all chunks would be a notable part of the first load, and agents are near.
+    // Listing all chunks would noticeably enlarge the first load, and latency to agents is low.
     modulePreload: { polyfill: false, resolveDependencies: () => [] },
   },
 });

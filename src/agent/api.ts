@@ -2,24 +2,24 @@ import type { ContainerEnd, ContainerStatus } from '../lithos/status.ts';
 import type { DeclaredPlot } from '../verwalter/schedule/plots.ts';
 import type { Problem } from './problems/problem.ts';
 
-/** What the UI and scripts read of a cluster: GET /v1/overview, the stream /v1/live, GET /v1/plots. */
+/** Cluster data for the UI and scripts: GET /v1/overview, the stream /v1/live, GET /v1/plots. */
 
 export type LastEnd = ContainerEnd;
 
-/** As its tree supervises it, and what it uses. */
+/** The status from the supervising tree, plus resource usage. */
 export interface ContainerReport extends Omit<ContainerStatus, 'knotPid' | 'image' | 'cgroup' | 'lastOutput'> {
-  /** Of one core. */
+  /** Fraction of one core. */
   readonly cpuShare: number | null;
   readonly memoryBytes: number | null;
 }
 
-/** What a node says of itself; the agent that serves the page collects it from all. */
+/** A node's own status. The agent that serves the page collects it from all nodes. */
 export interface NodeReport {
   readonly id: string;
   readonly hostname: string;
   readonly version: string;
   readonly scanMs: number | null;
-  /** Of all cores of the host. */
+  /** Fraction of all cores of the host. */
   readonly cpuShare: number | null;
   readonly memoryUsedBytes: number | null;
   readonly memoryTotalBytes: number | null;
@@ -27,15 +27,15 @@ export interface NodeReport {
   readonly renderedHash: string | null;
   readonly scheduleTimestamp: number | null;
   readonly failedRoles: readonly string[];
-  /** By role: the sandboxes whose containers it defines. Absent: of an older agent. */
+  /** By role: the sandboxes whose containers it defines. Older agents omit it. */
   readonly sandboxes?: Readonly<Record<string, readonly string[]>>;
   readonly errors: readonly string[];
   /** Null: not known. */
   readonly treeRunning: boolean | null;
-  /** A schedule that the guard of this node, the leader, holds back; of an older agent it is not there. */
+  /** The schedule that the guard holds back, if this node is the leader. Older agents omit it. */
   readonly held?: { readonly hash: string; readonly before: number; readonly after: number } | null;
   readonly containers: readonly ContainerReport[];
-  /** Absent: of an older agent. */
+  /** Older agents omit it. */
   readonly problems?: readonly Problem[];
 }
 
@@ -43,7 +43,7 @@ export interface OverviewNode extends Omit<NodeReport, 'version' | 'problems'> {
   readonly addr: string;
   readonly liveness: 'alive' | 'suspect' | 'dead';
   readonly leader: boolean;
-  /** It answered this agent's last question; otherwise its figures are empty. */
+  /** The node answered this agent's last request. If false, its figures are empty. */
   readonly reachable: boolean;
   readonly version: string | null;
 }
@@ -56,7 +56,7 @@ export interface Overview {
   readonly leaderId: string | null;
   readonly epoch: number;
   readonly nodes: readonly OverviewNode[];
-  /** Of the whole cluster, most serious first. */
+  /** Problems of the whole cluster, most serious first. */
   readonly problems: readonly Problem[];
   readonly schedule: {
     readonly hash: string;
@@ -74,7 +74,7 @@ export interface Plots {
     /** By process name. */
     readonly instances: Readonly<Record<string, readonly (number | null)[]>>;
   };
-  /** Those that the schedule declares, in its order. */
+  /** The plots that the schedule declares, in the declared order. */
   readonly plots: readonly PlotFigures[];
 }
 

@@ -3,7 +3,7 @@ import { isObject } from '../verwalter/canonical.ts';
 import type { Peers } from '../verwalter/ports.ts';
 import type { RecordStore } from './records/store.ts';
 
-/** The kind of the shared records of nodes that get no work: `drained/MACHINE-ID` = `{hostname, reason, at, by}`. */
+/** Kind of the shared records for drained nodes: `drained/MACHINE-ID` = `{hostname, reason, at, by}`. */
 const drainedKind = 'drained';
 
 export interface DrainOptions {
@@ -21,7 +21,7 @@ export function drainedNodes(records: Pick<RecordStore, 'all'>): Readonly<Record
   return Object.fromEntries(found.sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** Takes nodes out of service, and back. The next round of the scheduler moves their work. */
+/** Takes nodes out of service and returns them to it. The next scheduler round moves their work. */
 export function drainRoutes({ records, peers, nowMs }: DrainOptions): readonly Route[] {
   return [
     {

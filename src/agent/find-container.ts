@@ -1,7 +1,10 @@
 import { type HttpReply, problem } from '../http/route.ts';
 import type { Overview, OverviewNode } from './api.ts';
 
-/** Which node runs `SANDBOX/PROCESS.N`; a reply where that is not clear. `host`: a host name or id, or null. */
+/**
+ * Finds the node that runs `SANDBOX/PROCESS.N`. Returns an error reply unless there is exactly one. `host` is a host
+ * name, an id or null.
+ */
 export function nodeWith(
   { nodes }: Pick<Overview, 'nodes'>,
   name: string,
@@ -19,7 +22,7 @@ export function nodeWith(
   return { node };
 }
 
-/** Where a program can run in `SANDBOX/PROCESS.N`, or in any running instance of `SANDBOX/PROCESS`. */
+/** Finds the running container `SANDBOX/PROCESS.N`, or any running instance of `SANDBOX/PROCESS`. */
 export function runningContainer(
   { nodes }: Pick<Overview, 'nodes'>,
   name: string,
@@ -33,7 +36,7 @@ export function runningContainer(
   );
   const [first] = running;
   if (first === undefined) return { refusal: `${name} does not run on ${host ?? 'any host'}` };
-  // An instance that was chosen must be the right one. For a whole process, each instance will do.
+  // A named instance must be unambiguous. If only the process is named, any instance will do.
   if (first.name === name && running.length > 1) {
     return { refusal: `${name} runs on ${running.map(({ node }) => node.hostname).join(', ')}: choose a host` };
   }

@@ -7,7 +7,7 @@ export interface Points {
 /** The scan period: hosts scan at different moments, so their samples meet on a grid of this width. */
 export const gridMs = 2_000;
 
-/** A host that misses a slot (its scan fell just beside it) keeps its last value for so many slots. */
+/** If a host's scan just misses a slot, its last value is carried forward for up to this many slots. */
 const carriedSlots = 2;
 
 /** The slots from `since` to `until`, oldest first, as their starting times in ms. */
@@ -24,7 +24,7 @@ export function sumOnGrid(grid: readonly number[], series: readonly Points[]): (
   if (first === undefined) return sums;
   for (const { timestamps, values } of series) {
     const own: (number | null | undefined)[] = grid.map(() => undefined);
-    // Oldest to newest, so that of two samples in a slot the newer stays.
+    // Oldest to newest, so that the newer of two samples in a slot wins.
     for (let index = timestamps.length - 1; index >= 0; index--) {
       const slot = Math.floor(((timestamps[index] ?? 0) - first) / gridMs);
       if (slot >= 0 && slot < own.length) own[slot] = values[index] ?? null;

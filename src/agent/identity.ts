@@ -19,11 +19,11 @@ export interface IdentityOptions {
   readonly gossips: boolean;
 }
 
-/** Who this node is, and the secrets that it shares with the others. */
+/** The identity of this node and the secrets that it shares with other nodes. */
 export interface Identity {
   /** 32 hex digits. */
   readonly id: string;
-  /** Short; the key of this node in a schedule. */
+  /** The short host name, which is this node's key in a schedule. */
   readonly hostname: string;
   readonly name: string;
   readonly keys: readonly Buffer[];
@@ -32,7 +32,7 @@ export interface Identity {
   readonly warnings: readonly string[];
 }
 
-/** Throws with file and line where a secret cannot be used, and where a network could listen in without one. */
+/** Throws if a secret is invalid (with file and line), or if the agent would be exposed to a network without one. */
 export function readIdentity(options: IdentityOptions): Identity {
   const { id, random } = options.machineId === undefined ? readMachineId() : { id: options.machineId, random: false };
   const hostname = options.hostname ?? shortHostname();
@@ -67,18 +67,18 @@ function isLoopback(host: string): boolean {
   return host === 'localhost' || (isIP(host) === 4 && host.startsWith('127.')) || host === '::1';
 }
 
-/** machine-id(5); unreadable: random for this start. */
+/** Reads machine-id(5). Falls back to a random id that lasts until the next start. */
 export function readMachineId(): { readonly id: string; readonly random: boolean } {
   try {
     const text = readFileSync('/etc/machine-id', 'utf8').trim();
     if (/^[0-9a-f]{32}$/.test(text)) return { id: text, random: false };
   } catch {
-    // An unreadable file counts as none.
+    // Treat an unreadable file as missing.
   }
   return { id: randomBytes(16).toString('hex'), random: true };
 }
 
-/** Only warnings for an agent, because it must start again after an upgrade. `stellwerk setup` refuses such files. */
+/** The agent only warns, because it must still start after an upgrade. `stellwerk setup` rejects such files. */
 export function secretProblems(
   { clusterKeyFile, tokenFile }: Pick<IdentityOptions, 'clusterKeyFile' | 'tokenFile'>,
   keys: readonly Uint8Array[],

@@ -2,10 +2,10 @@ import { type HttpReply, type HttpRequest, json, problem, type Route } from '../
 import type { OtherNodes } from '../verwalter/api/other-nodes.ts';
 import type { Peers } from '../verwalter/ports.ts';
 
-/** How one agent asks another; rejects with an error whose `status` is the other's refusal, if it gave one. */
+/** HTTP client for other agents. On an error response, it rejects with an error that has the `status`. */
 export interface LeaderHttp {
   getJson(addr: string, path: string, timeoutMs: number, maxBytes: number): Promise<unknown>;
-  /** Never sends twice. */
+  /** Never retries. */
   postOnce(addr: string, path: string, body: unknown, timeoutMs: number, maxBytes: number): Promise<unknown>;
 }
 
@@ -15,16 +15,16 @@ export interface LeaderOptions {
 }
 
 const peerPath = '/v1/peer/action';
-/** What other agents may pass on. */
+/** Paths that other agents may forward. */
 const passedPaths: readonly unknown[] = ['/v1/action', '/v1/wait_action', '/v1/guard'];
-/** For the way there and back. */
+/** Extra time for the round trip. */
 const graceMs = 5_000;
-/** An answer of the scheduler; more is no answer to a button. */
+/** Size limit for the scheduler's response to an action. */
 const mostBytes = 256 * 1024;
 
 /**
- * Passes requests on to the leader, authenticated as a peer. A page talks to one agent only, and a browser drops the token
- * where a redirect leads to another origin, so a 307 would not do.
+ * Forwards requests to the leader, authenticated as a peer. A 307 would not work: a page talks to only one agent, and
+ * browsers drop the token on a cross-origin redirect.
  */
 export function leaderAsker({ peers, http }: LeaderOptions): OtherNodes['askLeader'] {
   return (path, request, waitMs) => {
@@ -46,7 +46,7 @@ export function leaderAsker({ peers, http }: LeaderOptions): OtherNodes['askLead
   };
 }
 
-/** Where the leader takes what other agents pass on; `routes` answer it. */
+/** The leader's endpoint for forwarded requests. It dispatches them to `routes`. */
 export function passedOnRoute(routes: readonly Route[]): Route {
   return {
     method: 'POST',
@@ -54,7 +54,7 @@ export function passedOnRoute(routes: readonly Route[]): Route {
     access: 'cluster',
     summary: 'actions that other agents pass on to the leader',
     async handle(request) {
-      // Whoever signs has looked at a token; on a machine without a key anybody could say so.
+      // The signing agent has checked the token. Without a cluster key, anybody could claim to be an agent.
       if (request.principal !== 'cluster')
         return problem(403, 'agents without a cluster key pass on no actions: send it to the leader itself');
       const { path, action, ...told } = (request.body ?? {}) as Readonly<Record<string, unknown>>;
@@ -88,8 +88,8 @@ async function replyOf(asked: Promise<unknown>): Promise<HttpReply> {
     const text = `asking the leader: ${error instanceof Error ? error.message : String(error)}`;
     if (error instanceof Error && 'status' in error && typeof error.status === 'number')
       return problem(error.status, text);
-    // It may have died with the action; or, if only the way there is cut, still do it.
-    return problem(503, `${text}; look at what there is before you repeat it`);
+    // The leader may have died with the action. If only the connection failed, it may still run it.
+    return problem(503, `${text}; check the current state before you retry`);
   }
 }
 

@@ -1,10 +1,10 @@
 import type { Stream } from '../http/route.ts';
 import type { Overview } from './api.ts';
 
-/** As often as there is a new scan. */
+/** Matches the scan period. */
 const periodMs = 2_000;
 
-/** The overview for all open pages: collected once a period however many look, and not at all while none does. */
+/** Streams the overview. It is collected once per period for all clients, and only while there are clients. */
 export function liveStream(collect: () => Promise<Overview>): Stream {
   const clients = new Set<(message: unknown) => void>();
   let timer: NodeJS.Timeout | null = null;
@@ -12,7 +12,7 @@ export function liveStream(collect: () => Promise<Overview>): Stream {
   let newest: Overview | null = null;
 
   const round = async (): Promise<void> => {
-    // A slow peer delays a picture, it does not pile up questions.
+    // Skip this update, so that requests to a slow peer do not pile up.
     if (collecting) return;
     collecting = true;
     try {

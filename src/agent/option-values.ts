@@ -8,7 +8,7 @@ import { peerTlsModes } from '../http/peer-tls-mode.ts';
 import { defaultLogKeep, type LogKeep } from '../verwalter/log/retention.ts';
 import { parseRecordKeep, type RecordKeep } from '../verwalter/recording/record-keep.ts';
 
-/** Readers of the options that both agents have; each throws commander's error, which names the option. */
+/** Parsers for the options that both agents share. Each throws commander's error, which names the option. */
 
 export function number(name: string, least: number, most: number): (text: string) => number {
   return (text) => {
@@ -18,7 +18,7 @@ export function number(name: string, least: number, most: number): (text: string
   };
 }
 
-/** At least as long as a query looks back by default; at most the scanner's week. */
+/** The minimum is the default range of a query. The maximum is the scanner's limit of one week. */
 export function keepHistory(text: string): number {
   const duration = parseHumanDuration(text);
   if ('problem' in duration) throw new InvalidArgumentError(duration.problem);
@@ -34,7 +34,7 @@ export function roundInterval(text: string): number {
   throw new InvalidArgumentError('round-interval is from "1 s" to "1 hour".');
 }
 
-/** `30 days`, `1 GiB`, or both with a comma between; what is not given stays at its default. */
+/** Parses `30 days`, `1 GiB`, or both separated by a comma. An omitted limit keeps its default. */
 export function logKeep(text: string): LogKeep {
   let keep = defaultLogKeep;
   for (const part of text.split(',').map((each) => each.trim())) {
@@ -45,7 +45,7 @@ export function logKeep(text: string): LogKeep {
     else
       throw new InvalidArgumentError(`${JSON.stringify(part)}: expected a duration as "30 days" or a size as "1 GiB".`);
   }
-  // Less would remove what a render has just said.
+  // Lower limits would delete the output of a recent render.
   if (keep.ms >= 3_600_000 && keep.bytes >= 2 ** 20) return keep;
   throw new InvalidArgumentError('log-keep is at least "1 hour, 1 MiB".');
 }

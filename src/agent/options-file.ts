@@ -6,15 +6,15 @@ import { formatProblem } from '../config/problem.ts';
 import { type Field, list, optional, record } from '../config/record.ts';
 import { boolean, checked, invalid, type Schema, text } from '../config/schema.ts';
 
-/** Options that cannot stand in the file, and why. */
+/** Options that are not allowed in the file, with the reason. */
 const onlyOnCommandLine: Readonly<Record<string, string>> = {
   'config-dir': 'says where this file is: give it on the command line',
 };
 
 /**
- * Reads a YAML file whose keys are the long options of a command (`-` and `_` are the same), and puts its values where
- * neither the command line nor the environment said anything. A file that is not there says nothing. Returns what is wrong, each with file, line and
- * key; then nothing was put.
+ * Reads a YAML file whose keys are the long options of a command (`-` and `_` are equivalent). The command line and the
+ * environment take precedence over it. A missing file is ignored. Returns errors with file, line and key. If there are
+ * any, no value is applied.
  */
 export function applyOptionsFile(command: Command, file: string): readonly string[] {
   if (!existsSync(file)) return [];
@@ -47,12 +47,12 @@ function schemaOf(name: string, options: readonly Option[]): Schema<unknown> {
   return options.some(({ negate }) => negate) ? falseOr(value) : value;
 }
 
-/** A text of the file as a word of the command line. */
+/** Parses a string from the file like a command-line argument. */
 function wordOf(option: Option): Schema<unknown> {
   return checked(text, (word) => parsed(option, word, undefined));
 }
 
-/** Of an option that may be repeated: a text, or a list of them. */
+/** A repeatable option takes a string or a list of strings. */
 function wordsOf(option: Option): Schema<unknown> {
   const words: Schema<readonly string[]> = {
     ...list(text),

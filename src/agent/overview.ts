@@ -19,16 +19,16 @@ export interface LastAnswer {
   /** Null: it has never answered. */
   readonly report: NodeReport | null;
   readonly atMs: number;
-  /** It did not answer the last question. */
+  /** The node did not answer the last request. */
   readonly isSilent: boolean;
 }
 
-/** A node that was busy for a moment has the problems that it had before. */
+/** A briefly unresponsive node keeps its previous problems for this long. */
 const recentMs = 10_000;
 
 /**
- * Asks every node that gossip does not call dead. One that does not answer is shown as it was when it last did: its
- * containers most likely run on.
+ * Queries every node that gossip has not declared dead. A node that does not answer is shown with its last report,
+ * because its containers are probably still running.
  */
 export async function collectOverview(sources: OverviewSources): Promise<Overview> {
   const leadership = sources.peers.leadership();
@@ -69,7 +69,7 @@ export async function collectOverview(sources: OverviewSources): Promise<Overvie
   };
 }
 
-/** Null: no answer. A busy node may miss one question. */
+/** Returns null if the node does not answer. A busy node may miss one request. */
 async function ask(
   sources: Pick<OverviewSources, 'reportOf'>,
   addr: string,

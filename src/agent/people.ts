@@ -18,7 +18,7 @@ export interface Person {
 
 export interface PeopleOptions {
   readonly records: Pick<RecordStore, 'get' | 'all' | 'set'>;
-  /** Without one, no host trusts the list. */
+  /** Without a cluster key, no host trusts the list. */
   readonly hasKey: boolean;
   readonly nowMs: () => number;
 }

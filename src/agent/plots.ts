@@ -4,11 +4,11 @@ import type { PlotFigures, Plots } from './api.ts';
 import { slots, sumOnGrid } from './grid.ts';
 import { type NodeSum, nodeSums, sumRules, type Wanted } from './node-sums.ts';
 
-/** What is kept, and so the longest plot. */
+/** Limited by the length of the stored history. */
 export const longestPlotMs = 3_600_000;
 const secondsPer: Readonly<Record<PlotPeriod, number>> = { second: 1, minute: 60, hour: 3600 };
 
-// `series` of GET /v1/plots, which scripts read whatever the schedule declares.
+// `series` of GET /v1/plots. Scripts rely on it regardless of the plots that the schedule declares.
 const requests: Wanted = { condition: ['Eq', 'metric', 'requests'], growth: true, byMetric: false };
 const running: Wanted = {
   condition: ['RegexLike', 'metric', '^processes\\..*\\.running$'],
@@ -18,7 +18,7 @@ const running: Wanted = {
 /** A tree's number of running instances. */
 const runningMetric = /^processes\.[^.]+\.(?<process>.+)\.running$/;
 
-/** What all hosts are asked for GET /v1/plots. */
+/** The query that GET /v1/plots sends to all hosts. */
 export function plotRules(plots: readonly DeclaredPlot[], spanMs: number): Readonly<Record<string, unknown>> {
   const declared = linesOf(plots).map(({ id, wanted }) => sumRules(id, wanted, spanMs));
   return Object.assign({}, sumRules('requests', requests, spanMs), sumRules('running', running, spanMs), ...declared);

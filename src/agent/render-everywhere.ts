@@ -8,13 +8,13 @@ export interface RenderEverywhereOptions {
 }
 
 const peerPath = '/v1/peer/force_render_all';
-/** It is only begun, not waited for. */
+/** The request only starts the render and does not wait for it. */
 const timeoutMs = 3_000;
 const mostBytes = 4096;
 
 /**
- * Asks every other node that gossip does not call dead to render everything again. This node has begun already. Answers
- * {"nodes": {HOST: "ok" or why not}}, with `error` where not all took it.
+ * Asks every other node that gossip has not declared dead to render everything again. This node has already started.
+ * Responds with {"nodes": {HOST: "ok" or a reason}}, plus `error` if any node failed.
  */
 export async function renderEverywhere({ peers, http }: RenderEverywhereOptions): Promise<HttpReply> {
   async function ask({ addr, hostname, liveness }: Member): Promise<readonly [string, string]> {
@@ -32,7 +32,7 @@ export async function renderEverywhere({ peers, http }: RenderEverywhereOptions)
   return json(failed.length === 0 ? answer : { ...answer, error: `not on all nodes: ${failed.join('; ')}` });
 }
 
-/** Where a node is asked by another one. */
+/** The endpoint for render requests from other nodes. */
 export function renderPeerRoute(forceRender: () => void): Route {
   return {
     method: 'POST',
@@ -40,7 +40,7 @@ export function renderPeerRoute(forceRender: () => void): Route {
     access: 'cluster',
     summary: 'another agent was asked to render all roles of all nodes again',
     handle({ principal }) {
-      // Whoever signs has looked at a token; on a machine without a key anybody could say so.
+      // The signing agent has checked the token. Without a cluster key, anybody could claim to be an agent.
       if (principal !== 'cluster')
         return problem(403, 'agents without a cluster key pass on nothing: ask each node itself');
       forceRender();

@@ -13,7 +13,7 @@ export interface RestartRoutesOptions {
   readonly overview: () => Promise<Overview>;
   readonly tree: HostTree;
   readonly http: LeaderHttp;
-  /** Of this host: the front notes only what clients ask this agent itself. */
+  /** This host's audit log. The HTTP front end records only requests that come directly from clients. */
   readonly audit: Audit;
 }
 
@@ -23,7 +23,7 @@ export interface RestartBegun extends RestartAnswer {
 }
 
 const peerPath = '/v1/peer/restart';
-/** The restart is only begun, not waited for. */
+/** The request only starts the restart and does not wait for it. */
 const timeoutMs = 8_000;
 const mostReplyBytes = 64 * 1024;
 
@@ -73,7 +73,7 @@ export function restartRoutes(options: RestartRoutesOptions): readonly Route[] {
     {
       method: 'GET',
       path: '/v1/restart/*name',
-      // Not `read`: equal requests of readers share an answer for up to 2 s.
+      // Not `read`, because identical read requests share a response for up to 2 s.
       access: 'act',
       summary: 'the state of the container SANDBOX/PROCESS.N on ?host=HOST, to follow its restart',
       handle: look,
@@ -82,7 +82,7 @@ export function restartRoutes(options: RestartRoutesOptions): readonly Route[] {
   ];
 }
 
-/** Where an agent is asked by another one, which has checked the token of the sender. */
+/** The endpoint for other agents, which have already checked the sender's token. */
 function peerRoute({ tree, audit }: RestartRoutesOptions): Route {
   return {
     method: 'POST',

@@ -7,7 +7,7 @@ import { assemblePlots, longestPlotMs, plotRules } from './plots.ts';
 
 export interface AgentRoutesOptions {
   readonly overview: () => Promise<Overview>;
-  /** Of the newest schedule; null: there is none. */
+  /** Data of the newest schedule, or null if there is none. */
   readonly scheduleData: () => JsonObject | null;
   readonly remote: Remote;
   readonly nowMs: () => number;

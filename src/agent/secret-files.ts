@@ -1,13 +1,13 @@
 import { statSync } from 'node:fs';
 
-/** What is wrong with the permissions of a file with secrets, and how to correct it; null: nothing. */
+/** Describes unsafe permissions of a secret file and how to fix them. Returns null if they are safe. */
 export function openToAll(file: string): string | null {
   const mode = statSync(file, { throwIfNoEntry: false })?.mode ?? 0;
   if ((mode & 0o007) === 0) return null;
   return `every user of this host can read or change ${file}, and so control the cluster: chmod o= ${file}`;
 }
 
-/** Fewer different bytes or steps than this occur in less than one of a billion random keys. */
+/** Fewer than one in a billion random keys has fewer distinct bytes or byte differences than this. */
 const leastVariety = 8;
 
 /** Whether somebody may guess the key, because it was typed instead of generated. */
@@ -20,7 +20,7 @@ export function isWeakKey(key: Uint8Array): boolean {
 const leastSecretLength = 16;
 const leastLetters = 5;
 
-/** The same for a token, which may be any text. */
+/** Like `isWeakKey`, for a token, which may be any text. */
 export function isWeakSecret(secret: string): boolean {
   return secret.length < leastSecretLength || new Set(secret).size < leastLetters;
 }

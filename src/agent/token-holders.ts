@@ -6,16 +6,16 @@ import type { RecordStore } from './records/store.ts';
 /** Tokens that do not come from this node's file. */
 export interface People {
   now(): readonly KeptToken[];
-  /** Returns a function that ends this. */
+  /** Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
 }
 
 export interface TokenHolders extends People {
-  /** Reads the token file again. A file with a mistake changes nothing. */
+  /** Reloads the token file. An invalid file changes nothing. */
   reload(): void;
 }
 
-/** All tokens that this node accepts: those of its file and those of the people whom the cluster knows. */
+/** All tokens that this node accepts: those in its file and those of the cluster's users. */
 export function tokenHolders(
   file: string | undefined,
   first: readonly Token[],

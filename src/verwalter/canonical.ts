@@ -8,14 +8,14 @@ export function isObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** A record without a prototype: a key such as `__proto__` in somebody's file is a key like any other. */
+/** Creates a record without a prototype, so that `__proto__` in user data is an ordinary key. */
 export function emptyRecord<T>(): Record<string, T> {
   return Object.create(null) as Record<string, T>;
 }
 
 /**
- * JSON from outside. What walks a value afterwards is recursive: V8 ends the process where a regular expression is
- * compiled with little stack left, so deep nesting is refused here. Throws an Error.
+ * Parses untrusted JSON and throws an Error if it is invalid or nested too deeply. Later code walks values recursively,
+ * and V8 aborts the process if it compiles a regular expression with little stack left.
  */
 export function parseJson(text: string, most = mostJsonNesting): Json {
   const value = JSON.parse(text) as Json;
@@ -24,12 +24,12 @@ export function parseJson(text: string, most = mostJsonNesting): Json {
 }
 
 /**
- * RFC 8785: keys sorted by UTF-16 code units, numbers and strings as ECMAScript writes them, no white space.
- * Throws a RangeError on a number that JSON cannot hold and on a string with half a surrogate pair.
+ * RFC 8785: keys sorted by UTF-16 code units, numbers and strings as ECMAScript writes them, no white space. Throws a
+ * RangeError for a non-finite number or a string with a lone surrogate.
  */
 export function canonicalJson(value: Json): string {
   if (inOrder(value)) {
-    // A well-formed JSON.stringify writes half a pair, and nothing else, as such an escape.
+    // Well-formed JSON.stringify uses such an escape only for lone surrogates.
     const text = JSON.stringify(value);
     if (text.includes('\\ud')) checkStrings(value);
     return text;
@@ -42,7 +42,10 @@ export function canonicalJson(value: Json): string {
   return `{${members.join(',')}}`;
 }
 
-/** JSON.stringify itself would write it canonically: what was read from a canonical text is so, all but keys like "10". */
+/**
+ * True if JSON.stringify already produces the canonical form. This holds for values parsed from canonical text, unless
+ * they have integer keys such as "10".
+ */
 function inOrder(value: Json): boolean {
   switch (typeof value) {
     case 'boolean':

@@ -1,4 +1,4 @@
-/** What verwalter needs of its neighbours. The agent wires them up; the parts do not import each other. */
+/** Interfaces to the components that verwalter uses. The agent wires them up, so they do not import each other. */
 
 /** Identifies the newest schedule of a node in pings, pongs and votes. */
 export interface ScheduleStamp {
@@ -11,7 +11,7 @@ export interface ScheduleStamp {
 export interface Member {
   /** 32 hex digits. */
   readonly id: string;
-  /** "ip:port" of its agent, HTTP and UDP alike. */
+  /** "ip:port" of its agent, for both HTTP and UDP. */
   readonly addr: string;
   /** Key in the schedule's `nodes`. */
   readonly hostname: string;
@@ -19,10 +19,10 @@ export interface Member {
   readonly knownSince: number;
   /** Last direct packet, ms since the epoch; null = never. */
   readonly lastReportDirect: number | null;
-  /** SWIM's word on it. */
+  /** The state according to SWIM. */
   readonly liveness: 'alive' | 'suspect' | 'dead';
   readonly schedule: ScheduleStamp | null;
-  /** Its errors and failed roles, as told in pongs. */
+  /** Number of its errors and failed roles, as reported in pongs. */
   readonly errors: number;
 }
 
@@ -32,21 +32,21 @@ export type Leadership =
       readonly role: 'follower';
       readonly epoch: number;
       readonly leaderId: string;
-      /** Of what the leader made in this leadership; null until it made something. */
+      /** Stamp of the leader's schedule; null until this leadership has produced one. */
       readonly schedule: ScheduleStamp | null;
     }
   | { readonly role: 'none'; readonly epoch: number };
 
 export interface Peers {
   readonly self: { readonly id: string; readonly addr: string; readonly hostname: string; readonly name: string };
-  /** Others only. */
+  /** Excludes this node. */
   members(): readonly Member[];
   leadership(): Leadership;
-  /** Called after each change of membership, leadership or a peer's stamp. Returns the way to unsubscribe. */
+  /** Called after each change of membership, leadership or a peer's stamp. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
-  /** What this node tells of itself from now on. */
+  /** Sets the state that this node gossips about itself. */
   announce(own: { readonly schedule: ScheduleStamp | null; readonly errors: number }): void;
-  /** False: this node steps down where it leads, and does not stand for election until true. */
+  /** If false, this node steps down and stays out of elections until it is set to true. */
   mayLead(allowed: boolean): void;
 }
 

@@ -11,7 +11,7 @@ import type { Schedule } from './schedule/schedule.ts';
 import type { SchedulerLimits } from './scheduler/engine.ts';
 import type { TimeTravel } from './time-travel/time-travel.ts';
 
-// What the running verwalter of a node takes and offers.
+// Options and interface of a node's running verwalter.
 
 export interface VerwalterOptions {
   readonly peers: Peers;
@@ -20,16 +20,16 @@ export interface VerwalterOptions {
   readonly configDir: string;
   readonly storageDir: string;
   readonly logDir: string;
-  /** How much of the render logs stays; default: 30 days and 1 GiB. */
+  /** Retention of render logs; default: 30 days and 1 GiB. */
   readonly logKeep?: LogKeep;
-  /** Renders, and runs nothing. */
+  /** Render templates, but run no commands. */
   readonly dryRun?: boolean;
-  /** Programs that rendering starts are started as root through sudo(8). */
+  /** Run render commands as root through sudo(8). */
   readonly useSudo?: boolean;
-  /** How many recorded rounds stay; default: 24 hours and 1 GiB. */
+  /** Retention of recorded rounds; default: 24 hours and 1 GiB. */
   readonly recordKeep?: RecordKeep;
   readonly version: string;
-  /** Started with SANDBOX and FILE added: [node, stellwerk.js, 'lithos', 'switch', '--master', FILE]. */
+  /** [node, stellwerk.js, 'lithos', 'switch', '--master', FILE]. SANDBOX and FILE are appended. */
   readonly lithosSwitch: readonly [string, ...string[]];
   readonly roundIntervalMs?: number;
   readonly schedulerLimits?: SchedulerLimits;
@@ -37,11 +37,11 @@ export interface VerwalterOptions {
   readonly strictScheduler?: boolean;
   /** A schedule with warnings is refused. */
   readonly strictSchedule?: boolean;
-  /** Part of all instances that one round may stop unasked, 0 to 1; by default a half. */
+  /** Fraction of all instances that one round may stop without confirmation, 0 to 1; default 0.5. */
   readonly maxShrink?: number;
   /** Hostname and reason of nodes that get no work; default: none. */
   readonly drained?: () => Readonly<Record<string, string>>;
-  /** The bundled scheduler/worker.ts, by default beside the program's own bundle. */
+  /** The bundled scheduler/worker.ts. By default it is next to the program's bundle. */
   readonly workerUrl?: URL;
   /** One line for the operator. */
   readonly log?: (line: string) => void;
@@ -65,7 +65,7 @@ export interface VerwalterStatus {
   /** ok: the leader's schedule is held; fetching; waiting: the leader has none yet; unstable: no leader. */
   readonly scheduleStatus: 'ok' | 'fetching' | 'waiting' | 'unstable';
   readonly stamp: ScheduleStamp | null;
-  /** Of the schedule whose render was last gone through, failed roles or not. */
+  /** Hash of the last schedule whose render finished, even if some roles failed. */
   readonly renderedHash: string | null;
   readonly failedRoles: readonly string[];
   readonly roles: readonly RoleStatus[];
@@ -79,9 +79,9 @@ export interface VerwalterStatus {
 }
 
 export interface VerwalterCounts extends Counts {
-  /** Errors that came up: a scheduler that fails, a file that cannot be read, …; the same one again is none. */
+  /** Counts errors such as scheduler failures and unreadable files. A repeated error counts once. */
   readonly errorsOccurred: number;
-  /** Renders of roles that failed, tries of the same one included. */
+  /** Counts failed role renders, including retries. */
   readonly rolesFailed: number;
 }
 
@@ -89,30 +89,30 @@ export interface VerwalterCounts extends Counts {
 export type ActionReply = DeskReply | { readonly leader: string };
 
 export interface Verwalter {
-  /** Recorded rounds, and what can be done with them. */
+  /** Recorded rounds and the operations on them. */
   readonly timeTravel: TimeTravel;
   status(): VerwalterStatus;
   counts(): VerwalterCounts;
   schedule(): Schedule | null;
   scheduleByHash(hash: string): Schedule | null;
-  /** Input and log of the last round of this node; null where it has not led. */
+  /** Input and log of this node's last round; null if it has never led. */
   lastInput(): JsonObject | null;
   lastLog(): string | null;
   pendingActions(): readonly QueuedAction[];
   /** unknown: never queued on this node, or lost with its leadership, or refused by the scheduler. */
   actionState(id: number): 'pending' | 'done' | 'unknown';
-  /** Queues an action; with `wait` the answer comes when a round has seen it, otherwise at once with its id. */
+  /** Queues an action. With `wait`, resolves after a round has processed it; otherwise immediately with its id. */
   act(request: ActionRequest): Promise<ActionReply>;
-  /** Applies or discards the schedule with this hash that the guard holds; null = done, else why not. */
+  /** Applies or discards the held schedule with this hash. Returns an error text, or null on success. */
   decideHeld(decision: 'apply' | 'discard', hash: string): string | null;
-  /** Rejects where query.lua fails. */
+  /** Rejects if query.lua fails. */
   rolesData(): Promise<{ readonly to_render: JsonObject; readonly all_roles: readonly string[] }>;
-  /** Asks scheduler/v1/query.lua; null: there is none that answers. Rejects with what was wrong. */
+  /** Calls scheduler/v1/query.lua. Returns null if there is no handler, and rejects on errors. */
   query(path: string, body: Json): Promise<{ readonly value: Json } | null>;
   renderLog(role: string): readonly string[];
   renderLogNames(): readonly string[];
   forceRender(): void;
-  /** After every change of schedule, leadership, render or errors. Returns the way to unsubscribe. */
+  /** Called after each change of schedule, leadership, render or errors. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
   stop(): Promise<void>;
 }

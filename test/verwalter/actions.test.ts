@@ -70,7 +70,7 @@ const audited = async (): Promise<readonly AuditRecord[]> =>
   JSON.parse((await node.get('/v1/audit?limit=1000')).text).entries;
 
 describe('an action', () => {
-  it('is answered by the scheduler with its id, or with 204 and no body where that says nothing', async () => {
+  it('returns the scheduler’s response with its id, or 204 if there is none', async () => {
     const before = count() as number;
     const told = await add({ add: 2 });
     expect([told.status, JSON.parse(told.text)]).toEqual([200, { count: before + 2 }]);
@@ -80,7 +80,7 @@ describe('an action', () => {
     expect(count()).toBe(before + 3);
   });
 
-  it('has an id that no other gets, also when it is done before the second is over', async () => {
+  it('gets a unique id, even if it completes within the same second', async () => {
     const ids: string[] = [];
     for (let round = 0; round < 4; round++) ids.push(String((await add({ add: 0 })).headers['stellwerk-action']));
     const more = await Promise.all(Array.from({ length: 20 }, () => node.post('/v1/action', { add: 0 }, as('act'))));
@@ -89,7 +89,7 @@ describe('an action', () => {
     await expect.poll(async () => (await node.get('/v1/pending_actions')).text, until).toBe('{}');
   });
 
-  it('is removed at its deadline where no round takes it: 504', async () => {
+  it('is removed with 504 if no round takes it before its deadline', async () => {
     await mood('stubborn');
     const before = count() as number;
     const asked = [
@@ -111,7 +111,7 @@ describe('an action', () => {
     expect([reply.status, JSON.parse(reply.text).error]).toEqual([400, expect.stringContaining('deadline: seconds')]);
   });
 
-  it('that makes every round fail is found and answered with 422, also where there are two, and whether it throws or makes it say nothing', async () => {
+  it('that makes every round fail is found and answered with 422, even if there are two', async () => {
     const before = count() as number;
     const asked = [add({ poison: true }), add({ add: 1 }), add({ mute: true }), add({ add: 1 })];
     const replies = await Promise.all(asked);
@@ -121,7 +121,7 @@ describe('an action', () => {
     expect(node.verwalter.status().errors).toEqual({});
   });
 
-  it('is answered with 503 when its leader leads no longer, and was not done', async () => {
+  it('gets 503 and is not executed if the leader steps down', async () => {
     await mood('stubborn');
     const before = count();
     const waiting = add({ add: 50 });
@@ -135,7 +135,7 @@ describe('an action', () => {
     expect(count()).toBe(before);
   });
 
-  it('is told to the scheduler without who sent it; the log of changes knows', async () => {
+  it('has its sender in the change log, but not in the scheduler’s input', async () => {
     const id = (await add({ add: 1, button: { role: 'web' } })).headers['stellwerk-action'];
     const input = node.verwalter.lastInput();
     expect(JSON.stringify(input)).not.toMatch(/ops|secret|127\.0\.0\.1:/);
@@ -143,14 +143,14 @@ describe('an action', () => {
     await expect.poll(() => node.read('log/.changes/latest'), until).toContain(line);
   });
 
-  it('that the scheduler was not given and answers all the same is told to the operator', async () => {
+  it('is reported to the operator if the scheduler answers it without having received it', async () => {
     expect((await add({ stray: true })).status).toBe(200);
     expect(node.said).toContainEqual(expect.stringMatching(/answers to actions that it was not given: 7$/));
   });
 });
 
 describe('an Idempotency-Key', () => {
-  it('makes the same action be done once, and gives the same answer again', async () => {
+  it('executes a repeated action once and returns the same response', async () => {
     const before = count() as number;
     const key = { 'idempotency-key': 'deploy-17' };
     const first = await Promise.all([add({ add: 5 }, key), add({ add: 5 }, key)]);
@@ -162,7 +162,7 @@ describe('an Idempotency-Key', () => {
     expect(count()).toBe(before + 5);
   });
 
-  it('of another action, or one that cannot be a key, is refused; of another sender it is another key', async () => {
+  it('is scoped to its sender, and rejected if invalid or reused for another action', async () => {
     const key = { 'idempotency-key': 'deploy-18' };
     expect((await add({ add: 1 }, key)).status).toBe(200);
     expect((await add({ add: 2 }, key)).status).toBe(422);
@@ -170,7 +170,7 @@ describe('an Idempotency-Key', () => {
     expect((await add({ add: 2 }, { ...key, ...as('admin') })).status).toBe(200);
   });
 
-  it('may try again where nothing was done', async () => {
+  it('can be retried if the action had no effect', async () => {
     await mood('stubborn');
     const key = { 'idempotency-key': 'deploy-19' };
     expect((await add({ add: 1 }, key, '?deadline=0.1')).status).toBe(504);
@@ -185,14 +185,14 @@ describe('an Idempotency-Key', () => {
 describe('a token', () => {
   const act = (who: keyof typeof secrets, body: unknown) => node.post('/v1/action', body, as(who));
 
-  it('gets no action taken that nests deeper than a scheduler can hold', async () => {
+  it('cannot submit an action that is nested too deeply for a scheduler', async () => {
     const deep = (levels: number) => JSON.parse(`{"add":0,"x":${'['.repeat(levels)}${']'.repeat(levels)}}`);
     const reply = await act('act', deep(64));
     expect([reply.status, JSON.parse(reply.text).error]).toEqual([400, expect.stringContaining('nested too deeply')]);
     expect((await act('act', deep(63))).status).toBe(200);
   });
 
-  it('for viewing reads and changes nothing', async () => {
+  it('for viewing can read but not write', async () => {
     expect((await node.get('/v1/status', as('view'))).status).toBe(200);
     const reply = await act('view', { add: 1 });
     expect([reply.status, JSON.parse(reply.text)]).toEqual([
@@ -215,7 +215,7 @@ describe('a token', () => {
     }
   });
 
-  it('that may act may not tell the agent what to do; that of an admin may', async () => {
+  it('needs the admin role to control the agent', async () => {
     for (const who of ['view', 'web', 'act'] as const) {
       expect((await node.post('/v1/force_render_all', undefined, as(who))).status).toBe(403);
       expect((await node.post('/v1/guard', { decision: 'apply', hash: 'x' }, as(who))).status).toBe(403);
@@ -227,7 +227,7 @@ describe('a token', () => {
 });
 
 describe('the audit log', () => {
-  it('has who did what, from where, and what came of it', async () => {
+  it('records user, request, source address and result', async () => {
     const id = (await add({ add: 1 })).headers['stellwerk-action'];
     await node.post('/v1/action?token=x', { add: 1 });
     await node.post('/v1/guard', {}, as('view'));
@@ -256,7 +256,7 @@ describe('the audit log', () => {
     expect(JSON.stringify(await audited())).not.toMatch(/secret|guess/);
   });
 
-  it('is read by admins and on the machine itself', async () => {
+  it('is readable by admins and local users', async () => {
     expect((await node.get('/v1/audit', as('admin'))).status).toBe(200);
     expect((await node.get('/v1/audit', as('act'))).status).toBe(403);
     expect((await node.get('/v1/audit', as('view'))).status).toBe(403);
@@ -276,7 +276,7 @@ describe('a page of another origin', () => {
     );
   };
 
-  it('changes nothing by any route, with whatever a browser lets it send', async () => {
+  it('cannot change anything with any request that a browser allows', async () => {
     const paths = await changing();
     expect(paths).toEqual(['/v1/action', '/v1/wait_action', '/v1/guard', '/v1/force_render_all']);
     const before = count();

@@ -53,7 +53,7 @@ const groupOf = ({ data }: Round) => {
 const placed = ({ data }: Round, version: string, name = 'web') => instances(data, 'shop', `main-${name}-${version}`);
 
 describe('groups of the api convention', () => {
-  it('come to be and get processes on the servers that were named', async () => {
+  it('are created and get processes on the given servers', async () => {
     const at = begin();
     const made = await at(0, [create, web]);
     expect(answersOf(made)).toEqual([{ group: 'main' }, { group: 'main', name: 'web' }]);
@@ -73,7 +73,7 @@ describe('groups of the api convention', () => {
     expect((await at(5)).hash).toBe((await at(10)).hash);
   });
 
-  it('change servers and numbers, and lose processes', async () => {
+  it('support changing servers and counts, and deleting processes', async () => {
     const at = await begun();
     const other = { ...web, new_name: 'jobs', service: 'worker', servers: [], number_per_server: 1 };
     await at(5, [
@@ -88,7 +88,7 @@ describe('groups of the api convention', () => {
     expect(none.data.state).toEqual({ shop: expect.objectContaining({ groups: {} }) });
   });
 
-  it('refuse what cannot be, with words, and change nothing', async () => {
+  it('reject invalid actions with a message and change nothing', async () => {
     const at = await begun();
     const before = (await at(5)).hash;
     const wrong: readonly (readonly [JsonObject, string])[] = [
@@ -127,7 +127,7 @@ describe('groups of the api convention', () => {
     expect(refused.hash).toBe(before);
   });
 
-  it('answer what was meant for a group that is deleted in the same round', async () => {
+  it('answer actions for a group that is deleted in the same round', async () => {
     const at = await begun();
     const round = await at(5, [
       { action: 'start_update', group: 'main', to_version: 'v1.1' },
@@ -170,13 +170,13 @@ describe('an update of the api convention', () => {
     expect(placed(done, 'v1.1')).toEqual({ node1: 2, node2: 2 });
   });
 
-  it('takes a press once: the second names a step that is over', async () => {
+  it('rejects a second press for a step that has finished', async () => {
     const at = await started();
     const round = await at(10, [update('skip', 'migrate'), update('skip', 'migrate')]);
     expect(answersOf(round)).toEqual([{ step: 'canary' }, { error: 'the update is at step canary, not migrate' }]);
   });
 
-  it('stops at an error that a program tells of, goes on at resume, and walks back at revert', async () => {
+  it('stops when a program reports an error, continues on resume, and rolls back on revert', async () => {
     const at = await started();
     const failed = await at(10, [{ ...update('error', 'migrate'), error_message: 'column missing' }]);
     expect(groupOf(failed).update).toMatchObject({ direction: 'error', error_message: 'column missing' });
@@ -202,7 +202,7 @@ describe('an update of the api convention', () => {
     expect(groupOf(await at(2005)).update?.step).toBe('ask');
   });
 
-  it('is forced at once, and begins by itself where that was switched on', async () => {
+  it('applies immediately if forced, and starts automatically if enabled', async () => {
     const at = await begun();
     const forced = await at(5, [{ action: 'force_version', group: 'main', to_version: 'v1.1' }]);
     expect([answersOf(forced), placed(forced, 'v1.1')]).toEqual([[{ version: 'v1.1' }], { node1: 2, node2: 2 }]);
@@ -213,7 +213,7 @@ describe('an update of the api convention', () => {
 });
 
 describe('a pipeline of the api convention', () => {
-  it('fills in how much runs the new version: all, or as much as before', async () => {
+  it('defaults the share of the new version to all instances or to the previous share', async () => {
     const steps = [
       ['ack', {}],
       ['time', { count: 1 }],

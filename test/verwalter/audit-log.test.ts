@@ -28,7 +28,7 @@ const entry = (more: Partial<AuditEntry> = {}): AuditEntry => ({
 });
 
 describe('the audit log', () => {
-  it('is read across days and restarts, the newest of a time, oldest first', () => {
+  it('returns the newest entries since a time, oldest first, across days and restarts', () => {
     open().note(entry({ action: '1' }));
     now += dayMs;
     const log = open();
@@ -39,7 +39,7 @@ describe('the audit log', () => {
     expect(log.read(now, 10).map(({ action }) => action)).toEqual(['2', '3']);
   });
 
-  it('keeps no longer than it is told', () => {
+  it('deletes entries after the retention period', () => {
     for (let day = 0; day < 6; day++) {
       open({ ms: 1e15, bytes: 500 }).note(entry({ error: 'x'.repeat(200) }));
       now += dayMs;
@@ -47,7 +47,7 @@ describe('the audit log', () => {
     expect(readdirSync(join(dir, '.audit')).length).toBeLessThan(4);
   });
 
-  it('is not filled by strangers: of them it writes sixty a minute, and counts the rest', () => {
+  it('writes sixty unauthenticated requests a minute and counts the rest', () => {
     const log = open();
     for (let knock = 0; knock < 1000; knock++) log.note(entry({ principal: null, status: 401, error: 'no' }));
     log.note(entry({ action: 'known' }));
@@ -59,7 +59,7 @@ describe('the audit log', () => {
     expect(log.read(0, 10_000)).toHaveLength(62);
   });
 
-  it('passes over lines that are none, and says why it cannot be written', () => {
+  it('skips invalid lines and reports write errors', () => {
     const log = open();
     log.note(entry());
     writeFileSync(join(dir, '.audit/audit.20260101.json'), '{"time": "2026\n\n[]\nnull\n', { flag: 'a' });

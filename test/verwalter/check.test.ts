@@ -40,7 +40,7 @@ describe('verwalter check', () => {
     expect(problems).toEqual(expected.map((text) => expect.stringContaining(join(dir, text))));
   });
 
-  it('warns of programs that render files start and that are not there', () => {
+  it('warns about missing programs that render files use', () => {
     const file = join(dir, 'templates/quickstart/quickstart.render.yaml');
     const commands = `- !Cmd [no-such-program, x]
 - !Condition
@@ -57,7 +57,7 @@ describe('verwalter check', () => {
     ]);
   });
 
-  it('says so where there is no such folder', async () => {
+  it('reports a missing folder', async () => {
     expect((await checkConfigDir(join(dir, 'none'))).problems).toEqual([expect.stringContaining('ENOENT')]);
   });
 });
@@ -84,7 +84,7 @@ describe('verwalter schedule', () => {
     expect(await run({ runtime: { other: 1 } })).toEqual([null, { other: 1 }, []]);
   });
 
-  it('prints the schedule of an input, the same twice', async () => {
+  it('prints the same schedule for the same input', async () => {
     const nodes = { n: { ip: '127.0.0.1', web_port: 1, router_port: 2 } };
     const numbers = {
       low: { web: 3, worker: 1 },
@@ -106,7 +106,7 @@ describe('verwalter schedule', () => {
     expect(JSON.parse(result.text)).toMatchObject({ state: { placement: { web: { n: 3 } } } });
   });
 
-  it('says what is missing, with the place', async () => {
+  it('reports missing data with its location', async () => {
     expect((await scheduleOnce({ input: input({}), configDir: dir, verify: false })).error).toContain(
       'nodes.yaml is missing',
     );
@@ -114,7 +114,7 @@ describe('verwalter schedule', () => {
     expect((await scheduleOnce({ input: '/no/such', configDir: dir, verify: false })).error).toContain('ENOENT');
   });
 
-  it('makes errors of warnings and of writes to globals where it is strict', async () => {
+  it('treats warnings and writes to globals as errors in strict mode', async () => {
     const once = (strict: boolean) => scheduleOnce({ input: input({}), configDir: dir, verify: false, strict });
     writeFileSync(join(dir, 'scheduler/v1/main.lua'), "return { scheduler = function() x = 1 return '{}' end }");
     expect(await once(false)).toMatchObject({ error: null });

@@ -78,7 +78,7 @@ const url = () => ['--url', node.server.url];
 const token = () => ['--token-file', join(node.root, 'act-token')];
 
 describe('verwalter status', () => {
-  it('says who leads, what is held, what is wrong, and ends with 0 or 1', async () => {
+  it('prints leader, schedule and errors, and exits with 0 or 1', async () => {
     const fine = await run('status', ...url());
     expect(fine).toMatchObject({ code: 0, err: '' });
     expect(fine.out).toMatch(
@@ -94,7 +94,7 @@ describe('verwalter status', () => {
     node.put('config/runtime/broken.json', '{}');
   });
 
-  it('ends with 3 where no agent answers, and says which', async () => {
+  it('exits with 3 and names the agent if it is unreachable', async () => {
     const silent = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
     await once(silent, 'listening');
     const { port } = silent.address() as AddressInfo;
@@ -108,7 +108,7 @@ describe('verwalter status', () => {
     }
   });
 
-  it('is not fine while the list of problems has some of this node or of the cluster', () => {
+  it('fails while this node or the cluster has problems', () => {
     const status = { hostname: 'n1', schedule_status: 'ok', errors: { scheduler: 'no number' } };
     const problem = { host: 'n1', severity: 'error', message: 'shop/web.0 keeps failing: exit code 1' };
     const look = (...problems: Json[]) => statusText({ ...status, errors: {} }, 0, problems);
@@ -119,7 +119,7 @@ describe('verwalter status', () => {
     expect(statusText(status, 0, [twice]).text).not.toContain('problem    ');
   });
 
-  it('has a text for whatever an agent says', () => {
+  it('formats any agent response', () => {
     fc.assert(
       fc.property(fc.jsonValue(), fc.jsonValue(), (value, part) => {
         for (const odd of [value, { roles: value, errors: part, leadership: value, schedule: part, held: value }]) {
@@ -148,7 +148,7 @@ describe('verwalter action', () => {
     expect((await keyed()).out).toBe((await keyed()).out);
   });
 
-  it('says what was wrong: words, token, scheduler', async () => {
+  it('reports errors in arguments, token and scheduler', async () => {
     expect(await run('action', '{x', ...url(), ...token())).toMatchObject({
       code: 2,
       err: expect.stringContaining('not JSON'),
@@ -161,7 +161,7 @@ describe('verwalter action', () => {
     const shared = ['--token-file', join(node.root, 'tokens')];
     expect(await run('action', '{}', ...url(), ...shared)).toMatchObject({
       code: 1,
-      err: expect.stringContaining('Say it with --as: viewer, ops'),
+      err: expect.stringContaining('choose one with --as: viewer, ops'),
     });
     expect(await run('action', '{}', ...url(), ...shared, '--as', 'ops')).toMatchObject({ code: 0 });
     expect(await run('action', '{}', ...url(), ...shared, '--as', 'viewer')).toMatchObject({
@@ -177,7 +177,7 @@ describe('verwalter action', () => {
 });
 
 describe('verwalter pull', () => {
-  it('brings what a scheduler needs to run at a desk, and replaces nothing unasked', async () => {
+  it('downloads the data to run a scheduler offline, and overwrites files only on request', async () => {
     const dir = join(node.root, 'pulled');
     const pulled = await run('pull', node.server.url, dir);
     expect(pulled).toMatchObject({ code: 0, err: '' });
@@ -199,6 +199,6 @@ describe('verwalter pull', () => {
     expect(['web1', 'web1:9000', 'http://web1:9000/x', '[::1]:8379'].map(agentUrl)).toEqual([
       ...['http://web1:8379', 'http://web1:9000', 'http://web1:9000', 'http://[::1]:8379'],
     ]);
-    expect(() => agentUrl('https://web1')).toThrow('by http');
+    expect(() => agentUrl('https://web1')).toThrow('expected an http URL');
   });
 });

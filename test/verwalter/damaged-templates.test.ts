@@ -9,7 +9,7 @@ const piecesOf = (...words: readonly string[]) =>
     maxLength: 25,
   });
 
-describe('a template of any text', () => {
+describe('an arbitrary template', () => {
   const variables = { role: 'web', port: 80, on: true, none: null, list: [1, { a: 'b' }], map: { a: { b: 'c' } } };
   const tags = ['{{', '}}', '{{{', '}}}', '{{#', '{{/', '{{^', '{{else}}', '{{> t.hbs}}', '{{!', '{{~', '~}}', '\\'];
   const blocks = ['#if ', '#each ', '#with ', '#unless ', 'if', 'each', 'with', 'unless', '{{/if}}', '{{/each}}'];
@@ -32,7 +32,7 @@ describe('a template of any text', () => {
   });
 });
 
-describe('a render file of any text', () => {
+describe('an arbitrary render file', () => {
   const keys = [
     'templates: ',
     'commands:',

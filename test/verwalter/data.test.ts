@@ -40,7 +40,7 @@ describe('canonical JSON', () => {
     );
   });
 
-  it('is the same whatever the order of keys, and is read back as the same value', () => {
+  it('is independent of key order and survives a round trip', () => {
     fc.assert(
       fc.property(jsonValue, (value) => {
         expect(canonicalJson(shuffled(value))).toBe(canonicalJson(value));
@@ -49,14 +49,14 @@ describe('canonical JSON', () => {
     );
   });
 
-  it('refuses what JSON cannot hold', () => {
+  it('rejects values that JSON cannot represent', () => {
     expect(() => canonicalJson(Number.NaN)).toThrow('not finite');
     expect(() => canonicalJson('\ud800')).toThrow('surrogate');
   });
 });
 
-describe('a schedule from outside', () => {
-  it('is taken with the right hash only', () => {
+describe('an untrusted schedule', () => {
+  it('is accepted only with the correct hash', () => {
     const data = { a: 1 };
     const body = { timestamp: 5, hash: hashJson(data), origin: 'a'.repeat(32), data };
     expect(readSchedule(body)).toEqual(body);
@@ -64,7 +64,7 @@ describe('a schedule from outside', () => {
     expect(readSchedule(body, 'f'.repeat(64))).toHaveProperty('error');
   });
 
-  it('never throws on rubbish', () => {
+  it('never throws on invalid input', () => {
     fc.assert(fc.property(fc.anything(), (body) => 'error' in readSchedule(body)));
   });
 });
@@ -77,7 +77,7 @@ describe('merging variables', () => {
     expect(mergeVariables([{ a: { x: 1 } }, { a: 5 }, { a: { y: 2 } }])).toEqual({ a: { x: 1, y: 2 } });
   });
 
-  it('is the rule of the paper for any layers', () => {
+  it('matches the reference rule for arbitrary layers', () => {
     const rule = (layers: readonly JsonObject[]): Record<string, Json> => {
       const result: [string, Json][] = [];
       for (const key of new Set(layers.flatMap((layer) => Object.keys(layer)))) {
@@ -116,7 +116,7 @@ describe('merging variables', () => {
     expect([...rolesOfNode(data, 'elsewhere')]).toEqual([]);
   });
 
-  it('sets every instance count of a removed role to nothing', () => {
+  it('sets every instance count of a removed role to zero', () => {
     expect(removedVariables({ daemons: { web: { instances: 4, image: 'x' } } })).toEqual({
       daemons: { web: { instances: 0, image: 'x' } },
       removed: true,
@@ -126,7 +126,7 @@ describe('merging variables', () => {
 
 describe('the check of a scheduler’s output', () => {
   const hosts = new Set(['h']);
-  it('refuses what is no object and keeps unknown keys', () => {
+  it('rejects non-objects and keeps unknown keys', () => {
     for (const text of ['', '[]', '5', 'null', '{"a":']) expect(checkOutput(text, hosts)).toHaveProperty('error');
     expect(checkOutput('{"future":{"x":[]}}', hosts)).toMatchObject({
       ok: true,
@@ -135,7 +135,7 @@ describe('the check of a scheduler’s output', () => {
     });
   });
 
-  it('warns of what some node cannot render, by path', () => {
+  it('warns with a path about data that a node cannot render', () => {
     const text = JSON.stringify({
       vars: 5,
       nodes: { h: { roles: { good: { template: 't' }, bad: {}, worse: { template: '../x' } } }, who: {} },
@@ -151,12 +151,12 @@ describe('the check of a scheduler’s output', () => {
     });
   });
 
-  it('gives an empty table the kind of its place', () => {
+  it('converts an empty table to the type expected at its path', () => {
     const checked = checkOutput('{"roles":[],"nodes":{"h":{"roles":[]}},"changes":{},"x":[]}', hosts);
     expect(checked).toMatchObject({ data: { roles: {}, nodes: { h: { roles: {} } }, changes: [], x: [] } });
   });
 
-  it('knows the kind of every place that the form of a schedule names', () => {
+  it('knows the type of every path in the schedule format', () => {
     const node = {
       shortinfo: {},
       vars: [],
@@ -198,7 +198,7 @@ describe('the check of a scheduler’s output', () => {
     });
   });
 
-  it('writes null for a number beyond all bounds and warns, and refuses all warnings where it is strict', () => {
+  it('replaces an infinite number with null and a warning, and rejects warnings in strict mode', () => {
     const text = '{"state":{"list":[1e999],"__proto__":-1e999}}';
     const checked = checkOutput(text, hosts);
     expect(checked).toMatchObject({
@@ -246,7 +246,7 @@ describe('the metadata reader', () => {
     writeFileSync(join(root, path), text);
   };
 
-  it('makes a key of every part of a path', () => {
+  it('turns each path component into a key', () => {
     put('django/v1.2/daemons.yaml', 'web: {instances: 1}\n5: five\n');
     put('django/v1.2.d/more.json', '{"a":[1]}');
     put('notes.txt', 'hello');
@@ -264,7 +264,7 @@ describe('the metadata reader', () => {
     });
   });
 
-  it('names file and line of what it cannot read, and goes on with the value it had', () => {
+  it('reports file and line of an invalid file and keeps its previous value', () => {
     put('a.yaml', 'x: 1\n');
     put('b.json', '{"y": 2}');
     const good: GoodValues = new Map();
@@ -286,7 +286,7 @@ describe('the metadata reader', () => {
     expect(readMetadata(root, good).data).not.toHaveProperty('b');
   });
 
-  it('reports a key that two files give', () => {
+  it('reports a key that two files define', () => {
     put('a.json', '1');
     put('a.yaml', 'x: 1');
     put('b.d/c.txt', 'folder');
@@ -299,7 +299,7 @@ describe('the metadata reader', () => {
     ]);
   });
 
-  it('makes texts of scalar keys, takes the first document, and keeps dots within names', () => {
+  it('converts scalar keys to strings, reads the first document, and keeps dots in names', () => {
     put('keys.yaml', '1.10: a\ntrue: b\nnull: c\n---\nsecond: 1\n');
     put('v1.2.d/a.b.yml', '[]\n');
     put('x.yaml.d/inner.json', 'null');
@@ -317,7 +317,7 @@ describe('the metadata reader', () => {
     expect(readMetadata(root)).toEqual({ data: { a: { x: 'Zürich' }, b: 'é', c: 'é\r\n' }, problems: [] });
   });
 
-  it('leaves out what would stop every round: numbers and texts that no hash can be taken of', () => {
+  it('skips numbers and strings that cannot be hashed', () => {
     put('a.json', '{"x": 1e999}');
     put('b.json', '"\\ud800"');
     put('c.yaml', 'a: 1\n? [list]\n: 2\n');
@@ -335,7 +335,7 @@ describe('the metadata reader', () => {
     ]);
   });
 
-  it('leaves out what nests too deeply, before it can end the process', () => {
+  it('skips deeply nested data before it can crash the process', () => {
     const files: Readonly<Record<string, string>> = {
       'open.yaml': 'a: 1\nb: '.concat('['.repeat(850)),
       'closed.yaml': '['.repeat(850) + ']'.repeat(850),
@@ -353,7 +353,7 @@ describe('the metadata reader', () => {
     for (const { text } of problems) expect(text).toMatch(/^nested too deeply/);
   });
 
-  it('reads aliases, and leaves out what they would make endless or too large', () => {
+  it('resolves aliases and skips files that would expand endlessly or too far', () => {
     put('a.yaml', 'base: &b { x: [1, 2] }\nfirst: *b\nsecond: [*b, 3]\n');
     put('loop.yaml', 'a: &a\n  b: [*a]\n');
     put('none.yaml', '\na: *x\n');
@@ -368,7 +368,7 @@ describe('the metadata reader', () => {
     ]);
   });
 
-  it('never throws, whatever the files hold', () => {
+  it('never throws on arbitrary files', () => {
     let number = 0;
     fc.assert(
       fc.property(
@@ -451,7 +451,7 @@ commands:
     expect(problem).toMatchObject({ file: 'x.render.yaml', line, text: expect.stringContaining(message) });
   });
 
-  it('is read or refused with a FileError, whatever it holds', () => {
+  it('is parsed or rejected with a FileError for any content', () => {
     const word = fc.constantFrom(
       'templates:',
       'commands:',

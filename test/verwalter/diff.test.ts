@@ -33,7 +33,7 @@ const ofDaemons = (moves: readonly Move[]): readonly unknown[] =>
   moves.filter(({ daemon }) => daemon !== null).map(({ role: _, ...move }) => move);
 
 describe('the difference of two schedules', () => {
-  it('is a start, a stop or another number', () => {
+  it('is a start, a stop or a changed count', () => {
     const before = schedule({ a: { main: 2 }, b: { main: 1, old: 3 } });
     const after = schedule({ a: { main: 4 }, b: { main: 1, new: 1 } });
     expect(ofDaemons(diffSchedules(before, after))).toEqual([
@@ -43,7 +43,7 @@ describe('the difference of two schedules', () => {
     ]);
   });
 
-  it('is a move where a daemon goes from one node and comes to another', () => {
+  it('is a move if a daemon leaves one node and appears on another', () => {
     const before = schedule({ a: { main: 2 }, b: { main: 3 } });
     const after = schedule({ b: { main: 3 }, c: { main: 1 }, d: { main: 1 } });
     expect(ofDaemons(diffSchedules(before, after))).toEqual([
@@ -52,7 +52,7 @@ describe('the difference of two schedules', () => {
     ]);
   });
 
-  it('is a change where image or variables are others, the role’s own and those merged into it too', () => {
+  it('is a change if the image or variables differ, including role and merged variables', () => {
     const before = schedule({ a: { main: { instances: 1, image: 'v1' } } });
     expect(diffSchedules(before, schedule({ a: { main: { instances: 1, image: 'v2' } } }))).toEqual([
       { role: 'web', node: 'a', daemon: 'main', kind: 'changed', before: 1, after: 1 },
@@ -63,7 +63,7 @@ describe('the difference of two schedules', () => {
     expect(diffSchedules(before, { ...before, state: { anything: 1 } })).toEqual([]);
   });
 
-  it('is a start or a stop of the role itself where it has no daemons', () => {
+  it('is a start or a stop of the role itself if it has no daemons', () => {
     const files = { nodes: { a: { roles: { dns: { template: 't' } } } } };
     expect(diffSchedules({}, files)).toEqual([
       { role: 'dns', node: 'a', daemon: null, kind: 'started', before: 0, after: 1 },
@@ -71,7 +71,7 @@ describe('the difference of two schedules', () => {
     expect(diffSchedules(files, {})).toMatchObject([{ role: 'dns', daemon: null, kind: 'stopped' }]);
   });
 
-  it('tells why: what explain says of role and node, else the sentences that name the role', () => {
+  it('takes its reason from explain, or else from the changes that name the role', () => {
     const before = schedule({});
     const explained = { explain: { web: { a: { placed: true, reasons: ['most free memory', 'zone eu'] } } } };
     const [first] = diffSchedules(before, schedule({ a: { main: 1 } }, explained));
@@ -84,7 +84,7 @@ describe('the difference of two schedules', () => {
     ]);
   });
 
-  it('accounts for every instance, and is empty only where nothing is different', () => {
+  it('accounts for every instance, and is empty only for equal schedules', () => {
     const counts = fc.dictionary(
       fc.constantFrom('a', 'b', 'c', 'd'),
       fc.dictionary(fc.constantFrom('x', 'y'), fc.nat(3)),
@@ -123,14 +123,14 @@ describe('verwalter diff', () => {
     return { code: await diffCommand(join(folder, a), join(folder, b), options, terminal), text: said.join('') };
   };
 
-  it('prints a table of moves of two files, and exits 1 where they differ', async () => {
+  it('prints the moves between two files, and exits 1 if they differ', async () => {
     expect(await diff('a.json', 'b.json')).toEqual({
       code: 1,
       text: 'moved  web/main  a → b  2 → 2\n1 moved\n',
     });
     expect(await diff('a.json', 'a.json')).toEqual({ code: 0, text: 'nothing moves\n' });
   });
-  it('says which file is no schedule', async () => {
+  it('names a file that is not a schedule', async () => {
     expect(await diff('a.json', 'broken.json')).toMatchObject({
       code: 2,
       text: expect.stringContaining('broken.json: '),

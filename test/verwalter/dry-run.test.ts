@@ -8,7 +8,7 @@ let host: RenderHost | null = null;
 afterEach(() => host?.remove());
 
 describe('a daemon with --dry-run', () => {
-  it('logs what a role would write and run, and does nothing of it', async () => {
+  it('logs a role’s writes and commands without executing them', async () => {
     host = renderHost({ dryRun: true });
     host.put('config/templates/t/conf.hbs', 'value is {{value}}\n');
     host.commands(`commands:
@@ -26,7 +26,7 @@ describe('a daemon with --dry-run', () => {
     expect(existsSync(join(host.root, 'storage', 'render', 'roles.json'))).toBe(false);
   });
 
-  it('finds a mistake of a template as any other, and says each schedule once', async () => {
+  it('still reports template errors, and logs each schedule once', async () => {
     host = renderHost({ dryRun: true });
     host.put('config/templates/t/conf.hbs', '{{missing}}\n');
     host.commands('strict: true\ncommands: []\n');
@@ -57,7 +57,7 @@ describe('--use-sudo', () => {
     ]);
   });
 
-  it('changes nothing where it is not wanted, or where we are root already', () => {
+  it('leaves the command unchanged if root is not requested or we are already root', () => {
     expect(asRoot(own, '/usr/sbin/nginx', false, null, 1000)).toBe(own);
     expect(asRoot(own, '/usr/sbin/nginx', true, null, 0)).toBe(own);
   });

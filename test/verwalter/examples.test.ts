@@ -64,7 +64,7 @@ describe('the day rule', () => {
     expect(counts(await at(1305, 8900))).toEqual([10, 5]);
   });
 
-  it('begins the five minutes anew when the rate rises, and stops the clock while it is unknown', async () => {
+  it('restarts the five minutes when the rate rises, and pauses them while it is unknown', async () => {
     const round = start('day-rule');
     const at = (seconds: number, value: number | null) => round({ seconds, alive: three, metrics: rpm(value) });
     await at(0, 12_000);
@@ -78,7 +78,7 @@ describe('the day rule', () => {
     expect(counts(await at(602, 8900))).not.toEqual([20, 2]);
   });
 
-  it('keeps its counts where one node does not tell', async () => {
+  it('keeps its counts if a node reports no metrics', async () => {
     const round = start('day-rule');
     await round({ seconds: 0, alive: three, metrics: rpm(12_000) });
     const blind = await round({ seconds: 900, alive: three, metrics: { ...rpm(0), node2: {} } });
@@ -156,7 +156,7 @@ describe('self-healing', () => {
     expect(placed(await at(600, seen))).toEqual({ node2: 15, node3: 15 });
   });
 
-  it('tries one instance after 10 minutes, leaves it out for 20 if that fails, and uses it again when it holds', async () => {
+  it('tries one instance after 10 minutes, then readmits the node or excludes it for 20', async () => {
     const at = await begun();
     const seen = (node2: Seen) => ({ node1: well, node2, node3: well });
     await at(10, seen(bad));
@@ -177,7 +177,7 @@ describe('self-healing', () => {
     expect(placed(back)).toEqual({ node1: 10, node2: 10, node3: 10 });
   });
 
-  it('uses a node again at its button', async () => {
+  it('readmits a node when its button is pressed', async () => {
     const at = await begun();
     const seen = { node1: well, node2: bad, node3: well };
     await at(10, seen);
@@ -217,7 +217,7 @@ describe('the version rollout', () => {
     return at;
   };
 
-  it('goes from a canary by button and by parts to all', async () => {
+  it('proceeds from a canary to all instances by button and in substeps', async () => {
     const at = await begun();
     const canary = await at(5, 0);
     expect(split(canary)).toEqual([9, 1]);
@@ -242,7 +242,7 @@ describe('the version rollout', () => {
     expect(done.data.state).toMatchObject({ django: { version: 'v1.10' } });
   });
 
-  it('goes back by itself after 30 s of errors, and does not try that version again unasked', async () => {
+  it('rolls back after 30 s of errors, and does not retry that version automatically', async () => {
     const at = await begun();
     await at(5, 0);
     await at(125, 0);
@@ -259,7 +259,7 @@ describe('the version rollout', () => {
     expect(split(asked)).toEqual([9, 1]);
   });
 
-  it('takes the buttons of its page: a step forward, and a switch at once', async () => {
+  it('handles the buttons for the next step and for an immediate switch', async () => {
     const at = await begun();
     const canary = await at(5, 0);
     const { roles } = canary.data as { roles: { django: { global_actions: { id: string; data: JsonObject }[] } } };
@@ -272,7 +272,7 @@ describe('the version rollout', () => {
     const switched = await at(15, 0, [{ action: 'quick_switch', version: 'v1.10' }]);
     expect([Object.values(switched.answers), split(switched)]).toEqual([[{ version: 'v1.10' }], [0, 10]]);
     expect(switched.data.roles).toMatchObject({ django: { global_actions: [] } });
-    // Left by hand: it does not come back by itself, though it is the newest.
+    // An operator left this version, so it is not deployed again automatically although it is the newest.
     await at(16, 0, [{ action: 'quick_switch', version: 'v1.9' }]);
     expect(split(await at(19, 0))).toEqual([10, 0]);
     const back = await at(20, 0, [{ action: 'start_update', version: 'v1.10' }, { action: 'quick_switch' }]);

@@ -53,7 +53,7 @@ const explained = (role: string, parts: Partial<Parameters<typeof explainRole>[1
   explainRole(role, { schedule: healing, input, hosts: ['node1', 'node2', 'node3', 'node4'], ...parts });
 
 describe('the explanation of a role', () => {
-  it('says of each node whether it is placed there, how often and why, and with which numbers', () => {
+  it('lists placement, instance counts, reasons and numbers for each node', () => {
     const found = explained('django');
     expect(Object.keys(found?.nodes ?? {})).toEqual(['node1', 'node2', 'node3', 'node4']);
     expect(found?.nodes.node1).toMatchObject({ placed: true, instances: { django: expect.any(Number) } });
@@ -65,11 +65,11 @@ describe('the explanation of a role', () => {
     expect(found?.hash).toBe(healing.hash);
   });
 
-  it('knows no metrics where the node has not led the round', () => {
+  it('has no metrics if the node did not lead the round', () => {
     expect(explained('django', { input: null })?.metrics).toBeNull();
   });
 
-  it('shows metrics that are named after the role or after none, not those of others', () => {
+  it('shows the role’s metrics and shared ones, but not those of other roles', () => {
     const schedule = scheduleOf({ roles: { web: {}, db: {} } });
     const seen: JsonObject = { ...input, metrics: { [idOf('node2')]: { 'web.rate': 1, 'db.size': 2, rpm: 3 } } };
     expect(explainRole('web', { schedule, input: seen, hosts: [] })?.metrics).toEqual({
@@ -77,16 +77,16 @@ describe('the explanation of a role', () => {
     });
   });
 
-  it('names the hosts of which metrics are missing', () => {
+  it('names the hosts whose metrics are missing', () => {
     const without = { ...input, metrics_meta: { missing: [idOf('node2'), 'f'.repeat(32)] } };
     expect(explained('django', { input: without })?.missing).toEqual(['f'.repeat(32), 'node2']);
   });
 
-  it('knows no role that is nowhere, even one that is called as a member of every object', () => {
+  it('does not find an unknown role, even one named like a member of Object.prototype', () => {
     for (const role of ['celery', 'constructor', '__proto__', 'toString', '']) expect(explained(role)).toBeNull();
   });
 
-  it('reads every JSON as a schedule and as an input, and counts as absent what has another shape', () => {
+  it('accepts any JSON as schedule and input, and ignores unexpected shapes', () => {
     const word = fc.constantFrom('nodes', 'roles', 'explain', 'web', 'n1', 'daemons', 'instances', 'reasons', 'scores');
     const tree = fc.letrec<{ value: unknown }>((tie) => ({
       value: fc.oneof(
@@ -112,7 +112,7 @@ describe('the explanation of a role', () => {
   });
 });
 
-describe('a dataset in words', () => {
+describe('a formatted dataset', () => {
   it('is its newest value with its labels', () => {
     expect(datasetText(rate(77))).toBe('77');
     expect(datasetText(containers(2))).toBe('django.0 1, django.1 1');
@@ -124,7 +124,7 @@ describe('a dataset in words', () => {
     expect(datasetText(['Incompatible', 'Dissimilar'])).toBe('incompatible: Dissimilar');
   });
 
-  it('says something of anything', () => {
+  it('has a text for any input', () => {
     const kinds = fc.constantFrom('SingleSeries', 'MultiSeries', 'SingleTip', 'MultiTip', 'Chart', 'Empty', 'x');
     fc.assert(
       fc.property(
@@ -166,7 +166,7 @@ describe('verwalter explain', () => {
     return { code, out: out.join(''), complaint: complaints.join('\n') };
   };
 
-  it('prints a table of nodes with reasons and the metrics that were looked at', async () => {
+  it('prints a table of nodes with reasons and metrics', async () => {
     const { code, out } = await run('django');
     expect(code).toBe(0);
     expect(out).toMatch(
@@ -179,7 +179,7 @@ describe('verwalter explain', () => {
     expect(out).toMatch(/^node3 +django\.errors +77$/m);
   });
 
-  it('does not count what is said of all nodes as a node', () => {
+  it('does not count the entry for all nodes as a node', () => {
     const node = { placed: true, instances: {}, reasons: [], scores: {} };
     const all = { ...node, placed: false, reasons: ['15 of 30 have no place'] };
     const explained: Explained = {
@@ -196,7 +196,7 @@ describe('verwalter explain', () => {
     expect(text).toMatch(/^\(all\) +- +- +- +15 of 30 have no place$/m);
   });
 
-  it('prints one node alone, and JSON where that is asked for', async () => {
+  it('prints a single node or JSON on request', async () => {
     const { out } = await run('django', 'node3');
     expect(out).toMatch(/^role django: on 0 of 1 node,/);
     expect(out).not.toMatch(/^node1/m);
@@ -208,7 +208,7 @@ describe('verwalter explain', () => {
     );
   });
 
-  it('exits 1 and tells what there is where role or node are unknown', async () => {
+  it('exits 1 and lists the valid names for an unknown role or node', async () => {
     expect(await run('djnago')).toEqual({
       code: 1,
       out: '',
@@ -224,7 +224,7 @@ describe('verwalter explain', () => {
     known = healing;
   });
 
-  it('exits 1 where no agent answers, and 2 for options that cannot be meant', async () => {
+  it('exits 1 if no agent answers, and 2 for invalid options', async () => {
     const gone = await run('django', null, { url: `http://127.0.0.1:${await freePort()}` });
     expect([gone.code, gone.complaint]).toEqual([
       1,

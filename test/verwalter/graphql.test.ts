@@ -78,7 +78,7 @@ describe('GraphQL', () => {
     });
   });
 
-  it('does nothing by its mutation', async () => {
+  it('has a mutation without effect', async () => {
     expect(await ask('mutation { noop { ok } }')).toEqual({ status: 200, json: { data: { noop: { ok: true } } } });
   });
 
@@ -89,12 +89,12 @@ describe('GraphQL', () => {
     ['subscription { status { id } }', 'needs a WebSocket'],
     [5, 'the body is'],
     [`{ status { ${'peers { number '.repeat(3000)}`, 'Syntax Error'],
-  ])('answers what cannot be run with 400 and says why: %j', async (query, message) => {
+  ])('answers an invalid query with 400 and a reason: %j', async (query, message) => {
     const { status, json } = await ask(query);
     expect([status, json.errors[0].message]).toEqual([400, expect.stringContaining(message)]);
   });
 
-  it('has a page to try it on, whose script asks this path', async () => {
+  it('has an explorer page that queries this path', async () => {
     const page = await node.get('/v1/graphiql');
     expect([page.status, page.headers['content-type']]).toEqual([200, 'text/html; charset=utf-8']);
     for (const [, path = ''] of page.text.matchAll(/(?:src|href)="([^"]+)"/g)) {
@@ -107,7 +107,7 @@ describe('GraphQL', () => {
     expect((await ask(query.replace('subscription', 'query'))).json.errors).toBeUndefined();
   });
 
-  it('is broken by no query', async () => {
+  it('survives arbitrary queries', async () => {
     const words = ['{', '}', 'status', 'roles', 'number', 'fragment a on Status', '...a', '(x: 1)', '"', '@skip', '$x'];
     const text = fc.oneof(
       fc.string(),

@@ -43,7 +43,7 @@ const bench = () => {
 };
 
 describe('keys of actions', () => {
-  it('are known for a day', async () => {
+  it('are remembered for a day', async () => {
     const { ask, pass } = bench();
     expect([await ask('a'), await ask('a')]).toEqual([1, 1]);
     expect(await ask('a', undefined, 'something else')).toBe('other');
@@ -53,12 +53,12 @@ describe('keys of actions', () => {
     expect(await ask('a')).toBe(2);
   });
 
-  it('of what was not done are free again', async () => {
+  it('are released if the action had no effect', async () => {
     const { ask } = bench();
     expect([await ask('a', { status: 503, bytes: 0 }), await ask('a'), await ask('a')]).toEqual([1, 2, 2]);
   });
 
-  it('have the answer that came after the time was up, or are free where that says that nothing was done', async () => {
+  it('store a response that arrives after the timeout, or are released if it reports no effect', async () => {
     const keys = idempotency<number>({ nowMs: () => 0, isVain: (status) => status === 503, bytesOf: () => 1 });
     const underWay = { registered: Promise.resolve(200), final: Promise.resolve(504) };
     let begun = 0;
@@ -76,7 +76,7 @@ describe('keys of actions', () => {
     expect([await ask('b'), begun]).toEqual([504, 3]);
   });
 
-  it('are forgotten, the oldest first, where there are too many or their answers are too large', async () => {
+  it('are evicted oldest first if there are too many or their responses are too large', async () => {
     const many = bench();
     for (let key = 0; key <= mostKeys; key++) await many.ask(String(key));
     const before = (await many.ask('1')) as number;

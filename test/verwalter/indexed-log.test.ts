@@ -44,7 +44,7 @@ const deploy = (log: IndexedLog, id: string, lines: readonly string[] = ['a line
 };
 
 describe('the log of deployments', () => {
-  it('points from its index to the byte where each thing begins', () => {
+  it('indexes the byte offset of each entry', () => {
     const log = open();
     deploy(log, 'first');
     now += 1000;
@@ -77,7 +77,7 @@ describe('the log of deployments', () => {
     expect(readlinkSync(join(dir, 'web/latest'))).toBe('log.20260102030405.txt');
   });
 
-  it('begins a new file where one is full, and a new index each day', () => {
+  it('rotates full files and starts a new index each day', () => {
     const log = open();
     deploy(log, 'first');
     appendFileSync(join(dir, 'web/latest'), Buffer.alloc(10 * 2 ** 20, 'x'));
@@ -92,7 +92,7 @@ describe('the log of deployments', () => {
     expect(index()[2]?.[2]).toEqual({ variant: 'Role', fields: ['web', '20260103030405', 0] });
   });
 
-  it('removes what is old, but nothing that is written to or that is not its own', () => {
+  it('deletes old files, but not current or foreign ones', () => {
     deploy(open(), 'first');
     writeFileSync(join(dir, 'web/log.20250101000000.txt'), 'old');
     writeFileSync(join(dir, 'web/mine.txt'), 'not a log');
@@ -103,7 +103,7 @@ describe('the log of deployments', () => {
     expect(readdirSync(join(dir, 'web')).sort()).toEqual(['latest', 'log.20260102030405.txt', 'mine.txt']);
   });
 
-  it('that cannot be written stops nothing and says so', () => {
+  it('reports write errors and continues', () => {
     rmSync(dir, { recursive: true });
     writeFileSync(dir, '');
     const log = open();
@@ -111,7 +111,7 @@ describe('the log of deployments', () => {
     expect(log.problem()).toMatch(/ENOTDIR/);
   });
 
-  it('stays within its bounds whatever there is, and loses the oldest first', () => {
+  it('always stays within its limits and deletes the oldest files first', () => {
     const segment = fc.record({
       path: fc.uuid(),
       bytes: fc.nat(1000),

@@ -67,7 +67,7 @@ describe('the input of a scheduler', () => {
     expect(Number.isSafeInteger(seed)).toBe(true);
   });
 
-  it('has a seed that hangs on all the rest and on nothing else', () => {
+  it('has a seed that depends only on the rest of the input', () => {
     const { seed } = schedulerInput(parts());
     expect(schedulerInput(parts({ members: [...parts().members].reverse() })).seed).toBe(seed);
     const others = [

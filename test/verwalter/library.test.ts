@@ -5,7 +5,7 @@ import { forEachCase, result, samples } from './in-sandbox.ts';
 // The modules of `require "stellwerk/…"`, except those for placement (placement.test.ts).
 
 describe('hold', () => {
-  it('counts what is known to have held, and stops the clock while it is not known', async () => {
+  it('measures how long a condition is true, and pauses while it is unknown', async () => {
     const verdicts = [true, true, null, null, true, true, false, true];
     const { held } = await result<{ held: number[] }>(
       `local hold, timer, held = require 'stellwerk/hold', nil, {}
@@ -40,7 +40,7 @@ describe('threshold', () => {
     expect(await levels([200])).toBe('top');
   });
 
-  it('goes down only below, only after the time, and one level at a time', async () => {
+  it('goes down one level at a time, after the value has stayed below for the hold time', async () => {
     expect(await levels([100, 90, 90, 90, 90, 90, 90])).toBe('high high high high high high high');
     expect(await levels([100, 89, 89, 89, 89])).toBe('high high high high low');
     expect(await levels([100, 89, 89, 95, 89, 89, 89, 89])).toBe('high high high high high high high low');
@@ -59,7 +59,7 @@ describe('threshold', () => {
     }
   });
 
-  it('says what is wrong with a rule', async () => {
+  it('reports an invalid rule', async () => {
     const bad = (rule: string) => result(`require 'stellwerk/threshold'.step(nil, 1, ${rule}, 1)`);
     await expect(bad('{}')).rejects.toThrow('a rule is a list of levels');
     await expect(bad("{ { name = 'a' }, { name = 'b' } }")).rejects.toThrow("level 'b' has no number up");
@@ -68,7 +68,7 @@ describe('threshold', () => {
 });
 
 describe('ramp', () => {
-  it('goes quickly up and slowly down, and never stands still', async () => {
+  it('rises quickly, falls slowly and always makes progress', async () => {
     const cases = [
       [10, 20, 1000],
       [10, 20, 5000],
@@ -85,7 +85,7 @@ describe('ramp', () => {
 describe('daily', () => {
   // Friday, 2027-01-15.
   const at = (time: string) => Date.parse(`2027-01-15T${time}Z`);
-  it('knows the time and the day, by UTC and by an offset', async () => {
+  it('computes time and day in UTC and with an offset', async () => {
     const body = "return { require 'stellwerk/daily'.clock(case[1], case[2]) }";
     const cases = [[at('08:30:59'), 0], [at('23:30:00'), 60], [at('00:10:00'), -60], [0]];
     expect(await forEachCase(body, cases)).toEqual([
@@ -96,7 +96,7 @@ describe('daily', () => {
     ]);
   });
 
-  it('counts the beginning, not the end, and goes over midnight', async () => {
+  it('includes the start, excludes the end, and spans midnight', async () => {
     const body = `local rule = require 'stellwerk/daily'.pick(case, {
         { name = 'day', from = '08:00', to = '20:00', days = { 'fri' } },
         { name = 'night', from = '22:00', to = '06:00', days = { 'thu' } },
@@ -106,14 +106,14 @@ describe('daily', () => {
     expect(await forEachCase(body, times.map(at))).toEqual(['none', 'day', 'day', 'none', 'night', 'none', 'none']);
   });
 
-  it('names what is no time of day', async () => {
+  it('reports an invalid time of day', async () => {
     const bad = result("require 'stellwerk/daily'.pick(1, { { from = '25:00' } })");
     await expect(bad).rejects.toThrow("'25:00' is no time of day");
   });
 });
 
 describe('health', () => {
-  it('knows bad, good and unknown', async () => {
+  it('distinguishes bad, good and unknown', async () => {
     const cases = [
       { wanted: 10, running: 5, errors: 77 },
       { wanted: 10, running: 5, errors: 76 },
@@ -176,7 +176,7 @@ describe('health', () => {
 });
 
 describe('rollout', () => {
-  it('splits so that nothing is lost, and never goes below what was reached while it goes forward', async () => {
+  it('preserves the total and never reduces the new version’s share while advancing', async () => {
     const pipelines = samples(
       fc.record({
         total: fc.nat(20),
@@ -207,7 +207,7 @@ describe('rollout', () => {
     }
   });
 
-  it('goes on at an ack of its own step only, and back at a program’s error when told to', async () => {
+  it('advances only on an ack for the current step, and rolls back on request after a program’s error', async () => {
     const { log } = await result<{ log: unknown[] }>(
       `local rollout, state, log = require 'stellwerk/rollout', nil, {}
        local pipeline = { { name = 'migrate', forward_mode = 'ack', count = 0 }, { name = 'all', forward_mode = 'time', forward_time = 9, percent = 100 } }
@@ -240,7 +240,7 @@ describe('rollout', () => {
     ]);
   });
 
-  it('says what is wrong with a pipeline', async () => {
+  it('reports an invalid pipeline', async () => {
     const check = (pipeline: string) => result(`require 'stellwerk/rollout'.check(${pipeline})`);
     await expect(check('{}')).rejects.toThrow('a pipeline is a list of steps');
     await expect(check("{ { name = 'done' } }")).rejects.toThrow('missing or reserved: done');
@@ -251,7 +251,7 @@ describe('rollout', () => {
 
 describe('metrics', () => {
   const float = (values: readonly (number | null)[]) => ['Float', values];
-  it('reads series and tips by labels, and takes nothing for zero', async () => {
+  it('reads series and tips by labels, and never treats missing data as zero', async () => {
     const multi = [
       [{ node: 'a' }, float([null, 4, 2]), []],
       [{ node: 'b' }, float([10]), []],
@@ -283,7 +283,7 @@ describe('metrics', () => {
 });
 
 describe('toolbox', () => {
-  it('takes of each role the state that was changed last, and a person’s choice before a default', async () => {
+  it('picks each role’s newest state, and prefers an operator’s choice to a default', async () => {
     const parents = [
       { state: { a: { changed: 5, is: 'newer' }, b: { changed: 0, is: 'default' } } },
       { state: { a: { changed: 4, is: 'older' }, b: { changed: 1, is: 'chosen' }, c: { is: 'only' } } },
@@ -295,7 +295,7 @@ describe('toolbox', () => {
     expect(Object.values(states).map(({ is }) => is)).toEqual(['newer', 'chosen', 'only']);
   });
 
-  it('gives each role its buttons in order, and the rest apart', async () => {
+  it('groups buttons by role in order, and returns other actions separately', async () => {
     const actions = {
       '12': { button: { role: 'a', n: 2 } },
       '3': { button: { role: 'a', n: 1 } },

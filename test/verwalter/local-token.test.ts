@@ -34,7 +34,7 @@ const asked = async () => {
   return status;
 };
 
-it('a command sends the token that its user can read to an agent of this host that wants one', async () => {
+it('a command sends a readable token to a local agent that requires one', async () => {
   writeFileSync(file, 'viewer view other\nme admin right\n');
   expect(await asked()).toBe(200);
   writeFileSync(file, 'me admin outdated\n');
@@ -43,7 +43,7 @@ it('a command sends the token that its user can read to an agent of this host th
   expect(await asked()).toBe(401);
 });
 
-it('a command sends no token to other hosts by itself', () => {
+it('a command sends no token to other hosts by default', () => {
   writeFileSync(file, 'right\n');
   expect(localSecret('http://127.0.0.1:8379')).toBe('right');
   expect(localSecret('http://localhost:8379')).toBe('right');

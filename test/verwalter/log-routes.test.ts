@@ -57,7 +57,7 @@ const getJson = async (path: string): Promise<unknown> => JSON.parse((await get(
 const own = (path: string): string => readFileSync(join(folder, path), 'utf8');
 
 describe('logs over HTTP', () => {
-  it('gives each of the four kinds as it is in its file, by name and as latest', async () => {
+  it('serves all four kinds unchanged, by name and as latest', async () => {
     for (const [path, file] of [
       ['index/index.20260102.json', 'log/.index/index.20260102.json'],
       ['index/latest', 'log/.index/index.20260102.json'],
@@ -72,7 +72,7 @@ describe('logs over HTTP', () => {
     }
   });
 
-  it('lists what there is', async () => {
+  it('lists the available logs', async () => {
     expect(await getJson('/v1/log')).toEqual({ roles: ['web'], external: ['gone', 'nginx'] });
     expect(await getJson('/v1/log/role/web')).toMatchObject({
       files: [{ name: 'log.20260102030406.txt' }, { name: 'log.20260102030405.txt', current: true }],
@@ -84,7 +84,7 @@ describe('logs over HTTP', () => {
     expect((await get('/v1/log/external/gone')).status).toBe(404);
   });
 
-  it('refuses an alias that no sandbox file names, and tells which there are', async () => {
+  it('rejects an unknown alias and lists the valid ones', async () => {
     for (const path of [
       '/v1/log/external/other/access.log',
       '/v1/log/external/other',
@@ -105,7 +105,7 @@ describe('logs over HTTP', () => {
     }
   });
 
-  it('gives ranges of a file, and says where its end is to who asks beyond it', async () => {
+  it('serves ranges, and reports the size for a range beyond the end', async () => {
     const text = own('log/web/log.20260102030405.txt');
     const path = '/v1/log/role/web/latest';
     const part = await get(path, { range: 'bytes=10-19' });
@@ -116,7 +116,7 @@ describe('logs over HTTP', () => {
     expect([beyond.status, beyond.headers['content-range'], beyond.text]).toEqual([416, `bytes */${text.length}`, '']);
   });
 
-  it('does not send again what has not changed, and does once it has', async () => {
+  it('resends a file only if it has changed', async () => {
     const path = '/v1/log/external/nginx/sub/access.log';
     const first = await get(path);
     const etag = first.headers.etag ?? '';
@@ -157,7 +157,7 @@ describe('logs over HTTP', () => {
     ).toBe(true);
   });
 
-  it('a reader that goes in the middle of a large file harms nobody', async () => {
+  it('survives a reader that disconnects in the middle of a large file', async () => {
     writeFileSync(join(folder, 'nginx', 'large.log'), Buffer.alloc(30 * 2 ** 20));
     await new Promise<void>((resolve) => {
       const sent = request(
@@ -174,7 +174,7 @@ describe('logs over HTTP', () => {
     expect((await get('/v1/log/external/nginx/sub/access.log')).status).toBe(200);
   });
 
-  it('answers 404 where a link leads out of the folder', async () => {
+  it('answers 404 for a symlink that leaves the folder', async () => {
     for (const path of ['external/nginx/link', 'external/nginx/away/secret', 'role/web/log.20260102030406.txt']) {
       expect([path, (await get(`/v1/log/${path}`)).status]).toEqual([path, 404]);
     }
@@ -197,7 +197,7 @@ describe('logs over HTTP', () => {
     );
   });
 
-  it('opens below a folder only what is really there, for any text as a path', async () => {
+  it('opens only files inside the folder, for any path', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.oneof(

@@ -30,7 +30,7 @@ const textOf = (result: SchedulerRun): string => {
 };
 
 describe('data between JavaScript and Lua', () => {
-  it('is the same after the way in and out, as tables and as text', async () => {
+  it('survives a round trip, as tables and as text', async () => {
     const values = fc.sample(json, 300);
     const expected = canonicalJson({ values: values.map(throughLua) });
     expect(textOf(await run('return { schedule = { values = input.values } }', { values }))).toBe(expected);
@@ -54,14 +54,14 @@ describe('data between JavaScript and Lua', () => {
     expect(textOf(await run('return { schedule = input }', input))).toBe(canonicalJson({ actions: {}, ...input }));
   });
 
-  it('takes numbers at their bounds', async () => {
+  it('handles extreme numbers', async () => {
     const list = [0, -0, 1, -1, 2 ** 53, -(2 ** 53), 2 ** 53 + 2, 1e300, 5e-324, 0.1, 123456789.125];
     expect(textOf(await run('return { schedule = { list = input.list } }', { list }))).toBe(
       canonicalJson({ list: list.map((n) => n + 0) }),
     );
   });
 
-  it('refuses what is nested too deep, in both directions', async () => {
+  it('rejects excessive nesting in both directions', async () => {
     const deep = JSON.parse(`${'['.repeat(150)}${']'.repeat(150)}`) as Json;
     expect(await run('return "{}"', { deep })).toMatchObject({
       ok: false,
@@ -74,7 +74,7 @@ describe('data between JavaScript and Lua', () => {
     });
   });
 
-  it('reads JSON texts as JSON.parse does, or says that they are none', async () => {
+  it('parses and rejects JSON like JSON.parse', async () => {
     const texts = fc.sample(
       fc.oneof(fc.json(), fc.string(), fc.string({ unit: fc.constantFrom(...'{}[]",:0.1e-ntfu\\ ') })),
       300,
@@ -103,7 +103,7 @@ describe('data between JavaScript and Lua', () => {
     }
   });
 
-  it('survives main.lua of any bytes', async () => {
+  it('survives arbitrary bytes in main.lua', async () => {
     const unit = fc.constantFrom(
       'return',
       ' ',

@@ -126,7 +126,7 @@ const round = async (): Promise<string> => {
 };
 
 describe('a configuration folder of the original', () => {
-  it('is checked, decides and renders as it is', async () => {
+  it('passes the check, schedules and renders without changes', async () => {
     const file = await round();
     expect(await checkConfigDir(config, file)).toEqual({
       problems: [],
@@ -170,7 +170,7 @@ describe('a configuration folder of the original', () => {
       'django/v1/x.tera: templates in Tera are not rendered; write Handlebars in x.hbs',
     ],
     [{ 'templates/other/x.trm': '' }, 'other/x.trm: templates in Trimmer are not rendered; write Handlebars in x.hbs'],
-    [{ 'templates/old/v1/web.vw.yaml': '' }, 'old/v1/web.vw.yaml: nothing reads it; call it web.render.yaml'],
+    [{ 'templates/old/v1/web.vw.yaml': '' }, 'old/v1/web.vw.yaml: this file is not read; rename it to web.render.yaml'],
     [{ 'sandbox/log.yaml': 'log-dir: {}\n' }, 'sandbox/log.yaml:1: log-dir: unknown key'],
     [
       {
@@ -186,7 +186,7 @@ describe('a configuration folder of the original', () => {
       },
       'celery.render.yaml:3: ',
     ],
-  ] as const)('is refused for %j with what to write instead', async (changed, message) => {
+  ] as const)('is rejected for %j with a suggested replacement', async (changed, message) => {
     for (const [path, text] of Object.entries(changed)) put(path, text);
     const { problems } = await checkConfigDir(config);
     expect(problems).toEqual([expect.stringContaining(message)]);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { runScheduler, type SchedulerRun } from '../../src/verwalter/scheduler/engine.ts';
 
-// What schedulers of the original verwalter do: Lua 5.3, with modules of their own under any name.
+// Compatibility with schedulers of the original verwalter: Lua 5.3, and user modules with any name.
 
 const run = (main: string, more: Record<string, string> = {}, strict = false): Promise<SchedulerRun> =>
   runScheduler({ sources: { 'main.lua': main, ...more }, input: { hosts: ['a', 'b'] }, seed: 1, strict });
@@ -23,19 +23,22 @@ describe('a file in a legacy code page', () => {
 });
 
 describe('modules of the operator', () => {
-  it.each(['func', 'version', 'inspect', 'json', 'repr', 'table'])('goes before ours: %s', async (name) => {
-    const own = { [`${name}.lua`]: "return { mine = function() return 'mine' end }" };
-    expect(await scheduleOf(`return { schedule = { require('${name}').mine() } }`, own)).toEqual(['mine']);
-  });
+  it.each(['func', 'version', 'inspect', 'json', 'repr', 'table'])(
+    'take precedence over bundled modules: %s',
+    async (name) => {
+      const own = { [`${name}.lua`]: "return { mine = function() return 'mine' end }" };
+      expect(await scheduleOf(`return { schedule = { require('${name}').mine() } }`, own)).toEqual(['mine']);
+    },
+  );
 
-  it('leaves ours as they are for the modules that come with Stellwerk', async () => {
+  it('do not affect the imports of bundled modules', async () => {
     const own = { 'json.lua': 'return {}', 'func.lua': 'return {}' };
     const body = `local spread, toolbox = require 'stellwerk/spread', require 'stellwerk/toolbox'
       return { schedule = { spread.place { total = 3, nodes = input.hosts }, type(toolbox), type(require('stellwerk/json').encode) } }`;
     expect(await scheduleOf(body, own)).toEqual([{ a: 2, b: 1 }, 'table', 'function']);
   });
 
-  it('has the standard libraries by their names', async () => {
+  it('can require the standard libraries by name', async () => {
     const names = ['string', 'table', 'math', 'utf8', 'debug', 'coroutine', 'package', '_G'];
     const body = `local same = {}
       for i, name in ipairs { '${names.join("', '")}' } do same[i] = require(name) == _G[name] end
@@ -55,7 +58,7 @@ describe('modules of the operator', () => {
     expect(await scheduleOf(body, more, head)).toEqual([2, 'HO!', 'printed']);
   });
 
-  it('may be classes, where it is strict too', async () => {
+  it('may be classes, even in strict mode', async () => {
     const more = {
       'point.lua': `local P = {} P.__index = P function P.new(x) return setmetatable({ x = x }, P) end
         function P:twice() return self.x * 2 end P.origin = P.new(0) return P`,
@@ -66,7 +69,7 @@ describe('modules of the operator', () => {
       expect(await run(body, more, strict)).toMatchObject({ ok: true, text: '[8,0]' });
   });
 
-  it('may put itself into package.loaded', async () => {
+  it('may register themselves in package.loaded', async () => {
     expect(
       await scheduleOf("return { schedule = { require('m').x } }", { 'm.lua': 'package.loaded[...] = { x = 5 }' }),
     ).toEqual([5]);
@@ -83,7 +86,7 @@ describe('code for Lua 5.3', () => {
     expect(await scheduleOf(body)).toEqual([8, expect.closeTo(3), 8, 0.625, 4, true, false, true, true]);
   });
 
-  it('is told where it stands, and gets at no function of the host', async () => {
+  it('can read source locations, but cannot reach host functions', async () => {
     const body = `local here = debug.getinfo(1, 'Slf')
       return { schedule = { here.short_src, here.currentline, here.func == nil, debug.getinfo(99) == nil } }`;
     expect(await scheduleOf(body)).toEqual(['scheduler/v1/main.lua', 3, true, true]);

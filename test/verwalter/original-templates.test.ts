@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeText } from '../../src/base/text-file.ts';
 import { compileTemplates, type RenderStyle } from '../../src/verwalter/render/handlebars.ts';
 
-// What templates of the original verwalter get from the Rust crate handlebars 0.26.
+// Compatibility with templates of the original verwalter, which uses the Rust crate handlebars 0.26.
 
 const render = (
   source: string,
@@ -37,7 +37,7 @@ describe('templates of the original', () => {
     ['{{#each m as |k v|}}{{k}}={{v}} {{/each}}', { m: { b: 2, a: 1 } }, 'a=1 b=2 '],
     ['{{#each a as |x|}}{{x}}{{@index}}{{#if @last}}.{{/if}}{{/each}}', { a: ['p', 'q'] }, 'p0q1.'],
     ['{{{{raw}}}}{{x.0}}{{{{/raw}}}}', { x: [1] }, '{{x.0}}'],
-    // Upwards: out of one block, of two, and with one step too many, as templates for an older Handlebars have it.
+    // Parent paths: out of one block, out of two, and one level too many, as in templates for older Handlebars.
     [
       '{{#each a}}{{../y}}{{#each b}}{{this}}{{../n}}{{../../y}}{{/each}}{{/each}}',
       { y: 'Y', a: [{ n: 'N', b: [1] }] },
@@ -59,7 +59,7 @@ describe('templates of the original', () => {
     expect(render(source, variables)).toEqual([text, []]);
   });
 
-  it('goes to the outer variable where an item has one of that name, and says so', () => {
+  it('uses the outer variable and warns if an item has one of the same name', () => {
     const variables = { name: 'root', roles: [1], hosts: [{ name: 'h' }] };
     expect(render('{{#each hosts}}{{#each ../roles}}{{../name}}{{/each}}{{/each}}', variables)).toEqual([
       'root',
@@ -67,12 +67,12 @@ describe('templates of the original', () => {
     ]);
   });
 
-  it('warns of a template in another encoding than UTF-8', () => {
+  it('warns about a template that is not UTF-8', () => {
     const latin1 = decodeText(Buffer.from('a\n# gr\xfc\xdfe\n', 'latin1'));
     expect(render(latin1)[1]).toEqual(['warning: t.hbs: line 2: not UTF-8; save the file in this encoding']);
   });
 
-  it('writes nothing for a variable that is missing, with a warning; strict, it is an error', () => {
+  it('renders a missing variable as empty with a warning, or fails in strict mode', () => {
     const source = 'a\nport={{ port }}{{quote db.name}}';
     expect(render(source)).toEqual([
       'a\nport=""',
@@ -85,7 +85,7 @@ describe('templates of the original', () => {
     expect(render('{{x}}', { x: null })).toEqual(['', []]);
   });
 
-  it('escapes for HTML only where it is asked to, and warns where nobody said', () => {
+  it('escapes HTML only on request, and warns if escaping is unspecified', () => {
     const variables = { x: '"a" & <b>' };
     expect(render('{{x}} {{{x}}}', variables, { escape: 'html' })).toEqual([
       '&quot;a&quot; &amp; &lt;b&gt; "a" & <b>',
@@ -96,11 +96,11 @@ describe('templates of the original', () => {
     expect(render('{{{x}}}', variables)).toEqual([variables.x, []]);
   });
 
-  it('logs what it is told to', () => {
+  it('supports the log helper', () => {
     expect(render('a{{log "x" n}}b', { n: 5 })).toEqual(['ab', ['log: x 5']]);
   });
 
-  it('names the partials that include each other without end, and those that are not there', () => {
+  it('reports endlessly recursive and missing partials', () => {
     expect(() => render('{{> t.hbs}}')).toThrow('t.hbs: includes itself without end (t.hbs > t.hbs)');
     expect(() => render('{{> a.hbs}}', {}, {}, { 'a.hbs': '{{> b.hbs}}', 'b.hbs': '{{> a.hbs}}' })).toThrow(
       /includes itself without end \((a.hbs > b.hbs > a.hbs|b.hbs > a.hbs > b.hbs)\)/,

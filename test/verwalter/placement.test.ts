@@ -67,7 +67,7 @@ describe('spread', () => {
     }
   });
 
-  it('moves only what was on a node that left, and a node that comes takes no more than its share', async () => {
+  it('moves only the instances of a lost node, and gives a new node no more than its share', async () => {
     const [left, back] = await place([
       { total: 9, nodes: ['a', 'c'], previous: { a: 3, b: 3, c: 3 } },
       { total: 9, nodes: ['a', 'b', 'c'], previous: { a: 5, c: 4 } },
@@ -76,7 +76,7 @@ describe('spread', () => {
     expect(back).toMatchObject({ counts: { a: 3, b: 3, c: 3 }, report: { started: 3, stopped: 3 } });
   });
 
-  it('spreads over zones before nodes, by weights, and to what is preferred among equals', async () => {
+  it('spreads over zones before nodes, honours weights, and breaks ties by affinity', async () => {
     const zone = { a: 'x', b: 'x', c: 'x', d: 'y' };
     const placed = await place([
       { total: 6, nodes: ['a', 'b', 'c', 'd'], zone },
@@ -188,7 +188,7 @@ describe('pack', () => {
     return null;
   };
 
-  it('is never more than a node has, leaves nothing out that has room, and tells why of every pair', async () => {
+  it('never exceeds capacity, places everything that fits, and explains every pair', async () => {
     const plans = samples(plan, 120);
     for (const [index, { placed, unplaced, explain }] of (await pack(plans)).entries()) {
       const { tasks, nodes } = plans[index] as { tasks: Task[]; nodes: Node[] };
@@ -211,7 +211,7 @@ describe('pack', () => {
     }
   });
 
-  it('leaves everything where it is when nothing changes, and moves only what was on a node that is lost', async () => {
+  it('is stable without changes, and moves only the instances of a lost node', async () => {
     const plans = samples(plan, 60);
     const first = await pack(plans);
     const again = await pack(plans.map((each, index) => ({ ...each, previous: first[index]?.placed })));
@@ -231,7 +231,7 @@ describe('pack', () => {
     }
   });
 
-  it('fills one node before the next, or spreads, as it is told', async () => {
+  it('packs or spreads according to the strategy', async () => {
     const nodes = [
       { name: 'a', cpu: 100 },
       { name: 'b', cpu: 100 },
@@ -244,7 +244,7 @@ describe('pack', () => {
     expect(packed.map(({ placed }) => placed.t)).toEqual([{ a: 4 }, { a: 2, b: 2 }]);
   });
 
-  it('says with numbers why something has no place', async () => {
+  it('explains unplaced instances with numbers', async () => {
     const nodes = [
       { name: 'small', cpu: 100, memory: 10, labels: { disk: 'ssd' } },
       { name: 'wrong', cpu: 900, memory: 900, labels: { disk: 'hdd' } },
@@ -273,7 +273,7 @@ describe('pack', () => {
 });
 
 describe('explain', () => {
-  it('joins nodes that were refused for one reason, where they are many', async () => {
+  it('groups nodes with the same rejection reason if there are many', async () => {
     const { why } = await result<{ why: { r: Record<string, unknown> } }>(
       `local why = require 'stellwerk/explain'.new()
        why:placed('r', 'n000', 'here', { free = 5 })

@@ -36,7 +36,7 @@ describe('the plots that a schedule declares', () => {
     });
   });
 
-  it('are left out where they cannot be drawn, with the place and what is expected there', () => {
+  it('are skipped if invalid, with the path and the expected value', () => {
     const line = { metric: 'm' };
     expect(read('x')).toEqual({ plots: [], warnings: ['plots: expected a list of plots, not "x"'] });
     expect(
@@ -62,7 +62,7 @@ describe('the plots that a schedule declares', () => {
     });
   });
 
-  it('are as many as one query can ask for', () => {
+  it('are limited to the size of one query', () => {
     const plot = (lines: number) => ({ title: 'a', lines: Array.from({ length: lines }, () => ({ metric: 'm' })) });
     const { plots, warnings } = read([plot(mostPlotLines), plot(1)]);
     expect(plots).toHaveLength(1);

@@ -55,8 +55,8 @@ const ask = async (path: string, body: unknown = null) => {
   return [reply.status, JSON.parse(reply.text)];
 };
 
-describe('what a node says of itself', () => {
-  it('is a status with the names of the original', async () => {
+describe('the API of a node', () => {
+  it('has a status with the field names of the original', async () => {
     const status = JSON.parse((await node.get('/v1/status')).text);
     expect(status).toMatchObject({
       version: '0.0.1',
@@ -79,13 +79,13 @@ describe('what a node says of itself', () => {
     expect(Math.abs(status.last_stable_timestamp - Date.now())).toBeLessThan(60_000);
   });
 
-  it('is had indented and for grep as well', async () => {
+  it('also serves indented and greppable formats', async () => {
     expect((await node.get('/v1/status.pretty')).text).toContain('\n  "hostname": "n1",\n');
     expect((await node.get('/v1/scheduler_input.gron')).text).toContain('json.current_host = "n1";');
     expect((await node.get('/v1/schedule.pretty')).headers['content-type']).toBe('application/json');
   });
 
-  it('is ready while a leader is known whose schedule it holds, and leads others to that leader', async () => {
+  it('reports ready while it has the leader’s schedule, and redirects to the leader', async () => {
     expect((await node.get('/ready')).status).toBe(200);
     node.lead(false);
     for (const path of ['/ready', '/v1/ready']) {
@@ -99,7 +99,7 @@ describe('what a node says of itself', () => {
     await expect.poll(async () => (await node.get('/ready')).status, until).toBe(200);
   });
 
-  it('is changed by POST alone, and by JSON alone', async () => {
+  it('accepts changes only as POST with JSON', async () => {
     expect((await node.get('/v1/force_render_all', { authorization: 'Bearer secret' })).status).toBe(405);
     const text = { authorization: 'Bearer secret', 'content-type': 'text/plain' };
     expect((await node.post('/v1/action', {}, text)).status).toBe(415);
@@ -107,12 +107,12 @@ describe('what a node says of itself', () => {
 });
 
 describe('query.lua', () => {
-  it('is not needed', async () => {
+  it('is optional', async () => {
     expect(await ask('x')).toEqual([404, { error: 'scheduler/v1/query.lua has no function query' }]);
     expect(JSON.parse((await node.get('/v1/roles_data')).text)).toMatchObject({ all_roles: ['web'] });
   });
 
-  it('tells which roles to render, in the place of the schedule, and answers queries', async () => {
+  it('overrides the roles to render and answers queries', async () => {
     node.put('config/scheduler/v1/query.lua', query);
     await expect.poll(() => node.read('out'), until).toBe('of query.lua on n1');
     expect(JSON.parse((await node.get('/v1/roles_data')).text)).toEqual({
@@ -123,7 +123,7 @@ describe('query.lua', () => {
     expect(await ask('a/b%20c', { x: [1, null] })).toEqual([200, answer]);
   });
 
-  it('that fails or does not end is an error of the query alone', async () => {
+  it('that fails or hangs affects only the query', async () => {
     expect(await ask('fail')).toEqual([
       500,
       { error: expect.stringContaining('scheduler/v1/query.lua:12: no such luck') },
@@ -139,14 +139,14 @@ describe('query.lua', () => {
     ['return 5', 'render_roles returned no table'],
     ['return { to_render = { web = 5 } }', 'to_render.web is not a table of variables'],
     ["return { to_render = {}, all_roles = 'web' }", 'all_roles is not a list of names'],
-  ])('whose render_roles does %s leaves what was rendered, and says so', async (body, message) => {
+  ])('whose render_roles does %s keeps the rendered roles and reports an error', async (body, message) => {
     node.put('config/scheduler/v1/query.lua', `return { render_roles = function() ${body} end }`);
     await expect.poll(() => node.verwalter.status().errors.query ?? '', until).toContain(message);
     expect(node.read('out')).toBe('of query.lua on n1');
     expect((await node.get('/v1/roles_data')).status).toBe(500);
   });
 
-  it('is heard again once it is repaired', async () => {
+  it('is used again once it is repaired', async () => {
     const text = query.replace('of query.lua on', 'again on');
     node.put('config/scheduler/v1/query.lua', text);
     await expect.poll(() => node.read('out'), until).toBe('again on n1');

@@ -91,7 +91,7 @@ const counts = (data: JsonObject, process: string): (number | undefined)[] =>
 const even = (total: number) => ({ node1: total / 3, node2: total / 3, node3: total / 3 });
 
 describe('the scheduler of the quickstart', () => {
-  it('starts a virgin cluster of unknown load with 10 web and 5 worker, spread evenly', async () => {
+  it('starts a new cluster of unknown load with 10 web and 5 worker, spread evenly', async () => {
     const { data, warnings } = await schedule({ now: t0 });
     expect(counts(data, 'web')).toEqual([4, 3, 3]);
     expect(counts(data, 'worker')).toEqual([2, 2, 1]);
@@ -99,7 +99,7 @@ describe('the scheduler of the quickstart', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('waits at first for the nodes that it should have, but not for ever', async () => {
+  it('waits a limited time for the expected nodes at startup', async () => {
     const first = await schedule({ now: t0, absent: ['node1'] });
     expect(counts(first.data, 'web')).toEqual([undefined, 0, 0]);
     const later = await schedule({ now: t0 + 21_000, absent: ['node1'], parents: [first.data] });
@@ -125,7 +125,7 @@ describe('the scheduler of the quickstart', () => {
     expect(counts(fallen.data, 'web')?.reduce((sum: number, n) => sum + (n ?? 0), 0)).toBe(10);
   });
 
-  it('begins the hold time anew when the rate rises in between', async () => {
+  it('restarts the hold time when the rate rises', async () => {
     const high = await schedule({ now: t0, parents: [(await schedule({ now: t0 - 5000 })).data], rpm: even(12_000) });
     const falling = await schedule({ now: t0 + 5000, parents: [high.data], rpm: even(8000) });
     const risen = await schedule({ now: t0 + 10_000, parents: [falling.data], rpm: even(9400) });
@@ -182,7 +182,7 @@ describe('the scheduler of the quickstart', () => {
     expect(odd.answers).toEqual({ '7': { error: 'unknown action' }, '8': { error: 'unknown action' } });
   });
 
-  it('takes of two parents the part that was changed last, in whichever order they come', async () => {
+  it('takes the newer state of two parents, in either order', async () => {
     const start = await schedule({ now: t0 });
     const pressed = await schedule({
       now: t0 + 5000,
@@ -200,7 +200,7 @@ describe('the scheduler of the quickstart', () => {
     }
   });
 
-  it('routes through nginx where it is there', async () => {
+  it('routes through nginx if it is installed', async () => {
     const { data } = await schedule({ now: t0, nginx: true });
     const router = rolesOfNode(data, 'node3').get('router');
     expect(router?.upstream).toHaveLength(10);
@@ -208,7 +208,7 @@ describe('the scheduler of the quickstart', () => {
     expect(daemonsOf(data, 'node1').load?.variables).toMatchObject({ target_port: 8380, target_count: '1' });
   });
 
-  it('is rendered to a process config that says what the schedule says', async () => {
+  it('renders a process config that matches the schedule', async () => {
     const { data } = await schedule({ now: t0 });
     const template = readFileSync(join(example, 'templates/quickstart/processes.yaml.hbs'), 'utf8');
     const variables = { ...rolesOfNode(data, 'node1').get('quickstart'), node: 'node1' };

@@ -116,7 +116,7 @@ const expected = (n: number): unknown => {
 };
 
 describe('recordings', () => {
-  it('give back every round as it was handed over', async () => {
+  it('return every round unchanged', async () => {
     const recorder = open();
     await record(recorder, 0, 30);
     await recorder.stop();
@@ -124,7 +124,7 @@ describe('recordings', () => {
     expect(plain(await all())).toEqual(Array.from({ length: 30 }, (_, n) => expected(n)));
   });
 
-  it('are read while they are written, by id too', async () => {
+  it('can be read during writing, also by id', async () => {
     const recorder = open();
     await record(recorder, 0, 12);
     expect((await recorder.heads()).map(({ id }) => id)).toEqual(Array.from({ length: 12 }, (_, n) => t0 + n * 5000));
@@ -144,7 +144,7 @@ describe('recordings', () => {
     expect((statSync(files()[0] ?? '').size - first) / 9).toBeLessThan(500);
   });
 
-  it('go on after a restart, and an id never comes twice though the clock went back', async () => {
+  it('continue after a restart with unique ids, even if the clock went back', async () => {
     const first = open();
     await record(first, 10, 12);
     await first.stop();
@@ -174,7 +174,7 @@ describe('recordings', () => {
     }
   });
 
-  it('put a file that is none of theirs aside and say so', async () => {
+  it('move an invalid file aside and report it', async () => {
     const recorder = open();
     await record(recorder, 0, 3);
     await recorder.stop();
@@ -188,7 +188,7 @@ describe('recordings', () => {
     ]);
   });
 
-  it('name the round whose bytes a disk has changed, and give those before it', async () => {
+  it('report a corrupted round and return the earlier ones', async () => {
     const recorder = open();
     await record(recorder, 0, 6);
     await recorder.stop();
@@ -208,7 +208,7 @@ describe('recordings', () => {
     expect(found).toEqual([0, 1, 2].map((n) => t0 + n * 5000));
   });
 
-  it('say that the disk failed, lose that round only, and go on when it is well again', async () => {
+  it('report a disk failure, lose only that round, and continue after recovery', async () => {
     const recorder = open();
     await record(recorder, 0, 2);
     await recorder.stop();
@@ -251,12 +251,12 @@ describe('the ring', () => {
   const segments = Array.from({ length: 100 }, (_, index) => segment(index));
   const now = 99 * 1_200_000;
 
-  it('drops what is older than its time', () => {
+  it('drops expired files', () => {
     const gone = outdatedRecordings(segments, { ms: 10 * 3_600_000, bytes: 1e9 }, now);
     expect(gone.length).toBe(69);
     expect(Math.max(...gone.map(Number))).toBe(68);
   });
-  it('drops the oldest beyond its size', () => {
+  it('drops the oldest files above the size limit', () => {
     const gone = outdatedRecordings(segments, { ms: 10 * day, bytes: 2000 }, now);
     expect(gone.map(Number).sort((a, b) => a - b)).toEqual(Array.from({ length: 80 }, (_, index) => index));
   });
@@ -285,7 +285,7 @@ describe('bytes of a recording', () => {
     return encodeFrame({ ...round(7), id: 5 }, raw.length, raw);
   };
 
-  it('are told whole from cut and damaged: no byte of a head can change unseen', () => {
+  it('are checked for truncation and for any changed byte in a head', () => {
     const bytes = frame();
     const head = decodeFrameHead(bytes);
     if ('problem' in head) throw new Error(head.problem);
@@ -299,7 +299,7 @@ describe('bytes of a recording', () => {
       }),
     );
   });
-  it('never throw, whatever they are', () => {
+  it('never make the decoder throw', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         decodeFrameHead(bytes);
@@ -307,7 +307,7 @@ describe('bytes of a recording', () => {
       }),
     );
   });
-  it('never throw and end soon where some of a body are changed', () => {
+  it('are decoded quickly and without throwing if a body is corrupted', () => {
     const raw = encodeBody(bodyOfRound(round(7), emptyBlobTable()));
     fc.assert(
       fc.property(
@@ -322,7 +322,7 @@ describe('bytes of a recording', () => {
       { numRuns: 500 },
     );
   });
-  it('of a whole file, changed or cut anywhere, give rounds as they were or an error', async () => {
+  it('yield the original rounds or an error, wherever a file is changed or truncated', async () => {
     const recorder = open();
     await record(recorder, 0, 4);
     await recorder.stop();
@@ -349,8 +349,8 @@ describe('bytes of a recording', () => {
   });
 });
 
-describe('a round taken apart', () => {
-  it('is put together again whatever JSON its input is', async () => {
+describe('a round split into parts', () => {
+  it('is reassembled for any JSON input', async () => {
     const json = fc.jsonValue({ maxDepth: 3 });
     let n = 0;
     const recorder = open();

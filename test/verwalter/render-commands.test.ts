@@ -25,7 +25,7 @@ describe('!SplitText', () => {
 - !SplitText { section: '^\\[(.+)\\]$', validate: '^[a-z./]+$', dest: "${host.root}/out/(*).conf", mode: 0600 }
 `);
 
-  it('writes each part to its file, and removes those that are parts no more', async () => {
+  it('writes each part to its file and removes obsolete files', async () => {
     mkdirSync(join(host.root, 'out'));
     host.put('out/old.conf', 'old');
     host.put('out/other.txt', 'not ours');
@@ -41,11 +41,11 @@ describe('!SplitText', () => {
     mkdirSync(join(host.root, 'out'));
     host.put('config/templates/t/conf.hbs', '[a]\nfine\n[../x]\nevil\n');
     yaml();
-    expect(await errorOf()).toMatch(/x\.render\.yaml:3: !SplitText .*line 3: "\.\.\/x" is no name/);
+    expect(await errorOf()).toMatch(/x\.render\.yaml:3: !SplitText .*line 3: "\.\.\/x" is not a valid name/);
     expect(readdirSync(join(host.root, 'out'))).toEqual([]);
   });
 
-  it('is put back as it was, removed files too, when a later command fails', async () => {
+  it('is rolled back, including removed files, when a later command fails', async () => {
     host.put('out/old.conf', 'old');
     host.put('config/templates/t/conf.hbs', '[a]\none\n');
     host.commands(`commands:
@@ -57,7 +57,7 @@ describe('!SplitText', () => {
     expect(host.get('out/old.conf')).toBe('old');
   });
 
-  it('loses no line of any text that it takes', () => {
+  it('loses no line of any accepted text', () => {
     const name = fc.stringMatching(/^[a-z]{1,6}$/);
     const body = fc.array(fc.stringMatching(/^[^[\n]*$/), { maxLength: 4 });
     fc.assert(
@@ -78,7 +78,7 @@ describe('!SplitText', () => {
 });
 
 describe('!CleanFiles', () => {
-  it('removes what matches and is not on its list, and nothing else', async () => {
+  it('removes only matching files that are not on its list', async () => {
     for (const path of ['a.conf', 'b.conf', '.hidden.conf', 'deep/c.conf', 'd.txt']) host.put(`out/${path}`, path);
     symlinkSync('/etc/passwd', join(host.root, 'out/link.conf'));
     host.put('config/templates/t/conf.hbs', 'a\nx\n');
@@ -95,7 +95,7 @@ describe('!CleanFiles', () => {
     ]);
   });
 
-  it('removes nothing where its list is missing', async () => {
+  it('removes nothing if its list is missing', async () => {
     host.put('out/a.conf', 'a');
     host.put('config/templates/t/conf.hbs', '');
     host.commands(`commands:\n- !CleanFiles { pattern: "${host.root}/out/(*).conf", keep_list: /no/such }\n`);
@@ -103,7 +103,7 @@ describe('!CleanFiles', () => {
     expect(host.get('out/a.conf')).toBe('a');
   });
 
-  it('compares what stands in the parentheses', () => {
+  it('compares the captured part of the path', () => {
     const part = (pattern: string, path: string) => {
       const compiled = pathPattern(pattern);
       return 'problem' in compiled ? compiled.problem : compiled.match(path);
@@ -122,7 +122,7 @@ describe('!CleanFiles', () => {
     expect(part('dir/(*)', '/dir/x')).toMatch(/not an absolute path/);
   });
 
-  it('takes any pattern without an exception, and finds only what lies below its base', () => {
+  it('never throws on a pattern, and finds only files below its base', () => {
     const piece = fc.constantFrom('*', '**', '?', '/', 'a', '.', '[', '\\', '+', '|', '{', '$', '^', '-');
     fc.assert(
       fc.property(fc.array(piece), fc.array(piece), fc.string(), (before, inside, path) => {
@@ -147,7 +147,7 @@ describe('!Atomic', () => {
   - !Sh "echo {{ role }} > {{ staging }}/role; ! grep -q evil {{ staging }}/main.conf"
 ${more}`);
 
-  it('swaps a whole folder by its link, and removes the one that was there', async () => {
+  it('swaps a folder through its symlink and removes the old one', async () => {
     host.put('config/templates/t/conf.hbs', '{{value}}');
     yaml();
     expect(await errorOf({ value: 1 })).toBe('');
@@ -159,7 +159,7 @@ ${more}`);
     expect(readdirSync(host.root).filter((name) => name.startsWith('site')).length).toBe(2);
   });
 
-  it('keeps the old folder when filling the new one fails, or something after it', async () => {
+  it('keeps the old folder if staging or a later command fails', async () => {
     host.put('config/templates/t/conf.hbs', '{{value}}');
     yaml('- !Check [sh, -c, "! grep -q bad $0", "{{ files.conf }}"]\n');
     await host.render({ value: 'good' });
@@ -172,11 +172,11 @@ ${more}`);
     }
   });
 
-  it('does not take the place of a folder that is no link', async () => {
+  it('does not replace a real folder', async () => {
     host.put('site/mine', 'mine');
     host.put('config/templates/t/conf.hbs', '');
     yaml();
-    expect(await errorOf()).toMatch(/is there and is no link; move it away/);
+    expect(await errorOf()).toMatch(/exists and is not a symlink; move it away/);
     expect(lstatSync(join(host.root, 'site')).isDirectory()).toBe(true);
     expect(readdirSync(host.root).filter((name) => name.startsWith('site.'))).toEqual([]);
   });
@@ -259,7 +259,7 @@ describe('a render file', () => {
     expect(one("!SplitText { section: '(x', validate: y, src: a, dest: '/(*)' }")).toMatch(
       /section: .*[Uu]nterminated/,
     );
-    expect(one("!SplitText { section: '(x)', validate: y, src: a, dest: /a }")).toMatch(/has \(\*\) once/);
+    expect(one("!SplitText { section: '(x)', validate: y, src: a, dest: /a }")).toMatch(/contain \(\*\) once/);
     expect(one('!CleanFiles { pattern: /a, keep_list: b }')).toMatch(/pattern: .*parentheses/);
     expect(one('!Signal { pidfile: a, signal: NOPE }')).toMatch(/no signal NOPE/);
     expect(one('!Condition { commands: [] }')).toMatch(/vars_changed is needed/);
@@ -269,7 +269,7 @@ describe('a render file', () => {
     expect(refusal('templates: {}\ncommands: []\nrollback: maybe\n')).toMatch(/:3: rollback: true or false/);
   });
 
-  it('of any bytes gives a file or an error with its name', () => {
+  it('with arbitrary bytes is parsed or rejected with its name', () => {
     fc.assert(
       fc.property(fc.string(), fc.constantFrom('!Cmd', '!Copy', '!Condition', '!Atomic', '!SplitText'), (text, tag) => {
         for (const yaml of [text, `templates: {}\ncommands:\n- ${tag} ${text}\n`]) {
@@ -280,7 +280,7 @@ describe('a render file', () => {
     );
   });
 
-  it('may leave what it wrote as it is', async () => {
+  it('can disable rollback', async () => {
     host.put('config/templates/t/conf.hbs', 'new');
     host.commands(`rollback: false\ncommands:\n- !Copy { dest: ${host.root}/out }\n- !Cmd [false]\n`);
     expect(await errorOf()).toContain('exit code 1');
@@ -289,7 +289,7 @@ describe('a render file', () => {
 });
 
 describe('sandbox/*.yaml', () => {
-  it('bounds which programs start and which files are written', async () => {
+  it('restricts programs and writable files', async () => {
     host.put('config/templates/t/conf.hbs', 'x');
     host.put('config/sandbox/a.yaml', `allowed-commands: [/usr/bin/tru*]\nwritable-paths: ["${host.root}/out/**"]\n`);
     mkdirSync(join(host.root, 'out'));
@@ -302,7 +302,7 @@ describe('sandbox/*.yaml', () => {
     expect(await errorOf({ v: 2 })).toMatch(/!Sh \/bin\/sh: not among allowed-commands/);
   });
 
-  it('is refused with file, line and key; the last good one holds', async () => {
+  it('is rejected with file, line and key, and the last valid one stays in effect', async () => {
     host.put('config/sandbox/a.yaml', 'allowed-commands: [/usr/bin/true]\n');
     host.put('config/templates/t/conf.hbs', '');
     host.commands('commands:\n- !Cmd [false]\n');
@@ -315,7 +315,7 @@ describe('sandbox/*.yaml', () => {
       host.put('other/x.yaml', text);
       return () => readSandbox(join(host.root, 'other'));
     };
-    expect(refusal('log-dirs: { a: relative }\n')).toThrow(/x\.yaml:1: log-dirs\.a: relative is no absolute path/);
+    expect(refusal('log-dirs: { a: relative }\n')).toThrow(/x\.yaml:1: log-dirs\.a: relative must be an absolute path/);
     expect(refusal('log-dirs: { "../a": /b }\n')).toThrow(/not a plain name/);
     expect(refusal('writable-paths: [/a/../b]\n')).toThrow(/without \.\./);
     expect(refusal('command-timeout: soon\n')).toThrow(/expected a duration/);

@@ -53,7 +53,7 @@ describe('verwalter render', () => {
     expect(host.get('log/r/latest')).toMatch(/d ------------ r: RoleStart -.*\+value 1 of r.*r: RoleFinish/s);
   });
 
-  it('has an exit code for each thing that can be wrong, and touches nothing', async () => {
+  it('has an exit code for each kind of error and changes nothing', async () => {
     const codes = async (options: Partial<RenderOnceOptions>) => {
       const { code, err } = await run(options);
       return [code, err.trim()];
@@ -87,7 +87,7 @@ describe('verwalter render', () => {
     expect(await codes({ vars: variables() })).toEqual([3, expect.stringContaining('a.yaml:1: nonsense: unknown key')]);
   });
 
-  it('says that its log could not be written, having done its work', async () => {
+  it('completes the render and reports an unwritable log', async () => {
     host.put('log', 'a file where the folder should be');
     expect(await run({ vars: variables() })).toMatchObject({ code: 81, err: expect.stringContaining('log: ') });
     expect(host.get('out')).toBe('value 1 of r\n');
@@ -104,7 +104,7 @@ describe('verwalter render', () => {
     expect(existsSync(join(host.root, 'log'))).toBe(false);
   });
 
-  it('renders all roles of a node beside the live files, and tells how those would change', async () => {
+  it('renders all roles of a node to a separate folder and diffs them against the live files', async () => {
     host.put('out', 'value 0 of r\n');
     const schedule = JSON.stringify({
       nodes: { h: { roles: { r: { template: 't', value: 5 }, bad: {}, worse: { template: 't' } } } },

@@ -23,7 +23,7 @@ const looked = (fingerprint: string, error: string | null = null): RenderEvent =
 });
 const told: RenderEvent = { kind: 'roles', told: null };
 
-/** A machine with a clock; each event answers with the effects, shortened to what tells them apart. */
+/** A state machine with a clock. Each event returns a short form of its effects. */
 const machine = (start: RenderState = initialRenderState([]), dryRun = false) => {
   let state = start;
   let nowMs = 1_000_000;
@@ -52,8 +52,8 @@ const machine = (start: RenderState = initialRenderState([]), dryRun = false) =>
 const schedule = (given: Schedule): RenderEvent => ({ kind: 'schedule', schedule: given, debug: '' });
 const ended = ['save', 'close-log', 'changed'];
 
-describe('the decisions of rendering', () => {
-  it('renders a role once, and again when what it depends on is another', () => {
+describe('the render state machine', () => {
+  it('renders a role once, and again when its inputs change', () => {
     const { on, state } = machine();
     expect(on(schedule(scheduleOf(web)), told)).toEqual(['begin', 'ask-roles', 'look web']);
     const rendering = ['open-log', 'open-role', expect.stringMatching(/^note rendering schedule/)];
@@ -68,7 +68,7 @@ describe('the decisions of rendering', () => {
     expect(on({ kind: 'force' }, told, looked('b')).at(-1)).toBe('render web');
   });
 
-  it('waits longer after each failure, and not at all for something else', () => {
+  it('backs off after each failure, but tries changed inputs immediately', () => {
     const { on, pass, state } = machine();
     on(schedule(scheduleOf(web)), told, looked('a'));
     expect(on(failed)).toEqual([
@@ -120,7 +120,7 @@ describe('the decisions of rendering', () => {
     expect(state().records.get('web')).toMatchObject({ touched: false, failure: { code: 10, count: 1 } });
   });
 
-  it('keeps what is rendered while it is unknown which roles there are', () => {
+  it('keeps rendered roles while the role list is unknown', () => {
     const { on, state } = machine();
     on(schedule(scheduleOf(web)), told, looked('a'), done);
     expect(on({ kind: 'force' }, { kind: 'roles-failed', error: 'query.lua:1: x' })).toEqual([
@@ -140,7 +140,7 @@ describe('the decisions of rendering', () => {
     expect(on({ kind: 'recheck' }, told)).toEqual(['begin', 'ask-roles', 'save', 'changed']);
   });
 
-  it('begins nothing after it was stopped, and nothing without a schedule', () => {
+  it('starts nothing after a stop or without a schedule', () => {
     const { on, state } = machine();
     expect(on({ kind: 'recheck' })).toEqual([]);
     on(schedule(scheduleOf({ ...web, other: { template: 't' } })), told, looked('a'));

@@ -111,7 +111,7 @@ describe('templates', () => {
     expect(() => render('{{map.constructor.name}}', variables)).toThrow();
   });
 
-  it('use one another by path', () => {
+  it('include each other by path', () => {
     const set = compileTemplates({ 'a/part.hbs': 'part of {{role}}', 'main.hbs': '{{> a/part.hbs}}' });
     expect(set.render('main.hbs', { role: 'r' })).toBe('part of r');
   });
@@ -134,7 +134,7 @@ describe('a command', () => {
     expect(processesRunning(['sleep', '98765'])).toEqual([]);
   });
 
-  it('that does not exist is said to be so', async () => {
+  it('that does not exist is reported as missing', async () => {
     expect(await runCommand(['/no/such'], options)).toMatchObject({
       ok: false,
       problem: expect.stringContaining('cannot start'),
@@ -170,7 +170,7 @@ describe('rendering a role', () => {
     expect(existsSync(join(root, 'ran'))).toBe(false);
   });
 
-  it('puts a file back when a check fails, and renders the other roles', async () => {
+  it('restores a file when a check fails, and renders the other roles', async () => {
     put('config/templates/t/conf.hbs', '{{value}}');
     renderYaml(
       `- !Copy { dest: "${root}/out-{{ role }}" }\n- !Check [grep, -q, good, "${root}/out-{{ role }}"]\n- !Cmd [/bin/sh, -c, "echo reload >> ${root}/reloads"]\n`,
@@ -192,7 +192,7 @@ describe('rendering a role', () => {
     expect(status.roles[0]?.retryAtMs).toBeGreaterThan(Date.now() + 5000);
   });
 
-  it('puts the files back when the reload fails, and reloads with the old ones', async () => {
+  it('restores the files when the reload fails, and reloads with the old ones', async () => {
     put('config/templates/t/conf.hbs', '{{value}}');
     put('reload', `#!/bin/sh\ncat ${root}/out >> ${root}/seen\n! grep -q evil ${root}/out\n`, 0o755);
     renderYaml(`- !Copy { dest: ${root}/out }\n- !Cmd [${root}/reload]\n`);
@@ -201,14 +201,14 @@ describe('rendering a role', () => {
     expect([get('out'), get('seen')]).toEqual(['good;', 'good;evil;good;']);
   });
 
-  it('removes on failure a file that was not there before', async () => {
+  it('removes a newly created file on failure', async () => {
     put('config/templates/t/conf.hbs', 'x');
     renderYaml(`- !Copy { dest: ${root}/new }\n- !Cmd [false]\n`);
     await settled(oneRole({}));
     expect(existsSync(join(root, 'new'))).toBe(false);
   });
 
-  it('runs the commands of a !Condition when its files changed, else not', async () => {
+  it('runs the commands of a !Condition only if its files changed', async () => {
     put('config/templates/t/conf.hbs', '{{value}}');
     renderYaml(
       `- !Copy { dest: ${root}/dir/out }\n- !Condition\n  dirs_changed: [${root}/dir]\n  commands:\n  - !Cmd [/bin/sh, -c, "echo reload >> ${root}/reloads"]\n`,
@@ -219,7 +219,7 @@ describe('rendering a role', () => {
     expect(get('reloads')).toBe('reload\n');
   });
 
-  it('hands lithos a file, and the last good one again when something after it fails', async () => {
+  it('passes a file to lithos, and restores the last good one if a later command fails', async () => {
     put('config/templates/t/conf.hbs', '{{value}}');
     renderYaml(
       `- !Lithos { sandbox: box, src: "{{ files.conf }}" }\n- !Check [/bin/sh, -c, "! grep -q worse ${root}/live-box"]\n`,
@@ -246,7 +246,7 @@ describe('rendering a role', () => {
     expect(get('switched')).toBe('x\nx\n');
   });
 
-  it('reports a role that cannot be removed as orphaned or failed, and one that never came to a command not at all', async () => {
+  it('reports an unremovable role as orphaned or failed, unless it never ran a command', async () => {
     put('config/templates/t/conf.hbs', '{{#if removed}}{{range role}}{{/if}}x');
     renderYaml('- !Lithos { sandbox: "{{ role }}", src: "{{ files.conf }}" }\n');
     await settled(oneRole({}));
@@ -256,7 +256,7 @@ describe('rendering a role', () => {
     expect((await settled(scheduleOf({}))).failedRoles).toEqual(['r']);
   });
 
-  it('does not let a hung command hold it up', async () => {
+  it('is not blocked by a hung command', async () => {
     put('config/templates/t/conf.hbs', 'x');
     renderYaml('- !Cmd [sleep, 60]\n');
     put('config/sandbox/limits.yaml', 'command-timeout: 0.15\n');
@@ -279,7 +279,7 @@ describe('rendering a role', () => {
 const noNginx = skipped(hasNginx, 'the router of the quickstart', 'nginx is missing (apt-get install nginx-light)');
 describe.skipIf(noNginx)('the router of the quickstart', () => {
   const upstream = [{ host: '127.0.0.1', port: 18_100 }];
-  it('is checked by nginx before it takes the place of the old one', async () => {
+  it('is checked by nginx before it replaces the old one', async () => {
     cpSync(join(import.meta.dirname, '../../examples/quickstart/templates/router'), join(root, 'config/templates/t'), {
       recursive: true,
     });
@@ -326,7 +326,7 @@ function processesRunning(words: readonly string[]): string[] {
   });
 }
 
-it('a wait for the next try ends where the clock is set back', () => {
+it('a retry backoff ends if the clock is set back', () => {
   const failure = { count: 1, retryAtMs: 1_000_000 + retryDelayMs(1) };
   expect(retryInMs(failure, 1_000_000)).toBe(retryDelayMs(1));
   expect(retryInMs(failure, 2_000_000)).toBe(0);

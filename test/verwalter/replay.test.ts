@@ -84,7 +84,7 @@ const run = (options: Partial<ReplayCommandOptions>, paths = [recordings]) =>
   );
 
 describe('verwalter simulate', () => {
-  it('tells what happened to the cluster and what the scheduler did about it', () => {
+  it('reports cluster events and the scheduler’s reactions', () => {
     expect(story.code).toBe(0);
     expect(story.text).toContain('+00:00:00  node001 leads\n');
     expect(story.text).toContain('+00:05:00  node002 crashes\n');
@@ -94,7 +94,7 @@ describe('verwalter simulate', () => {
     expect(story.text).toMatch(/180 rounds, 0 failed, \d+ gave another schedule: .*; 1 leader\(s\); /);
   });
 
-  it('tells the same story for the same seed, and another for another', async () => {
+  it('gives equal output for equal seeds and different output otherwise', async () => {
     const options = {
       ...simulated,
       hours: 0.05,
@@ -114,7 +114,7 @@ describe('verwalter simulate', () => {
     expect(stories[0]).not.toBe(stories[2]);
   });
 
-  it('says which metrics of the plan nobody asked for, and which were asked for in vain', async () => {
+  it('reports unused and missing metrics of the plan', async () => {
     writeFileSync(join(root, 'other.yaml'), 'metrics: { lord: !Constant { value: 1 } }\n');
     const options = { ...simulated, hours: 0.01, configDir: join(root, 'live'), plan: join(root, 'other.yaml') };
     const { text } = await withTerminal((terminal) => simulateCommand(options, terminal, schedulerWorker.url));
@@ -122,7 +122,7 @@ describe('verwalter simulate', () => {
     expect(text).toContain('warning: the plan has no metrics of load: the scheduler got none\n');
   });
 
-  it('names file, line and key of what is wrong in a plan', async () => {
+  it('reports plan errors with file, line and key', async () => {
     writeFileSync(
       join(root, 'wrong.yaml'),
       'events:\n- !Crash { at: soon, for: 5m, node: node002 }\n- !Crush { at: 1m }\n',
@@ -149,14 +149,14 @@ describe('the plan in the documentation', () => {
 });
 
 describe('verwalter replay', () => {
-  it('gives byte for byte what was recorded', async () => {
+  it('reproduces the recording byte for byte', async () => {
     expect(await run({ verify: true })).toEqual({
       code: 0,
       text: '180 rounds replayed: 0 failed, 0 with another schedule, all byte for byte as recorded\n',
     });
   });
 
-  it('finds the rounds that another scheduler decides otherwise, with what moves in them', async () => {
+  it('lists the rounds that another scheduler decides differently, with their moves', async () => {
     const scheduler = putScheduler('other', main.replace('PER_INSTANCE', '(#alive < 4 and 20 or 10)'));
     const { code, text } = await run({ scheduler, diff: true, from: '10m' });
     expect(code).toBe(0);
@@ -172,7 +172,7 @@ describe('verwalter replay', () => {
     expect((await run({ scheduler, verify: true })).code).toBe(1);
   });
 
-  it('lists the rounds in which a scheduler fails or returns nonsense, and exits 1', async () => {
+  it('lists the rounds in which a scheduler fails or returns invalid output, and exits 1', async () => {
     const failing = putScheduler('failing', main.replace('PER_INSTANCE', "(#alive < 4 and error('too few') or 10)"));
     const { code, text } = await run({ scheduler: failing });
     expect(code).toBe(1);
@@ -187,7 +187,7 @@ describe('verwalter replay', () => {
     });
   });
 
-  it('goes on after a round that holds its process for good', async () => {
+  it('continues after a round that hangs its process', async () => {
     const stuck = "if input.now == NOW then string.rep('a', 30):find(string.rep('a*', 30) .. 'b') end return '{}', ''";
     const opened = openRecordings([recordings]);
     const [, , third] = opened.segments[0]?.frames ?? [];
@@ -212,7 +212,7 @@ describe('verwalter replay', () => {
     expect(found[2]?.error).toContain('time limit of 500 ms exceeded');
   }, 60_000);
 
-  it('chains: each round gets what the replay gave before', async () => {
+  it('passes each replayed schedule to the next round when chaining', async () => {
     const counting = `return { scheduler = function(input)
       local last = input.parents[1]
       return { schedule = { state = { count = (last and last.state.chained and last.state.count or 0) + 1, chained = true } } }
@@ -237,7 +237,7 @@ describe('verwalter replay', () => {
     expect((await run({ scheduler, chain: true, from: '1m' })).code).toBe(0);
   });
 
-  it('takes the JSON of an input, and says what is none', async () => {
+  it('accepts a JSON input and reports invalid files', async () => {
     for await (const { input } of roundsOf(openRecordings([recordings]), ({ id }) => id > 0)) {
       writeFileSync(join(root, 'input.json'), JSON.stringify(input));
       break;

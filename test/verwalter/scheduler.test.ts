@@ -36,7 +36,7 @@ describe('a round of Lua', () => {
     expect(result).toMatchObject({ ok: true, text: '{"x":[1,2]}', log: 'a\t1\nb', answers: { '5': 'done' } });
   });
 
-  it('has neither files nor processes, neither bytecode nor addresses', async () => {
+  it('has no access to files, processes, bytecode or addresses', async () => {
     const names = [
       'io',
       'os',
@@ -66,7 +66,7 @@ describe('a round of Lua', () => {
     });
   });
 
-  it('goes through a table in a defined order', async () => {
+  it('iterates over a table in a defined order', async () => {
     const body = `local t = {}
       for i = 1, 300 do t['k' .. (i * 7919 % 1000)] = i end
       t[3], t[1], t[2.5], t[true], t[false] = 1, 1, 1, 1, 1
@@ -83,7 +83,7 @@ describe('a round of Lua', () => {
     expect(by_next).toEqual(seen);
   });
 
-  it('lets a table be emptied while it is gone through', async () => {
+  it('allows clearing a table during iteration', async () => {
     expect(
       await textOf(
         'local t = {a=1,b=2,c=3} for k in pairs(t) do t[k] = nil end return { schedule = { n = next(t) == nil } }',
@@ -91,7 +91,7 @@ describe('a round of Lua', () => {
     ).toEqual({ n: true });
   });
 
-  it('draws the same numbers from the same seed, and wants a seed for others', async () => {
+  it('draws the same numbers from the same seed, and requires an explicit seed to reseed', async () => {
     const body = 'return { schedule = { math.random(1000000), pcall(math.randomseed) } }';
     expect(await textOf(body)).toEqual(await textOf(body));
   });
@@ -146,7 +146,7 @@ describe('a round of Lua', () => {
     });
   });
 
-  it('has ids of actions as whole numbers, in order, and whole numbers as integers', async () => {
+  it('gets action ids in order, and ids and whole numbers as integers', async () => {
     const input = { now: 1.8e12, half: 0.5, big: 2 ** 60, actions: { '20': 'b', '3': 'a', odd: 'c', '100': null } };
     const body = `local ids = {}
       for id in pairs(input.actions) do ids[#ids + 1] = math.type(id) and id or 'text ' .. id end
@@ -154,7 +154,7 @@ describe('a round of Lua', () => {
     expect(await textOf(body, input)).toEqual({ ids: [3, 20, 'text odd'], types: ['integer', 'float', 'float'] });
   });
 
-  it('writes null for a number that is not finite, and warns of its place', async () => {
+  it('writes null for a non-finite number, and warns with its path', async () => {
     const result = await run(lua('return { schedule = { a = { b = 0/0, c = { 1, 1/0 } } } }'));
     expect(result).toMatchObject({
       ok: true,
@@ -179,7 +179,7 @@ describe('a round of Lua', () => {
     });
   });
 
-  it('keeps what is a list a list when it becomes empty, and lets a scheduler give it a metatable', async () => {
+  it('preserves the type of an emptied list, and lets a scheduler set its metatable', async () => {
     const body = `local json = require 'json'
       table.remove(input.one) table.remove(input.other)
       local plain = getmetatable(input.one) == nil and getmetatable(json.array {}) == nil
@@ -194,7 +194,7 @@ describe('a round of Lua', () => {
     });
   });
 
-  it('keeps modules read-only where it is strict, with all that is in them', async () => {
+  it('makes modules deeply read-only in strict mode', async () => {
     const more = {
       'm.lua': 'local m = { list = { 1, 2 }, deep = { a = { b = 1 } } } function m.set() m.count = 1 end return m',
     };
@@ -236,7 +236,7 @@ describe('a round of Lua', () => {
     ]);
   });
 
-  it('refuses writes to globals where it is strict, by request or by main.lua', async () => {
+  it('rejects writes to globals in strict mode, set by the request or by main.lua', async () => {
     const body = 'count = 1 return { schedule = {} }';
     const refused = {
       ok: false,
@@ -254,7 +254,7 @@ describe('a round of Lua', () => {
     });
   });
 
-  it('tells in the log of a module that did not load, and fails the same way again', async () => {
+  it('logs a module that fails to load, and fails the same way again', async () => {
     const main = `local errors
       pcall(require, 'bad')
       errors = #_VERWALTER_ERRORS
@@ -270,13 +270,13 @@ describe('a round of Lua', () => {
     });
   });
 
-  it('takes a module of its own before the one that comes with Stellwerk', async () => {
+  it('prefers its own module to the bundled one', async () => {
     const body = "return { schedule = { require('stellwerk/spread').mine or 'theirs' } }";
     expect(await textOf(body)).toEqual(['theirs']);
     expect(await textOf(body, {}, { 'stellwerk/spread.lua': "return { mine = 'mine' }" })).toEqual(['mine']);
   });
 
-  it('prints values for people: on many lines, on one, without addresses', async () => {
+  it('formats values on one or several lines, without addresses', async () => {
     const body = `local repr, inspect = require 'repr', require 'inspect'
       local t = { 1, 'two', { a = true }, ['a-b'] = print, n = require('json').null }
       t.self = t
@@ -288,12 +288,12 @@ describe('a round of Lua', () => {
     ]);
   });
 
-  it('keeps the log of a round that was ended', async () => {
+  it('keeps the log of an aborted round', async () => {
     const result = await run(lua('print("so far") while true do end'), {}, short);
     expect(result).toMatchObject({ kind: 'time', log: 'so far' });
   });
 
-  it('lets coroutines yield within', async () => {
+  it('lets coroutines yield', async () => {
     const body =
       'local out = {} for i in coroutine.wrap(function() for i = 1, 3 do coroutine.yield(i) end end) do out[i] = i end return { schedule = out }';
     expect(await textOf(body)).toEqual([1, 2, 3]);
@@ -351,7 +351,7 @@ describe('a round of Lua', () => {
     });
   });
 
-  it('is ended by the time limit, even where it catches errors', async () => {
+  it('is aborted at the time limit, even if it catches errors', async () => {
     for (const body of [
       'while true do end',
       'while true do pcall(function() while true do end end) end',
@@ -366,7 +366,7 @@ describe('a round of Lua', () => {
     }
   });
 
-  it('is ended by the memory limit, and the next round is well', async () => {
+  it('is aborted at the memory limit, and the next round succeeds', async () => {
     const result = await run(
       lua('local t = {}\nwhile true do t[#t + 1] = { #t } end'),
       {},
@@ -408,7 +408,7 @@ describe('the scheduler’s thread', () => {
     worker.remove();
   });
 
-  it('leaves the event loop alone while Lua loops, and serves the next round', async () => {
+  it('does not block the event loop while Lua loops, and serves the next round', async () => {
     let longest = 0;
     let last = performance.now();
     const timer = setInterval(() => {
@@ -429,7 +429,7 @@ describe('the scheduler’s thread', () => {
     expect(await runner.run({ sources: lua('return "{}"'), input: {}, seed: 1 })).toMatchObject({ ok: true });
   });
 
-  it('is ended when there is nothing to run for a while, and begun again for the next round', async () => {
+  it('stops when idle and restarts for the next round', async () => {
     const seldom = startRunner({ workerUrl: worker.url, limits: short, idleMs: 20 });
     const begun: Worker[] = [];
     const note = (thread: Worker) => begun.push(thread);
@@ -447,7 +447,7 @@ describe('the scheduler’s thread', () => {
     }
   });
 
-  it('says what is wrong when its file is missing', async () => {
+  it('reports that its file is missing', async () => {
     const lost = startRunner({ workerUrl: pathToFileURL(join(tmpdir(), 'no-such-worker.js')), limits: short });
     expect(await lost.run({ sources: {}, seed: 1 })).toMatchObject({
       ok: false,

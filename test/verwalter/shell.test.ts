@@ -213,7 +213,7 @@ describe('verwalter on two nodes', () => {
     });
   });
 
-  it('takes actions on the leader, sends others there, and refuses without one', async () => {
+  it('accepts actions on the leader, refers clients to it, and rejects actions without one', async () => {
     const a = start('a');
     const b = start('b');
     expect(await a.post('/v1/action', { add: 1 })).toMatchObject({ status: 503 });
@@ -260,7 +260,7 @@ describe('verwalter on two nodes', () => {
     await expect.poll(() => get('out-a'), until).toBe('fine! 1');
   });
 
-  it('says with file and line what is wrong with a scheduler from the start, and decides once it is repaired', async () => {
+  it('reports a broken scheduler at startup with file and line, and schedules once it is repaired', async () => {
     put('config/scheduler/v1/main.lua', 'local x =\n\nreturn');
     const a = start('a');
     elect('a');
@@ -327,7 +327,7 @@ describe('verwalter on two nodes', () => {
     expect(a.verwalter.status()).toMatchObject({ errors: {}, held: null });
   });
 
-  it('goes on with what it knew when the leader is lost, and after a restart renders nothing unconfirmed', async () => {
+  it('keeps its schedule when the leader is lost, and after a restart renders nothing unconfirmed', async () => {
     const a = start('a');
     const b = start('b');
     elect('a');
@@ -348,7 +348,7 @@ describe('verwalter on two nodes', () => {
     await expect.poll(() => get('out-a'), until).toBe('hello 8');
   });
 
-  it('says what is wrong with a damaged stored schedule and starts without it', async () => {
+  it('reports a damaged stored schedule and starts without it', async () => {
     put('storage/a/schedule/schedule.json', '{"timestamp": 1');
     const a = start('a');
     expect(a.verwalter.status().errors.storage).toContain('schedule.json');

@@ -38,7 +38,7 @@ describe('which snapshots are due', () => {
       expect(snapshotName('weekly', day)).toBe(`weekly-${week}.json.gz`);
   });
 
-  it('makes none again in the same hour, and only that of the hour in the next', () => {
+  it('creates none within the same hour, and only an hourly one in the next', () => {
     const { make } = planSnapshots([], start);
     expect(planSnapshots(make, start + 50 * 60_000).make).toEqual([]);
     expect(planSnapshots(make, start + hourMs).make).toEqual(['hourly-20260102T04.json.gz']);
@@ -57,7 +57,7 @@ describe('which snapshots are due', () => {
     expect(of('daily')[0]).toBe(snapshotName('daily', last - 13 * 24 * hourMs));
   });
 
-  it('leaves alone what is not its own, and never removes what it makes', () => {
+  it('ignores foreign files and never removes a snapshot that it is creating', () => {
     const name = fc.oneof(
       fc.string(),
       fc.constantFrom('schedule.json', 'hourly-old.json.gz', 'daily-20260101.json'),
@@ -105,7 +105,7 @@ describe('the store of snapshots', () => {
     expect(problems).toEqual([]);
   });
 
-  it('goes on after a crash that left its temporary file', async () => {
+  it('recovers from a crash that left a temporary file', async () => {
     mkdirSync(dir());
     writeFileSync(join(dir(), '.tmp.snapshot'), 'half');
     await open().take(scheduleOf({}));
@@ -113,14 +113,14 @@ describe('the store of snapshots', () => {
     expect(problems).toEqual([]);
   });
 
-  it('tells of a disk that takes nothing, and stops nothing', async () => {
+  it('reports write errors and continues', async () => {
     writeFileSync(dir(), 'a file where the folder should be');
     await open().take(scheduleOf({}));
     expect(problems).toHaveLength(1);
     expect(problems[0]).toContain(dir());
   });
 
-  it('takes one of each schedule that was rendered, when it was', () => {
+  it('takes a snapshot when a schedule has been rendered', () => {
     const schedules = [scheduleOf({ n: 1 }), scheduleOf({ n: 2 })];
     const taken: string[] = [];
     let renderedHash: string | null = null;
@@ -157,7 +157,7 @@ describe('the store of snapshots', () => {
     afterEach(() => server.stop());
     const get = (path: string) => ask({ port: server.port, path });
 
-    it('is listed, and had as JSON in each format or as its file', async () => {
+    it('is listed and served as JSON in each format or as a file', async () => {
       expect(JSON.parse((await get('/v1/backups')).text)).toEqual([]);
       const schedule = scheduleOf({ roles: { web: {} } });
       await open().take(schedule);
@@ -172,7 +172,7 @@ describe('the store of snapshots', () => {
       expect(JSON.parse(gunzipSync(file.bytes).toString())).toEqual(schedule);
     });
 
-    it('is 404 where there is none, and says what is wrong with a damaged one', async () => {
+    it('returns 404 if missing and an error if damaged', async () => {
       for (const path of ['hourly-20260102T03', 'schedule', 'schedule.json.gz', '..%2fschedule.json', '%2e%2e'])
         expect([path, (await get(`/v1/backup/${path}`)).status]).toEqual([path, 404]);
       mkdirSync(dir());

@@ -100,20 +100,20 @@ describe('a new leader', () => {
     expect(round.parentsMeta).toEqual([{ ...stampOf(stored), holders: [self] }]);
   });
 
-  it('never renders what it found on disk before the cluster confirms it', () => {
+  it('never renders a stored schedule before the cluster confirms it', () => {
     const test = node(scheduleOf({ old: true }, 5, ids[0]));
     const effects = [...test.cluster(leader(1)), ...test.wait(10_000)];
     expect(test.ofType('render', effects)).toEqual([]);
   });
 
-  it('waits 15 s where a fresh peer has not reported, and no longer', () => {
+  it('waits at most 15 s for a fresh peer to report', () => {
     const test = node();
     test.cluster(leader(1), [member(0)]);
     expect(test.ofType('start-round', test.wait(14_900))).toEqual([]);
     startOf(test, test.wait(100));
   });
 
-  it('knows who has reported whatever the clock does meanwhile', () => {
+  it('tracks reports correctly across clock changes', () => {
     for (const ms of [-3_600_000, 3_600_000]) {
       const test = node();
       test.cluster(leader(1), [member(0, { lastReportDirect: wallStart + 1 })]);
@@ -127,7 +127,7 @@ describe('a new leader', () => {
     }
   });
 
-  it('waits 2 s where all have reported, and takes every distinct schedule, newest first', () => {
+  it('waits 2 s if all peers have reported, and takes every distinct schedule, newest first', () => {
     const a = scheduleOf({ a: 1 }, 10, ids[0]);
     const b = scheduleOf({ b: 1 }, 20, ids[1]);
     const test = node(a);
@@ -146,7 +146,7 @@ describe('a new leader', () => {
     expect(test.state().lastKnown?.timestamp).toBeGreaterThan(20);
   });
 
-  it('asks another holder after a second, rests one that fails, and drops a hash that nobody holds any longer', () => {
+  it('asks another holder after a second, backs off from a failing one, and drops a hash without holders', () => {
     const b = scheduleOf({ b: 1 }, 20, ids[1]);
     const test = node();
     const held = { schedule: stampOf(b), lastReportDirect: wallStart + 1 };
@@ -200,7 +200,7 @@ describe('a leader', () => {
     startOf(test, finish(test, round.round, { a: 2 }));
   });
 
-  it('notices a peer that comes', () => {
+  it('notices a new peer', () => {
     const test = leading();
     test.wait(2000);
     test.cluster(leader(1), [member(0)]);
@@ -277,7 +277,7 @@ describe('a leader', () => {
     expect(results.at(-1)).toBe('action-refused');
   });
 
-  it('gives no id again where the clock is set back, and goes on taking actions', () => {
+  it('reuses no id and still accepts actions if the clock is set back', () => {
     const test = leading();
     const act = (ticket: number) =>
       test.ofType('action-queued', test.send({ kind: 'action', ticket, value: null }))[0]?.id;
@@ -288,7 +288,7 @@ describe('a leader', () => {
     expect(after).not.toContain(undefined);
   });
 
-  it('answers with 429 while a thousand actions wait, however long they have', () => {
+  it('answers with 429 while a thousand actions are queued, regardless of their age', () => {
     const test = leading();
     const { round } = startOf(test, test.wait(5000));
     const act = (ticket: number) => test.send({ kind: 'action', ticket, value: null })[0]?.kind;
@@ -302,7 +302,7 @@ describe('a leader', () => {
     expect(act(1001)).toBe('action-queued');
   });
 
-  it('that leads no longer answers the queue with 503 and takes no more', () => {
+  it('that steps down answers queued actions with 503 and accepts no more', () => {
     const test = leading();
     test.send({ kind: 'action', ticket: 1, value: 'x' });
     expect(test.ofType('action-answered', test.cluster(follower(0, 2), [member(0)]))).toMatchObject([{ status: 503 }]);
@@ -318,7 +318,7 @@ describe('a leader', () => {
     expect(test.state().actions).toEqual([]);
   });
 
-  it('never does an action whose time was up while a round with it failed', () => {
+  it('never runs an action that expired during a failed round', () => {
     const test = leading();
     test.wait(2000);
     const [queued] = test.ofType('action-queued', test.send({ kind: 'action', ticket: 1, value: 'x' }));
@@ -350,7 +350,7 @@ describe('a leader', () => {
     expect(test.state().phase).toMatchObject({ trial: null, failures: 0 });
   });
 
-  it('gives no id a second time within its second', () => {
+  it('reuses no id within a second', () => {
     const test = leading();
     test.wait(1000);
     const queue = () => test.ofType('action-queued', test.send({ kind: 'action', ticket: 1, value: 'x' }))[0]?.id ?? 0;
@@ -384,7 +384,7 @@ describe('a node stands for election', () => {
     return { test, wait };
   };
 
-  it('once a scheduler has been loaded, and is told so once', () => {
+  it('once a scheduler has loaded, and announces this once', () => {
     const test = node();
     expect(standsAfter(test.wait(5000))).toEqual([]);
     expect(standsAfter(test.send({ kind: 'changed', reason: 'runtime' }))).toEqual([]);
@@ -402,12 +402,12 @@ describe('a node stands for election', () => {
     expect(standsAfter(wait(2000))).toEqual([true]);
   });
 
-  it('all the while where nobody else is there to lead', () => {
+  it('continuously if no other node can lead', () => {
     const { wait } = failing([member(0, { liveness: 'dead' })]);
     expect(standsAfter(wait(400_000))).toEqual([]);
   });
 
-  it('all the while where one round in five minutes goes well', () => {
+  it('continuously if one round in five minutes succeeds', () => {
     const { test, wait } = failing([member(0)]);
     expect(standsAfter(wait(200_000))).toEqual([]);
     finish(test, startOf(test, test.wait(1000)).round, { a: 1 });
@@ -429,7 +429,7 @@ describe('a leader whose partition has healed', () => {
     return test;
   };
 
-  it('fetches what another leader made meanwhile, and its next round merges both, the newest first', () => {
+  it('fetches the other leader’s schedule and merges both in the next round, newest first', () => {
     const test = leadingFrom();
     // Gossip still considers the other node dead.
     const [fetch] = test.ofType('fetch', test.cluster(leader(2), heard(apart, { liveness: 'dead' })));
@@ -445,7 +445,7 @@ describe('a leader whose partition has healed', () => {
     expect(startOf(test, test.wait(6000)).parents).toMatchObject([{ data: { merged: true } }]);
   });
 
-  it('compares with the first stamp of what it began with, however late that was stamped anew', () => {
+  it('compares with the first stamp of its initial schedule, not with later stamps', () => {
     const test = node(own);
     const stampedAnew = { ...own, timestamp: 500 };
     test.cluster(follower(0, 1), [member(0, { schedule: stampOf(stampedAnew) })]);
@@ -455,7 +455,7 @@ describe('a leader whose partition has healed', () => {
     expect(test.ofType('fetch', test.cluster(leader(2), heard(apart)))).toHaveLength(1);
   });
 
-  it('leaves alone what is older than all that it began with: a node that was away', () => {
+  it('ignores a returning node’s schedule that predates its initial ones', () => {
     const test = leadingFrom();
     expect(test.ofType('fetch', test.cluster(leader(2), heard({ ...apart, timestamp: 40 })))).toEqual([]);
   });
@@ -465,7 +465,7 @@ describe('a follower', () => {
   const made = scheduleOf({ a: 1 }, 10, ids[0]);
   const withStamp = (schedule: Schedule) => [member(0, { schedule: stampOf(schedule) })];
 
-  it('fetches what its leader made, verifies, stores, renders, and then only follows the stamp', () => {
+  it('fetches, verifies, stores and renders the leader’s schedule, then only tracks the stamp', () => {
     const test = node();
     const [fetch] = test.ofType('fetch', test.cluster(follower(0, 1), withStamp(made)));
     expect(fetch).toMatchObject({ addr: '10.0.0.1:8379', hash: made.hash });
@@ -493,21 +493,21 @@ describe('a follower', () => {
     expect(test.ofType('fetch', test.wait(200))).toHaveLength(1);
   });
 
-  it('gives a body the stamp that its leader told of, where the body came with an older one', () => {
+  it('uses the announced stamp if the body has an older one', () => {
     const test = node();
     const [fetch] = test.ofType('fetch', test.cluster(follower(0, 1), withStamp(made)));
     test.send({ kind: 'fetched', request: fetch?.request ?? 0, body: { ...made, timestamp: 5 } });
     expect(test.state().lastKnown).toEqual(made);
   });
 
-  it('takes no stamp of an earlier leadership, which gossip may still tell of', () => {
+  it('ignores gossiped stamps from an earlier leadership', () => {
     const test = node();
     const members = withStamp(made);
     expect(test.send({ kind: 'cluster', leadership: follower(0, 2), members })).toMatchObject([{ kind: 'announce' }]);
     expect(test.ofType('fetch', test.wait(5000))).toEqual([]);
   });
 
-  it('tells a new leader for 1.5 s what it holds before it takes the leader’s', () => {
+  it('announces its schedule to a new leader for 1.5 s before adopting the leader’s', () => {
     const test = node(scheduleOf({ mine: 1 }, 8, ids[1]));
     expect(test.cluster(follower(0, 1), withStamp(made))).toMatchObject([
       { kind: 'announce', stamp: { timestamp: 8 } },
@@ -516,7 +516,7 @@ describe('a follower', () => {
     expect(test.wait(100)).toMatchObject([{ kind: 'fetch', hash: made.hash }]);
   });
 
-  it('takes no stamp that its leader did not make', () => {
+  it('ignores stamps that its leader did not create', () => {
     const test = node();
     expect(test.ofType('fetch', test.cluster(follower(0, 1), withStamp({ ...made, origin: ids[1] })))).toEqual([]);
   });
@@ -547,7 +547,7 @@ describe('the guard of a leader', () => {
   const hashOf = (effects: readonly Effect[]) =>
     effects.flatMap((effect) => (effect.kind === 'render' ? [effect.schedule.hash] : []));
 
-  it('holds a schedule that stops 80 % of all instances unasked, keeps the old one and says so', () => {
+  it('holds and reports a schedule that unexpectedly stops 80 % of all instances, and keeps the old one', () => {
     const test = begun();
     const effects = finish(test, startOf(test, test.wait(5000)).round, small);
     expect(hashOf(effects)).toEqual([hashJson(large)]);
@@ -556,7 +556,7 @@ describe('the guard of a leader', () => {
     expect(startOf(test, test.wait(5000)).parents.map((parent) => parent.data)).toEqual([large]);
   });
 
-  it('lets pass what stops half, or what an action or new metadata explains', () => {
+  it('allows stopping half of the instances, or more after an action or new metadata', () => {
     const half = begun();
     finish(half, startOf(half, half.wait(5000)).round, running({ a: 4, b: 4 }));
     expect(half.state().lastKnown?.data).toEqual(running({ a: 4, b: 4 }));
@@ -576,7 +576,7 @@ describe('the guard of a leader', () => {
     expect(sources.state().lastKnown?.data).toEqual(large);
   });
 
-  it('gives way to a scheduler that thinks better of it', () => {
+  it('drops the held schedule if the scheduler changes its decision', () => {
     const test = begun();
     finish(test, startOf(test, test.wait(5000)).round, small);
     finish(test, startOf(test, test.wait(5000)).round, running({ a: 8, b: 8 }));
@@ -584,7 +584,7 @@ describe('the guard of a leader', () => {
     expect(test.state().lastKnown?.data).toEqual(running({ a: 8, b: 8 }));
   });
 
-  it('applies what it holds when somebody says so, and that only', () => {
+  it('applies only the held schedule on confirmation', () => {
     const test = begun();
     finish(test, startOf(test, test.wait(5000)).round, small);
     expect(test.send({ kind: 'guard', decision: 'apply', hash: hashJson(large) })).toEqual([]);
@@ -593,7 +593,7 @@ describe('the guard of a leader', () => {
     expect(startOf(test, test.wait(5000)).parents.map((parent) => parent.data)).toEqual([small]);
   });
 
-  it('is silent about a schedule that was discarded, and keeps it away all the same', () => {
+  it('keeps blocking a discarded schedule without reporting it', () => {
     const test = begun();
     finish(test, startOf(test, test.wait(5000)).round, small);
     test.send({ kind: 'guard', decision: 'discard', hash: hashJson(small) });

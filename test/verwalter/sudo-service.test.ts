@@ -32,7 +32,7 @@ describe('a program that sudo starts in a unit of its own', () => {
     });
   const run = (...words: readonly string[]) => runBySudoService(words, { cwd: '/etc', timeoutMs: 300 }, path);
 
-  it('gets its words as they are, and gives back output and exit code', async () => {
+  it('gets its arguments unchanged, and returns output and exit code', async () => {
     await answering((words) => `${JSON.stringify(words)}\0${0}`);
     const output = '["/etc","/bin/x","with  blanks","","a\\nb"]';
     expect(await run('/bin/x', 'with  blanks', '', 'a\nb')).toEqual({ ok: true, problem: '', output });
@@ -41,20 +41,20 @@ describe('a program that sudo starts in a unit of its own', () => {
   it.each([
     ['no\0' + '3', 'exit code 3', 'no'],
     ['cut off', 'ended without an exit code', 'cut off'],
-    [null, 'no end after 300 ms', ''],
-  ])('fails where the answer is %j', async (answer, problem, output) => {
+    [null, 'timed out after 300 ms', ''],
+  ])('fails if the response is %j', async (answer, problem, output) => {
     await answering(() => answer);
     expect(await run('/bin/x')).toEqual({ ok: false, problem, output });
   });
 
-  it('names the unit where nobody listens', async () => {
+  it('names the unit if nothing listens on the socket', async () => {
     const { ok, problem } = await run('/bin/x');
     expect(ok).toBe(false);
     expect(problem).toContain('systemctl start stellwerk-sudo.socket');
     rmSync(dir, { recursive: true });
   });
 
-  it('is one only where sudo cannot work', () => {
+  it('is used only if sudo cannot work directly', () => {
     expect(needsSudoService('Name:\tnode\nNoNewPrivs:\t1\n')).toBe(true);
     expect(needsSudoService('Name:\tnode\nNoNewPrivs:\t0\n')).toBe(false);
   });

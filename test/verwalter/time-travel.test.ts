@@ -104,7 +104,7 @@ const act = (a: Verwalter, value: JsonObject) =>
 const loadError = () => verwalter?.status().errors.scheduler_load;
 
 describe('a leader', () => {
-  it('records its rounds, and tells them over HTTP with what moved between two', async () => {
+  it('records its rounds and serves them over HTTP, with the moves between two rounds', async () => {
     const a = start();
     await recorded(3);
     await act(a, { count: 5 });
@@ -129,7 +129,7 @@ describe('a leader', () => {
     expect(await call('GET', '/v1/recordings?from=yesterday')).toMatchObject({ status: 400 });
   });
 
-  it('records rounds that fail too, with what the scheduler said', async () => {
+  it('records failed rounds with the scheduler’s output', async () => {
     put('scheduler/v1/main.lua', "return { scheduler = function() print 'so far' error('no way') end }");
     start();
     await recorded(1);
@@ -143,7 +143,7 @@ describe('a leader', () => {
 });
 
 describe('a new scheduler that loads', () => {
-  it('is refused where it fails on a recorded round, which is named, and taken when it is repaired', async () => {
+  it('is rejected with the recorded round on which it fails, and accepted once repaired', async () => {
     const a = start();
     await recorded(2);
     put('scheduler/v1/main.lua', scheduler("error('cannot do ' .. count)"));
@@ -159,7 +159,7 @@ describe('a new scheduler that loads', () => {
     await expect.poll(() => a.lastLog(), until).toBe('the count is 7');
   });
 
-  it('is refused where it stalls, while rounds go on', async () => {
+  it('is rejected if it hangs, while live rounds continue', async () => {
     const a = start();
     await recorded(2);
     put('scheduler/v1/main.lua', scheduler('while true do end'));
@@ -175,14 +175,14 @@ describe('a new scheduler that loads', () => {
     expect(a.status().errors.scheduler).toBeUndefined();
   });
 
-  it('is refused where it returns nonsense', async () => {
+  it('is rejected if it returns invalid output', async () => {
     start();
     await recorded(2);
     put('scheduler/v1/main.lua', scheduler("return '[]', ''"));
     await expect.poll(loadError, until).toContain('a list, not an object (in a dry run over the recorded round');
   });
 
-  it('is taken where it only fails without the metadata that came with it', async () => {
+  it('is accepted if it only fails without the metadata that came with it', async () => {
     const a = start();
     await recorded(2);
     put('scheduler/v1/main.lua', spread.replace("'count is '", 'input.runtime.words.text'));
@@ -194,7 +194,7 @@ describe('a new scheduler that loads', () => {
 });
 
 describe('a dry run', () => {
-  it('tells what another scheduler would have done in recorded rounds, and applies nothing', async () => {
+  it('reports another scheduler’s decisions for recorded rounds, and applies nothing', async () => {
     const a = start();
     await recorded(3);
     const files = { 'main.lua': spread.replace('instances = count', 'instances = count + 1') };
@@ -219,7 +219,7 @@ describe('a dry run', () => {
     expect(await call('POST', '/v1/dry_run', undefined)).toMatchObject({ status: 415 });
   });
 
-  it('answers what if a recorded round had seen something else', async () => {
+  it('reruns a recorded round with modified input', async () => {
     start();
     await recorded(1);
     const [round] = (await list()).rounds;
@@ -235,7 +235,7 @@ describe('a dry run', () => {
 });
 
 describe('the shadow', () => {
-  it('runs after each round and tells how it differs, but decides nothing', async () => {
+  it('runs after each round and reports differences, but applies nothing', async () => {
     put('scheduler/v1-shadow/main.lua', spread.replace('instances = count', 'instances = 9'));
     const a = start();
     await expect.poll(() => a.timeTravel.shadow()?.rounds ?? 0, until).toBeGreaterThan(1);

@@ -20,7 +20,7 @@ describe('YAML of the config folder', () => {
     expect(read('')).toBeNull();
   });
 
-  it('is refused with line and reason where it cannot be read', () => {
+  it('is rejected with line and reason if invalid', () => {
     expect(() => read('a: 1\nb: *c\n')).toThrow('f.yaml:2: unknown anchor c');
     expect(() => read('a: 1\na: 2\n')).toThrow('f.yaml:2: a: the key is there twice');
     expect(() => read('a: &a [*a]\n')).toThrow('an alias refers to a node');

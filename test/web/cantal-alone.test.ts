@@ -19,7 +19,7 @@ describe.skipIf(noBrowser('the pages of an agent in no cluster'))(
       await agent?.kill();
     });
 
-    it('begin with the host, have no entry for the cluster page, and ask for nothing that is not there', async () => {
+    it('start on the host page, hide the cluster page, and request no unserved path', async () => {
       const watched = await openPage(browser, `${agent.origin}/`);
       const { page } = watched;
       await page.waitForURL(`${agent.origin}/local/status`);
@@ -34,7 +34,7 @@ describe.skipIf(noBrowser('the pages of an agent in no cluster'))(
       await page.close();
     });
 
-    it('say what their user may not read, and what it would need', async () => {
+    it('show unreadable sources and the required permissions', async () => {
       const { unreadable } = (await agent.get('/status')) as { unreadable: { processes: number; needs: string }[] };
       const watched = await openPage(browser, `${agent.origin}/local/status`);
       await watched.page.getByText('MemTotal').waitFor();
@@ -55,7 +55,7 @@ describe.skipIf(noBrowser('the pages of an agent in no cluster'))(
       ['/remote/list', 'Connections'],
       ['/remote/enable', 'Enable'],
       ['/local/peers', 'Peers'],
-    ])('%s says that there is no cluster, and asks nobody', async (path, title) => {
+    ])('%s shows that there is no cluster, and queries no peers', async (path, title) => {
       const watched = await openPage(browser, agent.origin + path);
       const { page } = watched;
       await page.getByRole('heading', { name: title, exact: true }).waitFor();

@@ -52,7 +52,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await watched.page.close();
     }
 
-    it('every page: the side bar says whose figures these are, what they cost, and where to go', async () => {
+    it('every page: the side bar shows the host, the monitoring cost and navigation', async () => {
       const watched = await open('/local/status');
       const { page } = watched;
       const facts = page.locator('.facts');
@@ -117,7 +117,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await finish(watched, 'status');
     });
 
-    it('status: a stretch that is drawn over is zoomed to, and stands in the URL', async () => {
+    it('status: dragging zooms to a range and stores it in the URL', async () => {
       const watched = await open('/local/status?window=5');
       const { page } = watched;
       const strip = page.getByRole('region', { name: 'CPU' }).locator('.strip').first();
@@ -175,7 +175,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await page.close();
     });
 
-    it('status leads to the processes of a time, ended ones too', async () => {
+    it('status links to the processes at a time, including exited ones', async () => {
       const hog = spawn('/usr/bin/env', ['python3', '-c', 'x = bytearray(700_000_000); input()'], {
         stdio: ['pipe', 'ignore', 'inherit'],
       });
@@ -222,7 +222,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await finish(watched, 'process');
     });
 
-    it('states: the shares of ten minutes by the last word, and what is now', async () => {
+    it('states: ten-minute shares by last name component, and current states', async () => {
       const watched = await open('/local/states');
       const { page } = watched;
       const group = page.getByRole('region', { name: `job${agents.programPid}` });
@@ -265,7 +265,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await finish(watched, 'cgroups');
     });
 
-    it('pressure: what tasks wait for, or why that is not known', async () => {
+    it('pressure: stall times, or why they are unavailable', async () => {
       const watched = await open('/local/pressure');
       const { page } = watched;
       const known = await ask('/v1/metrics?pattern=^psi');
@@ -301,7 +301,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await finish(watched, 'user');
     });
 
-    it('metrics: figures and plots change by deltas over the WebSocket, without being asked for', async () => {
+    it('metrics: figures and plots update from WebSocket deltas, without polling', async () => {
       const watched = await open(`/local/metrics?q=requests%20pid%3D${agents.programPid}`);
       const { page, asked, messages } = watched;
       const row = page.getByRole('row', { name: /^requests / });
@@ -327,7 +327,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await finish(watched, 'metrics');
     });
 
-    it('metrics: search, tick by keyboard, join, and come back by the URL', async () => {
+    it('metrics: search, select by keyboard, combine, and restore from the URL', async () => {
       const watched = await open('/local/metrics');
       const { page } = watched;
       await page.getByText('Search for metrics, or tick some of the list').waitFor();
@@ -452,14 +452,14 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await other.page.close();
     });
 
-    it('status: what is unusual, with a link to the series; its count stands in the menu', async () => {
+    it('status: anomalies link to their series, and the menu shows their count', async () => {
       const { anomalies } = (await ask('/v1/anomalies')) as { anomalies: unknown[] };
       const watched = await open('/local/status');
       const { page } = watched;
       const unusual = page.getByRole('region', { name: 'Unusual now' });
       await unusual.waitFor();
       // A new agent reports no anomalies, because it needs 150 samples of a series first.
-      if (anomalies.length === 0) await unusual.getByText('nothing: every series does what it did').waitFor();
+      if (anomalies.length === 0) await unusual.getByText('nothing: no series deviates').waitFor();
       // A simulated answer with an anomaly, because waiting for a real one would take minutes.
       const labels = { metric: 'requests', pid: String(agents.programPid), group: 'http', appname: 'shop' };
       const made = [
@@ -484,7 +484,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await page.close();
     });
 
-    it('an unknown path is no page, and says so', async () => {
+    it('an unknown path shows a not-found message', async () => {
       const watched = await open('/local/nothing');
       await watched.page.getByRole('heading', { name: 'There is no page /local/nothing' }).waitFor();
       await watched.page.getByRole('link', { name: 'to this host' }).click();
@@ -493,7 +493,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await watched.page.close();
     });
 
-    it('a host that goes away is named, and a page whose agent goes away keeps its figures', async () => {
+    it('a lost host is named, and a page keeps its figures when its agent is lost', async () => {
       const grid = await open('/remote/grid');
       const lost = await openPage(browser, `${origin(2)}/local/status`);
       await grid.page.getByRole('row', { name: /a\.example\.org.*GiB/ }).waitFor();
@@ -506,7 +506,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       // First the last data of its stream, then nothing after gossip has declared it dead.
       await grid.page.getByText(/old figures of a\.example\.org/).waitFor();
       expect(await row.textContent()).toMatch(/▲a\.example\.org \d+ s old/);
-      expect(await row.getByRole('rowheader').getAttribute('title')).toMatch(/does not answer: what it said before/);
+      expect(await row.getByRole('rowheader').getAttribute('title')).toMatch(/does not answer: cached data/);
       await photograph(grid, 'grid-mirror');
       await grid.page.close();
       const containers = await open('/remote/containers?by=host');

@@ -64,7 +64,7 @@ describe('answers of the stream', () => {
     });
   });
 
-  it('grow by what is new, and are replaced where the rule does not append', () => {
+  it('append new samples, or are replaced if the rule does not append', () => {
     const held = take({}, message({ timestamp: 4000, values: { grows: series('a', [2, 1], [4000, 2000]) } }));
     const news = { grows: series('a', [3], [6000]), tip: ['SingleTip', { metric: 't' }, ['Float', 1.5], [6000, 6000]] };
     const grown = take(held, message({ timestamp: 6000, after: 4000, appends: ['grows'], values: news as never }));
@@ -77,7 +77,7 @@ describe('answers of the stream', () => {
     expect(replaced.grows).toEqual({ kind: 'table', table: { times: [8000], lines: [line('a', [9])] } });
   });
 
-  it('say why a rule has none, and what a state is', () => {
+  it('include rule errors and states', () => {
     expect(readDataset(['Incompatible', 'Dissimilar'])).toEqual({ kind: 'none', reason: 'Dissimilar' });
     expect(readDataset(['Empty'])).toEqual({ kind: 'none', reason: null });
     expect(readDataset(['SingleTip', { state: 's' }, ['State', [5000, 'busy']], [6000, 6000]])).toMatchObject({
@@ -85,7 +85,7 @@ describe('answers of the stream', () => {
     });
   });
 
-  it('keep one value for each moment in each line, whatever comes', () => {
+  it('always keep one value per timestamp in each line', () => {
     const column = (length: number) => fc.array(fc.option(fc.integer()), { minLength: length, maxLength: length });
     const part = fc.integer({ min: 0, max: 5 }).chain((length) =>
       fc.record({
@@ -112,7 +112,7 @@ describe('answers of the stream', () => {
     );
   });
 
-  it('sum what is there and stay null where nothing is', () => {
+  it('sum the available values and stay null without any', () => {
     const table = { times: [1, 2, 3], lines: [line('a', [1, null, null]), line('b', [2, 5, null])] };
     expect(sumOf(table, () => true)).toEqual([3, 5, null]);
     expect(sumOf(table, ({ metric }) => metric === 'a')).toEqual([1, null, null]);
@@ -143,7 +143,7 @@ describe('the search', () => {
     ['', { metric: 'anything' }, true],
   ])('%s on %j: %s', (text, labels, expected) => expect(fits(text, labels as Record<string, string>)).toBe(expected));
 
-  it('makes of any words a rule of the agent’s query language, or one whose regex alone is refused', () => {
+  it('converts any input to a valid rule, apart from invalid regular expressions', () => {
     fc.assert(
       fc.property(fc.array(word, { maxLength: 6 }), (words) => {
         const condition = conditionOf(parseSearch(words.join(' ')));
@@ -155,7 +155,7 @@ describe('the search', () => {
     );
   });
 
-  it('takes from all labels what no word refuses, and nothing throws', () => {
+  it('keeps the labels that no term excludes, and never throws', () => {
     const labels = fc.dictionary(fc.string({ maxLength: 6 }), fc.string({ maxLength: 6 }));
     fc.assert(fc.property(fc.array(word), labels, (words, own) => void fits(words.join(' '), own)));
   });
@@ -172,7 +172,7 @@ function metric(labels: Record<string, string>, kind = 'Counter'): Metric {
 }
 
 describe('rules for single metrics', () => {
-  it('leave out what has the same labels and more', () => {
+  it('exclude series with additional labels', () => {
     const all = [metric({ metric: 'cpu.user' }), metric({ metric: 'cpu.user', cpu: '0' })];
     expect(exactly(all.slice(0, 1), labelsByName(all))).toEqual([
       'And',
@@ -232,7 +232,7 @@ describe('the tree of processes', () => {
     ]);
   });
 
-  it('leaves out what is folded', () => {
+  it('omits collapsed subtrees', () => {
     expect(pids([2])).toEqual([
       [1, 0],
       [2, 1],
@@ -242,7 +242,7 @@ describe('the tree of processes', () => {
     expect(pids(rootsOf(all))).toEqual([[1, 0]]);
   });
 
-  it('keeps the ancestors of what was found', () => {
+  it('keeps the ancestors of matches', () => {
     expect(pids([], ({ pid }) => pid === 3)).toEqual([
       [1, 0],
       [2, 1],
@@ -250,7 +250,7 @@ describe('the tree of processes', () => {
     ]);
   });
 
-  it('has each process once, whoever claims to be whose parent, and rings do not hang it', () => {
+  it('lists each process once for any parent links, including cycles', () => {
     const tables = fc.array(fc.tuple(fc.integer({ min: 0, max: 12 }), fc.integer({ min: 0, max: 12 })), {
       maxLength: 14,
     });
@@ -299,7 +299,7 @@ describe('the bands of a strip', () => {
     expect(columnsOf([1, 2, 3, 4], [1, 9, 2, 3], { from: 0, to: 4 }, 2)).toEqual([1, 9]);
   });
 
-  it('have holes where no sample was, and none between neighbours', () => {
+  it('have gaps for missing samples, but not between adjacent ones', () => {
     const times = [0, 10, 20, 30, 90, 100];
     const columns = columnsOf(times, [1, 1, 1, 1, 1, 1], { from: 0, to: 100 }, 100);
     expect(columns.slice(0, 30).every((value) => value === 1)).toBe(true);
@@ -330,16 +330,16 @@ describe('the bands of a strip', () => {
   });
 });
 
-describe('what is shown of the hour', () => {
+describe('the displayed time range', () => {
   const range = (query: string) => rangeOf(new URLSearchParams(query), { oldest: 1, newest: 10_000_000 });
 
-  it('is the hour, a window of it, or what was drawn over', () => {
+  it('is the hour, a window of it, or the selected range', () => {
     expect(range('')).toEqual({ from: 6_400_000, to: 10_000_000 });
     expect(range('window=5')).toEqual({ from: 9_700_000, to: 10_000_000 });
     expect(range('from=7000000&to=8000000')).toEqual({ from: 7_000_000, to: 8_000_000 });
   });
 
-  it('is shorter where there is less', () => {
+  it('is shorter if there is less data', () => {
     const young = (ageMs: number) => rangeOf(new URLSearchParams(), { oldest: 10_000_000 - ageMs, newest: 10_000_000 });
     expect([1000, 299_000, 301_000, 901_000].map((age) => 10_000_000 - young(age).from)).toEqual([
       ...[300_000, 300_000, 900_000, 3_600_000],
@@ -347,7 +347,7 @@ describe('what is shown of the hour', () => {
     expect(rangeOf(new URLSearchParams(), { oldest: 0, newest: 0 }).to).toBeGreaterThan(1e12);
   });
 
-  it('is always a stretch that goes forward, whatever the URL says', () => {
+  it('has a positive length for any URL', () => {
     const text = fc.oneof(fc.string(), fc.integer().map(String), fc.constantFrom('NaN', 'Infinity', '-1', '1e999'));
     fc.assert(
       fc.property(text, text, text, (from, to, window) => {
@@ -361,7 +361,7 @@ describe('what is shown of the hour', () => {
 describe('peers', () => {
   const id = 'a'.repeat(32);
 
-  it('have what both lists say, tuples or records', () => {
+  it('combine both lists, from tuples or records', () => {
     const all = {
       peers: [
         {
@@ -425,7 +425,7 @@ describe('peers', () => {
     );
   });
 
-  it('stand by their domain, the last part first', () => {
+  it('are sorted by domain, last component first', () => {
     const hosts = ['b.example.org', 'a.example.org', 'z.example.com', 'alone'].map((hostname) => ({ hostname }));
     expect(sortByDomain(hosts).map(({ hostname }) => hostname)).toEqual([
       'alone',
@@ -437,7 +437,7 @@ describe('peers', () => {
 });
 
 describe('connections to others', () => {
-  it('tell the last attempt, the beacon and how far the clock is off', () => {
+  it('show the last attempt, the beacon and the clock offset', () => {
     const [one] = connectionsOf(
       {
         peers: [
@@ -468,7 +468,7 @@ describe('sockets', () => {
   const stats = { by_state: {}, tx_queue: 0, rx_queue: 0 };
   const socket = (address: string) => ({ local_address: address, remote_address: 'r', state: 'LISTEN' });
 
-  it('stand by port, of one user or of all', () => {
+  it('are sorted by port, for one user or all', () => {
     const users = { 0: { 80: { stats }, 22: { stats } }, 33: { 80: { stats } } };
     expect(portRows('passive', users, null).map(({ id }) => id)).toEqual([
       'passive-0-22',
@@ -478,14 +478,14 @@ describe('sockets', () => {
     expect(portRows('passive', users, '33').map(({ port }) => port)).toEqual(['80']);
   });
 
-  it('are cut to the busiest ports where they are many', () => {
+  it('are limited to the busiest ports if there are many', () => {
     const port = (count: number) => ({ stats: { ...stats, by_state: { LISTEN: count } } });
     const rows = portRows('active', { 0: { 1: port(5), 2: port(1), 3: port(9) } }, null);
     expect(busiest(rows, 2).map((row) => row.port)).toEqual(['1', '3']);
     expect(busiest(rows, 3)).toBe(rows);
   });
 
-  it('name some places and count the rest', () => {
+  it('list some addresses and count the rest', () => {
     expect(placesOf({ stats, listeners: ['a', 'b', 'c'].map(socket) }, 2)).toBe('tcp a, tcp b and 1 more');
   });
 
@@ -522,13 +522,13 @@ describe('states', () => {
 });
 
 describe('figures', () => {
-  it('of percent are calm: one digit below ten, none above', () => {
+  it('in percent have one decimal below ten and none above', () => {
     expect([0, 0.04, 0.06, 9.94, 9.96, 1234.5, null].map(formatPercent)).toEqual([
       ...['0 %', '0 %', '0.1 %', '9.9 %', '10 %', '1\u202f235 %', '–'],
     ]);
   });
 
-  it('have the unit that their names tell', () => {
+  it('get their unit from the metric name', () => {
     expect(unitOf(['memory.MemFree', 'rss'], false).format(2048)).toBe('2.00 KiB');
     expect(unitOf(['disk.read.bytes'], true).format(2048)).toBe('2.00 KiB/s');
     expect(unitOf(['cpu.user'], true).format(50)).toBe('50 %');
@@ -537,13 +537,13 @@ describe('figures', () => {
     expect(unitOf([], true).format(7)).toBe('7/s');
   });
 
-  it('of memory leave out what would be given back', () => {
+  it('of memory exclude reclaimable memory', () => {
     const of: Record<string, number> = { MemTotal: 100, MemFree: 20, Buffers: 10, Cached: 30 };
     expect(memoryUse((name) => of[name.slice(7)])).toMatchObject({ used: 40, usedShare: 0.4, cachedShare: 0.4 });
     expect(memoryUse(() => null)).toBeNull();
   });
 
-  it('of disks take whole ones of all kinds', () => {
+  it('of disks cover whole disks of all kinds', () => {
     const regex = new RegExp(String(wholeDisk[2]));
     const names = [
       'sda',
@@ -563,7 +563,7 @@ describe('figures', () => {
 });
 
 describe('groups of cgroups', () => {
-  it('are all open where they are few or searched, else `system` alone, else as the URL says', () => {
+  it('are open as the URL says; by default all if few or filtered, otherwise only `system`', () => {
     const groups = ['lithos', 'system'];
     expect([...openOf(groups, 5, null, '')]).toEqual(groups);
     expect([...openOf(groups, 500, null, '')]).toEqual(['system']);
@@ -583,13 +583,13 @@ describe('names of cgroups', () => {
     ['a\\xZZ', 'a\\xZZ'],
   ])('%s is shown as %s', (name, shown) => expect(decodeUnit(name)).toBe(shown));
 
-  it('have of a container’s id the digits that its runtime shows', () => {
+  it('shorten a container id as its runtime does', () => {
     const id = '0123456789abcdef'.repeat(4);
     expect(shownName(`system.docker-${id}`)).toBe('system.docker-0123456789ab…');
     expect(shownName(`a.${id}0`)).toBe(`a.${id}0`);
   });
 
-  it('come back from systemd’s escapes, whatever was escaped', () => {
+  it('decode any systemd escape', () => {
     const escaped = (text: string) =>
       [...new TextEncoder().encode(text)].map((byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join('');
     fc.assert(
@@ -616,7 +616,7 @@ describe('sums over hosts', () => {
     hosts_per_bucket: { cpu: [1, 2], memory: [1, 2] },
   } as const;
 
-  it('are shares of what all have together, oldest first, and tell how many hosts are in them', () => {
+  it('are shares of the total capacity, oldest first, with host counts', () => {
     expect(totalOf(answer as never)).toEqual({
       times: [30_000, 60_000],
       cpu: [25, 15],
@@ -628,17 +628,17 @@ describe('sums over hosts', () => {
     });
   });
 
-  it('are empty where nobody has measured', () => {
+  it('are empty without measurements', () => {
     const none = totalOf({ values: { cpu: ['Empty'], memory: ['Empty'] }, hosts_per_bucket: { cpu: [] } });
     expect(none).toMatchObject({ times: [], cores: null, memoryTotal: null, hosts: null });
   });
 });
 
-describe('where a host’s figures are from', () => {
+describe('the source of a host’s figures', () => {
   it.each([
     [{ from: 'own', age_ms: 20 }, false, 'good', 'this agent’s own history, 20 ms old'],
     [{ from: 'stream', age_ms: null }, false, 'good', 'from its stream'],
-    [{ from: 'mirror', age_ms: 65_000 }, false, 'warn', 'does not answer: what it said before, 1 min 05 s old'],
+    [{ from: 'mirror', age_ms: 65_000 }, false, 'warn', 'does not answer: cached data, 1 min 05 s old'],
     [undefined, false, 'bad', 'did not answer in time'],
     [undefined, true, 'bad', 'dead'],
   ] as const)('%j, dead: %s: %s, %s', (source, dead, tone, words) => {
@@ -647,8 +647,8 @@ describe('where a host’s figures are from', () => {
   });
 });
 
-describe('what is unusual', () => {
-  it('leads to its series alone, whatever its name has in it', () => {
+describe('an anomaly', () => {
+  it('links to exactly its series, for any name', () => {
     const labels = { metric: 'a.b(c', pid: '1' };
     const { searchParams } = new URL(exploreHref({ labels, score: 1, since: 0 }), 'http://host');
     expect(searchParams.get('pick')).toBe(lineId(labels));
@@ -656,13 +656,13 @@ describe('what is unusual', () => {
     expect(passes(parseSearch(searchParams.get('q') ?? ''))({ metric: 'axb(c' })).toBe(false);
   });
 
-  it('is told by how far and to which side', () => {
+  it('is described by size and direction', () => {
     expect([14.2, -11.6, 5e4].map(scoreWords)).toEqual(['14 σ more', '12 σ less', 'over 1000 σ more']);
   });
 });
 
-describe('what may not be read', () => {
-  it('is one line, with what it would need; none where all can be', () => {
+describe('the summary of unreadable sources', () => {
+  it('is one line with the required permissions, or absent if all are readable', () => {
     const unreadable = [{ what: 'io', processes: 3, of: 9, needs: 'root' }];
     const denied = { io: { count: 3, reason: 'no' }, cgroup: { count: 2, reason: 'Permission denied' } };
     expect(notReadWords({ unreadable, health: { denied } })).toBe(

@@ -146,7 +146,7 @@ describe.skipIf(noBrowser('pages of large hosts and clusters'))(
       await cantal?.stop();
     });
 
-    it('10 000 metrics are one list of which only what is seen is in the document, and is live', async () => {
+    it('10 000 metrics form one live list that renders only the visible rows', async () => {
       const watched = await openPage(browser, `http://127.0.0.1:${server.port}/local/metrics`);
       const { page } = watched;
       await page.getByText(/^10\s000 of 10\s000 now$/).waitFor();
@@ -175,7 +175,7 @@ describe.skipIf(noBrowser('pages of large hosts and clusters'))(
       await page.close();
     });
 
-    it('500 hosts are drawn as far as they are seen, and the last one is found', async () => {
+    it('500 hosts render only the visible rows, and the last host can be found', async () => {
       const watched = await openPage(browser, `http://127.0.0.1:${server.port}/remote/grid`);
       const { page } = watched;
       const hosts = page.getByRole('region', { name: 'Hosts', exact: true });

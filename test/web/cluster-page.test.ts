@@ -108,7 +108,7 @@ describe.skipIf(noBrowser('the page Cluster in a browser'))(
       });
     });
 
-    it('has neither buttons nor plots where the schedule declares none', async () => {
+    it('has no buttons or plots if the schedule declares none', async () => {
       await withCluster(['node1'], { 'scheduler/v1/main.lua': nothing }, async ({ page, asked }) => {
         await photograph(page, 'nothing');
         expect(await page.locator('header').getByRole('button').count()).toBe(0);

@@ -79,7 +79,7 @@ describe.skipIf(noBrowser('containers in a browser'))('the row of a container', 
     expect(complaints).toEqual([]);
   });
 
-  it('only shows without a token', async () => {
+  it('is read-only without a token', async () => {
     const { page } = await openPage(browser, `${agents.all[0]?.origin}/`);
     await page.getByRole('row', { name: /^sleeper\.1/ }).waitFor();
     expect(await page.getByRole('button', { name: 'Restart', exact: true }).count()).toBe(0);

@@ -88,7 +88,7 @@ describe.skipIf(noBrowser('the output of a container in a browser'))(
       await page.close();
     });
 
-    it('says what is missing without a token, and for a name that does not exist', async () => {
+    it('reports a missing token and an unknown name', async () => {
       const context = await browser.newContext();
       const page = await context.newPage();
       await page.goto(`${agents.all[0]?.origin}/container-log?name=box`);

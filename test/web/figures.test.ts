@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { endCause, endedBadly, endedWords } from '../../web/src/ended.ts';
 import { formatBytes, formatCount, formatCpu, formatDuration, formatMs } from '../../web/src/format.ts';
 
-describe('figures in words', () => {
+describe('number formatting', () => {
   it('writes bytes with three digits in binary units and never as 1024 of a unit', () => {
     expect([0, 1023, 1024, 11_400_000, 1024 ** 3 - 1, 8.2e9].map(formatBytes)).toEqual([
       '0 B',
@@ -37,7 +37,7 @@ describe('figures in words', () => {
     expect([0, 0.034, 0.0996, 1.5].map(formatCpu)).toEqual(['0.0 %', '3.4 %', '10 %', '150 %']);
   });
 
-  it('writes a dash for what is not known', () => {
+  it('writes a dash for unknown values', () => {
     expect([formatBytes(null), formatCpu(null), formatDuration(null), formatCount(null), formatMs(Number.NaN)]).toEqual(
       Array(5).fill('–'),
     );
@@ -59,13 +59,13 @@ describe('how a container ended', () => {
     expect([9, 15, 40].map((signal) => endCause({ ...end, signal }))).toEqual(['SIGKILL', 'SIGTERM', 'signal 40']);
   });
 
-  it('says which call failed on what where it never started', () => {
+  it('names the failed call and its target if it never started', () => {
     const message = 'mount: mount: /proc: permission denied';
     const failure = { step: 'mount', call: 'mount', subject: '/proc', errno: 13, message };
     expect(endCause({ ...end, failure })).toBe(`not started: ${message}`);
   });
 
-  it('calls exit 0 and SIGTERM a good end, all else a bad one', () => {
+  it('treats only exit 0 and SIGTERM as normal', () => {
     expect(
       [{ exitCode: 0 }, { signal: 15 }, { exitCode: 1 }, { signal: 9 }].map((how) => endedBadly({ ...end, ...how })),
     ).toEqual([false, false, true, true]);

@@ -73,7 +73,7 @@ describe('the index of deployments', () => {
     expect(readIndex(text.slice(0, -5), false)).toEqual({ entries: whole.slice(0, -1), broken: 0 });
   });
 
-  it('counts what is none, and throws at no text', () => {
+  it('counts invalid lines and never throws', () => {
     expect(
       readIndex('x\n[]\n["2026-01-01T00:00:00Z","id",{"variant":"Role","fields":["a","1",-1]},"RoleStart"]\n', false),
     ).toEqual({ entries: [], broken: 3 });
@@ -108,7 +108,7 @@ describe('the index of deployments', () => {
 });
 
 describe('the election', () => {
-  it('is shown with its turns, newest first, where the agent keeps them', () => {
+  it('is shown with its history, newest first, if the agent records it', () => {
     const value = {
       state: 'follower',
       epoch: 3,
@@ -152,7 +152,7 @@ describe('convergence', () => {
   const overview = (leaderId: string | null, nodes: readonly object[]) =>
     ({ leaderId, nodes, schedule: { hash: hash.b } }) as unknown as Overview;
 
-  it('measures each node by what the leader holds, the worst first', () => {
+  it('compares each node with the leader’s schedule, worst first', () => {
     const nodes = [
       node('done', {}),
       node('leader', {}),
@@ -175,13 +175,13 @@ describe('convergence', () => {
     ]);
   });
 
-  it('goes by this node’s schedule while there is no leader', () => {
+  it('uses this node’s schedule while there is no leader', () => {
     expect(convergenceOf(overview(null, [node('one', {})]))[0]?.progress).toBe('fetching');
   });
 });
 
 describe('names of snapshots', () => {
-  it('are said as periods', () => {
+  it('are formatted as periods', () => {
     expect(periodWords('hourly-20260102T03')).toBe('2026-01-02, 03:00 to 04:00');
     expect(periodWords('hourly-20260102T23')).toBe('2026-01-02, 23:00 to 24:00');
     expect(periodWords('daily-20260102')).toBe('2026-01-02');
@@ -194,7 +194,7 @@ describe('names of snapshots', () => {
 });
 
 describe('addresses of logs', () => {
-  it('keep every name apart', () => {
+  it('keep all names distinct', () => {
     expect(fileUrl('external/err', 'sub dir/a?b#c.log')).toBe('/v1/log/external/err/sub%20dir/a%3Fb%23c.log');
     expect(tailHref({ log: 'role/web', file: 'latest', offset: 7 })).toBe(
       '/logs/tail?log=role%2Fweb&file=latest&from=7',
@@ -204,7 +204,7 @@ describe('addresses of logs', () => {
   });
 });
 
-describe('the piece of a log that is held', () => {
+describe('the loaded part of a log', () => {
   const file = (text: string): Uint8Array => new TextEncoder().encode(text);
   const piece = (bytes: Uint8Array, first: number, last: number) => ({
     first,
@@ -243,7 +243,7 @@ describe('the piece of a log that is held', () => {
     );
   });
 
-  it('shows no half of a character at either end, and each once the rest is there', () => {
+  it('hides partial characters at both ends until they are complete', () => {
     const bytes = file('añ€😀z');
     for (let first = 0; first < bytes.length; first += 1) {
       for (let last = first; last < bytes.length; last += 1) {
@@ -255,7 +255,7 @@ describe('the piece of a log that is held', () => {
     expect(textOf({ first: 0, bytes: bytes.slice(0, 8), size: 8 })).toBe('añ€');
   });
 
-  it('asks for a byte that it has, so that nothing new is no error, and tells a file that was cut', () => {
+  it('overlaps requests by one byte to avoid range errors, and detects truncation', () => {
     const bytes = file('0123456789');
     const tail = held(bytes, 4, 9);
     expect(spanAfter(tail).first).toBe(9);
@@ -265,7 +265,7 @@ describe('the piece of a log that is held', () => {
     expect(spanBefore(held(bytes, 0, 3))).toBeNull();
   });
 
-  it('holds no more than a MiB: what was read longest ago goes', () => {
+  it('is limited to 1 MiB and drops the data that was loaded first', () => {
     const size = heldBytes + 50_000;
     const full: Tail = { first: 100, bytes: new Uint8Array(heldBytes), size };
     const after = join(full, { first: 100 + heldBytes - 1, bytes: new Uint8Array(1001).fill(7), size });

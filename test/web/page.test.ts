@@ -17,7 +17,7 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
 
   beforeAll(async () => {
     browser = await launch();
-    // Vitest sets another, for which Vite adds what developers need.
+    // Vitest sets another value, which makes Vite include development code.
     vi.stubEnv('NODE_ENV', 'production');
     await build({ configFile: join(root, 'web', 'vite.config.ts'), logLevel: 'warn', build: { outDir: built } });
     vi.unstubAllEnvs();
@@ -142,7 +142,7 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     await page.close();
   });
 
-  it('keeps the last figures while its agent is away and goes on when it is back', async () => {
+  it('keeps the last figures while its agent is down and resumes when it returns', async () => {
     const page = await open({ viewport: { width: 1280, height: 900 } });
     server.down();
     await page.getByText('reconnecting').waitFor();
@@ -158,7 +158,7 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     await page.close();
   });
 
-  it('weighs less than 60 KiB compressed when it is opened first, with every file compressed beside itself', async () => {
+  it('weighs less than 60 KiB compressed on first load, and has every file precompressed', async () => {
     const files = readdirSync(built, { recursive: true, encoding: 'utf8' }).map((name) => join(built, name));
     const plain = files.filter((path) => /\.(js|css|html|svg)$/.test(path));
     expect(plain.length).toBeGreaterThanOrEqual(4);

@@ -5,7 +5,7 @@ const anna: Person = { name: 'anna', role: 'act', schedulerRoles: ['web'] };
 const begin: Session = { person: null, mayRead: null, form: null };
 
 describe('the session of the UI', () => {
-  it('shows the form where nothing can be read, and no form where it can', () => {
+  it('shows the form only if reading requires a login', () => {
     expect(afterTold(begin, { person: null, mayRead: false })).toEqual({
       person: null,
       mayRead: false,
@@ -15,7 +15,7 @@ describe('the session of the UI', () => {
     expect(afterTold(begin, { person: anna, mayRead: true })).toEqual({ person: anna, mayRead: true, form: null });
   });
 
-  it('says that it has ended, also where reading goes on', () => {
+  it('reports that it has ended, even if reading is still allowed', () => {
     const held: Session = { person: anna, mayRead: true, form: null };
     for (const mayRead of [true, false]) {
       const after = afterTold(held, { person: null, mayRead });
@@ -24,7 +24,7 @@ describe('the session of the UI', () => {
     }
   });
 
-  it('stays while the agent is away', () => {
+  it('persists while the agent is unreachable', () => {
     const held: Session = { person: anna, mayRead: true, form: null };
     expect(afterTold(held, null)).toEqual(held);
     expect(afterTold(begin, null).mayRead).toBe(true);

@@ -8,7 +8,7 @@ import { serverRows } from '../../web/src/verwalter/roles/servers.ts';
 import { parseVariables } from '../../web/src/verwalter/roles/variables.ts';
 import { simulatedOverview } from './simulated.ts';
 
-describe('what became of a press', () => {
+describe('the outcome of a press', () => {
   it.each([
     [200, { step: 'canary' }, 'done', 'step canary'],
     [200, { nodes: { a: 'ok', b: 'ok' }, all: true }, 'done', 'nodes: a ok, b ok, all true'],
@@ -27,7 +27,7 @@ describe('what became of a press', () => {
     expect(outcomeOf(status, body)).toEqual({ kind, words });
   });
 
-  it('is said in words whatever the answer', () => {
+  it('has a message for any response', () => {
     fc.assert(
       fc.property(fc.integer({ min: 100, max: 599 }), fc.option(fc.jsonValue(), { nil: undefined }), (status, body) => {
         expect(outcomeOf(status, body).words).not.toBe('');
@@ -35,7 +35,7 @@ describe('what became of a press', () => {
     );
   });
 
-  it('never loses a press that waits, and keeps one line a button', () => {
+  it('never drops a pending press, and keeps one line per button', () => {
     const presses = fc.array(fc.record({ key: fc.constantFrom('a', 'b', 'c'), waits: fc.boolean() }), {
       maxLength: 30,
     });
@@ -74,7 +74,7 @@ describe('the frame', () => {
     nodes: [{ ...first, ...change }, ...others] as typeof overview.nodes,
   });
 
-  it('says who leads, what fails here and elsewhere, and what is held', () => {
+  it('shows the leader, local and remote failures, and the held schedule', () => {
     const failing = with_({ failedRoles: ['web'], errors: [] });
     expect(situationOf(failing, null)).toMatchObject({
       errorBadge: 'web failed',
@@ -95,7 +95,7 @@ describe('the frame', () => {
     });
   });
 
-  it('shows a held schedule only as long as the leader is heard', () => {
+  it('shows a held schedule only while the leader is reachable', () => {
     const held = { hash: 'x', before: 2, after: 0 };
     const of = (change: object) => {
       const nodes = overview.nodes.map((node) => (node.leader ? { ...node, ...change } : node));
@@ -129,7 +129,7 @@ describe('servers', () => {
 });
 
 describe('the api samples and forms', () => {
-  it('quote for a shell whatever a name holds', () => {
+  it('quote any name for a shell', () => {
     expect(curlLine('http://h', { role: "it's" })).toContain(`-d '{"button":{"role":"it'\\''s"}}'`);
   });
 

@@ -114,7 +114,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(watched, 'list');
     });
 
-    it('show an example role, and say what became of each press', async () => {
+    it('show an example role and the outcome of each press', async () => {
       const watched = await open('/role?name=sample');
       const { page } = watched;
       const main = page.locator('main');
@@ -145,7 +145,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(watched, 'example');
     });
 
-    it('are only looked at without a token', async () => {
+    it('are read-only without a token', async () => {
       const watched = await open('/role?name=sample', follower, false);
       const button = watched.page.getByRole('button', { name: 'Refuse me' });
       await button.waitFor();
@@ -154,13 +154,13 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(watched);
     });
 
-    it('tell a wrong token’s refusal', async () => {
+    it('report a rejected token', async () => {
       const watched = await openPage(browser, `${leader.origin}/role?name=sample#token=wrong`);
       await watched.page.getByText('This agent does not know the token.').waitFor();
       await watched.page.close();
     });
 
-    it('switch versions, from a follower too, after asking', async () => {
+    it('switch versions after confirmation, also from a follower', async () => {
       const watched = await open('/role?name=django', follower);
       const { page } = watched;
       const versions = page.getByRole('region', { name: 'Versions' });
@@ -195,7 +195,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(watched, 'migration');
     });
 
-    it('say what they do not understand, and show the rest', async () => {
+    it('report unrecognised data and show the rest', async () => {
       const watched = await open('/role?name=careless');
       const { page } = watched;
       await page.getByText('This page knows no kind “hologram”').waitFor();
@@ -335,7 +335,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(watched);
     });
 
-    it('show what was pressed, though the agent goes away meanwhile', async () => {
+    it('show a press even if the agent goes down meanwhile', async () => {
       const watched = await open('/role?name=sample', follower);
       await watched.page.getByRole('button', { name: /Say nothing/ }).waitFor();
       await follower.kill();

@@ -107,7 +107,7 @@ const schedules = (() => {
 })();
 
 describe('the readers of roles', () => {
-  it('survive a schedule of any shape, and say in words what was odd', () => {
+  it('survive a schedule of any shape and report unexpected data', () => {
     fc.assert(
       fc.property(schedules, (data) => {
         // After a round trip through JSON, as received from the agent.
@@ -117,7 +117,7 @@ describe('the readers of roles', () => {
     );
   });
 
-  it('find nothing odd where nothing is', () => {
+  it('report nothing for valid data', () => {
     const data = {
       roles: {
         web: {
@@ -142,7 +142,7 @@ describe('the readers of roles', () => {
     expect(readVersions(data, 'web', []).current).toBe('2');
   });
 
-  it('name by path what has another kind than expected, and show the rest', () => {
+  it('report values of the wrong type by path, and show the rest', () => {
     const odd: string[] = [];
     const data = {
       roles: { web: { title: ['x'], frontend: { kind: 'shiny' }, global_actions: ['a', { title: 'b' }], info: 5 } },
@@ -171,7 +171,7 @@ describe('the readers of roles', () => {
 });
 
 describe('a button', () => {
-  it('asks with the names of what is pressed, and leaves other braces', () => {
+  it('fills known placeholders in its prompt and keeps the others', () => {
     const [button] = readButtons(
       shapeOf({ list: [{ id: 1, confirm: 'Stop {daemon} on {host} of {what}?', kind: 'danger' }] }, 'x', []),
       'list',
@@ -181,7 +181,7 @@ describe('a button', () => {
     expect(filled(button?.confirm ?? '', { daemon: 'web', host: 'node1' })).toBe('Stop web on node1 of {what}?');
   });
 
-  it('to stop is there where the schedule allows it, once', () => {
+  it('to stop appears once if the schedule allows it', () => {
     const of = (role: unknown) =>
       readRole({ roles: { web: role } }, 'web', []).actions.map(({ id, title }) => [id, title]);
     const frontend = { kind: 'version', allow_stop: true };
@@ -204,7 +204,7 @@ describe('processes', () => {
     roles: { web: { daemons: { web: { image: 'old', instances: 1, config: 'c' } } } },
     nodes: { node1: { vars: {}, roles: { web: { daemons: { web: { image: 'new', instances: 3 } } }, bare: {} } } },
   };
-  it('are merged as rendering merges them: each daemon whole from the strongest place', () => {
+  it('are merged as in rendering: each daemon whole from the highest-priority layer', () => {
     const rows = readProcesses(data, []).map(({ role, name, image, config, wanted }) => [
       role,
       name,
@@ -219,7 +219,7 @@ describe('processes', () => {
     ]);
   });
 
-  it('are counted beside what runs; what is not known is not zero', () => {
+  it('have running counts, and an unknown count is not zero', () => {
     const known = sumsByRole(overviewData(), readProcesses(overviewData(), nodes)).get('quickstart');
     expect(known).toMatchObject({ wanted: 16, running: 15 });
     expect(sumsByRole(data, readProcesses(data, [])).get('web')).toEqual({ wanted: 4, running: null, nodes: 1 });
@@ -262,7 +262,7 @@ describe('services', () => {
         `${name}: ${placed.map((each) => `${each.name}{${each.daemons.map((d) => `${d.name}×${d.count}`).join(', ')}}`).join(' ')}`,
     );
 
-  it('stand by host or by role, with the empty or without', () => {
+  it('are grouped by host or role, with or without empty ones', () => {
     expect(lines({})).toEqual(['node1: web{job×0, web×4}', 'node2: idle{} web{web×1}', 'node3: ']);
     expect(lines({ hideEmpty: true })).toEqual(['node1: web{web×4}', 'node2: web{web×1}']);
     expect(lines({ by: 'role', hideEmpty: true })).toEqual(['web: node1{web×4} node2{web×1}']);
@@ -293,7 +293,7 @@ describe('services', () => {
 
 describe('a migration', () => {
   const of = (migration: unknown) => readMigration({ roles: { web: { frontend: { migration } } } }, 'web', []);
-  it('may tell its progress as a share or in percent', () => {
+  it('may report its progress as a fraction or in percent', () => {
     expect([0, 0.5, 1, 50, 250, -1].map((progress) => of({ progress })?.progress)).toEqual([0, 0.5, 1, 0.5, 1, 0]);
     expect(of({ progress: 'half' })?.progress).toBeNull();
     expect([of(undefined), of({}), of([])]).toEqual([null, null, null]);
@@ -306,14 +306,14 @@ describe('an update', () => {
     const data = { state: { web: { groups: { g: { update: { pipeline, step, direction } } } } } };
     return readApi(data, 'web', []).groups[0]?.update as Update;
   };
-  it('says which steps are behind and which ahead', () => {
+  it('marks completed and remaining steps', () => {
     expect(stepStates(update('b'))).toEqual(['done', 'current', 'ahead']);
     expect(stepStates(update('start'))).toEqual(['ahead', 'ahead', 'ahead']);
     expect(stepStates(update('done'))).toEqual(['done', 'done', 'done']);
     expect(stepStates(update('unheard of'))).toEqual(['ahead', 'ahead', 'ahead']);
   });
 
-  it('offers what its step waits for', () => {
+  it('offers the buttons that its step waits for', () => {
     const actions = (...from: Parameters<typeof update>) => updateButtons(update(...from)).map(({ action }) => action);
     expect(actions('a')).toEqual(['ack', 'pause', 'skip', 'revert', 'error']);
     expect(actions('b')).toEqual(['proceed', 'pause', 'skip', 'revert', 'error']);
@@ -329,7 +329,7 @@ describe('versions', () => {
   });
 });
 
-describe('any value in words', () => {
+describe('any formatted value', () => {
   it('is short and never more than it was', () => {
     expect([null, 'a', 5, true, ['a', 1], { b: [] }].map(wordsOf)).toEqual(['–', 'a', '5', 'true', 'a, 1', '{"b":[]}']);
     expect(wordsOf({ long: 'x'.repeat(1000) })).toHaveLength(401);
@@ -345,7 +345,7 @@ describe('the instances of a role whose schedule lists no daemons', () => {
   const data = { nodes: { node1: { roles: { quickstart: {} } } } };
   const sum = sumsByRole(data, readProcesses(data, crashing)).get('quickstart');
 
-  it('are those that lithos is to run, not 0 of 0', () => {
+  it('come from the lithos config instead of showing 0 of 0', () => {
     expect(sum).toMatchObject({ wanted: 0 });
     expect(instancesOf(sum, containersByRole(crashing).get('quickstart'))).toEqual({ running: 0, wanted: all });
   });

@@ -28,7 +28,7 @@ function short({ kind, node, daemon, count, fromNode }: Move) {
 }
 
 describe('the difference of two schedules', () => {
-  it('tells what starts, what stops, and what goes from node to node', () => {
+  it('lists starts, stops and moves between nodes', () => {
     const before = scheduleOf({ n1: { django: 3 }, n2: { django: 2, celery: 1 }, n3: { django: 5 } });
     const after = scheduleOf({ n1: { django: 6 }, n2: { django: 3 }, n3: { django: 0 } });
     expect(scheduleMoves(before, after).map(short)).toEqual([
@@ -40,7 +40,7 @@ describe('the difference of two schedules', () => {
     expect(scheduleMoves({}, after).map(short)).toEqual(['started 6 django n1', 'started 3 django n2']);
   });
 
-  it('names the keys of what is run otherwise, of daemons and of the role', () => {
+  it('names the changed keys of daemons and roles', () => {
     const before = scheduleOf({ n1: { django: 3, idle: 0 } });
     const after = scheduleOf({ n1: { django: 3, idle: 0 } }, { image: 'v2', variables: { a: 1 } });
     expect(scheduleMoves(before, after)).toEqual([
@@ -76,7 +76,7 @@ describe('the difference of two schedules', () => {
     { maxKeys: 5 },
   );
 
-  it('leads from the one to the other: moves applied to the old counts give the new ones', () => {
+  it('gives the new counts when its moves are applied to the old ones', () => {
     fc.assert(
       fc.property(counts, counts, (before, after) => {
         const now = new Map<string, number>();
@@ -104,7 +104,7 @@ describe('the difference of two schedules', () => {
     );
   });
 
-  it('is nothing between equal schedules, in whatever order their keys are', () => {
+  it('is empty for equal schedules, regardless of key order', () => {
     const reversed = (value: unknown): unknown =>
       typeof value === 'object' && value !== null && !Array.isArray(value)
         ? Object.fromEntries(
@@ -127,7 +127,7 @@ describe('the difference of two schedules', () => {
     );
   });
 
-  it('reads whatever JSON a scheduler may have made', () => {
+  it('accepts any JSON from a scheduler', () => {
     const strange = fc.record({
       nodes: fc.dictionary(fc.string(), fc.record({ roles: fc.dictionary(fc.string(), fc.jsonValue()) })),
     });
@@ -138,7 +138,7 @@ describe('the difference of two schedules', () => {
     );
   });
 
-  it('names what differs beside the nodes, two levels deep', () => {
+  it('lists differences outside the nodes, two levels deep', () => {
     const before = { vars: { a: 1 }, state: { web: 1, db: { x: 1 } }, changes: ['a'], nodes: {} };
     const after = { vars: { a: 1 }, state: { web: 1, db: { x: 2 } }, changes: [], nodes: { n1: {} }, errors: [] };
     expect(otherDifferences(before, after)).toEqual(['changes', 'errors', 'state.db']);

@@ -9,7 +9,7 @@ const overview = simulatedOverview(1_764_000_000_000, 1);
 const { nodes } = overview;
 const data = overview.schedule?.data;
 
-describe('wanted beside running', () => {
+describe('desired and running instances', () => {
   it('counts each process on each node and over all', () => {
     const worker = scheduleMatrix(nodes, data).find((row) => row.process === 'worker');
     expect(worker?.cells).toEqual([
@@ -20,14 +20,14 @@ describe('wanted beside running', () => {
     expect(worker?.total).toEqual({ wanted: 5, running: 4 });
   });
 
-  it('shows what runs without a schedule, with nothing wanted known', () => {
+  it('shows running processes with unknown desired counts if there is no schedule', () => {
     expect(scheduleMatrix(nodes, null).find((row) => row.process === 'web')?.total).toEqual({
       wanted: null,
       running: 10,
     });
   });
 
-  it('keeps a process that runs though nobody wants it', () => {
+  it('includes a running process that is not scheduled', () => {
     const web = scheduleMatrix(nodes, {}).find((row) => row.process === 'web');
     expect(web && fitOf(web.total)).toBe('surplus');
   });
@@ -63,14 +63,14 @@ describe('the list of containers', () => {
     expect(groups.map((group) => [group.process, group.rows.length, group.running])).toEqual([['worker', 1, 0]]);
   });
 
-  it('puts what is not known last in both directions', () => {
+  it('sorts unknown values last in both directions', () => {
     for (const descending of [false, true]) {
       const worker = containerGroups(nodes, 'worker', { key: 'cpu', descending })[0];
       expect(worker?.rows.at(-1)?.container.phase).toBe('waiting');
     }
   });
 
-  it('starts figures with the largest and turns round on the second press', () => {
+  it('sorts numbers descending first and reverses on the second click', () => {
     const first = nextSort({ key: 'name', descending: false }, 'memory');
     expect(first).toEqual({ key: 'memory', descending: true });
     expect(nextSort(first, 'memory').descending).toBe(false);

@@ -5,7 +5,7 @@ import { type Connection, connecting, retryDelayMs, stalledAfterMs, stepConnecti
 import { emptyPlots, mergePlots, nextSince, plotWindowMs } from '../../web/src/plot-data.ts';
 
 describe('the live connection', () => {
-  it('waits longer after each failed try, up to four seconds, and starts anew after a live one', () => {
+  it('backs off up to four seconds and resets after a successful connection', () => {
     expect([0, 1, 2, 3, 9].map(retryDelayMs)).toEqual([500, 1000, 2000, 4000, 4000]);
     const live: Connection = { kind: 'live', lastMessageAtMs: 0 };
     const closed = stepConnection(live, { kind: 'closed', nowMs: 10, reason: 'gone' });
@@ -18,7 +18,7 @@ describe('the live connection', () => {
     expect(stepConnection(live, { kind: 'tick', nowMs: stalledAfterMs }).effects).toEqual(['close']);
   });
 
-  it('opens at once when the page is looked at again', () => {
+  it('reconnects immediately when the page becomes visible', () => {
     const { state } = stepConnection(connecting(0), { kind: 'closed', nowMs: 0, reason: 'gone' });
     expect(stepConnection(state, { kind: 'wake', nowMs: 1 }).effects).toEqual(['open']);
   });
@@ -36,7 +36,7 @@ function answer(stamps: number[], requests: (number | null)[]): PlotAnswer {
 }
 
 describe('the merge of plot data', () => {
-  it('appends, fills late figures in and never replaces a figure by none', () => {
+  it('appends, fills in late values and never replaces a value with null', () => {
     const held = mergePlots(emptyPlots, answer([2000, 4000, 6000], [1, null, 3]));
     const merged = mergePlots(held, answer([4000, 6000, 8000], [2, null, 4]));
     expect(merged.timestamps).toEqual([2000, 4000, 6000, 8000]);
@@ -46,7 +46,7 @@ describe('the merge of plot data', () => {
     ]);
   });
 
-  it('drops what is older than the hour', () => {
+  it('drops data older than an hour', () => {
     const held = mergePlots(emptyPlots, answer([2000], [1]));
     expect(mergePlots(held, answer([4000 + plotWindowMs], [2])).timestamps).toEqual([4000 + plotWindowMs]);
   });
@@ -56,7 +56,7 @@ describe('the merge of plot data', () => {
     expect(nextSince(mergePlots(emptyPlots, answer([100_000], [1])))).toBe(80_000);
   });
 
-  it('keeps stamps rising and columns of one length whatever comes', () => {
+  it('always keeps timestamps ascending and columns equally long', () => {
     const stamps = fc.array(fc.integer({ min: 0, max: 5_000_000 }), { maxLength: 40 });
     fc.assert(
       fc.property(stamps, stamps, (first, second) => {

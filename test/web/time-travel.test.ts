@@ -75,7 +75,7 @@ describe.skipIf(noBrowser('the pages of recorded rounds'))('pages of recorded ro
     await page.close();
   });
 
-  it('try a scheduler of files over recorded rounds, and show where it fails and what would move', async () => {
+  it('run an uploaded scheduler on recorded rounds, and show failures and moves', async () => {
     const watched = await openPage(browser, `${origin}/verwalter/dry-run#token=${token}`);
     const { page } = watched;
     const [file, other] = [join(folder, 'main.lua'), join(folder, 'sizes.lua')];

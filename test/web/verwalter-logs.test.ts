@@ -58,7 +58,7 @@ function files(folder: string) {
     'config/templates/broken/broken.conf.hbs': '{{missing}}\n',
     'config/templates/broken/broken.render.yaml': 'strict: true\ntemplates: { conf: broken.conf.hbs }\ncommands: []\n',
     'app/err/web.log': 'before the deployment\n',
-    // Of a day before.
+    // The index of an earlier day.
     'log/.index/index.20250101.json': [
       ['2025-01-01T10:00:00.000Z', 'ancient', { variant: 'Global', fields: ['20250101100000', 0] }, 'DeploymentStart'],
       ['2025-01-01T10:00:01.000Z', 'ancient', { variant: 'Role', fields: ['web', '20250101100000', 0] }, 'RoleStart'],
@@ -165,7 +165,7 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       await finish(watched, 'tail');
     });
 
-    it('a log is followed, skipped to its end, and taken along as it is', async () => {
+    it('a log can be followed, skipped to its end, and downloaded unchanged', async () => {
       const file = join(node1().folder, 'app', 'err', 'web.log');
       const many = Array.from({ length: 2000 }, (_, index) => `line ${index} of another program\n`).join('');
       appendFileSync(file, many);
@@ -195,7 +195,7 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       await finish(watched, 'follow');
     });
 
-    it('a whole log opens at its end, by the name that its newest file has', async () => {
+    it('a whole log opens at its end, under the name of its newest file', async () => {
       const watched = await open(node1(), '/logs');
       const { page } = watched;
       await page.getByRole('link', { name: 'changes', exact: true }).last().click();
@@ -230,7 +230,7 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       await other.page.close();
     });
 
-    it('verwalter explain says the same at a prompt, and exits 1 for a role that is not there', async () => {
+    it('verwalter explain prints the same, and exits 1 for an unknown role', async () => {
       const explain = (...words: string[]) =>
         run(process.execPath, [program, 'verwalter', 'explain', ...words, '--url', node2().origin]);
       const { stdout } = await explain('web', 'node1');

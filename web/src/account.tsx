@@ -1,7 +1,7 @@
 import { mayWords } from './person.ts';
 import { logOut, showForm, useSession } from './session.ts';
 
-/** Who is logged in. */
+/** Shows the logged-in user. */
 export function Account() {
   const { person } = useSession();
   if (person === null) {

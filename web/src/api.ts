@@ -1,7 +1,7 @@
 import type * as agent from '../../src/agent/api.ts';
 import type * as problems from '../../src/agent/problems/problem.ts';
 
-/** What the agent serves to this page: the shapes are the agent's own, only their names are this page's. */
+/** Local aliases for the agent's response types. */
 export type Overview = agent.Overview;
 export type Problem = problems.Problem;
 export type NodeOverview = agent.OverviewNode;

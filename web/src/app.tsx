@@ -57,7 +57,7 @@ export function App() {
   return <Parts />;
 }
 
-/** Follows the URL itself: in App, each change of the URL would render everything anew. */
+/** Subscribes to the URL here, because in App every URL change would re-render everything. */
 function Login() {
   return <LoginPage place={usePlace()} />;
 }
@@ -80,11 +80,11 @@ function Pages() {
   const content = useRef<HTMLDivElement>(null);
   const shown = useRef(place.path);
   useEffect(() => {
-    // Monitoring alone begins with its host.
+    // A monitoring-only agent starts on its host page.
     if (isScheduling(place.path) && scheduler === false) return replace('/local/status');
     const title = titleOf(place.path);
     document.title = title === null ? 'Stellwerk' : `${title} · Stellwerk`;
-    // Who followed a link in the menu wants to be in the page that it led to.
+    // Move the focus to the new page after navigation.
     if (shown.current !== place.path) content.current?.focus();
     shown.current = place.path;
   }, [place.path, scheduler]);
@@ -105,7 +105,7 @@ function Pages() {
   );
 }
 
-/** The page, as soon as it is known that this agent has what it asks for. */
+/** Renders the page once the agent is known to serve the data that it needs. */
 function Content({ place }: { place: Place }) {
   const scheduler = useScheduler();
   const inCluster = useInCluster();

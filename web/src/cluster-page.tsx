@@ -17,7 +17,7 @@ export function ClusterPage() {
   const isLive = live.connection.kind === 'live';
   const { overview } = live;
   const plots = usePlots(isLive, member(overview?.schedule?.data, 'plots'));
-  // Ages go on while the agent is away: its clock, moved on by ours.
+  // While disconnected, extrapolate the agent's clock so that ages keep increasing.
   const now = overview === null ? 0 : overview.now + (isLive ? 0 : Date.now() - live.receivedAtMs);
   const matrix = overview === null ? [] : scheduleMatrix(overview.nodes, overview.schedule?.data ?? null);
 

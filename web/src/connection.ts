@@ -1,4 +1,4 @@
-/** The live stream's life as a pure machine: the socket is in held-socket.ts. */
+/** The live stream's lifecycle as a pure state machine. held-socket.ts owns the socket. */
 
 export type Connection =
   | { readonly kind: 'connecting'; readonly attempt: number; readonly sinceMs: number }
@@ -8,7 +8,7 @@ export type Connection =
 export type ConnectionEvent =
   | { readonly kind: 'message'; readonly nowMs: number }
   | { readonly kind: 'closed'; readonly nowMs: number; readonly reason: string }
-  /** The page became visible or the network came back: no use in waiting on. */
+  /** The page became visible or the network came back, so retry immediately. */
   | { readonly kind: 'wake'; readonly nowMs: number }
   | { readonly kind: 'tick'; readonly nowMs: number };
 
@@ -21,7 +21,7 @@ export interface ConnectionStep {
 
 /** Messages come every 2 s: four missed ones are a stalled agent, not a slow one. */
 export const stalledAfterMs = 8_000;
-/** A listening agent answers at once; a lost packet needs a second or three. */
+/** A listening agent answers immediately. A lost packet adds one to three seconds. */
 export const connectTimeoutMs = 5_000;
 const firstRetryMs = 500;
 /** A restarted agent is shown again within this time. */

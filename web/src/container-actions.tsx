@@ -3,7 +3,7 @@ import { Link } from './link.tsx';
 import { useSession } from './session.ts';
 import { PressButton } from './verwalter/roles/press-button.tsx';
 
-/** What can be done with a container, for those who may act. */
+/** Container actions, for users who may act. */
 export function ContainerActions({ row }: { row: ContainerRow }) {
   const { person } = useSession();
   const { container, hostname, reachable } = row;

@@ -3,7 +3,7 @@ import type { Container, NodeOverview } from './api.ts';
 export interface ContainerRow {
   readonly container: Container;
   readonly hostname: string;
-  /** False where the node's figures are old. */
+  /** False if the node's figures are stale. */
   readonly reachable: boolean;
 }
 
@@ -23,7 +23,7 @@ export interface Sort {
   readonly descending: boolean;
 }
 
-/** First press: figures start with the largest, words with A. Second press turns round. */
+/** The first click sorts numbers descending and text ascending. The second click reverses the order. */
 export function nextSort(sort: Sort, key: SortKey): Sort {
   if (sort.key === key) return { key, descending: !sort.descending };
   return { key, descending: key === 'cpu' || key === 'memory' || key === 'restarts' || key === 'uptime' };
@@ -98,7 +98,7 @@ function sortValue({ container, hostname }: ContainerRow, key: SortKey): SortVal
   }
 }
 
-/** What is not known stands last in either direction. */
+/** Unknown values sort last in both directions. */
 function compareKey(a: SortValue, b: SortValue, descending: boolean): number {
   if (a === null || b === null) return Number(a === null) - Number(b === null);
   const order = typeof a === 'number' && typeof b === 'number' ? a - b : String(a).localeCompare(String(b));

@@ -59,7 +59,7 @@ function Row({ row, now }: { row: ContainerRow; now: number }) {
         <Mark tone={tone(container)} />
         {container.phase}
         {container.adopted && (
-          <span class="badge" title="A tree that did not start it took it over">
+          <span class="badge" title="Adopted from an earlier tree">
             adopted
           </span>
         )}
@@ -85,7 +85,7 @@ function Row({ row, now }: { row: ContainerRow; now: number }) {
   );
 }
 
-/** Why it is as it is: how it last ended, when it starts again. */
+/** Shows the state with the last exit and the next restart. */
 function State({ container, now }: { container: Container; now: number }) {
   const { lastEnd, nextStartAtMs } = container;
   const again = container.phase === 'waiting' && nextStartAtMs !== null ? nextStartAtMs - now : null;

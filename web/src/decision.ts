@@ -1,6 +1,6 @@
 import { asList, asRecord, asText, member } from './json.ts';
 
-/** What a schedule's data says to a person. */
+/** A readable summary of a schedule's data. */
 export interface Decision {
   readonly changes: readonly string[];
   readonly notes: readonly Note[];

@@ -39,7 +39,7 @@ export function endedWords(end: ContainerEnd, now: number): string {
   return `${endCause(end)} ${formatAge(end.atMs, now)} ago`;
 }
 
-/** Whether the end is one that an operator should look at. A SIGTERM is our own wish. */
+/** Whether the exit needs an operator's attention. SIGTERM is a requested stop. */
 export function endedBadly(end: ContainerEnd): boolean {
   if (end.failure !== null) return true;
   if (end.signal !== null) return end.signal !== 15;

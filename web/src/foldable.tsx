@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 
-/** Makes its content only while it is open: a schedule's JSON is not written every 2 s for nobody. */
+/** Renders its content only while open, so that hidden JSON is not serialised every 2 s. */
 export function Foldable({ summary, children }: { summary: string; children: () => ComponentChildren }) {
   const [open, setOpen] = useState(false);
   return (

@@ -1,4 +1,4 @@
-/** Figures in words. Every function takes null for "not known" and answers with a dash. */
+/** Number formatting. Every function formats null (unknown) as a dash. */
 
 export const unknown = '–';
 
@@ -55,7 +55,7 @@ export function formatAge(atMs: number | null, now: number): string {
   return atMs === null ? unknown : formatDuration(now - atMs);
 }
 
-/** As many digits of a hash as tell two schedules apart by eye. */
+/** Enough digits of a hash to distinguish schedules at a glance. */
 export function shortHash(hash: string | null): string {
   return hash === null ? unknown : hash.slice(0, 8);
 }

@@ -1,4 +1,4 @@
-/** Closes without a word: a socket that still connects would complain in the console, so it is closed as soon as it is open. */
+/** Closing a socket that is still connecting logs a console error, so wait until it is open. */
 export function hangUp(socket: WebSocket): void {
   socket.onmessage = null;
   socket.onclose = null;

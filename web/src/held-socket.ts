@@ -2,18 +2,18 @@ import { type Connection, type ConnectionEvent, connecting, stepConnection } fro
 import { hangUp } from './hang-up.ts';
 
 export interface HeldSocket<Message> {
-  /** On the own agent. */
+  /** A path on this page's agent. */
   readonly path: string;
-  /** Null: nothing that can be used, as half a message. */
+  /** Returns null for an invalid or truncated message. */
   readonly parse: (data: unknown) => Message | null;
   readonly opened?: (socket: WebSocket) => void;
-  /** Of each message, and of each change of the connection; while it waits, of each tick. */
+  /** Called for each message, each connection change, and each tick while waiting to reconnect. */
   readonly told: (connection: Connection, message: Message | null, nowMs: number) => void;
 }
 
 const tickMs = 500;
 
-/** A WebSocket that is opened again whenever it ends or falls silent. Returns how to let go of it. */
+/** Opens a WebSocket that reconnects when it closes or goes silent. Returns a function that closes it. */
 export function holdSocket<Message>({ path, parse, opened, told }: HeldSocket<Message>): () => void {
   let connection = connecting(Date.now());
   let socket: WebSocket | null = null;

@@ -3,7 +3,7 @@ import { useSession } from './session.ts';
 import { readHomeButtons } from './verwalter/roles/button.ts';
 import { SchedulerButtons } from './verwalter/roles/press-button.tsx';
 
-/** The buttons that the schedule wants on this page, with the state of their roles. */
+/** The buttons that the schedule declares for this page, with the state of their roles. */
 export function HomeButtons({ data }: { data: unknown }) {
   const { person } = useSession();
   const roles = readHomeButtons(data);

@@ -1,4 +1,4 @@
-/** Careful reading of JSON that a scheduler made: whatever has another shape than expected counts as absent. */
+/** Defensive access to a scheduler's JSON. Values of an unexpected shape count as missing. */
 
 export type JsonRecord = Readonly<Record<string, unknown>>;
 
@@ -20,7 +20,7 @@ export function asText(value: unknown): string | null {
   return typeof value === 'string' && value !== '' ? value : null;
 }
 
-/** Own members only: a key named "constructor" must not find Object's. */
+/** Reads only own properties, so that "constructor" does not resolve to Object's. */
 export function member(value: unknown, key: string): unknown {
   const record = asRecord(value);
   return Object.hasOwn(record, key) ? record[key] : undefined;

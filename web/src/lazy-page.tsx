@@ -12,7 +12,7 @@ type Loaded =
   | { readonly kind: 'failed' }
   | { readonly kind: 'page'; readonly page: Page };
 
-/** A page whose code comes when it is first looked at, and stays. */
+/** Loads a page's code on the first visit and caches it. */
 export function lazyPage(load: () => Promise<Page>): Page {
   let held: Page | null = null;
   return (props) => {

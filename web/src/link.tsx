@@ -5,13 +5,13 @@ import { go } from './place.ts';
 interface Props {
   readonly href: string;
   readonly current?: boolean;
-  /** One of several, as a switch has them. */
+  /** Marks the selected link in a group of alternatives. */
   readonly chosen?: boolean;
   readonly class?: string;
   readonly children: ComponentChildren;
 }
 
-/** A link within the page; with a modifier key or the middle button it is an ordinary one. */
+/** Client-side navigation. With a modifier key or the middle button, it acts as an ordinary link. */
 export function Link({ href, current, chosen, class: style, children }: Props) {
   return (
     <a

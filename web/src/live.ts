@@ -5,13 +5,13 @@ import { holdSocket } from './held-socket.ts';
 
 export interface Live {
   readonly connection: Connection;
-  /** The last one received, kept while the agent is away. */
+  /** The latest overview. It is kept while the agent is unreachable. */
   readonly overview: Overview | null;
-  /** Browser's clock when it came. */
+  /** By the browser's clock. */
   readonly receivedAtMs: number;
 }
 
-/** Holds the WebSocket to the own agent open for the page's life. */
+/** Keeps a WebSocket to this page's agent open while mounted. */
 export function useLive(): Live {
   const [live, setLive] = useState<Live>(() => ({
     connection: connecting(Date.now()),
@@ -40,12 +40,12 @@ function parseOverview(data: unknown): Overview | null {
   if (typeof data !== 'string') return null;
   try {
     const value: unknown = JSON.parse(data);
-    // An agent that was replaced by an older one lists no problems.
+    // After a downgrade, the agent sends no problem list.
     return typeof value === 'object' && value !== null && 'nodes' in value
       ? ({ problems: [], ...value } as unknown as Overview)
       : null;
   } catch {
-    // Half a message: the next whole one comes in 2 s, and a stream without any is given up as silent.
+    // Ignore a truncated message. The next one comes in 2 s, and a stream without valid ones times out.
     return null;
   }
 }

@@ -2,7 +2,7 @@ import './login-page.css';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { hideForm, logIn, useSession } from './session.ts';
 
-/** Stands in the place of the page that was asked for, at its address. */
+/** Shown instead of the requested page, at the same URL. */
 export function LoginPage() {
   const session = useSession();
   const [problem, setProblem] = useState(session.form?.problem ?? null);

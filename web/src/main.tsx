@@ -3,9 +3,7 @@ import { render } from 'preact';
 import { App } from './app.tsx';
 import { checkSession, logIn, mayRead, showForm, watchSession } from './session.ts';
 
-/**
- * Takes the token from "#token=…" out of the address bar, where it would be seen over a shoulder, bookmarked or sent on.
- */
+/** Removes "#token=…" from the address bar, where it could be seen, bookmarked or shared, and returns the token. */
 function tokenOfAddress(): string | null {
   const token = new URLSearchParams(location.hash.slice(1)).get('token');
   if (token !== null) history.replaceState(null, '', location.pathname + location.search);
@@ -13,8 +11,8 @@ function tokenOfAddress(): string | null {
 }
 
 /**
- * Browsers send no session with the first request after a link on another site. The agent then answers with this
- * program, whatever was asked for.
+ * Browsers omit the session cookie on the first request after a cross-site link. The agent then serves this app instead
+ * of the requested resource.
  */
 function isInPlaceOfAnother(): boolean {
   const [entry] = performance.getEntriesByType('navigation');

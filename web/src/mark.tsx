@@ -1,9 +1,9 @@
 export type Tone = 'good' | 'warn' | 'bad' | 'idle';
 
-// Shapes differ as well as colours: told apart without seeing colour.
+// Shapes differ too, for users who cannot distinguish the colours.
 const shapes: Readonly<Record<Tone, string>> = { good: '●', warn: '▲', bad: '✕', idle: '○' };
 
-/** A decoration beside a word; the word carries the meaning. */
+/** Decorative only. The adjacent text carries the meaning. */
 export function Mark({ tone }: { tone: Tone }) {
   return (
     <span class={`mark ${tone}`} aria-hidden="true">

@@ -2,7 +2,7 @@ import type { NodeOverview } from './api.ts';
 import { Mark } from './mark.tsx';
 import { type Count, fitOf, type MatrixRow } from './matrix.ts';
 
-/** Processes by nodes: what runs of what is wanted. */
+/** Running and desired instances, by process and node. */
 export function Matrix({ nodes, rows }: { nodes: readonly NodeOverview[]; rows: readonly MatrixRow[] }) {
   return (
     <table class="matrix">

@@ -1,7 +1,7 @@
 import type { NodeOverview } from './api.ts';
 import { asNumber, asRecord, member } from './json.ts';
 
-/** Instances wanted by the schedule beside those that run; wanted is null without a schedule. */
+/** Desired and running instances. `wanted` is null without a schedule. */
 export interface Count {
   readonly wanted: number | null;
   readonly running: number;

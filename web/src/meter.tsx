@@ -5,7 +5,7 @@ interface Props {
   readonly label: string;
 }
 
-/** A thin bar over its figure. */
+/** A thin bar above a value. */
 export function Meter({ share, text, label }: Props) {
   return (
     <span class="meter">

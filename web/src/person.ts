@@ -14,25 +14,25 @@ export interface Session {
   readonly form: { readonly problem: string | null } | null;
 }
 
-/** What the agent says about this browser; null: it cannot be reached. */
+/** The session state that the agent reports; null if it is unreachable. */
 export type Told = { readonly person: Person | null; readonly mayRead: boolean } | null;
 
 export const ended = 'Your session has ended. Log in to continue on this page.';
 
 export function afterTold(session: Session, told: Told): Session {
-  // The pages themselves say that the agent is away.
+  // The pages already show that the agent is unreachable.
   if (told === null) return { ...session, mayRead: session.mayRead ?? true };
   if (told.person !== null) return { ...told, form: null };
   if (session.person !== null) return { ...told, form: { problem: ended } };
   return { ...told, form: session.form ?? (told.mayRead ? null : { problem: null }) };
 }
 
-/** What a button needs: an administrator, or somebody who may act on a role of the scheduler (null: on all). */
+/** The permission that a button needs: admin, or `act` on a scheduler role (null: on all roles). */
 export type Need = 'admin' | { readonly schedulerRole: string | null };
 
 export const onlyShowing = 'Only showing: log in to act';
 
-/** Null: the person may do it. */
+/** Returns why the person may not act, or null if they may. */
 export function forbidden(person: Person | null, need: Need): string | null {
   if (person === null) return onlyShowing;
   const { name, role, schedulerRoles } = person;

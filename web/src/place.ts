@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 
-/** Where the page is: all that it shows can be linked to. */
+/** The current location. All view state is in the URL, so it can be linked to. */
 export interface Place {
   readonly path: string;
   readonly params: URLSearchParams;
@@ -30,13 +30,13 @@ export function go(href: string): void {
   dispatchEvent(new Event(changed));
 }
 
-/** As `go`, and going back does not lead here. */
+/** Like `go`, but replaces the current history entry. */
 export function replace(href: string): void {
   history.replaceState(null, '', href);
   dispatchEvent(new Event(changed));
 }
 
-/** Null takes a parameter away. What a person types must not fill the history: it replaces. */
+/** Null removes a parameter. Replaces the history entry, so that typing does not fill the history. */
 export function setParams(changes: Readonly<Record<string, string | null>>): void {
   const params = new URLSearchParams(location.search);
   for (const [name, value] of Object.entries(changes)) {

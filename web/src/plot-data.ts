@@ -1,6 +1,6 @@
 import type { PlotAnswer, PlotFigures } from './api.ts';
 
-/** What the plots keep: one hour. Columns have the length of `timestamps`. */
+/** One hour of plot data. Columns have the length of `timestamps`. */
 export interface PlotData {
   readonly timestamps: readonly number[];
   readonly plots: readonly HeldPlot[];
@@ -16,7 +16,7 @@ export const emptyPlots: PlotData = { timestamps: [], plots: [] };
 
 /** The history that cantal keeps. */
 export const plotWindowMs = 3_600_000;
-/** Figures of other nodes come late: ask again for what is younger than this. */
+/** Data from other nodes arrives late, so request this much again. */
 export const lateFiguresMs = 20_000;
 
 /** `since` of the next request; null asks for the whole hour. */
@@ -26,8 +26,8 @@ export function nextSince(held: PlotData): number | null {
 }
 
 /**
- * Puts an answer into what is held: new stamps are inserted in order, a known figure replaces a held one of the same
- * stamp, null never replaces a figure, and what is older than the hour goes. Both are of the same declared plots.
+ * Merges a response into the stored data. Inserts new timestamps in order, overwrites values unless the new one is
+ * null, and drops data older than an hour. Both must belong to the same declared plots.
  */
 export function mergePlots(held: PlotData, answer: PlotAnswer): PlotData {
   const latest = Math.max(held.timestamps.at(-1) ?? 0, answer.timestamps.at(-1) ?? 0);
@@ -60,7 +60,7 @@ function mergeStamps(left: readonly number[], right: readonly number[]): number[
   return [...new Set([...left, ...right])].sort((a, b) => a - b);
 }
 
-/** As uPlot takes it: the times, then each line. */
+/** Converts to uPlot's format: the times, then each line. */
 export function aligned({
   timestamps,
   lines,

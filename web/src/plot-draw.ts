@@ -19,26 +19,26 @@ export interface PlotProps {
   readonly threshold: number | null;
   readonly lines: readonly PlotLine[];
   readonly format: (value: number | null) => string;
-  /** Of the value axis; default: counts, and at least 4 high. */
+  /** The value axis; default: counts, with a range of at least 4. */
   readonly axis?: {
     readonly format: (value: number) => string;
     readonly floor: number;
-    /** Steps of it are powers of two. */
+    /** Use powers of two as tick steps. */
     readonly binary?: boolean;
   };
   /** The selected time, which is marked. */
   readonly at?: number | null;
   readonly tall?: boolean;
-  /** Told of the stretch that was drawn with the pointer. */
+  /** Called with the range selected by dragging. */
   readonly onZoom?: (range: { readonly from: number; readonly to: number }) => void;
 }
 
-/** Plots with one key share the cursor. */
+/** Plots with the same key share a cursor. */
 const cursorKey = 'hour';
-/** Whole pixels: uPlot scales only those for a dense screen. */
+/** uPlot scales only integer pixel sizes for high-density screens. */
 const font = '12px system-ui, sans-serif';
 
-/** Makes the canvas. `props` is asked at each drawing; `onCursor` gets the index under the cursor, null outside. */
+/** Creates the canvas. Calls `props` on each draw. `onCursor` gets the index under the cursor, or null. */
 export function drawPlot(place: HTMLElement, props: () => PlotProps, onCursor: (index: number | null) => void): uPlot {
   const style = getComputedStyle(place);
   const colour = (name: string) => style.getPropertyValue(name).trim();
@@ -113,7 +113,7 @@ function headroom(high: number, floor: number) {
   return Math.max(high * 1.12, floor);
 }
 
-/** A click is a stretch of no width. */
+/** A shorter drag counts as a click. */
 const narrowestPx = 6;
 
 function zoom(plot: uPlot, told: PlotProps['onZoom']): void {
@@ -123,7 +123,7 @@ function zoom(plot: uPlot, told: PlotProps['onZoom']): void {
   plot.setSelect({ left: 0, width: 0, top: 0, height: 0 }, false);
 }
 
-/** Less than a minute from mark to mark. */
+/** True if ticks are less than a minute apart. */
 function isFine(stamps: readonly number[]): boolean {
   return (stamps[1] ?? Infinity) - (stamps[0] ?? 0) < 60_000;
 }

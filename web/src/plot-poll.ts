@@ -13,8 +13,8 @@ interface Held {
 }
 
 /**
- * The plots that the schedule declares: the whole hour once, then what is new. Held figures stay while the agent is
- * away. Nothing is asked for where nothing is declared.
+ * Polls the plots that the schedule declares, if any: first the whole hour, then only new data. Keeps the data while
+ * the agent is unreachable.
  */
 export function usePlots(live: boolean, declaration: unknown): PlotData {
   const declared = asList(declaration).length === 0 ? '' : JSON.stringify(declaration);
@@ -51,7 +51,7 @@ async function fetchPlots(since: number | null): Promise<PlotAnswer | null> {
     const reply = await fetch(`/v1/plots${query}`, { signal: AbortSignal.timeout(requestTimeoutMs) });
     return reply.ok ? ((await reply.json()) as PlotAnswer) : null;
   } catch {
-    // The connection's state says already that the agent is away.
+    // The connection state already shows that the agent is unreachable.
     return null;
   }
 }

@@ -21,7 +21,7 @@ export function Plot(props: PlotProps) {
     const scheme = matchMedia('(prefers-color-scheme: dark)');
     let gone = false;
     const draw = async () => {
-      // Its own file: pages without a plot do without it.
+      // A separate chunk, so that pages without plots do not load it.
       const { drawPlot } = await import('./plot-draw.ts');
       if (gone) return;
       plot.current?.destroy();

@@ -17,7 +17,7 @@ const pages: Readonly<Record<string, ProblemPage>> = {
   'version-difference': { href: '/local/peers', title: 'Peers' },
 };
 
-/** Where more is to be seen; null: nowhere. */
+/** The page with details on a problem, or null. */
 export function pageOf({ kind, role, host }: Problem, { self, nodes }: Overview): ProblemPage | null {
   if (role !== null) {
     if (kind === 'render-failed') return { href: logsHref(role), title: 'Render log' };

@@ -5,11 +5,11 @@ import { Link } from './link.tsx';
 import { Mark, type Tone } from './mark.tsx';
 import { pageOf } from './problem-page.ts';
 
-/** More are shown when somebody asks for them. */
+/** More are shown on request. */
 const shownAtFirst = 5;
 const tones: Readonly<Record<Problem['severity'], Tone>> = { critical: 'bad', error: 'bad', warning: 'warn' };
 
-/** What is wrong in the cluster, as GET /v1/problems and `stellwerk status` have it. */
+/** The cluster's problems, as in GET /v1/problems and `stellwerk status`. */
 export function Problems({ overview, now }: { overview: Overview; now: number }) {
   const [all, setAll] = useState(false);
   const { problems } = overview;

@@ -76,7 +76,7 @@ export const sections: readonly Section[] = [
   },
 ];
 
-/** Pages about one thing, which open from the list on their parent page. */
+/** Detail pages, which open from the list on their parent page. */
 const details: readonly (PageEntry & { readonly parent: string })[] = [
   { path: '/local/process_metrics', title: 'Process', parent: '/local/processes' },
   { path: '/role', title: 'Role', parent: '/roles' },
@@ -93,7 +93,7 @@ export function sectionOf(path: string): Section | undefined {
   return sections.find(({ pages }) => pages.some((page) => page.path === parentOf(path)));
 }
 
-/** Null: the home page, or no page. */
+/** Returns null for the home page and for unknown paths. */
 export function titleOf(path: string): string | null {
   if (path === '/') return null;
   return [...details, ...sections.flatMap(({ pages }) => pages)].find((page) => page.path === path)?.title ?? null;

@@ -4,31 +4,31 @@ import { nothingPolled, type Polled, usePoll } from './cantal/poll.ts';
 import { useStatus } from './cantal/status.ts';
 import { asList, asRecord } from './json.ts';
 
-/** An agent that is started anew may be another one. */
+/** A restarted agent may serve different paths. */
 const everyMs = 300_000;
 
 export const ServedContext = createContext<Polled<unknown>>(nothingPolled);
 
-/** GET /v1, for the whole page, once: asking for a path that is not served would be an error in the console. */
+/** Polls GET /v1; call once for the whole page. Requests for unserved paths would log console errors. */
 export function useServedPoll(): Polled<unknown> {
   return usePoll<unknown>('/v1', everyMs);
 }
 
-/** Null: not known yet. Where the agent cannot be asked, all of its parts are thought to be there. */
+/** Returns null while unknown. If the agent is unreachable, assumes that it serves everything. */
 export function serves(path: string, { value, problem }: Polled<unknown>): boolean | null {
   if (value === null) return problem === null ? null : true;
   return asList(asRecord(value).routes).some((route) => asRecord(route).path === path);
 }
 
-/** The cluster page is verwalter's: an agent of monitoring alone has none. Null: not known yet. */
+/** False for a monitoring-only agent, which has no cluster page. Null while unknown. */
 export function useScheduler(): boolean | null {
   return serves('/v1/overview', useContext(ServedContext));
 }
 
-/** Whether this agent knows of others. Null: not known yet. */
+/** Whether this agent is in a cluster. Null while unknown. */
 export function useInCluster(): boolean | null {
   const { value: status, problem } = useStatus();
   if (status === null) return problem === null ? null : true;
-  // As an agent that does not say so is in one.
+  // If the field is absent, assume a cluster.
   return status.cluster_name !== null;
 }

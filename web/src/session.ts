@@ -20,7 +20,7 @@ export async function checkSession(): Promise<void> {
   current.set(afterTold(current.get(), await ask()));
 }
 
-/** Follows the session for the page's life. */
+/** Tracks the session for the lifetime of the page. */
 export function watchSession(): void {
   setInterval(() => void checkSession(), everyMs);
 }

@@ -39,7 +39,7 @@ export function Summary({ overview, matrix, plots }: Props) {
   );
 }
 
-/** What is compared with a threshold: one figure, not several. */
+/** Shows a single figure for comparison with the plot's threshold. */
 function PlotTile({ plot: { title, threshold, lines } }: { plot: HeldPlot }) {
   const [line, ...others] = lines;
   if (threshold === null || line === undefined || others.length > 0) return null;

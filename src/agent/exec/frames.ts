@@ -16,7 +16,7 @@ export function encodeFrame(kind: string, payload: Buffer | string): Buffer {
   return Buffer.concat([head, body]);
 }
 
-/** Returns the frames that are complete with each new piece of the stream. */
+/** Returns a function that takes the next chunk of the stream and returns the completed frames. */
 export function frameReader(): (piece: Buffer) => readonly Frame[] {
   let rest: Buffer = Buffer.alloc(0);
   return (piece) => {

@@ -1,22 +1,22 @@
 /**
- * Messages of the WebSocket /v1/exec/NAME, each a JSON object with one key. Bytes are in base64. Each side sends at most
- * `windowBytes` that the other has not taken.
+ * Messages of the WebSocket /v1/exec/NAME, each a JSON object with one key. Bytes are in base64. Each side sends at
+ * most `windowBytes` of unacknowledged data.
  */
 export type FromClient =
   /** The first message. */
   | { readonly start: ProgramRequest }
-  /** Input of the program; empty: its end. */
+  /** Input for the program. An empty string means end of input. */
   | { readonly stdin: string }
   | { readonly size: TerminalSize }
-  /** To the process group of the program. */
+  /** Sent to the program's process group. */
   | { readonly signal: number }
-  /** Bytes of output. */
+  /** Acknowledges this many bytes of output. */
   | { readonly taken: number };
 
 export type ToClient =
   | { readonly stdout: string }
   | { readonly stderr: string }
-  /** Bytes of input. */
+  /** Acknowledges this many bytes of input. */
   | { readonly taken: number }
   | { readonly exit: { readonly code: number | null; readonly signal: number | null } }
   /** The program was not started. */
@@ -24,7 +24,7 @@ export type ToClient =
 
 export interface ProgramRequest {
   readonly argv: readonly string[];
-  /** Absent: pipes. */
+  /** If absent, the program gets pipes. */
   readonly terminal?: TerminalSize & { readonly type: string };
 }
 
@@ -35,5 +35,5 @@ export interface TerminalSize {
 
 /** kWindow of native/knot/session.hpp. */
 export const windowBytes = 128 * 1024;
-/** Messages between agents have room for 16 KiB. */
+/** Messages between agents are limited to 16 KiB. */
 export const mostMessageBytes = 15 * 1024;

@@ -1,6 +1,6 @@
 import { type FromClient, mostMessageBytes, type ProgramRequest, type TerminalSize } from './messages.ts';
 
-/** The message, or what is wrong with it. */
+/** Returns the message or an error text. */
 export function readClientMessage(text: string): FromClient | string {
   if (Buffer.byteLength(text) > mostMessageBytes) return `a message is longer than ${mostMessageBytes} bytes`;
   let value: unknown;

@@ -15,11 +15,11 @@ export interface ExecOutlet {
 
 export interface ExecSession {
   receive(text: string): void;
-  /** The client has gone: the program ends. */
+  /** Ends the program after the client has disconnected. */
   leave(): void;
 }
 
-/** Who runs something where. */
+/** The container and the user of a session. */
 export interface ExecRequest {
   /** SANDBOX/PROCESS.N */
   readonly name: string;
@@ -46,7 +46,7 @@ function isLast(text: string): boolean {
   return /^\{"(exit|failed)"/.test(text);
 }
 
-/** What the client sends before the connection is there. */
+/** Buffers the client's messages until the connection is open. */
 function waitingRoom(outlet: ExecOutlet) {
   let waiting: (string | Buffer)[] = [];
   let bytes = 0;

@@ -19,7 +19,7 @@ import {
 
 export interface ExecOptions {
   readonly peers: Pick<Peers, 'self'>;
-  /** Of the cluster. Without one, other agents are not believed. */
+  /** The cluster keys. Without a key, other agents are not trusted. */
   readonly keys: readonly Uint8Array[];
   readonly connector: PeerConnector | undefined;
   readonly overview: () => Promise<Overview>;
@@ -30,7 +30,7 @@ export interface ExecOptions {
 const path = '/v1/exec/';
 
 /**
- * Programs in running containers. The agent only passes messages on: the tree of the host decides whether the container's
+ * Runs programs in running containers. The agent only forwards messages. The host's tree checks that the container's
  * sandbox allows this, and starts the program.
  */
 export function execStreams(options: ExecOptions): { readonly stream: Stream; readonly peerStream: PeerStream } {
@@ -62,7 +62,7 @@ export function execStreams(options: ExecOptions): { readonly stream: Stream; re
             const text = Buffer.from(bytes).toString('utf8');
             if (session !== null) return session.receive(text);
             // On a machine without a key anybody could claim to be an agent.
-            if (keys.length === 0) return fail(outlet, 'agents without a cluster key run nothing for others');
+            if (keys.length === 0) return fail(outlet, 'running a program for another agent requires a cluster key');
             const request = JSON.parse(text) as ExecRequest;
             session = audited(audit, request, outlet, (asked, to) => hostSession(tree, asked, to));
           },
@@ -74,7 +74,7 @@ export function execStreams(options: ExecOptions): { readonly stream: Stream; re
   };
 }
 
-/** Looks for the container, and keeps the client's messages until it is found. */
+/** Looks for the container, and buffers the client's messages until it is found. */
 function found(
   { peers, keys, connector, overview, tree }: ExecOptions,
   request: ExecRequest,
@@ -111,10 +111,10 @@ function found(
   };
 }
 
-/** Messages of a client that does not wait for an answer: the request and a first window of input. */
+/** Allows for a client that sends the request and a first window of input without waiting for a reply. */
 const mostEarly = 64;
 
-/** Writes what is run, and why it was not run, into the audit log. */
+/** Writes the command to the audit log, with the reason if it was not run. */
 function audited(
   audit: Audit,
   request: ExecRequest,

@@ -8,14 +8,14 @@ export interface InvitationRecord {
   readonly expires: number;
   /** Number of hosts that may join with it. */
   readonly uses: number;
-  /** Machine ids of those that have. */
+  /** Machine ids of the hosts that have joined. */
   readonly hosts: readonly string[];
 }
 
 export const validMs = 3_600_000;
-/** Their ids must fit into a shared record. */
+/** The ids of all hosts must fit into one shared record. */
 export const mostHosts = 100;
-/** Records cannot be removed for good, so the names of expired invitations are used again from this number on. */
+/** Records are never fully deleted. Once this many exist, the names of expired invitations are reused. */
 const mostNames = 32;
 const mostValid = 200;
 
@@ -89,7 +89,7 @@ export function admit(record: InvitationRecord, host: Candidate, known: readonly
   return { kind: 'admitted', record: { ...record, hosts: [...record.hosts, host.machineId] } };
 }
 
-/** Null: the clocks are close enough. Otherwise agents would refuse each other's requests. */
+/** Returns null if the clocks are close enough. With more skew, agents would reject each other's requests. */
 export function clockProblem(theirsMs: number, oursMs: number, ourName: string): string | null {
   const difference = theirsMs - oursMs;
   if (Math.abs(difference) <= clockToleranceMs) return null;

@@ -16,8 +16,8 @@ import type { Invitation } from './text.ts';
 
 /**
  * How a new host gets the cluster key. Both sides prove that they know the secret of the invitation, and neither sends
- * it. The answer is encrypted with a key from the secret and a fresh X25519 exchange, so that it stays unreadable even if
- * somebody records it and finds the invitation later.
+ * it. The answer is encrypted with a key from the secret and a fresh X25519 exchange, so that it stays unreadable even
+ * if somebody records it and finds the invitation later.
  */
 export interface Joining {
   readonly hostname: string;
@@ -52,7 +52,7 @@ export interface Asking {
 const cipher = 'aes-256-gcm';
 const nonceBytes = 12;
 const tagBytes = 16;
-/** What precedes the 32 bytes of an X25519 key in DER (RFC 8410). */
+/** The prefix of a 32-byte X25519 key in DER (RFC 8410). */
 const derHead = Buffer.from('302a300506032b656e032100', 'hex');
 
 export function askToJoin({ name, secret }: Invitation, joining: Joining): Asking {
@@ -80,7 +80,7 @@ export function askToJoin({ name, secret }: Invitation, joining: Joining): Askin
   };
 }
 
-/** Null: this is no request of this version. It still has to be checked with `knowsSecret`. */
+/** Returns null if this version cannot parse the request. The caller must still check it with `knowsSecret`. */
 export function readJoinRequest(given: unknown): JoinRequest | null {
   if (!isObject(given)) return null;
   const { version, invitation, hostname, machineId, date, point, mac } = given;
@@ -118,7 +118,7 @@ function macOf(secret: string, plain: Omit<JoinRequest, 'mac'>): string {
     .digest('hex');
 }
 
-/** Depends on everything that both sides have said. */
+/** The key depends on the whole transcript of the exchange. */
 function sealingKey(secret: string, shared: Buffer, request: JoinRequest, answerPoint: string): Buffer {
   const said = createHash('sha256')
     .update(canonicalJson({ ...request }))

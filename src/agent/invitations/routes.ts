@@ -41,15 +41,15 @@ export interface InvitationOptions {
 
 const timeoutMs = 3_000;
 const mostBytes = 16 * 1024;
-/** An election after the loss of a leader takes less time than these attempts. */
+/** These attempts outlast the election of a new leader. */
 const leaderTries = 8;
-/** Enough to find the others. */
+/** Enough addresses to discover the rest of the cluster. */
 const mostJoin = 5;
 
 /**
- * The leader decides who may join, so that an invitation for one host admits one host. While there is no leader, the
- * host that is asked decides. Then two hosts can join with one invitation if they ask different hosts before these have
- * told each other, which takes milliseconds, or until a divided network is whole again.
+ * The leader decides who may join, so that an invitation for one host admits only one. Without a leader, the host that
+ * receives the request decides. Two hosts can then join with one invitation if they ask different hosts before those
+ * have synchronised. That window lasts milliseconds, or until a network partition heals.
  */
 export function invitationRoutes(options: InvitationOptions): readonly Route[] {
   const { records, keys, peers, http, nowMs } = options;
@@ -63,7 +63,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
       .map(({ id, hostname, liveness }) => ({ id, hostname, alive: liveness === 'alive' }));
     const known = [...members, { ...peers.self, alive: true }];
     const verdict = admit(record, host, known, nowMs());
-    // The store has the new value before this waits, so a second request meets it.
+    // The store is updated before the await, so a concurrent request sees the new value.
     if (verdict.kind === 'admitted' && verdict.record !== record) {
       await records.set(`invitation/${name}`, { ...verdict.record });
     }
@@ -79,7 +79,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
       try {
         return (await http.postJson(addr, admitPath, { name, host, record }, timeoutMs, mostBytes)) as Verdict;
       } catch (error) {
-        // An older version, which has no such path.
+        // Older versions do not have this path.
         if (error instanceof PeerError && error.status !== null) break;
       }
       await sleep(options.againMs ?? 1_000);
@@ -92,7 +92,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
     if (key === undefined)
       return problem(409, 'this host has no cluster key yet. Make a cluster first: stellwerk setup');
     if (!isOwnAddress(remoteAddress)) {
-      return problem(403, 'an invitation does not travel through a network: run this on a host of the cluster');
+      return problem(403, 'invitations are not sent over the network: run this on a host of the cluster');
     }
     const hosts = isObject(body) ? (body.hosts ?? 1) : 1;
     if (typeof hosts !== 'number' || !Number.isInteger(hosts) || hosts < 1 || hosts > mostHosts) {
@@ -108,7 +108,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
 
   const join = async ({ body, remoteAddress }: HttpRequest): Promise<HttpReply> => {
     const request = readJoinRequest(body);
-    if (request === null) return problem(400, 'this is no request to join; do both hosts have the same version?');
+    if (request === null) return problem(400, 'invalid join request; do both hosts have the same version?');
     const waitS = guesses.waitS(remoteAddress, request.mac, nowMs());
     if (waitS > 0) {
       return {
@@ -155,7 +155,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
       method: 'POST',
       path: invitePath,
       access: 'admin',
-      summary: '{"hosts": 1} → an invitation, with which so many new hosts can join within an hour',
+      summary: '{"hosts": 1} → an invitation, that lets this many new hosts join within an hour',
       handle: invite,
     },
     {
@@ -180,7 +180,10 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
   ];
 }
 
-/** The secret with the cluster key that was the first one when the invitation was made; null: the host has another secret. */
+/**
+ * Tries all cluster keys, because the first key may have changed since the invitation was created. Returns the secret
+ * that the host used, or null if none matches.
+ */
 function usedSecret(keys: readonly Uint8Array[], request: JoinRequest, expires: number): string | null {
   const secrets = keys.map((key) => secretOf(key, request.invitation, expires));
   return secrets.find((secret) => knowsSecret(secret, request)) ?? null;

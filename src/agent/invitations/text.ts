@@ -23,7 +23,7 @@ export function newName(): string {
   return Array.from({ length: nameLength }, () => letters[randomInt(letters.length)]).join('');
 }
 
-/** `expires` is part of the secret, because names are used again. */
+/** `expires` is part of the secret, because names are reused. */
 export function secretOf(clusterKey: Uint8Array, name: string, expires: number): string {
   const mac = createHmac('sha256', clusterKey).update(`stellwerk invitation 1\n${name}\n${expires}`).digest();
   return lettersOf(mac, secretLength);
@@ -32,7 +32,7 @@ export function secretOf(clusterKey: Uint8Array, name: string, expires: number):
 const ofMembers = 'member';
 
 /**
- * What a host presents that has the cluster key already, to complete an interrupted setup. It needs no record, and no
+ * A host that already has the cluster key presents this to complete an interrupted setup. It needs no record, and no
  * printed invitation has this name.
  */
 export function memberInvitation(clusterKey: Uint8Array): Invitation {
@@ -56,7 +56,7 @@ function checkOf(text: string): string {
   return lettersOf(createHash('sha256').update(text).digest(), checkLength);
 }
 
-/** Five bits of each byte. */
+/** Uses five bits of each byte. */
 function lettersOf(bytes: Uint8Array, length: number): string {
   return Array.from(bytes.subarray(0, length), (byte) => letters[byte % letters.length]).join('');
 }

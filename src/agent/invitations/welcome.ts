@@ -1,20 +1,20 @@
 import { isObject, type Json, type JsonObject } from '../../verwalter/canonical.ts';
 
-/** What a new host learns when it joins. */
+/** The data that a new host receives when it joins. */
 export interface Welcome {
   /** In hex; the first one signs. */
   readonly keys: readonly string[];
   /** Options of the agent that must be the same on all hosts of a cluster (common-options.ts). */
   readonly options: JsonObject;
-  /** "ip:port" of hosts of the cluster, first the one that answers. */
+  /** "ip:port" of cluster hosts, starting with the responding host. */
   readonly join: readonly string[];
   /** Host names of the cluster, without the new one. */
   readonly hosts: readonly string[];
-  /** The cluster has the scheduler of a new cluster, so that the host can have it too. */
+  /** The cluster still uses the initial scheduler, so the new host can install it too. */
   readonly firstScheduler: boolean;
 }
 
-/** Null: not understood. */
+/** Returns null if the value is invalid. */
 export function readWelcome(value: Json): Welcome | null {
   if (!isObject(value)) return null;
   const { keys, options, join, hosts, firstScheduler } = value;

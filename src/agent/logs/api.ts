@@ -1,6 +1,6 @@
-/** Answers about the output of containers: GET /v1/logs/NAME and the stream /v1/logs. */
+/** Response types for container output: GET /v1/logs/NAME and the stream /v1/logs. */
 
-/** Of one answer. */
+/** Limit per response. */
 export const mostLines = 10_000;
 
 export interface LogLine {
@@ -18,7 +18,7 @@ export interface LogNote {
 }
 
 export interface LogAnswer {
-  /** In order of time as far as it is known. */
+  /** Sorted by time, where the time is known. */
   readonly lines: readonly LogLine[];
   /** Why lines are missing: hosts that did not answer, and logs that cannot be read. */
   readonly notes: readonly LogNote[];

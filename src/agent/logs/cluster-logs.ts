@@ -19,24 +19,24 @@ export interface LogQuestion {
   readonly host: string | null;
 }
 
-/** A reader that keeps up with what it gets. */
+/** A consumer of log lines, with backpressure. */
 export interface LogReader {
   send(answer: LogAnswer): void;
-  /** The name is unknown, and nothing follows. */
+  /** Reports an unknown name. No lines follow. */
   refuse(error: string): void;
-  /** It still has much to read. */
+  /** True while the reader has a large backlog. */
   isBusy(): boolean;
 }
 
 export interface ClusterLogs {
   /** The last lines of all hosts, or an error if no host knows the name. */
   last(question: LogQuestion): Promise<LogAnswer | { readonly error: string }>;
-  /** The same, and then what is written. Returns a function that ends it. */
+  /** Like `last`, then follows new lines. Returns a function that stops following. */
   follow(question: LogQuestion, reader: LogReader): () => void;
 }
 
 export const peerLogsPath = '/v1/peer/logs';
-/** A host that takes longer is named instead. */
+/** A host that takes longer is reported as missing. */
 const timeoutMs = 3_000;
 const mostAnswerBytes = 64 * 1024 * 1024;
 
@@ -114,7 +114,7 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
           places: answer?.places ?? before?.places ?? null,
           dueMs: Date.now() + (isMissing || Object.keys(answer.places).length === 0 ? idleMs : busyMs),
         });
-        // Says once that a host is missing, and not each time that it is asked.
+        // Report a missing host once, not on every poll.
         waiting.push(isMissing && before?.isMissing === true ? { ...answered, notes: [] } : { ...answered, notes });
       };
 
@@ -134,7 +134,7 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
           if (known !== undefined && (known.isAsked || known.dueMs > now)) continue;
           const places = known?.places ?? null;
           followed.set(host.id, { isMissing: known?.isMissing ?? false, places, isAsked: true, dueMs: 0 });
-          // A host that has not answered yet tells what it has written since the reader came.
+          // From a host that has not answered yet, request everything since the reader connected.
           void ask(host, { name: question.name, lines: mostLines, since: startMs, after: places, follow: true }).then(
             (answered) => {
               if (!over) note(answered);
@@ -162,15 +162,15 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
 interface Followed {
   readonly places: OwnAnswer['places'] | null;
   readonly isMissing: boolean;
-  /** A question is under way. */
+  /** A request is in flight. */
   readonly isAsked: boolean;
   readonly dueMs: number;
 }
 
-/** How often a host is asked that has such containers, and one that has none or does not answer. */
+/** Poll intervals: one for hosts with matching containers, one for hosts that have none or do not answer. */
 const busyMs = 500;
 const idleMs = 5_000;
-/** Readers consider a connection lost that is silent for longer. */
+/** Readers treat a longer silence as a lost connection. */
 const aliveMs = 3_000;
 
 function merged(answers: readonly HostAnswer[], most: number): LogAnswer {

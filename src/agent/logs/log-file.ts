@@ -2,11 +2,11 @@ import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 
 /**
- * Reads a log that consists of several files: PATH is the newest, PATH.1 the one before it, and so on. The writer renames
- * them at any time, so a file is identified by its inode.
+ * Reads a log that consists of several files: PATH is the newest, PATH.1 the one before it, and so on. The writer
+ * renames them at any time, so a file is identified by its inode.
  */
 
-/** The place after the last line that was read. */
+/** The position after the last line that was read. */
 export interface LogPlace {
   readonly inode: number;
   readonly offset: number;
@@ -21,16 +21,16 @@ export interface ReadLines {
 
 export interface Wanted {
   readonly lines: number;
-  /** Stops at the first line for which this is true; it and earlier lines are not wanted. */
+  /** Reading stops at the first line for which this is true. That line and earlier ones are omitted. */
   readonly isTooOld: (line: string) => boolean;
-  /** Includes a last line that has no end yet. nextLines() returns it again when it is complete. */
+  /** Includes an unterminated last line. nextLines() returns it again when it is complete. */
   readonly unfinished: boolean;
 }
 
 const blockBytes = 64 * 1024;
-/** More than the longest line, so that each call gets on. */
+/** Larger than the longest line, so that each call makes progress. */
 const mostBytes = 1024 * 1024;
-/** As many old files as the master config may keep. */
+/** Covers the largest number of rotated files that the master config allows. */
 const mostFiles = 1001;
 
 interface OpenLog {
@@ -70,13 +70,13 @@ export async function lastLines(path: string, { lines: most, isTooOld, unfinishe
   }
   const found = text.toString('utf8').split('\n');
   if (found.at(-1) === '' || !unfinished) found.pop();
-  // Begins in the middle of a line, unless this is all that there is.
+  // The first line is partial, unless the whole file was read.
   if (enough) found.shift();
   const young = found.slice(found.findLastIndex(isTooOld) + 1);
   return { lines: young.slice(Math.max(0, young.length - most)), place };
 }
 
-/** What was written after a place, at most 1 MiB at once. Without a place, reads from the beginning. */
+/** Reads up to 1 MiB after a position, or from the beginning if `after` is null. */
 export async function nextLines(path: string, after: LogPlace | null): Promise<ReadLines> {
   const files: OpenLog[] = [];
   try {
@@ -97,7 +97,7 @@ export async function nextLines(path: string, after: LogPlace | null): Promise<R
       const from = file.inode === place?.inode && place.offset <= file.size ? place.offset : 0;
       const block = await readAt(file.handle, from, Math.min(budget, file.size - from));
       const isRead = from + block.length >= file.size;
-      // Nobody continues the last line of an old file, and a line without end must not stop the reader.
+      // The last line of a rotated file is final, and an overlong line must not block the reader.
       const isWhole = (isRead && index < files.length - 1) || (block.length === mostBytes && !block.includes(0x0a));
       const end = isWhole ? block.length : block.lastIndexOf(0x0a) + 1;
       if (end > 0) lines.push(...block.subarray(0, end).toString('utf8').replace(/\n$/, '').split('\n'));
@@ -127,7 +127,7 @@ async function openLog(path: string, number: number): Promise<OpenLog | null> {
   return null;
 }
 
-/** Fewer bytes if the file was truncated. */
+/** Returns fewer bytes if the file was truncated. */
 async function readAt(handle: FileHandle, offset: number, length: number): Promise<Buffer> {
   const block = Buffer.alloc(length);
   let got = 0;

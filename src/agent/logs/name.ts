@@ -1,6 +1,6 @@
 import { closest } from '../../config/suggest.ts';
 
-/** Which containers are meant: SANDBOX, SANDBOX/PROCESS or SANDBOX/PROCESS.N. */
+/** Selects containers: SANDBOX, SANDBOX/PROCESS or SANDBOX/PROCESS.N. */
 export interface LogName {
   readonly sandbox: string;
   readonly process: string | null;
@@ -9,7 +9,7 @@ export interface LogName {
 
 const pattern = /^(?<sandbox>[\w-]+)(?:\/(?<process>[\w-]+)(?:\.(?<instance>\d+))?)?$/;
 
-/** Null: the text is no such name. */
+/** Returns null if the text is not a valid name. */
 export function parseLogName(text: string): LogName | null {
   const { sandbox, process, instance } = pattern.exec(text)?.groups ?? {};
   if (sandbox === undefined) return null;
@@ -28,7 +28,7 @@ export function isMeant({ sandbox, process, instance }: LogName, name: string): 
 
 const mostNames = 5;
 
-/** Known names that may have been meant, the nearest first. */
+/** Suggests known names, most similar first. */
 export function nearestNames(text: string, instances: readonly string[]): readonly string[] {
   const parts = instances.flatMap((name) => [name.slice(0, name.indexOf('/')), name.replace(/\.\d+$/, ''), name]);
   let left = [...new Set(parts)].sort();
@@ -39,6 +39,6 @@ export function nearestNames(text: string, instances: readonly string[]): readon
     nearest.push(found);
     left = left.filter((name) => name !== found);
   }
-  // Nothing is near: names what there is.
+  // If no name is similar, list the existing ones.
   return nearest.length > 0 ? nearest : left.filter((name) => !name.includes('/')).slice(0, mostNames);
 }

@@ -6,7 +6,7 @@ import type { TreeStatus } from '../../lithos/status.ts';
 import { type LogPlace, lastLines, nextLines, type ReadLines } from './log-file.ts';
 import { isMeant, type LogName } from './name.ts';
 
-/** What one host has to tell about a name. */
+/** One host's response to a log request. */
 export interface OwnAnswer {
   readonly lines: readonly OwnLine[];
   /** By name of the instance; '' is the log that all instances of the sandbox share. */
@@ -24,13 +24,13 @@ export interface OwnLine {
 
 export interface OwnQuestion {
   readonly name: LogName;
-  /** Of the whole host. */
+  /** Limit for the whole host. */
   readonly lines: number;
   /** Milliseconds since 1970; null: any time. */
   readonly since: number | null;
   /** Where the last answer ended; null: asks for the last lines. */
   readonly after: OwnAnswer['places'] | null;
-  /** More questions will follow. */
+  /** More requests will follow. */
   readonly follow: boolean;
 }
 
@@ -52,7 +52,7 @@ export function ownLogs(masterFile: string, treeStatus: () => Promise<TreeStatus
     }
     const stdioLogDir = folder;
     const stored = instanceLogs(stdioLogDir, [name.sandbox]).map((log) => log.name);
-    // Asked often while a log is followed, and then only needed for containers without a log of their own.
+    // Following a log polls often, so query the tree only for containers without a log of their own.
     const needsTree = after === null || after[shared] !== undefined;
     const running = needsTree
       ? await treeStatus().then(
@@ -67,7 +67,7 @@ export function ownLogs(masterFile: string, treeStatus: () => Promise<TreeStatus
     }
 
     const own = meant.filter((each) => stored.includes(each));
-    // Version 0.1.0 has started these, so their lines are only in the log of the sandbox.
+    // Version 0.1.0 started these containers, so their lines are only in the sandbox log.
     const without = meant.filter((each) => !stored.includes(each));
     const sharedPath = sharedLogOf(stdioLogDir, name.sandbox);
     const needsShared = without.length > 0 && (own.length === 0 || after?.[shared] !== undefined);

@@ -36,13 +36,13 @@ export function containerLogRoutes(logs: ClusterLogs, own: OwnLogs): readonly Ro
       async handle({ principal, body }) {
         if (principal !== 'cluster') return problem(403, 'for agents with the cluster key: others use /v1/logs/NAME');
         const question = ownQuestion(body);
-        return question === null ? problem(400, 'the question is not understood') : json(await own(question));
+        return question === null ? problem(400, 'invalid request') : json(await own(question));
       },
     },
   ];
 }
 
-/** Bytes that a client may have to read before it gets more. */
+/** Sending pauses while a client has more unread bytes than this. */
 const busyBytes = 256 * 1024;
 /** A message has at most this many characters of text, and so stays below the limit for unread data. */
 const messageLength = 128 * 1024;
@@ -103,7 +103,7 @@ function questionOf(text: string, query: URLSearchParams): LogQuestion | { reado
   return { text, name, lines, since: since === null ? null : Number(since), host: query.get('host') };
 }
 
-/** Null: no question of an agent. */
+/** Returns null if the body is not a valid request. */
 function ownQuestion(body: unknown): OwnQuestion | null {
   const { name, lines, since, after, follow } = (body ?? {}) as Partial<OwnQuestion>;
   const { sandbox, process = null, instance = null } = name ?? {};

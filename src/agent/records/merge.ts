@@ -2,16 +2,18 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { canonicalJson, isObject, type Json, parseJson } from '../../verwalter/canonical.ts';
 
 /**
- * A small set of named values that every node of a cluster holds, such as the people who may use it. The newest version
- * of each value wins. A removed value leaves a record with null, because a node that was away would restore it
- * otherwise.
+ * A small set of named values replicated to every node, such as the users of the cluster. The newest version of each
+ * value wins. A removed value leaves a tombstone (null), because a node that was offline would otherwise restore it.
  */
 export interface SharedRecord {
   /** KIND/NAME */
   readonly key: string;
   /** Null: removed. */
   readonly value: Json;
-  /** Milliseconds since the epoch, on the clock of the node that set it; greater than in all records of its kind that this node knew. */
+  /**
+   * Milliseconds since the epoch, on the clock of the node that set it; greater than in all records of its kind that
+   * this node knew.
+   */
   readonly at: number;
   /** HMAC with the cluster key, in hex. Empty: the cluster has no key. */
   readonly mac: string;
@@ -44,7 +46,7 @@ export function newRecord(
   return signed(keys, { key, value, at });
 }
 
-/** Time of the newest record KIND/NAME, also of a removed one; 0: there never was one. */
+/** Time of the newest record of this kind, including removed ones; 0 if there is none. */
 export function newestOf(records: SharedRecords, kind: string): number {
   let newest = 0;
   for (const { key, at } of records.values()) if (at > newest && key.startsWith(`${kind}/`)) newest = at;
@@ -57,7 +59,7 @@ export function newerThan(ours: SharedRecords, theirs: readonly SharedRecord[]):
   return news.length === 0 ? null : news;
 }
 
-/** Equal times have an order too, so that all nodes keep the same version. */
+/** Breaks ties deterministically, so that all nodes keep the same version. */
 function isNewer(record: SharedRecord, former: SharedRecord | undefined): boolean {
   if (former === undefined) return true;
   if (record.at !== former.at) return record.at > former.at;

@@ -4,11 +4,11 @@ import { followRemovals } from '../removal/follow.ts';
 import { openRecords, type RecordStore, type RecordStoreOptions } from './store.ts';
 
 export interface RecordsPart extends Pick<RecordStoreOptions, 'storageDir' | 'keys' | 'http'> {
-  /** Null: the agent is in no cluster. */
+  /** Null if the agent is not in a cluster. */
   readonly cluster: Cluster | null;
 }
 
-/** Opens the shared records of an agent, which follows the removals of nodes in them. */
+/** Opens the agent's shared records and watches them for node removals. */
 export function startRecords({ cluster, ...options }: RecordsPart, { stops, warn }: Stops): RecordStore {
   const peers = cluster ?? { members: () => [], onChange: () => () => {} };
   const records = openRecords({ ...options, peers, nowMs: Date.now, random: Math.random, log: warn });

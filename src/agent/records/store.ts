@@ -13,17 +13,17 @@ export interface RecordStore {
   /** Name and value of all records KIND/NAME that are set, in order of their names. */
   all(kind: string): ReadonlyMap<string, Json>;
   /**
-   * Sets a value on all nodes; null removes it. Resolves when it is on this node's disk, with the host names of the
-   * nodes that could not be told. These learn it later, from any other node. Rejects if it cannot be stored.
+   * Sets a value on all nodes; null removes it. Resolves once it is on this node's disk, with the host names of
+   * unreachable nodes. Those get the value later from any other node. Rejects if it cannot be stored.
    */
   set(key: string, value: Json): Promise<readonly string[]>;
-  /** Rises with each change to a record KIND/NAME, also a removal; 0: there never was one. */
+  /** Increases with each change or removal of a record of this kind; 0 if there never was one. */
   version(kind: string): number;
-  /** Exchanges all records with the agent at this address. Rejects if it cannot, as an agent of 0.1.0. */
+  /** Exchanges all records with the agent at this address. Rejects on failure, for example with a 0.1.0 agent. */
   exchange(addr: string): Promise<void>;
-  /** Called after each change, by whatever node. Returns a function that ends this. */
+  /** Calls the listener after each change from any node. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
-  /** For the other nodes. */
+  /** The endpoint that other nodes call. */
   readonly route: Route;
   stop(): void;
 }
@@ -44,15 +44,15 @@ export interface RecordStoreOptions {
 
 const peerPath = '/v1/peer/records';
 const timeoutMs = 3_000;
-/** Of an answer with all records. */
+/** Size limit for a response with all records. */
 const mostBytes = 16 * 1024 * 1024;
-/** Servers read 64 KiB of a request. */
+/** Servers limit a request to 64 KiB. */
 const mostSentBytes = 48 * 1024;
 
 /**
- * Holds the shared records of the cluster (merge.ts) in STORAGE/records.json. A change is sent to all nodes at once.
- * Besides, each node compares its records with a random other one from time to time, and at once with a new member, so
- * that nodes that were away learn what they missed.
+ * Stores the shared records of the cluster (merge.ts) in STORAGE/records.json. A change is sent to all nodes
+ * immediately. Each node also compares its records periodically with a random peer, and immediately with a new member,
+ * so that nodes that were offline catch up.
  */
 export function openRecords(options: RecordStoreOptions): RecordStore {
   const { keys, peers, http, log, nowMs } = options;
@@ -112,7 +112,7 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
     await take(news).catch((error: Error) => log(`${file} cannot be written: ${error.message}`));
   }
 
-  /** Exchanges what differs with another node. */
+  /** Exchanges differing records with another node. */
   async function compareWith(addr: string): Promise<void> {
     const reply = (await http.postJson(addr, peerPath, { digest }, timeoutMs, mostBytes)) as { records?: unknown };
     if (reply?.records === undefined) return;
@@ -133,7 +133,7 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
       known.add(id);
       compareWith(addr).catch(() => known.delete(id));
     }
-    // A node that was away may have missed a change.
+    // A node that was offline may have missed a change.
     const ids = new Set(present.map(({ id }) => id));
     for (const id of known) if (!ids.has(id)) known.delete(id);
   };
@@ -143,7 +143,7 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
     greet();
     const others = alive();
     const other = others[Math.floor(options.random() * others.length)];
-    // A node of an older version has no such path; one that is away is compared later.
+    // Older versions do not have this path. An unreachable node is compared later.
     if (other !== undefined) compareWith(other.addr).catch(() => {});
   }, options.compareMs ?? 30_000).unref();
 
@@ -194,7 +194,7 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
   };
 }
 
-/** Splits the records into requests that a server reads completely. */
+/** Splits the records into batches that fit the request size limit. */
 function parts(records: readonly SharedRecord[]): readonly (readonly SharedRecord[])[] {
   const all: SharedRecord[][] = [];
   let size = mostSentBytes;

@@ -2,7 +2,10 @@ import type { Cluster } from '../../cluster/shell.ts';
 import { isObject } from '../../verwalter/canonical.ts';
 import type { RecordStore } from '../records/store.ts';
 
-/** The kind of the shared records that name removed nodes: `forgotten/MACHINE-ID` = `{hostname, at, remaining, addresses}`. */
+/**
+ * The kind of the shared records that name removed nodes: `forgotten/MACHINE-ID` =
+ * `{hostname, at, remaining, addresses}`.
+ */
 export const removedKind = 'forgotten';
 
 const tellAgainMs = 10_000;
@@ -10,12 +13,12 @@ const tellAgainMs = 10_000;
 export interface RemovalFollowerOptions {
   readonly records: Pick<RecordStore, 'get' | 'all' | 'version' | 'exchange' | 'onChange'>;
   readonly cluster: Pick<Cluster, 'self' | 'forget' | 'addHost' | 'onOutdated'>;
-  /** A clock that never jumps. */
+  /** A monotonic clock. */
   readonly nowMs: () => number;
   readonly warn: (line: string) => void;
 }
 
-/** Tells the cluster which nodes the shared records name as removed, and tells other nodes that do not know it. */
+/** Applies the removals in the shared records to the membership, and sends them to nodes that lack them. */
 export function followRemovals({ records, cluster, nowMs, warn }: RemovalFollowerOptions): void {
   let known = '';
   let wasRemoved = false;
@@ -32,7 +35,7 @@ export function followRemovals({ records, cluster, nowMs, warn }: RemovalFollowe
       .sort((a, b) => Number(b.at) - Number(a.at))[0];
     const remaining = typeof newest?.remaining === 'number' ? { remaining: newest.remaining } : {};
     cluster.forget({ ids, version, ...remaining });
-    // This node may have been away for so long that it knows only removed nodes.
+    // This node may have been offline for so long that it knows only removed nodes.
     const addresses = Array.isArray(newest?.addresses) ? newest.addresses : [];
     for (const addr of addresses) if (typeof addr === 'string') cluster.addHost(addr);
     const isRemoved = ids.has(cluster.self.id);
@@ -49,12 +52,12 @@ export function followRemovals({ records, cluster, nowMs, warn }: RemovalFollowe
     for (const [each, atMs] of toldMs) if (now - atMs >= tellAgainMs) toldMs.delete(each);
     if (toldMs.has(addr)) return;
     toldMs.set(addr, now);
-    // A node of 0.1.0 does not understand it, and one that is cut off is told later.
+    // A 0.1.0 node does not support this. An unreachable node gets the records later.
     records.exchange(addr).catch(() => {});
   });
 }
 
-/** What a removed node says of itself; null: it belongs to the cluster. */
+/** Describes this node's removal. Returns null if it is still a member. */
 export function removalOf(
   records: Pick<RecordStore, 'get'>,
   { self }: { readonly self: { readonly id: string; readonly hostname: string } },

@@ -8,7 +8,7 @@ import type { LastAnswer } from '../overview.ts';
 import type { LastWork } from './remove.ts';
 
 export interface LastWorkSources {
-  /** What other nodes reported last, by id. */
+  /** The last report of each other node, by id. */
   readonly lastAnswers: ReadonlyMap<string, Pick<LastAnswer, 'report'>>;
   readonly scheduleData: () => unknown;
   readonly lithosMaster: string;
@@ -25,8 +25,8 @@ const everyMs = 60_000;
 const mostEachTime = 10;
 
 /**
- * Asks other nodes for their reports from time to time, so that it is known what ran on one that is lost, also if nobody
- * has looked at a page before. Returns a function that ends this.
+ * Polls the reports of other nodes, so that the workload of a lost node is known even if nobody had a page open.
+ * Returns a function that stops polling.
  */
 export function keepReports({ peers, reportOf, lastAnswers }: KeepReportsOptions): () => void {
   let turn = 0;
@@ -36,7 +36,7 @@ export function keepReports({ peers, reportOf, lastAnswers }: KeepReportsOptions
       const member = alive[turn % alive.length];
       turn += 1;
       if (member === undefined) continue;
-      // One that does not answer keeps its last report.
+      // A node that does not answer keeps its last report.
       reportOf(member.addr).then(
         (report) => lastAnswers.set(member.id, { report, atMs: Date.now(), isSilent: false }),
         () => {},
@@ -47,7 +47,7 @@ export function keepReports({ peers, reportOf, lastAnswers }: KeepReportsOptions
   return () => clearInterval(timer);
 }
 
-/** What ran on a node, as far as this agent knows. */
+/** The last known workload of a node. */
 export function lastWorkOf({ lastAnswers, scheduleData, lithosMaster }: LastWorkSources) {
   return ({ id, hostname }: { readonly id: string; readonly hostname: string }): LastWork => {
     const containers = lastAnswers.get(id)?.report?.containers ?? null;
@@ -66,7 +66,7 @@ function rolesOn(data: unknown, hostname: string): readonly string[] {
   return isObject(node) && isObject(node.roles) ? Object.keys(node.roles).sort() : [];
 }
 
-/** All hosts usually have the same sandbox configs. One that cannot be read here has no folders. */
+/** All hosts usually have the same sandbox configs. A config that is unreadable here contributes no folders. */
 function writableFolders(masterFile: string, sandboxes: ReadonlySet<string>): readonly string[] {
   if (sandboxes.size === 0) return [];
   const master = loadMaster(masterFile);

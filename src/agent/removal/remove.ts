@@ -6,13 +6,13 @@ import { isObject } from '../../verwalter/canonical.ts';
 import type { RecordStore } from '../records/store.ts';
 import { removedKind } from './follow.ts';
 
-/** What is known of the work of a removed node. Only the node itself knows what its folders contain. */
+/** The last known workload of a removed node. Only the node itself knows what its folders contain. */
 export interface LastWork {
   /** `SANDBOX/PROCESS.N`, as the node reported them last; null: it never reported to this agent. */
   readonly containers: readonly string[] | null;
   /** Its roles in the current schedule. */
   readonly roles: readonly string[];
-  /** Folders in which containers of its sandboxes may write, by the sandbox configs of this agent's host. */
+  /** Writable folders of its sandboxes, according to the sandbox configs on this agent's host. */
   readonly folders: readonly string[];
 }
 
@@ -26,7 +26,7 @@ export interface RemovalOptions {
   readonly nowMs: () => number;
 }
 
-/** Enough for a node that was away to find the others. */
+/** Enough for a returning node to find the others. */
 const mostAddresses = 10;
 
 interface Target {
@@ -36,9 +36,9 @@ interface Target {
   readonly member: Member | null;
 }
 
-/** Removes a node from the cluster, or takes it back. */
+/** Removes a node from the cluster, or readmits it. */
 export function removalRoutes(options: RemovalOptions): readonly Route[] {
-  // One after the other: each removal must reach a majority before the next one.
+  // Serialise removals: each must reach a majority before the next starts.
   let last: Promise<unknown> = Promise.resolve();
   return [
     {
@@ -97,7 +97,7 @@ async function remove(options: RemovalOptions, name: string, accepted: readonly 
     remaining: Math.max(1, known - 1),
     addresses: remaining.slice(0, mostAddresses),
   });
-  // The removed node is no member any more, so it is told separately.
+  // The removed node is no longer a member, so notify it separately.
   if (isAlive) await exchange(records, [member]);
   const after = cluster.electionView();
   return json({
@@ -115,7 +115,7 @@ async function takeBack(options: RemovalOptions, name: string, accepted: readonl
   if ('status' in target) return target;
   const { id, hostname, member } = target;
   if (member !== null) return problem(409, `${hostname} was not removed`);
-  // Otherwise those who know of its return and those who do not could each have a majority of their own.
+  // Otherwise the nodes that know of its return and those that do not could each form a majority.
   const { cluster, records } = options;
   const others = cluster.members().filter(({ liveness }) => liveness !== 'dead');
   const untold = await exchange(records, others);
@@ -157,7 +157,7 @@ function find({ cluster, records }: RemovalOptions, name: string): Target | Http
   return problem(409, `several nodes are called ${name}; give the id: ${found.map(({ id }) => id).join(', ')}`);
 }
 
-/** Tries twice, because a busy node may answer late. Returns the host names of those with which it was not possible. */
+/** Tries twice, because a busy node may answer late. Returns the host names of the nodes that failed. */
 async function exchange(records: Pick<RecordStore, 'exchange'>, nodes: readonly Member[]): Promise<readonly string[]> {
   const attempt = async (node: Member): Promise<readonly Member[]> => {
     try {

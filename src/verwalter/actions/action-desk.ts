@@ -2,25 +2,25 @@ import { hashJson, type Json } from '../canonical.ts';
 import type { Effect, Event } from '../decide/state.ts';
 import { type Attempt, idempotency } from './idempotency.ts';
 
-/** Who sent an action, for logs; the scheduler is not told. */
+/** The sender of an action, for logs. The scheduler does not see it. */
 export interface Sender {
-  /** Name of a token, "token" where it has none. */
+  /** The token's name, or "token" for an unnamed one. */
   readonly principal: string;
   readonly address: string;
 }
 
 export interface ActionRequest {
   readonly value: Json;
-  /** Answer when a round has seen the action; otherwise as soon as it is queued. */
+  /** If true, reply after a round has processed the action. Otherwise reply as soon as it is queued. */
   readonly wait: boolean;
   /** An action that no round has taken by then is removed. */
   readonly deadlineMs: number;
   readonly sender: Sender;
-  /** Of the same sender the same key is the same action. */
+  /** Requests with the same sender and key count as one action. */
   readonly idempotencyKey: string | null;
 }
 
-/** `id`: of the action that the reply is about. */
+/** `id` identifies the action that the reply refers to. */
 export type DeskReply = {
   readonly status: 200 | 204 | 422 | 429 | 503 | 504;
   readonly value: unknown;
@@ -40,24 +40,24 @@ export interface Settled {
 export interface ActionDesk {
   act(request: ActionRequest): Promise<DeskReply>;
   perform(effect: Extract<Effect, { kind: 'action-queued' | 'action-refused' | 'action-answered' }>): void;
-  /** Queued here and neither refused nor lost with the leadership. */
+  /** True if the action was queued here and was neither rejected nor lost in a leader change. */
   wasAccepted(id: number): boolean;
-  /** Answers all who wait. */
+  /** Replies to all waiting clients. */
   close(): void;
 }
 
 export interface ActionDeskOptions {
   readonly dispatch: (event: Event) => void;
-  /** A round has begun with it. */
+  /** True if a running round includes the action. */
   readonly isUnderWay: (id: number) => boolean;
   readonly onSettled: (settled: Settled) => void;
   readonly nowMs: () => number;
 }
 
-/** The default and the longest time that a client waits. The latter allows for a scheduler that fails for a while. */
+/** Default and maximum time that a client waits. The maximum allows for temporary scheduler failures. */
 export const defaultDeadlineMs = 60_000;
 export const longestDeadlineMs = 600_000;
-/** Somebody who asks what became of an action asks soon. */
+/** Clients ask for a result soon, so only recent actions are kept. */
 const keptActions = 10_000;
 
 interface Ticket {
@@ -72,7 +72,7 @@ export function actionDesk({ dispatch, isUnderWay, onSettled, nowMs }: ActionDes
   const accepted = new Set<number>();
   const keys = idempotency<DeskReply>({
     nowMs,
-    // 504 has an id only where a round may still take the action.
+    // A 504 has an id only if a round may still process the action.
     isVain: ({ status, id }) => status === 429 || status === 503 || (status === 504 && id === undefined),
     bytesOf: ({ value }) => JSON.stringify(value)?.length ?? 0,
   });
@@ -88,8 +88,8 @@ export function actionDesk({ dispatch, isUnderWay, onSettled, nowMs }: ActionDes
     dispatch({ kind: 'action-expired', id });
     const seconds = request.deadlineMs / 1000;
     if (isUnderWay(id)) {
-      // The round that has it will tell, under its id.
-      const error = `no round has ended with the action within ${seconds} s; one that has begun with it goes on`;
+      // The running round will publish the result under the action's id.
+      const error = `no round has finished the action within ${seconds} s; a running round may still process it`;
       final({ status: 504, value: { error, id }, id });
       return;
     }
@@ -146,7 +146,7 @@ export function actionDesk({ dispatch, isUnderWay, onSettled, nowMs }: ActionDes
           if (waiter === undefined) return;
           clearTimeout(waiter.timer);
           const { request } = waiter;
-          // With 503 and 504 nothing was done: such a reply is about no action.
+          // 503 and 504 mean that nothing was done, so the reply has no action id.
           const reply: DeskReply = status === 503 || status === 504 ? { status, value } : { status, value, id };
           waiter.final(reply);
           if (request.idempotencyKey !== null) keys.amend(keyOf(request.sender, request.idempotencyKey), reply);

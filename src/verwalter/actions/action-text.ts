@@ -1,6 +1,6 @@
 import type { Settled } from './action-desk.ts';
 
-/** A log is for people: what is longer is looked up in the recording of the round. */
+/** Keeps the log readable. The recording of the round has the full text. */
 const mostText = 500;
 
 function short(value: unknown): string {

@@ -1,31 +1,31 @@
-/** What a client did not hear the answer to it may send again: by the header Idempotency-Key it is known to be the same. */
+/** Lets a client retry a request after a lost response. The Idempotency-Key header identifies the retry. */
 export interface Idempotency<Reply> {
   /**
-   * `begin` is called for a key that is new, and what it gives is given for the key from then on. 'other': the key was used
-   * for something else.
+   * Calls `begin` for a new key, and returns the same result for later uses of the key. Returns 'other' if the key was
+   * used for a different request.
    */
   once(key: string, fingerprint: string, begin: () => Attempt<Reply>): Attempt<Reply> | 'other';
-  /** What became of it in the end, where `final` could not wait for that. */
+  /** Stores a result that arrived after `final` had timed out. */
   amend(key: string, reply: Reply): void;
 }
 
 export interface Attempt<Reply> {
-  /** It was taken, or refused. */
+  /** Resolves when the request is accepted or rejected. */
   readonly registered: Promise<Reply>;
-  /** What became of it. */
+  /** Resolves with the result. */
   readonly final: Promise<Reply>;
 }
 
 export interface IdempotencyOptions<Reply> {
   readonly nowMs: () => number;
-  /** Nothing was done and nothing will be: the same key may try again. */
+  /** True if the attempt had no effect and never will, so the key may be retried. */
   readonly isVain: (reply: Reply) => boolean;
   readonly bytesOf: (reply: Reply) => number;
 }
 
-/** Whoever repeats does so within minutes; a job that runs once a day with a key of the day must not run twice. */
+/** Retries come within minutes, but a daily job that uses the date as its key must not run twice. */
 export const keptMs = 86_400_000;
-/** Beyond these the oldest are forgotten. */
+/** Above this limit, the oldest keys are evicted. */
 export const mostKeys = 10_000;
 export const mostAnswerBytes = 16 * 1024 * 1024;
 
@@ -37,7 +37,7 @@ interface Known<Reply> {
 }
 
 export function idempotency<Reply>({ nowMs, isVain, bytesOf }: IdempotencyOptions<Reply>): Idempotency<Reply> {
-  // In the order in which they came.
+  // In arrival order.
   const known = new Map<string, Known<Reply>>();
   let bytes = 0;
 

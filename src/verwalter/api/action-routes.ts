@@ -56,7 +56,7 @@ function replyOf(status: number, value: unknown, id: number | undefined): HttpRe
   };
 }
 
-/** ms; how it is wrong. */
+/** Returns the deadline in ms, or an error text. */
 export function deadlineOf({ query, deadline }: Pick<HttpRequest, 'query' | 'deadline'>): number | string {
   const text = query.get('deadline') ?? deadline;
   if (text === undefined) return defaultDeadlineMs;
@@ -65,7 +65,7 @@ export function deadlineOf({ query, deadline }: Pick<HttpRequest, 'query' | 'dea
   return `deadline: seconds, more than 0 and at most ${longestDeadlineMs / 1000}, not "${text}"`;
 }
 
-/** A token for some roles may send the buttons of these roles and nothing beside them. */
+/** A token limited to certain roles may only send buttons of those roles. */
 function roleProblem({ grant, body }: HttpRequest): string | null {
   const allowed = grant?.schedulerRoles ?? null;
   if (allowed === null) return null;

@@ -4,16 +4,16 @@ import type { AuditLog } from '../log/audit-log.ts';
 const defaultLimit = 200;
 const mostLimit = 10_000;
 
-/** Who changed what: for admins, and for whoever sits at the machine. */
+/** Serves the audit log to admins and to local users. */
 export function auditRoute(audit: Pick<AuditLog, 'read' | 'problem'>): Route {
   return {
     method: 'GET',
     path: '/v1/audit',
     access: 'read',
-    summary: 'who changed what on this node: ?from=MS&limit=N; from elsewhere with a token of an admin',
+    summary: 'who changed what on this node: ?from=MS&limit=N; remote clients need an admin token',
     handle({ query, grant, principal }) {
       const mayRead = grant === undefined ? principal === 'loopback' : grant.role === 'admin';
-      if (!mayRead) return problem(403, 'the audit log is for admins, and for who asks on the machine itself');
+      if (!mayRead) return problem(403, 'only admins and local users may read the audit log');
       const from = Number(query.get('from') ?? 0);
       const limit = Number(query.get('limit') ?? defaultLimit);
       if (!Number.isFinite(from)) return problem(400, 'from: a time in milliseconds since 1970');

@@ -34,5 +34,5 @@ export function backupRoutes(store: Pick<SnapshotStore, 'names' | 'open' | 'read
 }
 
 function noSuch(name: string) {
-  return problem(404, `there is no snapshot ${name}; all there are: GET /v1/backups`);
+  return problem(404, `there is no snapshot ${name}; GET /v1/backups lists them`);
 }

@@ -15,8 +15,7 @@ export function explainRoutes({ schedule, lastInput, hosts }: ExplainRoutesOptio
       method: 'GET',
       path: '/v1/explain/:role',
       access: 'read',
-      summary:
-        'why a role is on which node and not on others, with what the scheduler looked at (metrics: leader only)',
+      summary: 'explains the placement of a role, with the data that the scheduler used (metrics: leader only)',
       handle({ params }) {
         const { role = '' } = params;
         const known = schedule();

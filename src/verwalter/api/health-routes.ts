@@ -2,7 +2,7 @@ import { json, problem, type Route } from '../../http/route.ts';
 import type { Verwalter } from '../verwalter.ts';
 import type { StatusContext, StatusViewer } from './status-view.ts';
 
-/** As long as gathering may take at worst, less what a browser waits for anyway. */
+/** Covers the worst-case gathering time of a new leader. */
 const longestWaitMs = 65_000;
 
 /** Routes for health checks, and for clients that look for the leader. */
@@ -15,7 +15,7 @@ export function healthRoutes(verwalter: Verwalter, viewer: StatusViewer, context
     handle,
   });
   const ready = (path: string): Route =>
-    read(path, '200 where a leader is known and its schedule is held here, 503 otherwise', () => {
+    read(path, '200 if a leader is known and this node has its schedule, 503 otherwise', () => {
       const { schedule_status: status } = viewer.view();
       const problem = status === 'ok' && viewer.leader() !== null ? (context.notReady?.() ?? null) : notReady[status];
       return json(problem === null ? { ready: true } : { ready: false, error: problem }, problem === null ? 200 : 503);
@@ -26,7 +26,7 @@ export function healthRoutes(verwalter: Verwalter, viewer: StatusViewer, context
       method: 'GET',
       path: '/v1/leader-redirect-by-node-name',
       access: 'read',
-      summary: 'to the page of the leader, by its name; waits up to 65 s for one',
+      summary: 'redirects to the leader’s page by name; waits up to 65 s for one',
       async handle() {
         const found = await leaderWithin(longestWaitMs, verwalter, viewer);
         if (found === null) return problem(404, `no leader was found within ${longestWaitMs / 1000} s`);

@@ -1,12 +1,12 @@
 import type { HttpReply, HttpRequest } from '../../http/route.ts';
 
-/** What the agent adds to verwalter's routes, so that a client can ask any node. */
+/** Operations that the agent provides to verwalter's routes, so that a client can use any node. */
 export interface OtherNodes {
   /**
-   * Has the leader answer a request to `path`, which may take `waitMs`. Null: this node leads itself, knows no leader, or
-   * was asked by another node that took it for the leader.
+   * Forwards a request for `path` to the leader, which may take `waitMs`. Returns null if this node is the leader,
+   * knows no leader, or received the request from a node that considers it the leader.
    */
   askLeader(path: string, request: HttpRequest, waitMs: number): Promise<HttpReply> | null;
-  /** Has all other nodes render everything again. */
+  /** Asks all other nodes to render everything again. */
   renderAll(): Promise<HttpReply>;
 }

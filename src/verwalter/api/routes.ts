@@ -7,7 +7,6 @@ import type { OtherNodes } from './other-nodes.ts';
 import { queryRoutes } from './query-routes.ts';
 import { type StatusContext, type StatusViewer, statusViewer } from './status-view.ts';
 
-/** The HTTP routes of verwalter. */
 export function verwalterRoutes(
   verwalter: Verwalter,
   context: StatusContext,

@@ -3,20 +3,20 @@ import type { JsonObject } from '../canonical.ts';
 import type { Peers } from '../ports.ts';
 import type { Verwalter } from '../verwalter.ts';
 
-/** What is said of a node beside what its verwalter knows itself. */
+/** Status data that comes from outside verwalter. */
 export interface StatusContext {
   readonly version: string;
   readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
   /** As GET /v1/election shows it. */
   readonly election?: () => ElectionFacts;
-  /** What else the agent needs before it can be used; null: nothing. */
+  /** Why the rest of the agent is not ready, or null if it is. */
   readonly notReady?: () => string | null;
   readonly defaultFrontend?: string;
-  /** It was told to lead, whoever else there is. */
+  /** The node is configured to lead regardless of other nodes. */
   readonly forcedLeader?: boolean;
 }
 
-/** Of the votes, as the cluster's own view has them. */
+/** The election state, as the cluster module reports it. */
 export interface ElectionFacts {
   readonly state: string;
   readonly votedFor: string | null;
@@ -24,7 +24,7 @@ export interface ElectionFacts {
   readonly needed: number;
   readonly epoch: number;
   readonly endsInMs: number;
-  /** Machines that call themselves by one id. */
+  /** Machines that use the same id. */
   readonly twins?: readonly { readonly id: string; readonly addr: string }[];
 }
 

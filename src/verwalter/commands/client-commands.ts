@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { type Command, InvalidArgumentError } from 'commander';
 import type { AgentClient } from './client.ts';
 
-/** What asks a running agent. Exit codes: 0 fine, 1 not, 2 wrong words, 3 no agent answered. */
+/** Exit codes of the commands that query an agent: 0 success, 1 failure, 2 usage error, 3 agent unreachable. */
 const exits = { fine: 0, notFine: 1, usage: 2, unreachable: 3 } as const;
 
 interface TokenOptions {

@@ -6,7 +6,7 @@ import { hostOf, isLoopback } from '../../base/address.ts';
 import { readTextFile } from '../../base/text-file.ts';
 import { readTokens } from '../../http/token.ts';
 
-/** How the command line asks an agent. */
+/** The HTTP client that commands use to query an agent. */
 export interface AgentClient {
   get(path: string, timeoutMs?: number): Promise<ClientReply>;
   post(path: string, body: unknown, options?: PostOptions): Promise<ClientReply>;
@@ -20,37 +20,37 @@ export interface PostOptions {
 export interface ClientReply {
   readonly status: number;
   readonly headers: IncomingMessage['headers'];
-  /** Parsed where it is JSON; its text otherwise; null where there is none. */
+  /** The body: parsed if it is JSON, text otherwise, null if it is empty. */
   readonly value: unknown;
 }
 
-/** No agent answered, or not with HTTP. */
+/** No agent answered, or the response was not HTTP. */
 export class AgentUnreachable extends Error {}
 
 const defaultTimeoutMs = 10_000;
 /** The input of a scheduler for a thousand nodes with their metrics is a few dozen MiB. */
 const mostBytes = 512 * 1024 * 1024;
 
-/** "HOST", "HOST:PORT" or a URL; throws where it is none of them. */
+/** Accepts "HOST", "HOST:PORT" or a URL, and throws otherwise. */
 export function agentUrl(text: string): string {
   const url = new URL(/^https?:\/\//.test(text) ? text : `http://${text}`);
-  if (url.protocol !== 'http:') throw new Error(`${text}: agents are asked by http`);
+  if (url.protocol !== 'http:') throw new Error(`${text}: expected an http URL`);
   if (url.port === '' && !/:80(\/|$)/.test(text)) url.port = '8379';
   return url.origin;
 }
 
-/** The secret to send, of a file as agents read it; throws where it is not clear which. */
+/** Picks the secret to send from an agent's token file. Throws if the choice is ambiguous. */
 export function secretOf(file: string, name: string | undefined): string {
   const tokens = readTokens(readTextFile(file), file);
   const found = name === undefined ? tokens : tokens.filter((token) => token.name === name);
   const [first] = found;
   if (first === undefined) throw new Error(`${file}: no token has the name ${name}`);
   const names = [...new Set(found.map((token) => token.name))];
-  if (names.length > 1) throw new Error(`${file}: whose token is meant? Say it with --as: ${names.join(', ')}`);
+  if (names.length > 1) throw new Error(`${file}: contains several tokens; choose one with --as: ${names.join(', ')}`);
   return first.secret;
 }
 
-/** The first file with tokens that this user can read; null: there is none. */
+/** The first token file that this user can read, or null. */
 export function readableTokens(): string | null {
   const files = [join(homedir(), '.config/stellwerk/tokens'), '/etc/verwalter/tokens'];
   return files.find(isReadable) ?? null;
@@ -65,15 +65,15 @@ function isReadable(file: string): boolean {
   }
 }
 
-/** Whoever can read the file may use any of its tokens. */
+/** A user who can read the file may use any of its tokens. */
 export function strongestSecret(file: string): string | null {
   const tokens = readTokens(readTextFile(file), file);
   return (tokens.find(({ role }) => role === 'admin') ?? tokens[0])?.secret ?? null;
 }
 
 /**
- * A secret for an agent on this host that answers nobody without a token. Null: there is none. It is not sent to other
- * hosts unless the user names a file.
+ * Returns a secret for a local agent that requires a token, or null. A secret is sent to other hosts only if the user
+ * names a file.
  */
 export function localSecret(url: string): string | null {
   const host = hostOf(new URL(url).host) ?? '';
@@ -82,12 +82,12 @@ export function localSecret(url: string): string | null {
     const file = readableTokens();
     return file === null ? null : strongestSecret(file);
   } catch {
-    // Then the agent's refusal says more than a mistake in a file that nobody named.
+    // The agent's refusal is more useful than an error about a file that the user did not name.
     return null;
   }
 }
 
-/** As `fetch`, for commands without an option for a token. */
+/** Like `fetch`, for commands that have no token option. */
 export async function fetchLocally(url: string | URL, init: RequestInit = {}): Promise<Response> {
   const reply = await fetch(url, init);
   const secret = reply.status === 401 ? localSecret(String(url)) : null;
@@ -153,7 +153,7 @@ function bodyOf(text: string, { headers }: IncomingMessage): unknown {
   }
 }
 
-/** What an agent says is wrong, for people. */
+/** Formats an agent's error response for display. */
 export function errorOf({ status, value }: ClientReply): string {
   const { error } = (typeof value === 'object' && value !== null ? value : {}) as { readonly error?: unknown };
   return typeof error === 'string' ? `${error} (HTTP ${status})` : `HTTP ${status}`;

@@ -7,7 +7,7 @@ import { addClientCommands } from './client-commands.ts';
 import type { ExplainWords } from './explain-command.ts';
 import { addTimeTravelCommands } from './time-travel-commands.ts';
 
-// Heavy imports stand inside the actions: `stellwerk verwalter --help` loads neither Lua nor Handlebars.
+// Actions import heavy modules lazily, so that `stellwerk verwalter --help` loads neither Lua nor Handlebars.
 
 /** Defaults of the agent, whose files these commands read too. */
 const notes: CommandNotes = {

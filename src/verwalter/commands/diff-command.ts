@@ -10,7 +10,7 @@ function isHash(text: string): boolean {
 }
 const timeoutMs = 10_000;
 
-/** `stellwerk verwalter diff`; returns the exit code: 0 nothing moves, 1 something does, 2 it cannot be told. */
+/** `stellwerk verwalter diff`. Returns the exit code: 0 nothing moves, 1 something moves, 2 error. */
 export async function diffCommand(
   a: string,
   b: string,
@@ -33,11 +33,11 @@ export async function diffCommand(
 
 async function askedMoves(a: string, b: string, url: string): Promise<readonly Move[]> {
   const answer = await ask(`${url}/v1/diff?from=${a}&to=${b}`);
-  if (!isObject(answer) || !Array.isArray(answer.moves)) throw new Error(`${url}: its answer is no list of moves`);
+  if (!isObject(answer) || !Array.isArray(answer.moves)) throw new Error(`${url}: the response is not a list of moves`);
   return answer.moves as unknown as readonly Move[];
 }
 
-/** A schedule as it is stored, a recorded round, or the data of a schedule alone. */
+/** Accepts a stored schedule, a recorded round, or bare schedule data. */
 async function read(place: string, url: string): Promise<JsonObject> {
   const value = isHash(place) ? await ask(`${url}/v1/schedule/${place}`) : readJson(place);
   if (isObject(value)) {

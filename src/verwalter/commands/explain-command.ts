@@ -18,7 +18,7 @@ export interface ExplainOut {
 const timeoutMs = 10_000;
 const usageError = 2;
 
-/** Asks an agent. The exit code: 0; 1 where role or node are unknown or no agent answers; 2 for bad options. */
+/** Queries an agent. Exit codes: 0 success, 1 unknown role or node or unreachable agent, 2 bad options. */
 export async function explain(
   role: string,
   node: string | null,
@@ -108,7 +108,7 @@ function isExplained(value: unknown): value is Explained {
   );
 }
 
-/** fetch says "fetch failed" and keeps the reason to itself. */
+/** fetch only reports "fetch failed". The reason is in `cause`. */
 function reasonOf(error: unknown): string {
   const { cause, message } = error as Error & {
     readonly cause?: { readonly code?: string; readonly message?: string };

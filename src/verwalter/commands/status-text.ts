@@ -1,6 +1,9 @@
 import { isObject, type Json } from '../canonical.ts';
 
-/** What `verwalter status` says of GET /v1/status; `fine`: nothing to look after. `problems`: of GET /v1/problems. */
+/**
+ * Formats GET /v1/status for `verwalter status`. `problems` comes from GET /v1/problems. `fine` is true if nothing
+ * needs attention.
+ */
 export function statusText(
   status: Json,
   nowMs: number,
@@ -13,7 +16,7 @@ export function statusText(
   const held = objectOf(top.held);
   const roles = listOf(top.roles).map(objectOf);
   const told = [...errors.map(([, error]) => text(error)), ...roles.map(({ error }) => text(error))];
-  // Of this node and of the whole cluster; the status itself has some of them.
+  // Problems of this node and of the whole cluster. The status already includes some of them.
   const others = listOf(problems)
     .map(objectOf)
     .filter(
@@ -28,7 +31,7 @@ export function statusText(
     `peers      ${text(top.peers)} known${erroneousText(top)}`,
     `roles      ${roles.length === 0 ? 'none' : roles.map(({ role, state }) => `${text(role)} ${text(state)}`).join(', ')}`,
     ...(numberOf(top.pending_actions) > 0 ? [`actions    ${text(top.pending_actions)} wait for a round`] : []),
-    ...(top.debug_force_leader === true ? ['warning    this node was told to lead, whoever else there is'] : []),
+    ...(top.debug_force_leader === true ? ['warning    this node was forced to lead (--debug-force-leader)'] : []),
     ...warnings.map((warning) => `warning    ${warning}`),
     ...(held.hash === undefined
       ? []

@@ -7,7 +7,7 @@ import { readTemplateTree, type TemplateTree } from '../render/template-tree.ts'
 import { readSchedule, type Schedule } from '../schedule/schedule.ts';
 import { problemText } from './yaml-text.ts';
 
-/** What rendering would stumble over: each template of each role that a schedule gives each node. */
+/** Finds render errors by trying every template of every role on every node of a schedule. */
 export function scheduleProblems(configDir: string, file: string): readonly string[] {
   let given: Json;
   try {
@@ -19,7 +19,7 @@ export function scheduleProblems(configDir: string, file: string): readonly stri
   const wrapped = readSchedule(given);
   const schedule: Schedule = 'error' in wrapped ? { timestamp: 0, hash: '', origin: '', data: dataOf(given) } : wrapped;
   const trees = new Map<string, TemplateTree | string>();
-  // The same mistake of many nodes is one.
+  // Report an error once, even if many nodes have it.
   const problems = new Map<string, string[]>();
   for (const host of Object.keys(isObject(schedule.data.nodes) ? schedule.data.nodes : {}).sort()) {
     for (const plan of planRoles(schedule.data, host, [])) {
@@ -42,7 +42,7 @@ export function scheduleProblems(configDir: string, file: string): readonly stri
   });
 }
 
-/** A wrapper whose hash is not right, because somebody has edited it, is one all the same. */
+/** Also accepts a wrapper with a wrong hash, because the file may have been edited. */
 function dataOf(given: JsonObject): JsonObject {
   return isObject(given.data) && typeof given.hash === 'string' ? given.data : given;
 }
@@ -64,7 +64,7 @@ function renderProblems({ renderFiles, templates }: TemplateTree, variables: Jso
   return renderFiles.flatMap((file) =>
     Object.values(file.templates).flatMap((path) => {
       try {
-        // Here a variable that is missing is a mistake, whatever the agent makes of it.
+        // The check treats a missing variable as an error, even if the agent would not.
         templates.render(path, variables, { ...file.style, strict: file.style.strict ?? true });
         return [];
       } catch (error) {

@@ -15,7 +15,7 @@ import { missingPrograms } from './missing-programs.ts';
 import { templateFolders } from './template-folders.ts';
 import { problemText } from './yaml-text.ts';
 
-/** Everything of a configuration folder that can be checked without a cluster. */
+/** Runs all checks of a configuration folder that need no cluster. */
 export async function checkConfigDir(
   dir: string,
   scheduleFile?: string,
@@ -32,7 +32,7 @@ export async function checkConfigDir(
     modules = Object.keys(files).length;
     const loaded = await runScheduler({ sources: files, seed: 0 });
     if (!loaded.ok) problems.push(join(dir, loaded.message));
-    // Modules that main.lua requires only while scheduling: nothing of them runs here.
+    // Check modules that main.lua requires only while scheduling, without running them.
     for (const [path, source] of Object.entries(files)) {
       const problem = path === 'main.lua' ? null : luaSyntaxProblem(source, `@scheduler/v1/${path}`);
       if (problem !== null) problems.push(join(dir, problem));
@@ -64,7 +64,7 @@ export async function checkConfigDir(
   };
 }
 
-/** What works, but probably not as intended. */
+/** Finds configuration that works, but probably not as intended. */
 export function configWarnings(dir: string): readonly string[] {
   let files: Readonly<Record<string, string>> = {};
   try {
@@ -79,7 +79,7 @@ export async function scheduleOnce(options: {
   readonly input: string;
   readonly configDir: string;
   readonly verify: boolean;
-  /** Writes to globals, and warnings, are errors. */
+  /** Treat warnings and writes to globals as errors. */
   readonly strict?: boolean;
 }): Promise<{
   readonly text: string;
@@ -122,7 +122,7 @@ export async function scheduleOnce(options: {
   return { text: JSON.stringify(output.data, null, 2), log: run.log, warnings, error: null };
 }
 
-/** An input of a round has its metadata; to one that has none, the files of the configuration folder give them. */
+/** Uses the metadata in the input if present, and otherwise reads it from the configuration folder. */
 function runtimeOf(input: JsonObject, configDir: string): { data: Json; warnings: readonly string[] } {
   const given = input.runtime;
   if (isObject(given) && Object.keys(given).length > 0) return { data: given, warnings: [] };

@@ -5,9 +5,9 @@ import { type GoodValues, type Metadata, readMetadata } from './metadata.ts';
 import { watchFolders } from './watch.ts';
 import { problemText } from './yaml-text.ts';
 
-/** What operators and build systems put into the configuration folder, as last read without fault. */
+/** The last valid contents of the configuration folder. */
 export interface Configuration {
-  /** The scheduler that loads; null: none has yet. */
+  /** The last scheduler that loaded, or null if none has. */
   sources(): SchedulerSources | null;
   runtime(): Metadata['data'];
   machine(): Metadata['data'];
@@ -19,14 +19,14 @@ export interface ConfigurationOptions {
   readonly runner: Pick<SchedulerRunner, 'run'>;
   readonly strictScheduler: boolean;
   readonly setError: (kind: 'scheduler_load' | 'runtime' | 'machine', text: string | null) => void;
-  /** Why a scheduler that loads may not take the place of the one that is live; null: it may. */
+  /** Returns why a new scheduler must not replace the live one, or null if it may. */
   readonly tryOut?: (next: SchedulerSources) => Promise<string | null>;
   readonly onChange: (what: 'scheduler' | 'runtime') => void;
-  /** Something in the folder moved; templates included. Called after everything was read again. */
+  /** Called after a change in the folder, including templates, once everything has been reloaded. */
   readonly onFiles: () => void;
 }
 
-/** Reads at once, and again whenever a file has changed. A file with a mistake leaves what was read before. */
+/** Reads the folder now and after every change. An invalid file keeps its previous value. */
 export function openConfiguration(options: ConfigurationOptions): Configuration {
   const { configDir, runner, setError } = options;
   let sources: SchedulerSources | null = null;
@@ -59,7 +59,7 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
     }
   };
 
-  /** A first scheduler is taken as it loads: there is none that could stay. */
+  /** The first scheduler only has to load, because there is no previous one to keep. */
   const refusalOf = async (next: SchedulerSources): Promise<string | null> =>
     sources === null || sources.hash === next.hash ? null : ((await options.tryOut?.(next)) ?? null);
 
@@ -72,7 +72,7 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
     runtime = read;
     if (!moved) return;
     options.onChange('runtime');
-    // What was refused may do with the new metadata.
+    // A rejected scheduler may work with the new metadata.
     if (sources !== null && triedSources !== sources.hash) triedSources = '';
   };
 

@@ -2,7 +2,7 @@ import { type Dirent, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { problemText } from './yaml-text.ts';
 
-/** Files of the original's template folders that mean nothing here, each with what to write instead. */
+/** Lists template files of the original that are not supported, each with its replacement. */
 export function legacyTemplates(root: string): readonly string[] {
   return filesBelow(root).flatMap((file) => {
     const text = instead(file);
@@ -10,7 +10,7 @@ export function legacyTemplates(root: string): readonly string[] {
   });
 }
 
-/** Null: nothing is wrong with its name. */
+/** Returns null if the file name is fine. */
 export function instead(file: string): string | null {
   const name = file.slice(file.lastIndexOf('/') + 1);
   const handlebars = (language: string) =>
@@ -18,7 +18,7 @@ export function instead(file: string): string | null {
   if (name.endsWith('.tera')) return handlebars('Tera');
   if (/\.(trm|trimmer)$/.test(name)) return handlebars('Trimmer');
   const old = /^(.*)\.vw\.ya?ml$/.exec(name);
-  return old === null ? null : `nothing reads it; call it ${old[1]}.render.yaml`;
+  return old === null ? null : `this file is not read; rename it to ${old[1]}.render.yaml`;
 }
 
 function filesBelow(root: string): readonly string[] {

@@ -11,22 +11,22 @@ import { FileError, type FileProblem, parseYamlText, plainYaml } from './yaml-te
 
 export interface Metadata {
   readonly data: JsonObject;
-  /** Files left out, and why; the others are in `data` all the same. */
+  /** Skipped files, with reasons. `data` still contains the others. */
   readonly problems: readonly FileProblem[];
 }
 
-/** Metadata is written by a build system by the kilobyte; more is a mistake. */
+/** Build systems write kilobytes of metadata. A file this large is a mistake. */
 const maxFileBytes = 8 * 1024 * 1024;
 const maxDepth = 32;
 const keySuffix = /\.(yaml|yml|json|txt|d)$/;
 const fileSuffix = /\.(yaml|yml|json|txt)$/;
 
-/** Values of the files as they last were when they could be read, by path. */
+/** The last valid value of each file, by path. */
 export type GoodValues = Map<string, { readonly text: string; readonly value: Json }>;
 
 /**
- * Reads a tree of metadata; a folder that is not there is an empty tree. A file that is there but cannot be read counts
- * with its value in `good`, where it has one. Never throws.
+ * Reads a metadata tree. A missing folder is an empty tree. An unreadable file falls back to its value in `good`, if
+ * any. Never throws.
  */
 export function readMetadata(root: string, good: GoodValues = new Map()): Metadata {
   const problems: FileProblem[] = [];
@@ -104,7 +104,7 @@ function textOf(path: string, name: string, bytes: Buffer): string {
     if (typeof text === 'string') return text;
     throw new FileError({ file: path, line: text.position.line, text: text.message });
   }
-  // The value is the text itself, so its line ends stay.
+  // The value is the text itself, so preserve its line endings.
   const isUtf16 =
     bytes.subarray(0, 2).equals(Buffer.of(0xff, 0xfe)) || bytes.subarray(0, 2).equals(Buffer.of(0xfe, 0xff));
   if (isUtf16 || isUtf8(bytes)) return decodeText(bytes);
@@ -124,12 +124,12 @@ function parse(path: string, name: string, text: string): Json {
     const yaml = parseYamlText(path, text);
     value = plainYaml(yaml, yaml.root);
   }
-  // What the input's hash cannot take would stop every round: 1e999, half a surrogate pair.
+  // A value that cannot be hashed (1e999, a lone surrogate) would fail every round.
   canonicalJson(value);
   return value;
 }
 
-/** V8 names the line in newer versions and the position in older ones; elsewhere the text ended too early. */
+/** Newer V8 versions report the line, older ones the position. If neither is given, the text ended early. */
 function jsonErrorLine(text: string, error: unknown): number {
   const message = (error as Error).message;
   const line = /line (\d+)/.exec(message);

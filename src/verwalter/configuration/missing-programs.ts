@@ -6,15 +6,15 @@ import { templateFolders } from './template-folders.ts';
 import { problemText } from './yaml-text.ts';
 
 /**
- * Programs that render files start and that this host does not have: warnings, because a configuration may be checked on
- * another host than it is for.
+ * Lists programs that render files use but this host lacks. These are only warnings, because the configuration may be
+ * meant for another host.
  */
 export function missingPrograms(configDir: string): readonly string[] {
   return templateFolders(join(configDir, 'templates')).flatMap((folder) => {
     try {
       return readTemplateTree(folder).renderFiles.flatMap(({ file, commands }) => missingOf(file, commands));
     } catch {
-      // The check has said what is wrong with it.
+      // The check has already reported this error.
       return [];
     }
   });
@@ -25,7 +25,7 @@ function missingOf(file: string, commands: readonly RenderCommand[]): readonly s
     const inner = missingOf(file, innerCommands(command));
     if (!('argv' in command)) return inner;
     const [program] = command.argv;
-    // What is relative begins in a folder that is there only while it runs.
+    // A relative path starts in a folder that exists only during the render.
     if ((program.includes('/') && !isAbsolute(program)) || isFile(programPath(program, '/'))) return inner;
     return [problemText({ file, line: command.line, text: `!${command.kind}: this host has no program ${program}` })];
   });

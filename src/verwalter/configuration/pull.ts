@@ -13,9 +13,9 @@ export interface Pulled {
 const timeoutMs = 60_000;
 
 /**
- * The state of a live cluster for work at a desk: DIR/schedule.json as /v1/schedule has it, DIR/input.json of the leader's
- * last round, and DIR/runtime with one file for each of its keys. `askLeader` asks another agent, at "ip:port". Throws
- * where there is nothing to get or something in the way.
+ * Downloads the state of a live cluster for offline work: DIR/schedule.json from /v1/schedule, DIR/input.json from the
+ * leader's last round, and DIR/runtime with one file per key. `askLeader` queries another agent at "ip:port". Throws if
+ * there is nothing to download or existing files are in the way.
  */
 export async function pull(
   dir: string,
@@ -26,7 +26,7 @@ export async function pull(
   const places = ['schedule.json', 'input.json', 'runtime'].map((name) => join(dir, name));
   const inTheWay = places.filter((place) => existsSync(place));
   if (inTheWay.length > 0 && !force) {
-    throw new Error(`${inTheWay.join(', ')}: there already; --force replaces what is there`);
+    throw new Error(`${inTheWay.join(', ')}: already present; use --force to overwrite`);
   }
   const schedule = await client.get('/v1/schedule', timeoutMs);
   if (schedule.status !== 200) throw new Error(`/v1/schedule: ${errorOf(schedule)}`);

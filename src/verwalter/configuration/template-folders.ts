@@ -1,7 +1,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** A folder that holds a render file is what a schedule's `template` may name. */
+/** Lists the folders that contain a render file. These are the valid values of a schedule's `template`. */
 export function templateFolders(root: string): string[] {
   const found: string[] = [];
   const walk = (folder: string): void => {

@@ -1,16 +1,16 @@
 import { type FSWatcher, readdirSync, watch } from 'node:fs';
 import { join } from 'node:path';
 
-/** Writers drop several files at once: look when nothing has moved for this long. */
+/** Writers change several files at once, so wait until nothing has changed for this long. */
 const quietMs = 200;
-/** … but not later than this, should somebody write all the time. */
+/** The maximum delay under continuous writes. */
 const noisyMs = 10_000;
-/** inotify sees no network file system and may be out of watches. */
+/** inotify does not work on network file systems and may run out of watches. */
 const pollMs = 5_000;
 
 /**
- * Calls `changed` after files below the folders were changed, and every 5 s in any case; returns the way to stop.
- * The listener decides by content whether anything is new.
+ * Calls `changed` after files in the folders change, and at least every 5 s. The listener compares contents to detect
+ * real changes. Returns a function that stops watching.
  */
 export function watchFolders(folders: readonly string[], changed: () => void): () => void {
   let watchers: FSWatcher[] = [];
@@ -43,7 +43,7 @@ export function watchFolders(folders: readonly string[], changed: () => void): (
             add(join(folder, entry.name));
         }
       } catch {
-        // Not there yet, a file, or no watches left: the poll finds it.
+        // The path is missing or is a file, or no watches are left. Polling covers these cases.
       }
     };
     for (const folder of folders) add(folder);

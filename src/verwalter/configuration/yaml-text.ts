@@ -3,10 +3,10 @@ import { expandYaml } from '../../config/expand.ts';
 import { parseYamlText as parseTree, type YamlSource } from '../../config/yaml-source.ts';
 import { emptyRecord, type Json } from '../canonical.ts';
 
-/** Something wrong in a file of the config folder, at the place where it stands. */
+/** An error in a file of the config folder, with its location. */
 export interface FileProblem {
   readonly file: string;
-  /** From 1; 0 where the file as a whole is meant. */
+  /** Starts at 1; 0 refers to the whole file. */
   readonly line: number;
   readonly text: string;
 }
@@ -15,7 +15,7 @@ export function problemText({ file, line, text }: FileProblem): string {
   return line === 0 ? `${file}: ${text}` : `${file}:${line}: ${text}`;
 }
 
-/** Thrown while a file is read, caught where the file is known to be one of many. */
+/** Thrown while reading one file, and caught by the code that iterates over the files. */
 export class FileError extends Error {
   readonly problem: FileProblem;
   constructor(problem: FileProblem) {
@@ -30,10 +30,10 @@ export interface YamlText {
   fail(node: unknown, text: string): never;
 }
 
-/** Nodes of one file, each as often as it is named. Aliases can multiply a small file without end. */
+/** Limit on the nodes of a file after alias expansion, which can make a small file arbitrarily large. */
 const mostNodes = 200_000;
 
-/** The first document of a YAML text, with tags kept; aliases and merge keys are replaced by what they mean. Throws FileError. */
+/** Parses the first YAML document. Keeps tags, and resolves aliases and merge keys. Throws FileError. */
 export function parseYamlText(file: string, text: string): YamlText {
   const source = expandYaml(parseTree(file, text, 'core'), null);
   const [first] = source.problems;
@@ -52,7 +52,7 @@ export function parseYamlText(file: string, text: string): YamlText {
   return { root: withoutAliases(source, fail), lineOf, fail };
 }
 
-/** Puts the anchored nodes in the places of their aliases. */
+/** Replaces aliases with their anchored nodes. */
 function withoutAliases(source: YamlSource, fail: YamlText['fail']): Node | null {
   const sizes = new Map<Node, number>();
   const open = new Set<Node>();
@@ -62,7 +62,7 @@ function withoutAliases(source: YamlSource, fail: YamlText['fail']): Node | null
     hasAliases = true;
     return source.target(node) ?? fail(node, `unknown anchor ${node.source}`);
   };
-  /** How many nodes a reader of the tree meets below this one. */
+  /** Returns the expanded size of this subtree in nodes. */
   const visit = (node: Node | null): number => {
     if (!isMap(node) && !isSeq(node)) return 1;
     const known = sizes.get(node);
@@ -109,7 +109,7 @@ export function plainYaml(yaml: YamlText, node: unknown, path = ''): Json {
       if (typeof pair.key.value === 'number' && !Number.isFinite(pair.key.value)) {
         return yaml.fail(pair.key, `${path}: a key is not finite`);
       }
-      // As it was written: version 1.10 is not 1.1.
+      // Use the source text, so that version 1.10 does not become 1.1.
       const key = typeof pair.key.value === 'string' ? pair.key.value : (pair.key.source ?? String(pair.key.value));
       if (key in result) return yaml.fail(pair.key, `${at(key)}: the key is there twice`);
       result[key] = plainYaml(yaml, pair.value, at(key));

@@ -5,10 +5,10 @@ import { type Env, type Phase, remember, type State, type Step } from './state.t
 type Leading = Extract<Phase, { kind: 'leading' }>;
 
 /**
- * A partition has healed, the other side had a leader too, and this one's epoch was the later: it leads on, and merges
- * what was made there. A stamp is always newer than those of its parents: what others hold that is
- * newer than all that this leadership began with, and not its own, was made apart. What is older is a memory of a node
- * that was away, which would bring back what was deleted since.
+ * Handles a healed partition in which both sides had a leader. The leader with the later epoch continues and merges the
+ * other side's schedules. A stamp is always newer than its parents. So a foreign schedule comes from the other side if
+ * it is newer than everything this leadership started with. An older one is stale state from a node that was offline,
+ * and merging it would restore deleted data.
  */
 export function apartStep(before: State, phase: Leading, env: Env): Step {
   const known = new Set([...before.store, ...phase.found, ...phase.parents].map(({ hash }) => hash));
@@ -22,7 +22,7 @@ export function apartStep(before: State, phase: Leading, env: Env): Step {
   if (holders.size === 0 && phase.fetches.length === 0 && phase.found.length === 0)
     return { state: before, effects: [] };
   const { state, effects, fetches } = askHolders(before, phase, [...holders], known, env);
-  // Once in the store it is no more asked for, after it was merged as well.
+  // A schedule in the store is not fetched again, even after it has been merged.
   const store = phase.found.reduce(
     (all, schedule) => (all.some(({ hash }) => hash === schedule.hash) ? all : remember(all, schedule)),
     state.store,

@@ -14,7 +14,7 @@ export function startFollowing(state: State, epoch: number, leaderId: string, en
 
 export function followStep(state: State, phase: Following, env: Env): Step {
   const leader = state.members.find((member) => member.id === phase.leaderId);
-  // Not what gossip tells of it: that may be of an earlier leadership, and older than what everybody holds.
+  // Ignore the leader's stamp in gossip. It may come from an earlier leadership and be older than the current schedule.
   const wanted = state.leadership.role === 'follower' ? state.leadership.schedule : null;
   if (leader === undefined || wanted === null || wanted.origin !== phase.leaderId) return { state, effects: [] };
   const telling = state.lastKnown !== null && state.lastKnown.hash !== wanted.hash && state.stable === null;
@@ -57,7 +57,7 @@ export function followFetched(state: State, phase: Following, request: number, b
   if (schedule.origin !== phase.leaderId) {
     return followFailed(state, phase, request, `origin: ${schedule.origin} does not lead`, env);
   }
-  // A leader that has just restarted serves the same body with an older stamp than it told of.
+  // A leader that has just restarted serves the same body with an older stamp than it announced.
   const told = phase.wanted?.hash === schedule.hash ? phase.wanted : stampOf(schedule);
   return confirm({ ...state, phase: { ...phase, fetch: null } }, { ...told, data: schedule.data });
 }

@@ -14,10 +14,10 @@ import {
 } from './state.ts';
 
 type Gathering = Extract<Phase, { kind: 'gathering' }>;
-/** Both a leader that gathers and one that finds what was made apart ask others for bodies. */
+/** A leader fetches schedule bodies while gathering and after a partition heals. */
 type Asking = Extract<Phase, { kind: 'gathering' | 'leading' }>;
 
-/** A failing address is left alone for a random time in this span. */
+/** Range of the random backoff for a failing address. */
 const restLeastMs = 100;
 const restSpanMs = 200;
 
@@ -40,7 +40,7 @@ export function startGathering(state: State, epoch: number, env: Env): State {
   };
 }
 
-/** Gossip may hold a node for dead for a while after it has come back. */
+/** Gossip may still consider a node dead shortly after it returns. */
 const heardLatelyMs = 5000;
 
 export function isThere(
@@ -53,7 +53,7 @@ export function isThere(
   );
 }
 
-/** Every hash that a peer holds now, with its holders: one that nobody holds any longer is not waited for. */
+/** Maps each hash that peers currently hold to its holders. The leader does not wait for a hash without holders. */
 function heldHashes(state: State, env: Env): ReadonlyMap<string, readonly string[]> {
   const held = new Map<string, string[]>();
   for (const member of state.members) {
@@ -87,7 +87,7 @@ export function gatherStep(before: State, phase: Gathering, env: Env): Step & { 
   return { ...asked, state: { ...asked.state, phase: { ...phase, found, fetches: asked.fetches } }, finished: false };
 }
 
-/** Asks a holder of each hash that nobody is being asked for, and another one where the first is slow. */
+/** Requests each hash that has no request in flight, and tries another holder if the first is slow. */
 export function askHolders(
   before: State,
   { fetches: running, resting }: Pick<Gathering, 'fetches' | 'resting'>,

@@ -3,16 +3,19 @@ import { rolesOfNode } from '../render/variables.ts';
 
 // The blast-radius guard: one wrong metric or one typo must not stop half of a cluster.
 
-/** A schedule that would stop too much at once; the one before it stays until somebody decides, or the scheduler does. */
+/**
+ * A schedule that would stop too many instances at once. The previous one stays in effect until an operator decides or
+ * the scheduler's output changes.
+ */
 export interface Held {
   readonly hash: string;
   readonly data: JsonObject;
-  /** Instances of the present schedule, and of this one. */
+  /** Instance counts of the current schedule and of the held one. */
   readonly before: number;
   readonly after: number;
 }
 
-/** Half of all: a day's quiet hour stops less, and what stops more is worth a look. */
+/** A normal off-peak scale-down stops less than half. Anything larger deserves a review. */
 export const defaultMaxShrink = 0.5;
 
 /** Instances of all daemons on all nodes, as the nodes will see them. */
@@ -35,7 +38,7 @@ interface Hashed {
   readonly data: JsonObject;
 }
 
-/** The schedule as one to be held, or null where it may pass. */
+/** Returns the schedule as `Held`, or null if it may be published. */
 export function heldBack(present: Hashed | null, next: Hashed, maxShrink: number): Held | null {
   if (present === null || present.hash === next.hash) return null;
   const before = countInstances(present.data);

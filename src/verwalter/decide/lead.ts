@@ -42,7 +42,7 @@ export function startLeading(state: State, epoch: number, found: readonly Schedu
       newRuntime: false,
       held: null,
       discarded: null,
-      // All that went before what is held now is older than its first stamp.
+      // All predecessors of the current schedule are older than its first stamp.
       beganWith: Math.max(
         0,
         ...found.map(({ hash, timestamp }) =>
@@ -60,7 +60,7 @@ export function newRuntime(state: State): State {
   return state.phase.kind === 'leading' ? { ...state, phase: { ...state.phase, newRuntime: true } } : state;
 }
 
-/** A reason to decide anew: soon, but together with what comes right after, and not faster than once a second. */
+/** Schedules an early round. Triggers are debounced and limited to one round per second. */
 export function hurry(state: State, reason: RoundReason, env: Env): State {
   const { phase } = state;
   if (phase.kind !== 'leading') return state;
@@ -74,7 +74,7 @@ export function leadStep(state: State, phase: Leading, env: Env): Step {
   if (phase.running !== null || env.nowMs < phase.dueMs) return { state, effects: [] };
   const round = state.counter + 1;
   const actions = state.actions.filter(({ id }) => !isLeftOut(phase.trial, id));
-  // A stamp never goes back, even where the former leader's clock was ahead.
+  // Stamps never decrease, even if the previous leader's clock was ahead.
   const newest = Math.max(0, ...parents.map((parent) => parent.timestamp));
   const timestamp = Math.max(Math.floor(env.wallMs), newest + 1);
   const running = { round, timestamp, actions, newRuntime: phase.newRuntime };
@@ -133,7 +133,7 @@ export function roundDone(state: State, phase: Leading, event: Extract<Event, { 
   if (running?.round !== event.round) return { state, effects: [] };
   const { lastKnown } = state;
   const { maxShrink } = state.settings;
-  // An action or new metadata may stop what it likes.
+  // The guard does not apply to changes caused by an action or by new metadata.
   const explained = running.newRuntime || running.actions.length > 0;
   const held = explained ? null : heldBack(lastKnown, event, maxShrink);
   const discarded = held !== null && held.hash === phase.discarded;
@@ -152,7 +152,7 @@ export function roundDone(state: State, phase: Leading, event: Extract<Event, { 
     const value = event.answers[String(id)];
     effects.push({ kind: 'action-answered', id, status: value === undefined ? 204 : 200, value: value ?? null });
   }
-  // The round went well without what the trial left out: that was the poison.
+  // The round succeeded without the omitted action, so that action caused the failures.
   const culprit = trial !== null && 'leftOut' in trial && trial.leftOut !== 'all' ? trial.leftOut : null;
   if (culprit !== null && state.actions.some(({ id }) => id === culprit)) {
     seen.add(culprit);
@@ -174,7 +174,7 @@ export function roundDone(state: State, phase: Leading, event: Extract<Event, { 
       },
       phase: {
         ...phase,
-        // Schedules that are still to be merged wait with the one that is held.
+        // Keep unmerged parents while a schedule is held.
         parents: held !== null && phase.parents.length > 1 ? phase.parents : [schedule],
         held: discarded ? null : held,
         discarded: held === null ? null : phase.discarded,
@@ -226,7 +226,7 @@ export function roundFailed(state: State, phase: Leading, round: number, error: 
   };
 }
 
-/** Without the first action, without the second …, without any; where even that fails, it is not the actions. */
+/** Omits each action in turn, then all of them. If even that fails, the actions are not the cause. */
 function nextTrial(actions: readonly QueuedAction[], trial: Trial, failures: number): Trial {
   if (failures < poisonAfter || actions.length === 0) return null;
   if (trial === null) return { leftOut: actions[0]?.id ?? 'all' };
@@ -237,7 +237,7 @@ function nextTrial(actions: readonly QueuedAction[], trial: Trial, failures: num
   return actions.length > 1 ? { leftOut: 'all' } : null;
 }
 
-/** Somebody has looked at what the guard holds. */
+/** Applies an operator's decision about the held schedule. */
 export function decideHeld(
   state: State,
   phase: Leading,
@@ -260,7 +260,7 @@ export function decideHeld(
       stable: hash,
       store: remember(state.store, schedule),
       errors,
-      // A round that runs began with the old schedule, and would bring it back.
+      // A running round started from the old schedule and would restore it.
       phase: {
         ...phase,
         parents: [schedule],
@@ -278,7 +278,7 @@ export function decideHeld(
   };
 }
 
-/** Nobody waits for it any longer. A round that has begun with it goes on, and is the last that may take it. */
+/** Drops an action that no client waits for. A running round that includes it continues, but later rounds omit it. */
 export function dropAction(state: State, id: number): State {
   return {
     ...state,
@@ -286,9 +286,8 @@ export function dropAction(state: State, id: number): State {
   };
 }
 
-/** Ids of one second. */
 const idsPerSecond = 1000;
-/** A round is given all of them: with the largest bodies these are 64 MiB. */
+/** A round receives all waiting actions, which is 64 MiB at the maximum body size. */
 const mostWaiting = 1000;
 
 export function queueAction(state: State, ticket: number, value: Json, env: Env): Step {
@@ -299,8 +298,8 @@ export function queueAction(state: State, ticket: number, value: Json, env: Env)
   if (state.leadership.role !== 'leader') return refuse(503, 'this node does not lead');
   if (state.actions.length >= mostWaiting) return refuse(429, `${mostWaiting} actions wait for a round already`);
   const first = Math.floor(env.wallMs / 1000) * idsPerSecond;
-  // An id is not given again, or who asks for one action would hear of another. Behind a clock that was set back they go on
-  // from the last one.
+  // Never reuse an id, or a client could get the result of another action. If the clock was set back, continue from the
+  // last id.
   const isBehind = state.lastActionId >= first + idsPerSecond;
   const id = Math.max(first, state.lastActionId + 1);
   if (!isBehind && id >= first + idsPerSecond) {

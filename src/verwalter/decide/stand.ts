@@ -8,13 +8,13 @@ export function mayLead({ loaded, sitsOutUntilMs }: State): boolean {
   return loaded && sitsOutUntilMs === null;
 }
 
-/** What the change from one state to the next means for the election. */
+/** Returns the effects of a state change on the election. */
 export function standing(before: State, after: State): readonly Effect[] {
   const allowed = mayLead(after);
   return allowed === mayLead(before) ? [] : [{ kind: 'may-lead', allowed }];
 }
 
-/** A leader without a successful round for five minutes lets others try, if there are any. */
+/** A leader without a successful round for five minutes steps down, if other nodes exist. */
 export function giveWay(state: State, phase: Leading, env: Env): State {
   if (env.nowMs - phase.wellMs < noSuccessMs) return state;
   if (!state.members.some(({ liveness }) => liveness !== 'dead')) return state;

@@ -3,11 +3,11 @@ import type { Leadership, Member, ScheduleStamp } from '../ports.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 import type { Held } from './guard.ts';
 
-// The decisions of verwalter as data: what a node is doing about the schedule.
+// State of the machine that decides how a node obtains or computes the schedule.
 
-/** What the machine reads of the world at an event. */
+/** External inputs that the state machine reads at each event. */
 export interface Env {
-  /** Monotonic; all waiting is measured by it. */
+  /** Monotonic; used for all timeouts. */
   readonly nowMs: number;
   /** Since the epoch; goes into stamps and action ids only. */
   readonly wallMs: number;
@@ -17,29 +17,29 @@ export interface Env {
 
 export interface Settings {
   readonly selfId: string;
-  /** 5 s from the end of a round to the next: services do not change faster than metrics tell. */
+  /** 5 s from the end of one round to the next, because metrics do not show changes any faster. */
   readonly roundIntervalMs: number;
-  /** Part of all instances that one round may stop unasked, 0 to 1. */
+  /** Fraction of all instances that one round may stop without confirmation, 0 to 1. */
   readonly maxShrink: number;
 }
 
-/** A leader that makes no schedule for so long gives way to another, whose scheduler may fare better. */
+/** A leader that produces no schedule for this long steps down. Another node's scheduler may work. */
 export const noSuccessMs = 300_000;
-/** So long it lets others try. */
+/** How long it then stays out of elections. */
 export const sitOutMs = 60_000;
-/** Changes come in groups: wait for the rest of them. */
+/** Changes come in bursts, so wait for the rest of a burst. */
 export const debounceMs = 200;
 export const betweenRoundsMs = 1000;
 export const afterFailureMs = 1000;
-/** A new leader waits this long for peers to tell which schedules exist, unless all have told earlier. */
+/** The longest time that a new leader waits for all peers to announce their schedules. */
 export const gracefulMs = 15_000;
 export const gracefulLeastMs = 2000;
 export const gatherMostMs = 75_000;
 /** Without an answer for this long, another holder is asked as well. */
 export const askAnotherMs = 1000;
-/** Three heartbeats: a new leader hears what a follower held, and may merge it, before the follower takes the leader's. */
+/** Three heartbeats. This lets a new leader see and merge a follower's schedule before the follower replaces it. */
 export const tellFirstMs = 1500;
-/** Bodies by hash that a node can still serve. */
+/** Number of schedule bodies that a node keeps to serve by hash. */
 export const storeSize = 8;
 export const poisonAfter = 3;
 
@@ -72,8 +72,8 @@ export interface RunningRound {
 }
 
 /**
- * After three failures with actions in the queue, rounds leave out one after the other to find the culprit. Where it takes
- * leaving out all of them, there are several: then each of `alone` gets a round of its own, the first one now.
+ * After three failures with actions in the queue, rounds omit one action at a time to find the cause. If only omitting
+ * all of them helps, several are at fault. Each action in `alone` then gets its own round, in order.
  */
 export type Trial = { readonly leftOut: number | 'all' } | { readonly alone: readonly number[] } | null;
 
@@ -85,31 +85,34 @@ export type Phase =
       readonly sinceMs: number;
       readonly found: readonly Schedule[];
       readonly fetches: readonly Fetch[];
-      /** Addresses that failed, and until when they are not asked again. */
+      /** Addresses that failed, with the end of their backoff. */
       readonly resting: Readonly<Record<string, number>>;
     }
   | {
       readonly kind: 'leading';
       readonly epoch: number;
       readonly parents: readonly Schedule[];
-      /** It has made a schedule in this leadership. */
+      /** This leadership has produced a schedule. */
       readonly made: boolean;
       readonly running: RunningRound | null;
       readonly dueMs: number;
       readonly reason: RoundReason;
       readonly lastStartMs: number;
       readonly failures: number;
-      /** When a round last went well; before the first, when this leadership began to decide. */
+      /** Time of the last successful round. Initially, the time when this leadership started scheduling. */
       readonly wellMs: number;
       readonly trial: Trial;
-      /** Metadata came that no successful round has seen. */
+      /** There is new metadata that no successful round has seen. */
       readonly newRuntime: boolean;
       readonly held: Held | null;
       /** Hash of a held schedule that somebody has discarded. */
       readonly discarded: string | null;
-      /** When the newest of what this leadership began with was first made; 0: nothing. What is newer and not our own was made apart: apart.ts. */
+      /**
+       * Creation time of the newest schedule that this leadership started with; 0 if none. A newer foreign schedule
+       * comes from another partition (apart.ts).
+       */
       readonly beganWith: number;
-      /** Made apart, for the next round to merge. */
+      /** Schedules from another partition, for the next round to merge. */
       readonly found: readonly Schedule[];
       readonly fetches: readonly Fetch[];
       readonly resting: Readonly<Record<string, number>>;
@@ -128,24 +131,24 @@ export interface State {
   readonly settings: Settings;
   readonly leadership: Leadership;
   readonly members: readonly Member[];
-  /** Of their times less `nowMs`, when they were told: the wall clock may be set since. */
+  /** Offset of the members' clock from `nowMs` when they were reported. The wall clock may have been set since. */
   readonly membersClockMs: number;
   readonly phase: Phase;
   readonly lastKnown: Schedule | null;
-  /** False: a scheduler has not been loaded yet, and this node would not know what to do as a leader. */
+  /** False until a scheduler has loaded. Without one, this node cannot lead. */
   readonly loaded: boolean;
-  /** It led without success, and stands for no election until then; null: it stands. */
+  /** After leading without success, the node stays out of elections until this time. Otherwise null. */
   readonly sitsOutUntilMs: number | null;
-  /** Stamp's time when this hash was first held: a decision that stays is stamped anew in each round. */
+  /** Timestamp of the first stamp with this hash. An unchanged schedule gets a new stamp in each round. */
   readonly heldSince: number;
-  /** Hash that the present leader has confirmed or made. */
+  /** Hash that the current leader has confirmed or produced. */
   readonly stable: string | null;
   /** Newest first. */
   readonly store: readonly Schedule[];
   readonly actions: readonly QueuedAction[];
-  /** Id that was given last; 0: none. */
+  /** 0 if no id has been assigned. */
   readonly lastActionId: number;
-  /** Of the last rounds or fetches; null = fine. */
+  /** Errors of the latest rounds and fetches; null means no error. */
   readonly errors: Readonly<Record<'scheduler' | 'fetch' | 'guard', string | null>>;
   /** Number of the last request or round. */
   readonly counter: number;
@@ -218,7 +221,7 @@ export function initialState(settings: Settings, stored: Schedule | null): State
   };
 }
 
-/** The newest wrapper of a hash takes the place of an older one. */
+/** Replaces an older wrapper that has the same hash. */
 export function remember(store: readonly Schedule[], schedule: Schedule): readonly Schedule[] {
   return [schedule, ...store.filter((other) => other.hash !== schedule.hash)].slice(0, storeSize);
 }

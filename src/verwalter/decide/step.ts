@@ -17,7 +17,7 @@ import {
 import { giveWay, schedulerLoaded, standAgain, standing } from './stand.ts';
 import type { Effect, Env, Event, State, Step } from './state.ts';
 
-/** One event in, the next state and what is to be done about it out. No clock, no disk, no network of its own. */
+/** Maps an event to the next state and its effects. Pure: it uses no clock, disk or network. */
 export function step(state: State, event: Event, env: Env): Step {
   const first = take(standAgain(state, env), event, env);
   const second = proceed(first.state, env);
@@ -59,7 +59,7 @@ function take(state: State, event: Event, env: Env): Step {
       }
       if (phase.kind === 'following') return followFailed(state, phase, event.request, event.error, env);
       return nothing(state);
-    // A round of an earlier leadership finds no running round of its number and is thrown away.
+    // The result of a round from an earlier leadership matches no running round and is discarded.
     case 'round-done':
       return phase.kind === 'leading' ? roundDone(state, phase, event, env) : nothing(state);
     case 'round-failed':
@@ -69,7 +69,7 @@ function take(state: State, event: Event, env: Env): Step {
   }
 }
 
-/** What is due by time or by what is known of the peers. */
+/** Runs the transitions that depend on time or on peer state. */
 function proceed(state: State, env: Env): Step {
   const { phase } = state;
   switch (phase.kind) {
@@ -102,7 +102,7 @@ function sameLeadership(a: Leadership, b: Leadership): boolean {
   );
 }
 
-/** What the scheduler would see differently; stamps and times of reports change all the while. */
+/** Covers the peer fields that matter to the scheduler. Omits stamps and report times, which change constantly. */
 function peersKey(members: readonly Member[]): string {
   return members
     .map((member) => `${member.id} ${member.hostname} ${member.addr} ${member.liveness}`)
@@ -130,7 +130,7 @@ function clusterChanged(before: State, leadership: Leadership, members: readonly
   const own = clean.lastKnown === null ? null : stampOf(clean.lastKnown);
   switch (leadership.role) {
     case 'leader':
-      // Until its first round a leader tells of no schedule: followers would take it for its decision.
+      // A leader announces no schedule before its first round, because followers would adopt it as its decision.
       return {
         state: startGathering(clean, leadership.epoch, env),
         effects: [...effects, { kind: 'announce', stamp: null }],

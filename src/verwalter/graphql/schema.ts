@@ -8,10 +8,10 @@ scalar Timestamp
 scalar Json
 
 type Query { status: Status! }
-"Answers at once, and then whenever something has changed."
+"Sends the status immediately and after each change."
 type Subscription { status: Status! }
 type Mutation {
-  "Does nothing: what changes something is an action, POST /v1/action."
+  "Does nothing. To make changes, send an action with POST /v1/action."
   noop: Okay!
 }
 type Okay { ok: Boolean! }
@@ -26,13 +26,13 @@ type Status {
   numErrors: Int!
   "ok, fetching, waiting or unstable."
   scheduleStatus: String!
-  "Of this process: pid, memory and processor time."
+  "Pid, memory and CPU time of this process."
   selfReport: Json
   threadsReport: Json
   roles: Roles!
   peers: Peers!
   election: Election!
-  "The last that is known; null: none yet."
+  "The last known schedule, or null."
   schedule: Schedule
   fetch: Fetch!
   leader: Leader
@@ -57,7 +57,7 @@ type Election {
   isLeader: Boolean!
   "A leader is known."
   isStable: Boolean!
-  "Id of whom this node votes for, while there is no leader."
+  "Id of the candidate that this node votes for, while there is no leader."
   promoting: String
   numVotesForMe: Int
   neededVotes: Int!

@@ -10,7 +10,7 @@ export interface GraphqlWorld {
   readonly report: (what: string, error: unknown) => void;
 }
 
-/** Everything is at hand: an operation is bounded by its size alone. */
+/** All data is in memory, so the cost of an operation depends only on its size. */
 const weights = { lists: new Set(['errorneous']), queries: new Set<string>() };
 
 export function serviceOf(world: GraphqlWorld): GraphqlService {
@@ -59,7 +59,7 @@ function statusOf({ verwalter, viewer, election }: GraphqlWorld) {
   };
 }
 
-/** In the words of the original. */
+/** The names that the original uses. */
 const fetchStates = {
   unstable: 'UNSTABLE',
   gathering: 'PREFETCHING',

@@ -13,21 +13,21 @@ import { join } from 'node:path';
 import type { AuditEntry } from '../../http/audit.ts';
 import { type LogKeep, outdatedSegments } from './retention.ts';
 
-/** As it is stored and shown: a JSON line each. */
+/** Stored and served as one JSON line. */
 export interface AuditRecord extends AuditEntry {
   /** RFC 3339, UTC. */
   readonly time: string;
-  /** Refused requests of unknown people before it that were counted and not written. */
+  /** Number of earlier rejected, unauthenticated requests that were counted but not written. */
   readonly left_out?: number;
 }
 
 /**
- * Who changed, or tried to change, what on this node: LOG/.audit/audit.YYYYMMDD.json, one append a line. A log that cannot
- * be written stops nothing; `problem()` tells of it.
+ * Records changes and attempted changes on this node in LOG/.audit/audit.YYYYMMDD.json, with one append per line. Write
+ * errors are not fatal; `problem()` reports them.
  */
 export interface AuditLog {
   note(entry: AuditEntry): void;
-  /** The newest ones since a time (ms since the epoch), oldest first. */
+  /** The newest records since a time (ms since the epoch), oldest first. */
   read(sinceMs: number, limit: number): readonly AuditRecord[];
   problem(): string | null;
 }
@@ -38,11 +38,11 @@ export interface AuditLogOptions {
   readonly nowMs: () => number;
 }
 
-/** A stranger who knocks all day must not push out what others did: of the unknown so many a minute are written. */
+/** Rate limit for unauthenticated requests, so that a flood of them cannot displace other records. */
 const mostUnknownPerMinute = 60;
-/** A path or an error beyond it is cut. */
+/** Longer paths and errors are truncated. */
 const mostText = 500;
-/** So far back from the end of a day's file is looked. */
+/** Only this much is read from the end of each daily file. */
 const readBytes = 4 * 1024 * 1024;
 const filePattern = /^audit\.\d{8}\.json$/;
 
@@ -63,7 +63,7 @@ export function openAuditLog({ dir, keep, nowMs }: AuditLogOptions): AuditLog {
     for (const path of outdatedSegments(segments, keep, nowMs())) rmSync(path, { force: true });
   };
 
-  /** True: one too many of those who are not known. */
+  /** True if the entry exceeds the rate limit for unauthenticated requests. */
   const isTooMany = ({ principal, status }: AuditEntry): boolean => {
     if (principal !== null || status < 400) return false;
     const now = Math.floor(nowMs() / 60_000);
@@ -149,7 +149,7 @@ function endOf(file: string): string {
   }
 }
 
-/** A line that was cut, at the beginning of what was read or by a full disk, is none. */
+/** Skips partial lines, which occur at the start of the read range or after the disk was full. */
 function recordOf(line: string): readonly AuditRecord[] {
   try {
     const record = JSON.parse(line) as AuditRecord;

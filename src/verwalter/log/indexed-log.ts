@@ -14,23 +14,23 @@ import { type Marker, markerText, type Pointer } from './pointer.ts';
 import { type LogKeep, outdatedSegments } from './retention.ts';
 
 /**
- * The logs of deployments on this node: texts in `.global`, `.changes` and a folder for each
- * role, and an index of JSON lines that says at which byte of which file something begins. Each append is one write(2)
- * with O_APPEND. A log that cannot be written stops nothing; `problem()` tells of it.
+ * The deployment logs of this node. Text goes to `.global`, `.changes` and one folder per role. An index of JSON lines
+ * records the file and offset of each entry. Each append is one write(2) with O_APPEND. Write errors are not fatal;
+ * `problem()` reports them.
  */
 export interface IndexedLog {
   /** Begins a deployment with the text that belongs to all roles. */
   deployment(id: string, text: string): DeploymentLog;
-  /** What changed outside of a deployment, sentence by sentence. */
+  /** Logs schedule changes outside a deployment. */
   changes(hash: string, sentences: readonly string[]): void;
-  /** A role of a deployment that somebody else has begun. */
+  /** Opens a role's log in a deployment that was started elsewhere. */
   role(id: string, role: string): RoleLog;
-  /** Why something of the newest deployment could not be written; null: all was. */
+  /** The write error of the latest deployment, or null. */
   problem(): string | null;
 }
 
 export interface DeploymentLog {
-  /** What changed, sentence by sentence. */
+  /** Logs schedule changes. */
   changes(hash: string, sentences: readonly string[]): void;
   role(role: string): RoleLog;
   finish(how: 'DeploymentFinish' | 'DeploymentError'): void;
@@ -49,7 +49,7 @@ export interface IndexedLogOptions {
   readonly nowMs: () => number;
 }
 
-/** A file is closed at this size, when the next deployment or role begins. */
+/** A file of this size is rotated when the next deployment or role begins. */
 const rollBytes = 10 * 2 ** 20;
 const cleanEveryMs = 3_600_000;
 const fileMode = 0o640;
@@ -83,7 +83,7 @@ export function openIndexedLog({ dir, keep, nowMs }: IndexedLogOptions): Indexed
     });
   };
 
-  /** The file that is written to now, and how long it is. */
+  /** The current file and its length. */
   const segment = (folder: string): { readonly file: string; readonly name: string; readonly offset: number } => {
     const latest = latestOf(folder);
     const size = latest === null ? 0 : (statSync(join(folder, latest), { throwIfNoEntry: false })?.size ?? 0);
@@ -180,7 +180,7 @@ function latestOf(folder: string): string | null {
   }
 }
 
-/** Makes a file the one that `latest` points at. */
+/** Points `latest` at the file. */
 function openSegment(folder: string, name: string): string {
   const file = join(folder, name);
   if (latestOf(folder) === name) return file;
@@ -192,7 +192,6 @@ function openSegment(folder: string, name: string): string {
   return file;
 }
 
-/** Names of files of these logs. */
 export const segmentPattern = /^(?:log\.\d{14}\.txt|index\.\d{8}\.json)$/;
 
 function segmentsOf(dir: string) {

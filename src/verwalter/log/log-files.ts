@@ -8,17 +8,17 @@ export interface LogFile {
   readonly name: string;
   readonly bytes: number;
   readonly modifiedMs: number;
-  /** It is the one that `latest` points at. */
+  /** `latest` points at this file. */
   readonly current: boolean;
 }
 
-/** More are no list for a person; the newest stay. */
+/** Listings include only the newest files, to stay readable. */
 const mostFiles = 1000;
-/** How deep a folder of another program is looked through. */
+/** Maximum search depth in another program's log folder. */
 const mostDepth = 5;
 const mostEntries = 20_000;
 
-/** The files of one log of ours, newest first; null: there is no such log. */
+/** The files of one verwalter log, newest first. Returns null if the log does not exist. */
 export async function logSegments(folder: string): Promise<readonly LogFile[] | null> {
   const names = await namesIn(folder);
   if (names === null) return null;
@@ -29,7 +29,7 @@ export async function logSegments(folder: string): Promise<readonly LogFile[] | 
   return present(files).sort((a, b) => (a.name < b.name ? 1 : -1));
 }
 
-/** Files of another program's folder, newest first; links are left out: where they lead may not be served. */
+/** Files in another program's folder, newest first. Skips symlinks, whose targets may be off limits. */
 export async function externalFiles(folder: string): Promise<readonly LogFile[] | null> {
   const found: (LogFile | null)[] = [];
   let seen = 0;
@@ -50,7 +50,7 @@ export async function externalFiles(folder: string): Promise<readonly LogFile[] 
     .slice(0, mostFiles);
 }
 
-/** A file of one log of ours, by its name or as `latest`; null: there is none. */
+/** Opens a verwalter log file by name or as `latest`. Returns null if it does not exist. */
 export function openSegmentFile(folder: string, name: string): Promise<OpenFile | null> {
   return name === 'latest' || segmentPattern.test(name) ? openBelow(folder, name) : Promise.resolve(null);
 }

@@ -53,7 +53,7 @@ export function logRoutes({ logDir, logDirs }: LogRoutesOptions): Route[] {
     ),
     ...own('index', 'the index of deployments'),
     ...own('global', 'the log of deployments'),
-    ...own('changes', 'the log of what the scheduler said has changed'),
+    ...own('changes', 'the log of schedule changes'),
     route('/v1/log/role/:role', 'files of a role’s render log, newest first', async ({ params }) => {
       const folder = roleFolder(params.role);
       const files = folder === null ? null : await logSegments(folder);

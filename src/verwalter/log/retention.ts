@@ -1,4 +1,4 @@
-/** One file of logs. `current` ones are being written to and never go. */
+/** A log file. `current` files are still being written and are never deleted. */
 export interface LogSegment {
   readonly path: string;
   readonly bytes: number;
@@ -11,10 +11,10 @@ export interface LogKeep {
   readonly bytes: number;
 }
 
-/** A month is as long as somebody asks who changed what; a disk is not filled by logs. */
+/** A month covers most questions about past changes. The size limit keeps logs from filling the disk. */
 export const defaultLogKeep: LogKeep = { ms: 30 * 86_400_000, bytes: 2 ** 30 };
 
-/** Which files go: those that are too old, then the oldest until the rest is small enough. */
+/** Selects the files to delete: expired ones, then the oldest until the rest fits the size limit. */
 export function outdatedSegments(segments: readonly LogSegment[], keep: LogKeep, nowMs: number): readonly string[] {
   const newestFirst = segments.toSorted((a, b) => b.modifiedMs - a.modifiedMs || (a.path < b.path ? 1 : -1));
   let held = segments.reduce((sum, { current, bytes }) => sum + (current ? bytes : 0), 0);

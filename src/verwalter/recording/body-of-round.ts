@@ -3,15 +3,15 @@ import { hashText } from '../canonical.ts';
 import type { Body, InputPart } from './frame.ts';
 import type { RecordedRound } from './recorded-round.ts';
 
-/** What a round hands over; its objects are not changed any more. */
+/** The data of a round to record. Its objects must not be modified afterwards. */
 export interface RoundToRecord extends Omit<RecordedRound, 'id'> {
-  /** Of the parents in the input, in its order: what a schedule is stored by. */
+  /** Hashes of the input's parents, in the same order. Schedules are stored by hash. */
   readonly parentHashes: readonly string[];
 }
 
-/** Blobs of a segment that is being written: what is there once is not written again. */
+/** Deduplicates the blobs of the segment that is being written. */
 export interface BlobTable {
-  /** Numbers by content: a hash, or an object that stays itself from round to round. */
+  /** Blob numbers, keyed by content hash or by the identity of an object that rounds share. */
   readonly numbers: Map<string | object, number>;
   count: number;
 }
@@ -20,10 +20,10 @@ export function emptyBlobTable(): BlobTable {
   return { numbers: new Map(), count: 0 };
 }
 
-/** A number and a comma are no blob's worth. */
+/** Short values are not worth a blob. */
 const inlineLength = 256;
 
-/** Takes a round apart; the table knows its blobs afterwards. */
+/** Splits a round into parts and adds its blobs to the table. */
 export function bodyOfRound(round: RoundToRecord, table: BlobTable): Body {
   const blobs: Uint8Array[] = [];
   const numberOf = (key: string | object, text: () => string): number => {

@@ -6,14 +6,17 @@ import { Head as WireHead } from './generated/head.ts';
 import { Part as WirePart } from './generated/part.ts';
 import type { RoundHead } from './recorded-round.ts';
 
-// How rounds lie in a segment file: schema/recording.fbs. Pure; segment.ts and reader.ts read and write files.
+// The layout of rounds in a segment file (schema/recording.fbs). This module does no I/O.
 
 export const magic = Buffer.from('SWROUND1');
 export const frameHeaderBytes = 16;
-/** An error's text is cut to fit. */
+/** Error texts are truncated to fit. */
 const mostHeadBytes = 64 * 1024;
 const mostErrorLength = 4096;
-/** Schedules of 10 MiB, some parents of them and metrics of a thousand nodes; also what a damaged file may make us hold. */
+/**
+ * Fits a 10 MiB schedule, several parents and the metrics of a thousand nodes. Also bounds the memory that a damaged
+ * file can make us allocate.
+ */
 export const mostBodyBytes = 128 * 1024 * 1024;
 
 export interface FrameHead {
@@ -22,7 +25,7 @@ export interface FrameHead {
   readonly rawBytes: number;
   readonly bodyBytes: number;
   readonly bodyCrc: number;
-  /** Of the compressed body, from the beginning of the frame. */
+  /** Offset of the compressed body from the start of the frame. */
   readonly bodyOffset: number;
 }
 
@@ -39,7 +42,7 @@ export interface Body {
   readonly warnings: readonly string[];
   readonly log: string;
   readonly scheduler: number | null;
-  /** New ones, numbered on from those before. */
+  /** New blobs. Their numbers continue from those of earlier rounds. */
   readonly blobs: readonly Uint8Array[];
 }
 
@@ -74,8 +77,8 @@ export function encodeFrame(head: RoundHead, rawBytes: number, body: Uint8Array)
 }
 
 /**
- * The frame that begins here. `short`: there are fewer bytes than it needs (of its head; the body may still be cut off).
- * Never throws, whatever the bytes.
+ * Decodes the frame at the start of `bytes`. `short` means that the head is incomplete. The body is not checked and may
+ * be truncated. Never throws.
  */
 export function decodeFrameHead(bytes: Uint8Array): FrameHead | { readonly problem: string; readonly short: boolean } {
   const broken = (problem: string, short = false) => ({ problem, short });
@@ -120,7 +123,7 @@ export function decodeFrameHead(bytes: Uint8Array): FrameHead | { readonly probl
 }
 
 function finite(value: number): number {
-  if (!Number.isFinite(value)) throw new Error('a number that is none');
+  if (!Number.isFinite(value)) throw new Error('an invalid number');
   return value;
 }
 
@@ -169,7 +172,7 @@ export function encodeBody(body: Body): Buffer {
   return Buffer.concat([length, bytes, ...body.blobs]);
 }
 
-/** Never throws, whatever the bytes. Blobs are parts of `bytes`, not copies. */
+/** Never throws. Blobs are views of `bytes`, not copies. */
 export function decodeBody(bytes: Uint8Array): Body | { readonly problem: string } {
   try {
     if (bytes.length < 4) throw new Error('too short');
@@ -180,7 +183,7 @@ export function decodeBody(bytes: Uint8Array): Body | { readonly problem: string
     const blobs = items(wire.blobLengthsLength(), bytes.length, (index) => {
       const size = wire.blobLengths(index) ?? 0;
       at += size;
-      if (at > bytes.length) throw new Error('a blob ends outside');
+      if (at > bytes.length) throw new Error('a blob is out of bounds');
       return bytes.subarray(at - size, at);
     });
     if (at !== bytes.length) throw new Error('bytes after the last blob');

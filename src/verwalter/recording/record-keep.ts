@@ -1,16 +1,19 @@
 import { parseDuration } from '../../config/duration.ts';
 import { parseInteger } from '../../config/number-text.ts';
 
-/** The ring of recorded rounds: what is older goes, then the oldest until the rest is small enough. */
+/** Retention of recorded rounds. Expired rounds are deleted first, then the oldest until the rest fits. */
 export interface RecordKeep {
   readonly ms: number;
   readonly bytes: number;
 }
 
-/** A day has all hours of load in it; what a thousand nodes record in one is less than a disk misses. */
+/** One day covers a full load cycle and needs little disk space, even with a thousand nodes. */
 export const defaultRecordKeep: RecordKeep = { ms: 86_400_000, bytes: 2 ** 30 };
 
-/** Whatever the ring's size: a fault is looked into within the hour, and what was decided explains what is. */
+/**
+ * Kept regardless of the size limit: faults are investigated within the hour, and recent changes explain the current
+ * state.
+ */
 const leastMs = 3_600_000;
 const leastChanges = 100;
 
@@ -30,13 +33,13 @@ export function parseRecordKeep(text: string): RecordKeep | { readonly problem: 
 export interface KeptSegment {
   readonly file: string;
   readonly bytes: number;
-  /** Of its last round. */
+  /** Time of its last round. */
   readonly newestMs: number;
   /** Rounds in it that changed the schedule. */
   readonly changes: number;
 }
 
-/** Which files go; `segments` from the oldest to the newest, the one being written last. */
+/** Selects the files to delete. `segments` is sorted oldest first and ends with the one being written. */
 export function outdatedRecordings(
   segments: readonly KeptSegment[],
   keep: RecordKeep,

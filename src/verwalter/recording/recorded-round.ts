@@ -1,27 +1,27 @@
 import type { JsonObject } from '../canonical.ts';
 
-/** What a list of rounds tells of each. */
+/** The summary of a round, as shown in lists. */
 export interface RoundHead {
-  /** Milliseconds since the epoch where the clock ran forward; each larger than the one before. */
+  /** Strictly increasing. Equals the time in ms since the epoch unless the clock was set back. */
   readonly id: number;
   /** `now` of the input. */
   readonly timestamp: number;
   readonly epoch: number;
   readonly reason: string;
   readonly ok: boolean;
-  /** The schedule is another than the round's parent. */
+  /** The schedule differs from the round's parent. */
   readonly changed: boolean;
-  /** Of the schedule; null: the round failed. */
+  /** Hash of the schedule; null if the round failed. */
   readonly hash: string | null;
   readonly error: string | null;
   readonly durationMs: number;
-  /** Of the scheduler's tree with the modules that came with Stellwerk. */
+  /** Hash of the scheduler's source tree, including the bundled modules. */
   readonly schedulerHash: string;
   readonly strictScheduler: boolean;
   readonly strictSchedule: boolean;
 }
 
-/** A round as it can be run again. */
+/** Everything needed to replay a round. */
 export interface RecordedRound extends RoundHead {
   readonly input: JsonObject;
   /** `data` of the schedule; null: the round failed. */
@@ -29,6 +29,6 @@ export interface RecordedRound extends RoundHead {
   readonly answers: Readonly<Record<string, unknown>>;
   readonly warnings: readonly string[];
   readonly log: string;
-  /** Path below scheduler/v1 → text; null where it was not known. */
+  /** Path below scheduler/v1 → text; null if the source is unknown. */
   readonly scheduler: Readonly<Record<string, string>> | null;
 }

@@ -10,39 +10,39 @@ import { type FrameAt, readRounds, type SegmentIndex, scanSegment } from './segm
 
 export const segmentSuffix = '.rounds';
 
-/** To read one round, all before it in its segment are decompressed: some tenths of a second at these sizes. */
+/** Reading a round decompresses all earlier ones in its segment. At these limits, that takes tenths of a second. */
 const mostRounds = 256;
 const mostSegmentBytes = 4 * 1024 * 1024;
 const mostRawBytes = 32 * 1024 * 1024;
-/** A compressor holds some MiB; a node that no longer leads gives them back. */
+/** A compressor uses several MiB. A node that no longer leads frees it after this time. */
 const restMs = 60_000;
-/** A disk that hangs must not fill the memory: rounds beyond this are not recorded. */
+/** Further rounds are dropped, so that a hung disk does not exhaust memory. */
 const mostWaiting = 20;
 
 export interface RecorderOptions {
   readonly dir: string;
   readonly keep: RecordKeep;
   readonly nowMs: () => number;
-  /** What is wrong with the recordings; null: nothing any more. */
+  /** Reports a recording error; null clears it. */
   readonly setError: (text: string | null) => void;
   /** One line for the operator. */
   readonly log: (line: string) => void;
 }
 
 export interface Recorder {
-  /** Returns at once; the round is written soon. */
+  /** Returns immediately and writes the round in the background. */
   record(round: RoundToRecord): void;
-  /** The oldest first. */
+  /** Oldest first. */
   heads(): Promise<readonly RoundHead[]>;
-  /** Null: there is none with this id. Throws DamagedRecording. */
+  /** Returns null for an unknown id. Throws DamagedRecording. */
   read(id: number): Promise<RecordedRound | null>;
-  /** The wanted rounds, the newest first; those of one file are in memory at once. Throws DamagedRecording. */
+  /** Yields the selected rounds, newest first. Loads one whole file at a time. Throws DamagedRecording. */
   newestFirst(wanted: (head: RoundHead) => boolean): AsyncGenerator<RecordedRound>;
-  /** The wanted rounds, the oldest first. Throws DamagedRecording. */
+  /** Yields the selected rounds, oldest first. Throws DamagedRecording. */
   rounds(wanted: (head: RoundHead) => boolean): AsyncGenerator<RecordedRound>;
-  /** Resolves when all that was handed over so far is written. */
+  /** Resolves when all rounds queued so far are written. */
   written(): Promise<void>;
-  /** Writes what was handed over, and ends. */
+  /** Writes the queued rounds and stops. */
   stop(): Promise<void>;
 }
 
@@ -76,7 +76,7 @@ export function openRecorder({ dir, keep, nowMs, setError, log }: RecorderOption
       if (!name.endsWith(segmentSuffix)) continue;
       const segment = mended(file, log);
       if (segment !== null) segments.push({ ...segment, frames: [...segment.frames] });
-      // Some milliseconds a file: the agent answers in between.
+      // Each file takes a few milliseconds, so yield to let the agent serve requests.
       await new Promise(setImmediate);
     }
     lastId = segments.at(-1)?.frames.at(-1)?.head.id ?? 0;
@@ -148,7 +148,7 @@ export function openRecorder({ dir, keep, nowMs, setError, log }: RecorderOption
     }
   };
 
-  /** What was half written is cut off; the next round begins a segment of its own. */
+  /** Truncates the partial write. The next round starts a new segment. */
   const abandon = async (): Promise<void> => {
     const segment = writing?.segment;
     await endSegment().catch(() => {});
@@ -158,7 +158,7 @@ export function openRecorder({ dir, keep, nowMs, setError, log }: RecorderOption
       rmSync(segment.file, { force: true });
       segments = segments.filter((other) => other !== segment);
     } catch {
-      // The next start finds the torn tail and says so.
+      // The next start detects and reports the torn tail.
     }
   };
 
@@ -169,7 +169,7 @@ export function openRecorder({ dir, keep, nowMs, setError, log }: RecorderOption
   };
   const loaded = last;
 
-  /** As it is now: what is written meanwhile is no part of an answer. */
+  /** Takes a snapshot, so that a response excludes rounds written later. */
   const present = async (): Promise<readonly Pick<SegmentIndex, 'file' | 'frames'>[]> => {
     await loaded;
     return segments.map(({ file, frames }) => ({ file, frames: [...frames] }));
@@ -218,7 +218,7 @@ export function openRecorder({ dir, keep, nowMs, setError, log }: RecorderOption
 
 const brokenSuffix = '.broken';
 
-/** A torn tail is cut off, a file that is no recording put aside; both are said. */
+/** Truncates a torn tail, or moves aside a file that is not a recording. Logs both cases. */
 function mended(file: string, log: (line: string) => void): SegmentIndex | null {
   const segment = scanSegment(file);
   if ('problem' in segment) {

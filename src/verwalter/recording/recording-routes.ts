@@ -4,9 +4,9 @@ import { diffSchedules } from '../schedule/diff.ts';
 import type { Verwalter } from '../verwalter.ts';
 import type { RecordedRound, RoundHead } from './recorded-round.ts';
 
-/** A scheduler's tree with its quotes escaped. */
+/** Fits a scheduler's source tree, including JSON escapes. */
 const mostBodyBytes = 1024 * 1024;
-/** A page shows no more at once; with `from` and `to` all can be had. */
+/** Enough for one page. Clients can get the rest with `from` and `to`. */
 const mostListed = 20_000;
 
 /** Routes for recorded rounds, and for trying a scheduler with them. */
@@ -27,7 +27,7 @@ export function recordingRoutes(verwalter: Pick<Verwalter, 'timeTravel' | 'sched
       method: 'GET',
       path: '/v1/recordings',
       access: 'read',
-      summary: 'rounds that this node has led, the oldest first; ?from=MS&to=MS, ?changed=1: of another schedule only',
+      summary: 'rounds that this node has led, the oldest first; ?from=MS&to=MS, ?changed=1: only schedule changes',
       async handle({ query }) {
         const span = spanOf(query.get('from'), query.get('to'));
         if ('error' in span) return problem(400, span.error);
@@ -130,7 +130,7 @@ export function recordingRoutes(verwalter: Pick<Verwalter, 'timeTravel' | 'sched
   }
 }
 
-/** A file that a disk has changed is no bug of ours. */
+/** Reports a corrupted file as such, not as an internal error. */
 async function readable(handle: () => Promise<HttpReply>): Promise<HttpReply> {
   try {
     return await handle();

@@ -5,18 +5,18 @@ import type { RecordedRound, RoundHead } from './recorded-round.ts';
 import { segmentSuffix } from './recorder.ts';
 import { readRounds, type SegmentIndex, scanSegment } from './segment-file.ts';
 
-/** Recordings to be read and never written, a running agent's folder too. */
+/** Read-only access to recordings. Safe to use on the folder of a running agent. */
 export interface Recordings {
   readonly segments: readonly SegmentIndex[];
   /** The inputs that were named as JSON files. */
   readonly inputs: readonly RecordedRound[];
-  /** Where those are. */
+  /** The paths of those files. */
   readonly inputFiles: readonly string[];
-  /** Of files that could not be read, or not to their end. */
+  /** Errors for files that are fully or partly unreadable. */
   readonly problems: readonly string[];
 }
 
-/** `paths`: folders of recordings, single files of them, or JSON of one input. */
+/** Each path is a folder of recordings, a single recording file, or a JSON file with one input. */
 export function openRecordings(paths: readonly string[]): Recordings {
   const segments: SegmentIndex[] = [];
   const inputs: RecordedRound[] = [];
@@ -51,7 +51,7 @@ export function openRecordings(paths: readonly string[]): Recordings {
   return { segments, inputs, inputFiles, problems };
 }
 
-/** An input as /v1/scheduler_input shows it, or a round as /v1/recordings/ID does. */
+/** Accepts an input from /v1/scheduler_input or a round from /v1/recordings/ID. */
 function inputOf(file: string, leastId: number): RecordedRound {
   const value = parseJson(readFileSync(file, 'utf8'));
   if (!isObject(value)) throw new Error('not an object');
@@ -81,7 +81,7 @@ function inputOf(file: string, leastId: number): RecordedRound {
   };
 }
 
-/** All of them, segment by segment. Throws DamagedRecording. */
+/** Yields the rounds segment by segment. Throws DamagedRecording. */
 export async function* roundsOf(
   { segments, inputs }: Recordings,
   wanted: (head: RoundHead) => boolean,

@@ -6,25 +6,25 @@ import { type Body, decodeBody, decodeFrameHead, type FrameHead, magic } from '.
 import type { RecordedRound, RoundHead } from './recorded-round.ts';
 import { segmentDecompressor } from './segment.ts';
 
-/** Where a round lies in its file. */
+/** The position of a round in its file. */
 export interface FrameAt extends FrameHead {
   readonly offset: number;
 }
 
 export interface SegmentIndex {
   readonly file: string;
-  /** Up to the end of the last good round. */
+  /** Length up to the end of the last valid round. */
   readonly bytes: number;
   readonly frames: readonly FrameAt[];
-  /** What follows is cut off or damaged; null: nothing follows. */
+  /** Truncated or damaged data after that, or null. */
   readonly tail: { readonly problem: string; readonly bytes: number } | null;
 }
 
-/** A head is some hundred bytes, but for one with a long error. */
+/** A head takes a few hundred bytes, unless it has a long error. */
 const headPieceBytes = 2048;
 const longestHeadBytes = 65 * 1024;
 
-/** Reads the heads of a segment and checks its last body. A file that is no segment is a problem as a whole. */
+/** Reads the heads of a segment and checks its last body. Returns a problem if the file is not a segment. */
 export function scanSegment(file: string): SegmentIndex | { readonly problem: string } {
   let fd: number;
   try {
@@ -58,7 +58,7 @@ export function scanSegment(file: string): SegmentIndex | { readonly problem: st
       frames.push({ ...frame, offset: at });
       at = end;
     }
-    // A power cut may leave a hole in what was written last.
+    // A power cut may leave a hole in the last write.
     const last = frames.at(-1);
     if (last !== undefined && !bodyIsSound(fd, last)) {
       frames.pop();
@@ -80,7 +80,7 @@ function bodyIsSound(fd: number, frame: FrameAt): boolean {
   );
 }
 
-/** A round that cannot be read, and with it all after it in its segment. */
+/** A round is unreadable, and so are all later rounds in its segment. */
 export class DamagedRecording extends Error {
   constructor(message: string) {
     super(message);
@@ -88,10 +88,10 @@ export class DamagedRecording extends Error {
   }
 }
 
-/** Parsed values that come again: the schedule, the metadata, the scheduler. */
+/** Cache size for parsed values that recur: the schedule, the metadata, the scheduler. */
 const keptValues = 8;
 
-/** The wanted rounds of a segment, the oldest first. Throws DamagedRecording. */
+/** Yields the selected rounds of a segment, oldest first. Throws DamagedRecording. */
 export async function* readRounds(
   segment: Pick<SegmentIndex, 'file' | 'frames'>,
   wanted: (head: RoundHead) => boolean,

@@ -1,17 +1,17 @@
 import { constants, createBrotliCompress, createBrotliDecompress } from 'node:zlib';
 
-// The compression of a segment: one Brotli stream, so that what a round has in common with those before it costs little.
+// A segment is one Brotli stream, so data that repeats from earlier rounds takes little space.
 
 /**
- * Of 79 KB that are new in a round of 100 nodes: 5.0 KB in 0.6 ms of processor time. gzip at its default leaves 7.1 KB in
- * 0.9 ms, quality 5 here 4.5 KB in 1.1 ms.
+ * Compresses the 79 KB of new data in a 100-node round to 5.0 KB in 0.6 ms of CPU time. Default gzip gives 7.1 KB in
+ * 0.9 ms, and quality 5 gives 4.5 KB in 1.1 ms.
  */
 const quality = 4;
-/** A window of 4 MiB: the rounds of the last minutes. */
+/** A 4 MiB window covers the rounds of the last few minutes. */
 const windowBits = 22;
 
 export interface SegmentCompressor {
-  /** The bytes that a reader needs to read all up to here. Rejects once the stream has failed. */
+  /** Compresses and flushes, so that a reader can decode everything so far. Rejects once the stream has failed. */
   add(bytes: Uint8Array): Promise<Buffer>;
   close(): void;
 }
@@ -28,7 +28,7 @@ export function segmentCompressor(): SegmentCompressor {
         stream.once('error', reject);
         stream.write(bytes);
         stream.flush(constants.BROTLI_OPERATION_FLUSH, () => {
-          // What is pushed before the flush has ended is told in this turn or the next.
+          // Data pushed before the flush ends is emitted in this or the next turn of the event loop.
           setImmediate(() => {
             stream.off('error', reject);
             const whole = Buffer.concat(chunks);
@@ -42,7 +42,7 @@ export function segmentCompressor(): SegmentCompressor {
 }
 
 export interface SegmentDecompressor {
-  /** The `rawBytes` bytes that were added as this chunk; rejects where the chunk holds fewer or more. */
+  /** Decompresses a chunk. Rejects unless it contains exactly `rawBytes` bytes. */
   next(chunk: Uint8Array, rawBytes: number): Promise<Buffer>;
   close(): void;
 }

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 
 export interface Account {
   readonly uid: number;
-  /** Its first group. */
+  /** The primary group. */
   readonly gid: number;
 }
 
@@ -16,7 +16,7 @@ function number(words: readonly string[]): number {
   }
 }
 
-/** A user by name or number, through id(1), which asks whatever nsswitch.conf names. Throws where there is none. */
+/** Looks up a user by name or number with id(1), which honours nsswitch.conf. Throws if it is unknown. */
 export function accountOf(user: string): Account {
   return {
     uid: /^\d+$/.test(user) ? Number(user) : number(['id', '-u', '--', user]),
@@ -24,7 +24,7 @@ export function accountOf(user: string): Account {
   };
 }
 
-/** A group by name or number, through getent(1). Throws where there is none. */
+/** Looks up a group by name or number with getent(1). Throws if it is unknown. */
 export function groupOf(group: string): number {
   if (/^\d+$/.test(group)) return Number(group);
   try {

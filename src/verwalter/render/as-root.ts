@@ -1,8 +1,8 @@
 export const sudo = '/usr/bin/sudo';
 
 /**
- * The words that start a program through sudo(8) where root is `wanted` and we are not; `path` is where the program is,
- * since rules of sudoers(5) name programs by path. `user`: whom root then starts it as; null: root itself.
+ * Builds a command line that uses sudo(8) if root is `wanted` and we are not root. `path` is the program's location,
+ * because sudoers(5) rules match by path. `user` is the account to run as; null means root.
  */
 export function asRoot(
   own: readonly [string, ...string[]],

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Over names and contents of a file or a whole folder; what is not there has a hash too. Used by `!Condition`. */
+/** Hashes the names and contents of a file or folder. A missing path has a hash too. Used by `!Condition`. */
 export function contentHash(path: string): string {
   const hash = createHash('sha256');
   const add = (current: string): void => {

@@ -1,13 +1,13 @@
 import { isUtf8 } from 'node:buffer';
 import { createTwoFilesPatch } from 'diff';
 
-/** What a person reads; of more, the beginning is told. */
+/** Larger files get no diff, and a longer diff is truncated. */
 const mostTextBytes = 256 * 1024;
 const mostDiffBytes = 64 * 1024;
 /** Two texts that have nothing in common take long to compare. */
 const longestMs = 500;
 
-/** How a file changed, as diff -u says it; of what is no text, or too much of it, only the sizes. */
+/** Describes a file change like diff -u. Reports only the sizes for binary or very large files. */
 export function fileDiff(path: string, old: Buffer | null, bytes: Buffer): string {
   const sizes = `${path}: ${old === null ? 'new' : `${old.length} bytes before`}, ${bytes.length} bytes now`;
   const before = old ?? Buffer.alloc(0);

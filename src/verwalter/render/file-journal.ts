@@ -12,7 +12,7 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { replaceFile } from '../../base/replace-file.ts';
 
-/** What stood at a path before this role's first change of it. */
+/** The state of a path before this role first changed it. */
 type Before =
   | { readonly kind: 'nothing' }
   | { readonly kind: 'link'; readonly target: string }
@@ -24,28 +24,28 @@ type Before =
       readonly gid: number;
     };
 
-/** Rights of a file; null: as the file that is there has it, or 0644 and our own user. */
+/** Mode and owner. Null keeps those of the existing file; a new file gets 0644 and the current user. */
 export interface WantedRights {
   readonly mode: number | null;
   readonly uid: number | null;
   readonly gid: number | null;
 }
 
-/** Files that one run of a role changed, and how to take it back. Each throws the system's error. */
+/** Tracks the files that one run of a role changes, for rollback. Methods throw system errors. */
 export interface FileJournal {
-  /** Puts bytes in place as a whole; the bytes that were there before, or null; 'same' where nothing had to be done. */
+  /** Replaces a file atomically. Returns the previous contents, null for a new file, or 'same' if nothing changed. */
   write(dest: string, bytes: Buffer, rights: WantedRights): Buffer | null | 'same';
   remove(path: string): void;
-  /** Makes `path` a link to `target` by one rename. Refuses to take the place of anything but a link. */
+  /** Atomically makes `path` a symlink to `target`. Refuses to replace anything but a symlink. */
   point(path: string, target: string): void;
   changed(): readonly string[];
-  /** Puts back everything, newest first; returns what could not be put back. */
+  /** Rolls back all changes, newest first. Returns the failures. */
   restore(): readonly string[];
 }
 
 const defaultMode = 0o644;
 
-/** After a power cut, too, the file is the old one or the new one. */
+/** Even after a power cut, the file has either the old or the new contents. */
 export function replaceDurably(dest: string, bytes: Uint8Array, mode: number): void {
   replaceFile(dest, bytes, { mode, temporary: join(dirname(dest), `.tmp.${basename(dest)}`), durable: true });
 }
@@ -118,7 +118,7 @@ export function startJournal(): FileJournal {
     point(path, target) {
       const stat = lookAt(path);
       if (stat !== undefined && !stat.isSymbolicLink()) {
-        throw new Error(`${path} is there and is no link; move it away, so that a link can take its place`);
+        throw new Error(`${path} exists and is not a symlink; move it away so that one can be created`);
       }
       remember(path);
       replaceLink(path, target);

@@ -6,18 +6,18 @@ import { inner, parseTemplate } from './template-source.ts';
 
 type Environment = ReturnType<typeof Handlebars.create>;
 
-/** A template that failed, with the line that Handlebars names. */
+/** A template failure, with the line that Handlebars reports. */
 export class TemplateError extends Error {}
 
 export interface RenderStyle {
-  /** A variable that is not there is an error, not an empty text with a warning. */
+  /** Treat a missing variable as an error instead of an empty string with a warning. */
   readonly strict?: boolean;
-  /** What `{{x}}` makes of & < > ": references of HTML, or itself. Not said: itself, with a warning. */
+  /** Whether `{{x}}` escapes & < > " for HTML. If unset, they are written unchanged with a warning. */
   readonly escape?: 'html' | 'none';
 }
 
 export interface TemplateSet {
-  /** `note` gets what `{{log}}` says, and warnings, each once. Throws TemplateError. */
+  /** `note` receives `{{log}}` output and warnings, each once. Throws TemplateError. */
   render(path: string, variables: unknown, style?: RenderStyle, note?: (text: string) => void): string;
 }
 
@@ -43,13 +43,13 @@ function number(name: string, value: unknown): number {
   throw new TemplateError(`${name}: ${typeof value} is not a number`);
 }
 
-/** As the original has it: nothing, 0, an empty text, an empty list and an empty map are false. */
+/** As in the original, a missing value, 0, an empty string, an empty list and an empty map are false. */
 function isTrue(value: unknown): boolean {
   if (Array.isArray(value)) return value.length > 0;
   return isObject(value) ? Object.keys(value).length > 0 : Boolean(value);
 }
 
-/** What `{{x}}` writes; a list is one of YAML. */
+/** Formats a value for `{{x}}`. Lists use YAML syntax. */
 function shown(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map((item) => `${shown(item)}, `).join('')}]`;
   return isObject(value) ? '[object]' : text(value);
@@ -91,7 +91,7 @@ const helpers: Readonly<Record<string, (...args: never[]) => unknown>> = {
   add: (...args: unknown[]) => operands(args).reduce((sum: number, value) => sum + number('add', value), 0),
 };
 
-/** Handlebars compares what blocks go into by `!=`, for which a record without a prototype needs a way to be a text. */
+/** Handlebars compares block contexts with `!=`, so a record without a prototype needs a string conversion. */
 const comparable: object = Object.create(null, { [Symbol.toPrimitive]: { value: () => '[object]' } });
 function context(value: unknown): unknown {
   return isObject(value) && Object.getPrototypeOf(value) === null
@@ -101,7 +101,7 @@ function context(value: unknown): unknown {
 
 type Options = Handlebars.HelperOptions & { readonly data: { at?: Place } };
 
-/** The rest of the arguments of a block helper, with the place of its content for paths that lead upwards. */
+/** Builds the options for a block's body, including its location for resolving parent paths. */
 function within(options: Options, key: string | null): { data: unknown; blockParams: unknown[] } {
   const data = Handlebars.createFrame(options.data) as { at?: Place };
   data.at = blockPlace(options.data.at ?? rootPlace, String(options.hash[' path'] ?? ''), key);
@@ -121,7 +121,7 @@ const blocks: Readonly<Record<string, (this: unknown, value: unknown, options: O
     if (!isTrue(value)) return options.inverse(this);
     return options.fn(context(value), { ...within(options, null), blockParams: [value] });
   },
-  /** In the order of the keys: files must not depend on how a map came to be. */
+  /** Sort by key, so that the output does not depend on insertion order. */
   each(value, options) {
     if (!isTrue(value) || typeof value !== 'object') return options.inverse(this);
     const isList = Array.isArray(value);
@@ -131,7 +131,7 @@ const blocks: Readonly<Record<string, (this: unknown, value: unknown, options: O
         const item = (value as Record<string | number, unknown>)[key];
         const inside = within(options, String(key));
         Object.assign(inside.data as object, { key, index, first: index === 0, last: index === keys.length - 1 });
-        // Of a map the original gives the key first.
+        // For a map, the original passes the key first.
         const two = (options.fn as unknown as { blockParams?: number }).blockParams === 2;
         return options.fn(context(item), { ...inside, blockParams: isList || !two ? [item, key] : [key, item] });
       })
@@ -139,11 +139,11 @@ const blocks: Readonly<Record<string, (this: unknown, value: unknown, options: O
   },
 };
 
-/** More than any tree of partials has; fewer than the stack has room for. */
+/** Deeper than any real nesting of partials, but shallow enough for the stack. */
 const mostPartials = 50;
 const htmlNames: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
 
-/** All templates of a role, by path within its folder; each is a partial by that path for the others. */
+/** Compiles all templates of a role, keyed by relative path. Each is also available as a partial under that path. */
 export function compileTemplates(sources: Readonly<Record<string, string>>): TemplateSet {
   const environment: Environment = Handlebars.create();
   let style: RenderStyle = {};

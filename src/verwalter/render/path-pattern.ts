@@ -1,25 +1,25 @@
 import { type Dirent, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-// Paths with one part in parentheses that is compared with something: `/dir/(*).conf`, `/dir/(**/*.conf)`.
+// A path pattern with one capture group in parentheses: `/dir/(*).conf`, `/dir/(**/*.conf)`.
 export interface PathPattern {
-  /** The folder below which everything lies that can match. */
+  /** The folder that contains all possible matches. */
   readonly base: string;
-  /** What stands in the parentheses; null where the path does not match. */
+  /** Returns the captured part, or null if the path does not match. */
   match(path: string): string | null;
 }
 
-/** Folders below each other, so that a circle of bind mounts ends. */
+/** Limits the depth, so that a cycle of bind mounts terminates. */
 const deepest = 32;
 
 /**
- * As in the original: `*` and `?` cross no `/` and match no leading dot; `**` crosses, but
- * enters no folder with a leading dot.
+ * As in the original, `*` and `?` match neither `/` nor a leading dot. `**` matches `/`, but skips folders with a
+ * leading dot.
  */
 export function pathPattern(pattern: string): PathPattern | { readonly problem: string } {
   if (!pattern.startsWith('/') && !pattern.startsWith('{{')) return { problem: `${pattern}: not an absolute path` };
   if (pattern.split('(').length !== 2 || pattern.split(')').length !== 2 || pattern.indexOf('(') > pattern.indexOf(')'))
-    return { problem: `${pattern}: has one part in parentheses ( ), which is compared` };
+    return { problem: `${pattern}: must have one part in parentheses ( ), which is compared` };
   const regex = new RegExp(`^${translated(pattern)}$`, 'u');
   const literal = pattern.slice(0, pattern.search(/[*?()]/));
   return {
@@ -48,7 +48,7 @@ function translated(pattern: string): string {
   return source;
 }
 
-/** Regular files that match, by path, with what stands in the parentheses. Links are not followed. */
+/** Maps the path of each matching regular file to its captured part. Does not follow symlinks. */
 export function matchingFiles(pattern: PathPattern): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
   const walk = (folder: string, depth: number): void => {

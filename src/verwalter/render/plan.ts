@@ -3,11 +3,11 @@ import type { Schedule } from '../schedule/schedule.ts';
 import { isTemplatePath, roleNamePattern } from '../scheduler/output.ts';
 import { removedVariables, rolesOfNode } from './variables.ts';
 
-/** What this node knows of a role that it has rendered at some time; stored, so that a vanished role is removed. */
+/** The state of a role that this node has rendered. It is stored so that a deleted role can be cleaned up. */
 export interface RoleRecord {
   readonly role: string;
   readonly template: string;
-  /** Of the last successful render, as merged. */
+  /** The merged variables of the last successful render. */
   readonly variables: JsonObject;
   /** Variables and template tree of the last successful render in this process; null = render again. */
   readonly fingerprint: string | null;
@@ -21,7 +21,7 @@ export interface RoleFailure {
   readonly code: number;
   readonly error: string;
   readonly count: number;
-  /** Fingerprint that failed: something else is tried at once. */
+  /** The fingerprint that failed. A different one is tried immediately. */
   readonly fingerprint: string;
   readonly retryAtMs: number;
 }
@@ -29,21 +29,21 @@ export interface RoleFailure {
 export interface PlannedRole {
   readonly role: string;
   readonly template: string;
-  /** Merged, without what changes from render to render. */
+  /** The merged variables, without those that change on every render. */
   readonly variables: JsonObject;
   readonly removed: boolean;
 }
 
 export type RolePlan = PlannedRole | { readonly role: string; readonly error: string };
 
-/** First wait after a failure, and the longest: a node that cannot render must not be busy with trying. */
+/** Initial and maximum backoff, so that a node that cannot render does not waste its time on retries. */
 const retryFirstMs = 10_000;
 const retryMostMs = 300_000;
 
-/** By how much the clock may go back without having been set. */
+/** Tolerance for small backward adjustments of the clock. */
 const slewedMs = 1000;
 
-/** How long until it is tried again. A wait that is longer than it ever was is of a clock that was set back: it is over. */
+/** Time until the next retry. If it exceeds the original backoff, the clock was set back and the retry is due. */
 export function retryInMs({ retryAtMs, count }: Pick<RoleFailure, 'retryAtMs' | 'count'>, nowMs: number): number {
   const left = retryAtMs - nowMs;
   return left > retryDelayMs(count) + slewedMs ? 0 : Math.max(0, left);
@@ -53,15 +53,15 @@ export function retryDelayMs(failures: number): number {
   return Math.min(retryMostMs, retryFirstMs * 2 ** Math.max(0, failures - 1));
 }
 
-/** Roles of a node as query.lua tells them, in the place of what the schedule says. */
+/** The roles that query.lua returns for a node. They override the schedule. */
 export interface RolesData {
   /** Role → its variables. */
   readonly toRender: ReadonlyMap<string, JsonObject>;
-  /** Of this node too, but not to be rendered now. */
+  /** Roles that stay on this node but are not rendered now. */
   readonly kept: readonly string[];
 }
 
-/** What this node has to render for a schedule: its roles, and those it had and has no more. */
+/** Lists the roles that this node must render for a schedule, including those it no longer has. */
 export function planRoles(
   data: JsonObject,
   hostname: string,
@@ -87,7 +87,7 @@ export function planRoles(
   return plans;
 }
 
-/** Everything that the rendered files depend on, but ids and the time. */
+/** Covers everything that the rendered files depend on, except ids and the time. */
 export function fingerprintOf(plan: PlannedRole, treeHash: string, machine: JsonObject): string {
   return hashJson({ variables: plan.variables, removed: plan.removed, tree: treeHash, machine });
 }
@@ -117,7 +117,7 @@ export function templateVariables(
   return variables;
 }
 
-/** Reads stored records; anything else than our own form counts as nothing stored. */
+/** Parses stored records. Ignores data in an unknown format. */
 export function readRecords(value: unknown): RoleRecord[] {
   if (!Array.isArray(value)) return [];
   return value.flatMap((item: unknown) => {

@@ -2,7 +2,7 @@ import type { JsonObject } from '../canonical.ts';
 import { expand, innerCommands, type RenderCommand, textsOf } from './render-command.ts';
 import type { TemplateTree } from './template-tree.ts';
 
-/** One line a command, with its names in place of what they stand for. */
+/** Formats each command as one line, with placeholders expanded. */
 function told(commands: readonly RenderCommand[], names: Readonly<Record<string, string>>, indent = ''): string {
   return commands
     .map((command) => {

@@ -2,33 +2,33 @@ import { spawn } from 'node:child_process';
 
 export interface CommandResult {
   readonly ok: boolean;
-  /** "exit code 1", "killed after 30000 ms", "cannot start: …"; empty where all went well. */
+  /** "exit code 1", "killed after 30000 ms", "cannot start: …"; empty on success. */
   readonly problem: string;
-  /** stdout and stderr as they came, at most the last 64 KiB. */
+  /** The last 64 KiB of stdout and stderr, interleaved. */
   readonly output: string;
 }
 
-/** Output is for a person who looks why a command failed. */
+/** Enough to diagnose a failed command. */
 const maxOutputBytes = 64 * 1024;
-/** A killed group closes its pipes at once; one that daemonised with our pipe open is not waited for. */
+/** A killed group closes its pipes immediately. Do not wait for a daemon that keeps them open. */
 const pipeGraceMs = 500;
 
-/** Where commands are looked for, whatever our own environment says. */
+/** The search path for commands, independent of the agent's environment. */
 export const cleanPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 export interface CommandOptions {
   readonly timeoutMs: number;
   readonly cwd: string;
   readonly signal?: AbortSignal;
-  /** Beside PATH and LANG. */
+  /** In addition to PATH and LANG. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Who runs it; default: who we are. */
+  /** Defaults to the current user. */
   readonly account?: { readonly uid: number; readonly gid: number };
 }
 
 /**
- * Runs one program without a shell: clean environment, stdin from /dev/null, a process group of its own that is killed
- * as a whole when time is up or `abort` says so.
+ * Runs a program without a shell, with a clean environment and stdin from /dev/null. It gets its own process group,
+ * which is killed on timeout or `abort`.
  */
 export function runCommand(argv: readonly [string, ...string[]], options: CommandOptions): Promise<CommandResult> {
   return new Promise((resolve) => {
@@ -57,7 +57,7 @@ export function runCommand(argv: readonly [string, ...string[]], options: Comman
         try {
           process.kill(-child.pid, 'SIGKILL');
         } catch {
-          // The group has ended by itself.
+          // The group has already exited.
         }
       }
     };

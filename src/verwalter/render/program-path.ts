@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { delimiter, isAbsolute, join, normalize } from 'node:path';
 import { cleanPath } from './process.ts';
 
-/** Where execvp(3) finds it; a name that is found nowhere stays as it is. */
+/** Resolves a program like execvp(3). Returns the name unchanged if it is not found. */
 export function programPath(program: string, cwd: string): string {
   if (program.includes('/')) return normalize(isAbsolute(program) ? program : join(cwd, program));
   const found = cleanPath

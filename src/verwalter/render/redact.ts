@@ -1,9 +1,9 @@
 import { isObject, type Json, type JsonObject } from '../canonical.ts';
 
-/** Shorter values stand in too many other words, and are no secrets. */
+/** Shorter values match too much other text and are not real secrets. */
 const shortest = 4;
 
-/** The value at a path such as "daemons.web.password"; undefined where there is none. */
+/** The value at a path such as "daemons.web.password", or undefined. */
 export function valueAt(variables: JsonObject, path: string): Json | undefined {
   let value: Json | undefined = variables;
   for (const key of path.split('.')) {
@@ -13,17 +13,17 @@ export function valueAt(variables: JsonObject, path: string): Json | undefined {
   return value;
 }
 
-/** Replaces the values of the named variables wherever they stand in a text: logs are read by more people than files. */
+/** Redacts the values of the named variables, because more people can read the logs than the rendered files. */
 export function redactor(variables: JsonObject, paths: readonly string[]): (text: string) => string {
   const secrets = paths
     .flatMap((path) => textsIn(valueAt(variables, path)).map((secret) => ({ path, secret })))
     .filter(({ secret }) => secret.length >= shortest)
-    // A longer one may hold a shorter one.
+    // Longest first, because one secret may contain another.
     .sort((a, b) => b.secret.length - a.secret.length);
   return (text) => secrets.reduce((result, { path, secret }) => result.replaceAll(secret, `<${path}>`), text);
 }
 
-/** All texts and numbers in a value, and the lines of those that have several: a template may indent them. */
+/** All strings and numbers in a value. Includes each line of a multi-line string, since a template may indent it. */
 function textsIn(value: Json | undefined): readonly string[] {
   if (typeof value === 'string') return value.includes('\n') ? [value, ...value.split('\n')] : [value];
   if (typeof value === 'number') return [String(value)];

@@ -1,4 +1,7 @@
-/** Where a rendered file goes, and with what rights. Null: as the file that is there has it, or 0644 and our own user. */
+/**
+ * Destination, mode and owner of a rendered file. Null keeps the setting of the existing file; a new file gets 0644 and
+ * the current user.
+ */
 export interface FileRights {
   readonly mode: number | null;
   /** Names or numbers. */
@@ -8,7 +11,7 @@ export interface FileRights {
 
 /** A command with its line number. Its texts are not expanded yet. */
 export type RenderCommand =
-  /** No shell; the first word is not expanded. A failed Check puts back what the role wrote. */
+  /** Runs without a shell, and the first word is not expanded. A failed Check rolls back the role's writes. */
   | {
       readonly kind: 'Cmd' | 'RootCommand' | 'Check';
       readonly line: number;
@@ -23,7 +26,7 @@ export type RenderCommand =
       readonly dest: string;
       readonly rights: FileRights;
     }
-  /** `dest` has one `(*)`, in whose place the name of each part stands. */
+  /** `dest` has one `(*)`, which is replaced with the name of each part. */
   | {
       readonly kind: 'SplitText';
       readonly line: number;
@@ -33,10 +36,10 @@ export type RenderCommand =
       readonly dest: string;
       readonly rights: FileRights;
     }
-  /** Removes what matches the pattern and whose part in parentheses is no line of the file `keepList`. */
+  /** Removes matching files whose captured part is not a line in the file `keepList`. */
   | { readonly kind: 'CleanFiles'; readonly line: number; readonly pattern: string; readonly keepList: string }
   | { readonly kind: 'Lithos'; readonly line: number; readonly sandbox: string; readonly src: string }
-  /** Notes how long a log is now: "ALIAS/path". Never fails. */
+  /** Records the current length of the log "ALIAS/path". Never fails. */
   | { readonly kind: 'PeekLog'; readonly line: number; readonly log: string }
   | {
       readonly kind: 'Signal';
@@ -94,13 +97,13 @@ export function innerCommands(command: RenderCommand): readonly RenderCommand[] 
   return command.kind === 'Condition' || command.kind === 'Atomic' ? command.commands : [];
 }
 
-/** Names that a command may use, beside `files.NAME`. None of them can be chosen by a schedule. */
+/** Placeholders that a command may use in addition to `files.NAME`. A schedule cannot choose any of them. */
 export const commandNames = ['role', 'node', 'config_dir'] as const;
-/** Known to the commands within an `!Atomic` only. */
+/** Available only to commands inside `!Atomic`. */
 export const stagingName = 'staging';
 const placeholder = /\{\{\s*([^{}]*?)\s*\}\}/g;
 
-/** The first name of a text that is not known; null where all are. */
+/** Returns the first unknown placeholder in a text, or null. */
 export function unknownName(text: string, known: ReadonlySet<string>): string | null {
   for (const [, name = ''] of text.matchAll(placeholder)) if (!known.has(name)) return name;
   return null;

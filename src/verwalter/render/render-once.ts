@@ -17,7 +17,7 @@ import { readTemplateTree, type TemplateTree } from './template-tree.ts';
 
 /** `verwalter render`: renders one role, or a node's part of a schedule, without a daemon. */
 export interface RenderOnceOptions {
-  /** JSON of the variables; or a file that holds them. */
+  /** The variables as JSON, or a file that contains them. */
   readonly vars?: string;
   readonly varsFile?: string;
   readonly schedule?: string;
@@ -27,13 +27,13 @@ export interface RenderOnceOptions {
   /** Where the last process config of each sandbox is remembered. */
   readonly storageDir: string;
   readonly dryRun: boolean;
-  /** This template folder, wherever it is. Runs nothing. */
+  /** A template folder to check, at any location. Runs no commands. */
   readonly check?: string;
-  /** Every role of this node of the schedule, into the folder `out`. Runs nothing. */
+  /** Render all of this node's roles in the schedule into the folder `out`. Runs no commands. */
   readonly all: boolean;
   readonly node?: string;
   readonly out?: string;
-  /** With `all`: how the files that !Copy would write differ from those that are there. */
+  /** With `all`: compare the files that !Copy would write with the existing ones. */
   readonly diff: boolean;
 }
 
@@ -135,7 +135,7 @@ function renderNode(options: RenderOnceOptions, { version, print, complain }: Su
   const { node, out, configDir } = options;
   if (given === null || node === undefined) throw new Refusal(2, '--all needs --schedule-file and --node');
   if (out === undefined && !options.diff) throw new Refusal(2, '--all needs --out or --diff');
-  // Either the schedule with its stamp, as /v1/schedule shows it, or what the scheduler returned.
+  // Accept a stamped schedule from /v1/schedule or raw scheduler output.
   const wrapped = readSchedule(given);
   const schedule: Schedule =
     'error' in wrapped ? { timestamp: 0, hash: '', origin: '', data: given } : (wrapped as Schedule);
@@ -161,7 +161,7 @@ function renderNode(options: RenderOnceOptions, { version, print, complain }: Su
   return worst;
 }
 
-/** What each !Copy of a role would change in the file that is there. */
+/** Shows how each !Copy of a role would change the existing file. */
 function differences(tree: TemplateTree, variables: JsonObject, role: string, node: string, configDir: string): string {
   return tree.renderFiles
     .flatMap(({ templates, commands, style }) => {

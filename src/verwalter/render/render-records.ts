@@ -4,7 +4,7 @@ import { parseJson } from '../canonical.ts';
 import { replaceDurably } from './file-journal.ts';
 import { type RoleRecord, readRecords } from './plan.ts';
 
-// Which roles this node has rendered, in a file: one that leaves while the agent is down is removed all the same.
+// Persists the roles that this node has rendered, so that a role deleted while the agent is down is cleaned up.
 
 function fileOf(storageDir: string): string {
   return join(storageDir, 'render', 'roles.json');
@@ -18,7 +18,7 @@ export function loadRecords(storageDir: string): readonly RoleRecord[] {
   }
 }
 
-/** Why it could not be written; null: it was. */
+/** Returns an error text, or null on success. */
 export function saveRecords(storageDir: string, records: Iterable<RoleRecord>): string | null {
   try {
     mkdirSync(join(storageDir, 'render'), { recursive: true, mode: 0o700 });

@@ -2,9 +2,9 @@ import type { JsonObject } from '../canonical.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 import type { PlannedRole, RolePlan, RoleRecord, RolesData } from './plan.ts';
 
-// What a node is doing about rendering, as data: render-step.ts decides, renderer.ts does it.
+// State of the render machine. render-step.ts computes transitions, and renderer.ts runs their effects.
 
-/** What the machine reads of the world at an event. */
+/** External inputs that the state machine reads at each event. */
 export interface RenderEnv {
   readonly hostname: string;
   /** Since the epoch. */
@@ -14,12 +14,12 @@ export interface RenderEnv {
   readonly newId: () => string;
 }
 
-/** The role of a round that is being looked at or rendered. */
+/** The role that a round is currently inspecting or rendering. */
 export interface ActiveRole {
   readonly plan: PlannedRole;
   /** Null until its templates were read. */
   readonly fingerprint: string | null;
-  /** What was known of it before this round. */
+  /** Its record before this round. */
   readonly before: RoleRecord | null;
 }
 
@@ -27,9 +27,9 @@ export interface ActiveRole {
 export interface RenderRound {
   readonly id: string;
   readonly schedule: Schedule;
-  /** All roles, changed or not. */
+  /** Render all roles, even unchanged ones. */
   readonly force: boolean;
-  /** A round in which nothing is due has no log. */
+  /** A round with nothing to render has no log. */
   readonly hasLog: boolean;
   readonly left: readonly RolePlan[];
   readonly active: ActiveRole | null;
@@ -38,19 +38,19 @@ export interface RenderRound {
 export interface RenderState {
   readonly records: ReadonlyMap<string, RoleRecord>;
   readonly current: Schedule | null;
-  /** What the scheduler said while it made the current schedule. */
+  /** The scheduler's debug output for the current schedule. */
   readonly debug: string;
   readonly rendered: { readonly hash: string; readonly data: JsonObject } | null;
   readonly round: RenderRound | null;
-  /** Of the last round. */
+  /** Id of the last round. */
   readonly deploymentId: string | null;
-  /** A round has to follow, and whether over all roles. */
+  /** Whether another round must follow, and whether it must render all roles. */
   readonly wanted: boolean;
   readonly forced: boolean;
   /** Schedule whose changes are in the log. */
   readonly loggedHash: string | null;
   readonly rolesProblem: string | null;
-  /** Since the start. */
+  /** Count since startup. */
   readonly failures: number;
   readonly stopped: boolean;
 }
@@ -78,11 +78,11 @@ export type RenderResult =
 
 export type RenderEvent =
   | { readonly kind: 'schedule'; readonly schedule: Schedule; readonly debug: string }
-  /** Templates or metadata may have changed, or a wait is over. */
+  /** Templates or metadata may have changed, or a backoff has expired. */
   | { readonly kind: 'recheck' }
   | { readonly kind: 'force' }
   | { readonly kind: 'stop' }
-  /** Answers to the effects of the same names. */
+  /** Results of the effects with the same names. */
   | { readonly kind: 'roles'; readonly told: RolesData | null }
   | { readonly kind: 'roles-failed'; readonly error: string }
   | { readonly kind: 'looked'; readonly fingerprint: string; readonly error: string | null }
@@ -90,7 +90,7 @@ export type RenderEvent =
 
 export type RenderEffect =
   | { readonly kind: 'begin' }
-  /** `changes`: sentences of the schedule that are in no log yet. */
+  /** `changes`: descriptions of schedule changes that are not logged yet. */
   | { readonly kind: 'open-log'; readonly id: string; readonly text: string }
   | { readonly kind: 'log-changes'; readonly hash: string; readonly changes: readonly string[] }
   | { readonly kind: 'close-log'; readonly failed: boolean }
@@ -100,7 +100,7 @@ export type RenderEffect =
       readonly schedule: Schedule;
       readonly previous: JsonObject | null;
     }
-  /** Read the templates and tell what the result would depend on. */
+  /** Read the templates and report their fingerprint. */
   | { readonly kind: 'look'; readonly plan: PlannedRole; readonly schedule: Schedule }
   | { readonly kind: 'open-role'; readonly role: string }
   | { readonly kind: 'close-role' }
@@ -113,6 +113,6 @@ export type RenderEffect =
     }
   | { readonly kind: 'note'; readonly role: string; readonly line: string }
   | { readonly kind: 'save' }
-  /** Look again after so long, unless a round begins before. */
+  /** Recheck after this time, unless a round starts earlier. */
   | { readonly kind: 'wait'; readonly ms: number }
   | { readonly kind: 'changed' };

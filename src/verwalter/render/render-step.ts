@@ -14,10 +14,10 @@ export interface RenderStep {
   readonly effects: readonly RenderEffect[];
 }
 
-/** Shorter waits would make a busy node of one whose clock is odd. */
+/** Prevents a busy loop on a node with an erratic clock. */
 const leastWaitMs = 100;
 
-/** One round at a time: what comes while one is under way begins the next. */
+/** Runs one round at a time. Events during a round trigger the next one. */
 export function renderStep(state: RenderState, event: RenderEvent, env: RenderEnv): RenderStep {
   const { round } = state;
   switch (event.kind) {
@@ -62,7 +62,7 @@ function begin(state: RenderState, env: RenderEnv, before: readonly RenderEffect
   return { state: opened.state, effects: [...before, { kind: 'begin' }, ...opened.effects, ask] };
 }
 
-/** With the log of the round, which is opened when the first has something to say. */
+/** Opens the round's log on first use. */
 function withLog(state: RenderState, round: RenderRound): RenderStep {
   if (round.hasLog) return { state, effects: [] };
   const { id, schedule } = round;
@@ -76,13 +76,13 @@ function withLog(state: RenderState, round: RenderRound): RenderStep {
 
 function planned(state: RenderState, round: RenderRound, told: RolesData | null, env: RenderEnv): RenderStep {
   const left = planRoles(round.schedule.data, env.hostname, state.records.values(), told);
-  // Roles that are wanted no more and never came to a command leave no mark.
+  // Forget roles that are no longer wanted and never ran a command.
   const stay = new Set([...left.map((plan) => plan.role), ...(told?.kept ?? [])]);
   const records = new Map([...state.records].filter(([role]) => stay.has(role)));
   return proceed({ ...state, records, rolesProblem: null, round: { ...round, left } }, [], env);
 }
 
-/** Goes on with the next role; after the last the round is over. */
+/** Continues with the next role, or ends the round after the last one. */
 function proceed(given: RenderState, before: readonly RenderEffect[], env: RenderEnv): RenderStep {
   let state = given;
   const effects = [...before];
@@ -128,7 +128,7 @@ function looked(
   let next = opened.state;
   const known = before ?? { ...freshRecord, role, template, variables };
   if (!env.dryRun && !known.touched) {
-    // Stored before the first command: whatever happens from here on, the role may have left something behind.
+    // Persist this before the first command, because from then on the role may need cleanup.
     next = withRecord(next, { ...known, touched: true });
     effects.push({ kind: 'save' });
   }
@@ -148,7 +148,7 @@ function rendered(
   const closed: RenderEffect = { kind: 'close-role' };
   const known = before ?? { ...freshRecord, role, template, variables };
   if (!result.ok) {
-    // A template that fails has touched nothing.
+    // A template error changes nothing on the node.
     const restored = result.code === 10 && (before !== null || !env.dryRun);
     const from = restored ? withRecord(state, { ...known, orphaned: plan.removed }) : state;
     const failed = fail(from, role, template, fingerprint ?? '', result, env);
@@ -179,7 +179,7 @@ function finish(
   return after(next, [...before, { kind: 'save' }, ...close, { kind: 'changed' }], env);
 }
 
-/** The next round, or the wait for what has failed. */
+/** Starts the next round, or waits to retry failed roles. */
 function after(state: RenderState, effects: readonly RenderEffect[], env: RenderEnv): RenderStep {
   if (state.stopped) return { state, effects };
   if (state.wanted) return begin(state, env, effects);

@@ -19,7 +19,7 @@ export interface RenderFile {
   /** Name → template, relative to this file. */
   readonly templates: Readonly<Record<string, string>>;
   readonly commands: readonly RenderCommand[];
-  /** Whether a failure puts back what these commands wrote; default true. */
+  /** Whether a failure rolls back the writes of these commands; default true. */
   readonly rollback: boolean;
   readonly style: RenderStyle;
 }
@@ -72,7 +72,7 @@ function fields(yaml: YamlText, node: unknown, path: string, known: readonly str
   if (!isMap(node)) return yaml.fail(node, `${label}not a mapping`);
   for (const pair of node.items) {
     const written = String(isScalar(pair.key) ? pair.key.value : pair.key);
-    // As in the original, such a key is a place for anchors.
+    // As in the original, such keys only hold anchors.
     if (known !== null && written.startsWith('_')) continue;
     const key = written.replaceAll('-', '_');
     const where = path === '' ? key : `${path}.${key}`;
@@ -88,7 +88,7 @@ function fields(yaml: YamlText, node: unknown, path: string, known: readonly str
 function string(yaml: YamlText, node: unknown, path: string): string {
   if (isScalar(node)) {
     if (typeof node.value === 'string') return node.value;
-    // A word of a command line is what stands there: 0644, 1.10 and true are not to be rewritten.
+    // Use the source text of an argument, so that 0644, 1.10 and true stay as written.
     if (typeof node.value === 'number' || typeof node.value === 'boolean') return node.source ?? String(node.value);
   }
   return yaml.fail(node, `${path}: not a text`);
@@ -99,7 +99,7 @@ function strings(yaml: YamlText, node: unknown, path: string): string[] {
   return node.items.map((item, index) => string(yaml, item, `${path}[${index}]`));
 }
 
-/** What a list of commands stands in: an `!Atomic` may hold no other, and neither may a `!Condition`. */
+/** The context of a command list. `!Atomic` and `!Condition` are allowed only at the top level. */
 type Around = 'top' | 'Condition' | 'Atomic';
 
 function commands(yaml: YamlText, node: unknown, path: string, around: Around): RenderCommand[] {
@@ -108,11 +108,11 @@ function commands(yaml: YamlText, node: unknown, path: string, around: Around): 
   return node.items.map((item, index) => command(yaml, item, `${path}[${index}]`, around));
 }
 
-/** The keys of a command with what was said of them. */
+/** Access to the values of a command's keys. */
 interface Keys {
   readonly has: (key: string) => boolean;
   readonly node: (key: string) => unknown;
-  /** Fails where the key is missing. */
+  /** Fails if the key is missing. */
   readonly text: (key: string) => string;
 }
 
@@ -157,7 +157,7 @@ function command(yaml: YamlText, node: unknown, at: string, around: Around): Ren
       }
       const dest = keys.text('dest');
       if (dest.split('(*)').length !== 2)
-        yaml.fail(keys.node('dest'), `${path}.dest: has (*) once, for the name of a part`);
+        yaml.fail(keys.node('dest'), `${path}.dest: must contain (*) once, for the name of a part`);
       const validate = regex(yaml, keys, 'validate', path);
       return { kind: name, line, section, validate, src: source(keys), dest, rights: rights(yaml, keys, path) };
     }
@@ -186,7 +186,8 @@ function command(yaml: YamlText, node: unknown, at: string, around: Around): Ren
       if (around !== 'top') return yaml.fail(node, `${path}: not within a !${around}`);
       const keys = keysOf(yaml, node, path, ['dest', 'commands']);
       const dest = keys.text('dest');
-      if (dest.endsWith('/')) yaml.fail(keys.node('dest'), `${path}.dest: without a / at its end, it is a link`);
+      if (dest.endsWith('/'))
+        yaml.fail(keys.node('dest'), `${path}.dest: must not end with /, because it is a symlink`);
       return { kind: name, line, dest, commands: commands(yaml, keys.node('commands'), `${path}.commands`, name) };
     }
     case 'Condition': {
@@ -236,8 +237,8 @@ function rights(yaml: YamlText, keys: Keys, path: string): FileRights {
 }
 
 /**
- * Octal as in chmod(1): 0644 and 0o644 and "644" are the same. The original reads a plain number as decimal; so do we where
- * the octal one makes no sense, because others would get a right that the owner lacks: 420 is 0644.
+ * Octal as in chmod(1): 0644, 0o644 and "644" are equivalent. The original reads a plain number as decimal. We do the
+ * same if the octal value would give others a permission that the owner lacks, so 420 means 0644.
  */
 function mode(yaml: YamlText, node: unknown, path: string): number | null {
   if (node === undefined) return null;
@@ -250,7 +251,7 @@ function mode(yaml: YamlText, node: unknown, path: string): number | null {
   return octal ?? yaml.fail(node, `${path}: not an octal mode`);
 }
 
-/** Nobody has a right that the owner lacks. */
+/** True if the owner has every permission that the group and others have. */
 function isUsual(rights: number): boolean {
   const owner = (rights >> 6) & 7;
   return ((rights | (rights >> 3)) & 7 & ~owner) === 0;

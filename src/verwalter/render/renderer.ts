@@ -27,11 +27,11 @@ export interface RendererOptions {
   readonly lithosSwitch: readonly [string, ...string[]];
   readonly machine: () => JsonObject;
   readonly logKeep: LogKeep;
-  /** Templates are rendered and logged with what would be run; nothing is written or run, and nothing remembered. */
+  /** Render templates and log the commands, but write, run and persist nothing. */
   readonly dryRun?: boolean;
   /** Programs are started as root through sudo(8). */
   readonly useSudo?: boolean;
-  /** Roles in the place of what the schedule says; null: as it says. Rejects: nothing is rendered, and it is tried again. */
+  /** Overrides the schedule's roles, unless it returns null. If it rejects, nothing is rendered until a retry. */
   readonly rolesOf?: (
     schedule: Schedule,
     deploymentId: string,
@@ -46,21 +46,21 @@ export interface RoleStatus {
   readonly state: 'rendered' | 'failed' | 'orphaned';
   readonly error: string | null;
   readonly retryAtMs: number | null;
-  /** Of lithos, whose process configs it writes. */
+  /** The lithos sandboxes whose process configs the role writes. */
   readonly sandboxes: readonly string[];
 }
 
 export interface Renderer {
   /**
-   * Renders what is new in it; while a render goes on only the newest schedule waits. `debug`: what the scheduler
-   * said while it made it.
+   * Renders the changed roles of a schedule. During a render, only the newest schedule is queued. `debug` is the
+   * scheduler's output for that schedule.
    */
   render(schedule: Schedule, debug?: string): void;
-  /** Looks again: templates or machine metadata have changed. */
+  /** Call this after templates or machine metadata have changed. */
   recheck(): void;
-  /** All roles, whether or not anything changed. */
+  /** Renders all roles, even unchanged ones. */
   force(): void;
-  /** A sentence for the log of changes, beside those that the scheduler says. */
+  /** Adds an entry to the change log, in addition to the scheduler's. */
   noteChange(hash: string, sentence: string): void;
   status(): {
     readonly renderedHash: string | null;
@@ -68,12 +68,12 @@ export interface Renderer {
     readonly deploymentId: string | null;
     readonly roles: readonly RoleStatus[];
     readonly failedRoles: readonly string[];
-    /** Renders of roles that failed, since the start. */
+    /** Failed role renders since startup. */
     readonly failures: number;
-    /** What is wrong with sandbox/*.yaml (the last good one holds) and with writing logs; null: nothing. */
+    /** Errors in sandbox/*.yaml (the last valid rules stay in effect) and in writing logs, or null. */
     readonly sandboxProblem: string | null;
     readonly logProblem: string | null;
-    /** Why it is not known which roles to render; the old ones stay. */
+    /** Why the roles to render could not be determined. The previous roles stay. */
     readonly rolesProblem: string | null;
   };
   /** Newest lines of a role's log, from memory. */
@@ -91,18 +91,18 @@ function newDeploymentId(): string {
 }
 
 /**
- * Does what render-step.ts decides. Throws FileError where the folder sandbox/ cannot be used: without it there is no telling
- * what may be touched.
+ * Runs the effects of render-step.ts. Throws FileError if sandbox/ is invalid, because it defines what rendering may
+ * change.
  */
 export function startRenderer(options: RendererOptions): Renderer {
   const { storageDir } = options;
   const sandbox = sandboxReader(join(options.configDir, 'sandbox'));
-  // Rendered files of a run that was killed hold variables that nobody needs any longer.
+  // A killed run may have left rendered files that contain variables.
   rmSync(join(storageDir, 'render', 'work'), { recursive: true, force: true });
   const abort = new AbortController();
   let state = initialRenderState(loadRecords(storageDir));
   const logs = renderLogs(options, () => state.deploymentId);
-  /** The templates that were last looked at are those that are rendered. */
+  /** Render the same templates that were last fingerprinted. */
   let tree: TemplateTree | null = null;
   const sandboxes = new Map<string, readonly string[]>();
   let underWay: Promise<void> = Promise.resolve();
@@ -239,7 +239,7 @@ function rolesOf(
     }));
 }
 
-/** The rules of sandbox/*.yaml: with a mistake in them the last good ones hold. */
+/** Reads sandbox/*.yaml. After an error, the last valid rules stay in effect. */
 function sandboxReader(folder: string) {
   let sandbox = readSandbox(folder);
   let problem: string | null = null;

@@ -5,33 +5,33 @@ import type { TemplateTree } from './template-tree.ts';
 export interface RoleJob {
   readonly role: string;
   readonly node: string;
-  /** What templates see. */
+  /** The variables that templates see. */
   readonly variables: JsonObject;
-  /** The schedule's own part of it: what conditions compare. */
+  /** The variables that come from the schedule. Conditions compare these. */
   readonly merged: JsonObject;
-  /** The same of the last successful render; null where there was none. */
+  /** `merged` of the last successful render, or null. */
   readonly previous: JsonObject | null;
   readonly tree: TemplateTree;
 }
 
 export interface RoleTools {
   readonly configDir: string;
-  /** 0700, ours alone: rendered files hold whatever the variables hold. */
+  /** Mode 0700, because rendered files may contain secrets. */
   readonly workDir: string;
-  /** Remembers the last process config that each sandbox took. */
+  /** Stores the last process config that each sandbox accepted. */
   readonly storageDir: string;
-  /** Started with SANDBOX and FILE added: checks and puts in place a lithos process config. */
+  /** Command that validates and installs a lithos process config. SANDBOX and FILE are appended. */
   readonly lithosSwitch: readonly [string, ...string[]];
-  /** Programs are started as root through sudo(8), where we are not root. */
+  /** Start programs as root through sudo(8), unless we are already root. */
   readonly useSudo: boolean;
   readonly sandbox: RenderSandbox;
   readonly signal: AbortSignal;
   redact(text: string): string;
   log(line: string): void;
-  /** A file was written: its bytes before (null: there were none) and now. */
+  /** Reports a written file. `old` is null for a new file. */
   wrote(path: string, old: Buffer | null, bytes: Buffer): void;
-  /** How long another program's log ("ALIAS/path") is now. */
+  /** Records the current length of another program's log ("ALIAS/path"). */
   externalLog(name: string, size: number): void;
-  /** The commands of a render file begin or have ended. */
+  /** Marks the start or end of a render file's commands. */
   action(which: 'start' | 'finish', file: string): void;
 }

@@ -20,24 +20,24 @@ export interface Failure {
   /** The exit code for this failure: 20 command failed, 21 check failed and rolled back. */
   readonly code: 20 | 21;
   readonly error: string;
-  /** What failed after files were written, to be tried again when they are back. */
+  /** The command that failed after files were written. It runs again after the rollback. */
   readonly again?: (run: Run) => Promise<CommandResult>;
 }
 
-/** The commands of one render file under way. */
+/** The execution state of one render file. */
 export interface Run {
   readonly job: RoleJob;
   readonly tools: RoleTools;
   readonly render: RenderFile;
   readonly names: Readonly<Record<string, string>>;
-  /** Content hashes of what its conditions watch, from before its first command. */
+  /** Content hashes of the paths that its conditions watch, taken before its first command. */
   readonly before: ReadonlyMap<string, string>;
   readonly journal: FileJournal;
-  /** Sandbox → the process config that it had; null: none that we know of. */
+  /** Sandbox → its previous process config, or null if unknown. */
   readonly switched: Map<string, Buffer | null>;
-  /** Folders that an !Atomic put in place of others: when the role is done, one of each pair is not needed. */
+  /** Folders that !Atomic has swapped. One of each pair is removed when the role finishes. */
   readonly swaps: { readonly old: string | null; readonly fresh: string }[];
-  /** While an !Atomic fills its folder: where that will be found. */
+  /** The staging folder and its destination while an !Atomic runs. */
   readonly staged: { readonly folder: string; readonly dest: string } | null;
   /** On the clock of performance.now(). */
   readonly deadline: number;
@@ -49,7 +49,7 @@ export async function runList(list: readonly RenderCommand[], run: Run): Promise
   for (const command of list) {
     const failure = await runOne(command, run);
     if (failure === null) continue;
-    // Of commands within commands the innermost says where it stands.
+    // For nested commands, report the location of the innermost one.
     const located = innerCommands(command).length > 0 && failure.error.startsWith(`${run.render.file}:`);
     return located ? failure : { ...failure, error: `${run.render.file}:${command.line}: ${failure.error}` };
   }
@@ -142,7 +142,7 @@ function refused(kind: string, what: string, key: string): Failure {
   };
 }
 
-/** A command's ending as a failure. A check has nothing to be tried again. */
+/** Runs a command and converts an unsuccessful exit to a failure. Checks are not rerun after a rollback. */
 async function spawned(
   kind: string,
   what: string,
@@ -216,7 +216,7 @@ function lastLine({ output }: CommandResult): string {
   return line === '' ? '' : `: ${line.slice(0, 500)}`;
 }
 
-/** What is wrong. The last line of `lithos switch` says only that nothing was changed. */
+/** Extracts the error. The last line of `lithos switch` only says that nothing was changed. */
 function refusalOf(result: CommandResult): string {
   const lines = result.output.split('\n').filter((line) => line !== '' && !/^(lithos switch|warning): /.test(line));
   const [first] = lines;
@@ -248,7 +248,7 @@ function removeMatching(pattern: string, goes: (path: string, part: string) => b
   }
 }
 
-/** The file that "ALIAS/path" names; null where the alias is not known or the path leaves its folder. */
+/** Resolves "ALIAS/path". Returns null if the alias is unknown or the path escapes its folder. */
 function externalLog(name: string, tools: RoleTools): string | null {
   const [alias = '', ...rest] = name.split('/');
   const folder = Object.hasOwn(tools.sandbox.logDirs, alias) ? tools.sandbox.logDirs[alias] : undefined;
@@ -272,7 +272,7 @@ export function keptProcessConfig(sandbox: string, tools: RoleTools): string {
   return join(tools.storageDir, 'render', 'lithos', `${sandbox}.yaml`);
 }
 
-/** Hands lithos a process config and remembers it as the last that it took. */
+/** Passes a process config to lithos and stores it as the last accepted one. */
 async function switchLithos(sandbox: string, src: string, run: Run): Promise<Failure | null> {
   const { tools } = run;
   if (!sandboxPattern.test(sandbox)) return { code: 20, error: `!Lithos ${sandbox}: not the name of a sandbox` };
@@ -289,7 +289,7 @@ async function switchLithos(sandbox: string, src: string, run: Run): Promise<Fai
   }
 }
 
-/** Gives lithos the process config that a sandbox had before. */
+/** Restores the previous process config of a sandbox. */
 export async function switchBack(sandbox: string, bytes: Buffer, run: Run): Promise<CommandResult> {
   const kept = keptProcessConfig(sandbox, run.tools);
   replaceDurably(kept, bytes, 0o600);
@@ -313,7 +313,7 @@ async function atomic(
   let fresh: string;
   try {
     fresh = mkdtempSync(join(dirname(dest), `${basename(dest)}.`));
-    // Made for its owner alone; what lies in it says by its own mode who may read it.
+    // The folder was created private. Open it up, so that each file's own mode controls access.
     chmodSync(fresh, 0o755);
   } catch (error) {
     return { code: 20, error: `!Atomic ${dest}: ${(error as Error).message}` };
@@ -331,7 +331,7 @@ async function atomic(
   return failure;
 }
 
-/** The folder of an earlier !Atomic that a link points at; null where it is another's, or nothing. */
+/** Returns the link's target if an earlier !Atomic created it, and null otherwise. */
 function folderBehind(link: string): string | null {
   try {
     const target = readlinkSync(link);

@@ -14,8 +14,8 @@ export type RoleResult =
   | { readonly ok: false; readonly code: 10 | 20 | 21; readonly error: string };
 
 /**
- * Renders all templates of a role to temporary files, then runs its commands in order. A failure leaves the files as
- * they were before the role's first write, and lithos with the process config it had.
+ * Renders all templates of a role to temporary files, then runs its commands in order. A failure restores the files and
+ * the lithos process config to their state before the role's first write.
  */
 export async function runRole(job: RoleJob, tools: RoleTools): Promise<RoleResult> {
   mkdirSync(tools.workDir, { recursive: true, mode: 0o700 });
@@ -87,7 +87,7 @@ async function runFiles(files: readonly RenderedFile[], job: RoleJob, tools: Rol
   return { ok: true };
 }
 
-/** Newest first, but for what its render file wants to be left as it is. */
+/** Rolls back newest first, and skips render files that disable rollback. */
 async function rollBack(failure: Failure, runs: readonly Run[], tools: RoleTools): Promise<void> {
   tools.log(`failed: ${failure.error}`);
   let files = 0;
@@ -98,7 +98,7 @@ async function rollBack(failure: Failure, runs: readonly Run[], tools: RoleTools
     for (const { fresh } of run.swaps) rmSync(fresh, { recursive: true, force: true });
     if (changed.length > 0) tools.log(`rolled back ${changed.join(', ')}`);
     files += changed.length;
-    // Programs that were told of the new files hear of the old ones; the time limit of the role may have gone by.
+    // Programs must reload the restored files. Use a new deadline, because the role's may have passed.
     const again: Run = { ...run, deadline: performance.now() + tools.sandbox.commandTimeoutMs };
     for (const [sandbox, bytes] of run.switched) {
       if (bytes === null) continue;

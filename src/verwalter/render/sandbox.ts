@@ -6,18 +6,18 @@ import { parseDuration } from '../../config/duration.ts';
 import { suggestion } from '../../config/suggest.ts';
 import { parseYamlText, type YamlText } from '../configuration/yaml-text.ts';
 
-/** What rendering may change on this host: `sandbox/*.yaml` of the config folder. */
+/** Limits on what rendering may change on this host, from `sandbox/*.yaml` in the config folder. */
 export interface RenderSandbox {
-  /** Name → folder whose files may be served, and named by !PeekLog. */
+  /** Alias → folder whose files may be served and used in !PeekLog. */
   readonly logDirs: Readonly<Record<string, string>>;
   /** Absolute paths or globs of programs; null: any. */
   readonly allowedCommands: readonly string[] | null;
   /** Globs of paths; null: any. */
   readonly writablePaths: readonly string[] | null;
   readonly commandTimeoutMs: number;
-  /** For all commands of one role. */
+  /** Total for all commands of one role. */
   readonly renderTimeoutMs: number;
-  /** User of !Cmd, !Check and !Sh; null: our own. */
+  /** The user that runs !Cmd, !Check and !Sh; null means the current user. */
   readonly runAs: string | null;
   /** Paths of variables whose values are kept out of logs. */
   readonly redact: readonly string[];
@@ -27,14 +27,16 @@ export const openSandbox: RenderSandbox = {
   logDirs: {},
   allowedCommands: null,
   writablePaths: null,
-  // A check or a reload that takes longer hangs.
+  // A check or reload that takes longer is considered hung.
   commandTimeoutMs: 30_000,
   renderTimeoutMs: 180_000,
   runAs: null,
   redact: [],
 };
 
-/** All files merged, later ones win. Throws FileError with file, line and key; no folder is an open sandbox. */
+/**
+ * Merges all files; later ones win. A missing folder means no restrictions. Throws FileError with file, line and key.
+ */
 export function readSandbox(folder: string): RenderSandbox {
   let names: readonly string[];
   try {
@@ -48,7 +50,7 @@ export function readSandbox(folder: string): RenderSandbox {
 
 type Draft = { -readonly [Key in keyof RenderSandbox]: RenderSandbox[Key] };
 
-/** One reader for each key, by the name that the file has for it. */
+/** One parser per YAML key. */
 const readers: Readonly<Record<string, (draft: Draft, yaml: YamlText, node: unknown, key: string) => void>> = {
   log_dirs(draft, yaml, node, key) {
     if (!isMap(node)) return yaml.fail(node, `${key}: not a mapping of ALIAS: /folder`);
@@ -108,7 +110,7 @@ function absolute(yaml: YamlText, node: unknown, key: string): string {
   const path = text(yaml, node, key);
   return path.startsWith('/') && !path.split('/').includes('..')
     ? path
-    : yaml.fail(node, `${key}: ${path} is no absolute path without ..`);
+    : yaml.fail(node, `${key}: ${path} must be an absolute path without ..`);
 }
 
 function list(yaml: YamlText, node: unknown, key: string, item: typeof text): readonly string[] {
@@ -125,19 +127,19 @@ function duration(yaml: YamlText, node: unknown, key: string): number {
   return read.ms >= 100 && read.ms <= 86_400_000 ? read.ms : yaml.fail(node, `${key}: from 0.1 s to a day`);
 }
 
-/** Whether a path is one that a list of globs lets through; null lets everything through. */
+/** Whether a path matches one of the globs. Null allows every path. */
 export function lets(globs: readonly string[] | null, path: string): boolean {
   return globs === null || picomatch.isMatch(path, [...globs], { dot: true });
 }
 
-/** What `log-dirs` says now; while the files have a mistake, what it last said. */
+/** Returns the current `log-dirs`, or the last valid value while the files have an error. */
 export function currentLogDirs(folder: string): () => RenderSandbox['logDirs'] {
   let good: RenderSandbox['logDirs'] = {};
   return () => {
     try {
       good = readSandbox(folder).logDirs;
     } catch {
-      // The renderer reads the same files and tells of the mistake.
+      // The renderer reads the same files and reports the error.
     }
     return good;
   };

@@ -4,8 +4,8 @@ export interface TextPart {
 }
 
 /**
- * Cuts a text at its header lines: `section` finds one and, in group 1, the name of the part that follows; the header
- * itself is dropped. A problem says which line is wrong; then nothing of the text is to be used.
+ * Splits a text at header lines and drops them. `section` matches a header and captures the part's name in group 1. On
+ * error, returns only a problem with the line number.
  */
 export function splitText(
   text: string,
@@ -25,9 +25,9 @@ export function splitText(
       else if (line.trim() !== '') return { problem: `${at}: a text before the first header` };
       continue;
     }
-    // The name becomes part of a path: whatever the pattern lets through, it stays in its folder and is seen by ls.
+    // The name becomes part of a path. Whatever the pattern allows, it must not escape its folder or be hidden.
     if (!validate.test(name) || name === '' || name.startsWith('.') || /[/\0]/.test(name)) {
-      return { problem: `${at}: ${JSON.stringify(name)} is no name that validate lets through` };
+      return { problem: `${at}: ${JSON.stringify(name)} is not a valid name (see validate)` };
     }
     if (seen.has(name)) return { problem: `${at}: ${name} is there twice` };
     seen.add(name);

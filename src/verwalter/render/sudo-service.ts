@@ -3,23 +3,23 @@ import { connect } from 'node:net';
 import type { CommandOptions, CommandResult } from './process.ts';
 
 /**
- * stellwerk-sudo@.service, which runs sudo(8) for an agent that cannot: a hardened unit implies no_new_privs, under which
- * sudo refuses to work. The service is of the agent's user too, so sudoers(5) alone says what it may do.
+ * stellwerk-sudo@.service runs sudo(8) on behalf of the agent. The agent's hardened unit implies no_new_privs, under
+ * which sudo does not work. The service runs as the agent's user, so only sudoers(5) determines what it may do.
  *
- * There go: the working directory, the program and its arguments, each ended by a NUL. Back come the output, a NUL and
- * the exit code.
+ * Request: the working directory, the program and its arguments, each terminated by NUL. Response: the output, a NUL
+ * and the exit code.
  */
 const socketPath = '/run/stellwerk/sudo.sock';
 
-/** Whether sudo cannot work below this process. */
+/** True if children of this process cannot use sudo. */
 export function needsSudoService(status = readFileSync('/proc/self/status', 'utf8')): boolean {
   return /^NoNewPrivs:\s*1$/m.test(status);
 }
 
-/** Output is for a person who looks why a command failed. */
+/** Enough to diagnose a failed command. */
 const mostOutputBytes = 64 * 1024;
 
-/** Runs the words after `sudo -n`. The environment is sudo's to make. */
+/** Runs the arguments with `sudo -n`. sudo sets the environment. */
 export function runBySudoService(
   words: readonly string[],
   { cwd, timeoutMs, signal }: Pick<CommandOptions, 'cwd' | 'timeoutMs' | 'signal'>,
@@ -29,12 +29,12 @@ export function runBySudoService(
     let said = Buffer.alloc(0);
     let ended = '';
     const socket = connect(path);
-    // The service has a limit of its own, by which systemd ends what this side has given up.
+    // The service has its own timeout, so systemd eventually stops an abandoned command.
     const leave = (why: string): void => {
       ended ||= why;
       socket.destroy();
     };
-    const timer = setTimeout(() => leave(`no end after ${timeoutMs} ms`), timeoutMs);
+    const timer = setTimeout(() => leave(`timed out after ${timeoutMs} ms`), timeoutMs);
     const onAbort = (): void => leave('given up: verwalter stops');
     signal?.addEventListener('abort', onAbort, { once: true });
     socket.on('connect', () => socket.end([cwd, ...words, ''].join('\0')));

@@ -1,16 +1,16 @@
 import { isObject } from '../canonical.ts';
 
-// What `../x` means in the original (the Rust crate handlebars 0.26): it does not go from value to value but cuts names off a
-// path from the root. Within one block both are the same. Beyond the outermost block, and where a block goes over a path that
-// itself leads upwards, the original ends up at the root.
+// Implements `../x` like the original (the Rust crate handlebars 0.26), which removes names from an absolute path
+// instead of walking a context stack. Within one block, both give the same result. The original resolves to the root
+// beyond the outermost block, and in a block whose own path leads upwards.
 
 interface Segment {
   readonly name: string;
-  /** Of an item in `each`: goes away together with the name before it. */
+  /** True for the key of an `each` item, which is removed together with the preceding name. */
   readonly isItem: boolean;
 }
 
-/** Where the content of a block is, from the root, and what its `../` begin from: the innermost block first. */
+/** The absolute path of a block's context, and the base paths for `../`, innermost block first. */
 export interface Place {
   readonly path: readonly Segment[];
   readonly bases: readonly (readonly Segment[])[];
@@ -18,7 +18,10 @@ export interface Place {
 
 export const rootPlace: Place = { path: [], bases: [] };
 
-/** The content of `each` or `with` over `written`; `key` is that of the item. '' where it goes over no path. */
+/**
+ * The place of the body of `each` or `with`. `written` is the argument, or '' if it is not a path. `key` is the item's
+ * key.
+ */
 export function blockPlace({ path, bases }: Place, written: string, key: string | null): Place {
   if (written === '') return { path, bases };
   const first = written.split(/[./]/, 1)[0] ?? '';
@@ -36,7 +39,7 @@ function segment(name: string): Segment {
   return name.startsWith('[') ? { name: name.slice(1, -1), isItem: true } : { name, isItem: false };
 }
 
-/** The value of `../` times `depth` and `names`; undefined where there is none. */
+/** Resolves `depth` times `../` followed by `names`. Returns undefined if the value is missing. */
 export function upwards(root: unknown, { path, bases }: Place, depth: number, names: readonly string[]): unknown {
   const base = bases[depth - 1] ?? path;
   const from = base.slice(0, Math.max(0, base.length - depth)).map(({ name }) => name);

@@ -1,14 +1,14 @@
 import Handlebars from 'handlebars';
 
-// Templates of the original verwalter are written for the Rust crate handlebars 0.26. Its paths allow more than those of
-// Handlebars for JavaScript: `hosts.0` and `hosts[0]` beside `hosts.[0]`.
+// Templates of the original verwalter target the Rust crate handlebars 0.26. Unlike Handlebars for JavaScript, it
+// accepts `hosts.0` and `hosts[0]` in addition to `hosts.[0]`.
 
 const tag = /\{\{\{\{(?!\/).*?\{\{\{\{\/.*?\}\}\}\}|\{\{~?!--.*?--~?\}\}|\\?\{\{.*?\}\}/gs;
 const notForUs = /^(\\|\{\{\{\{|\{\{~?!)/;
 const indexOrText = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|([\w\]$@-])\[["']?([\w/$@<>-]*)["']?\]/g;
 const word = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\[[^\]]*\]|[^\s"'=()|~{}[\]]+/g;
 
-/** The template with every path as Handlebars for JavaScript reads it; text and comments stay as they are. */
+/** Rewrites paths to the syntax of Handlebars for JavaScript. Text and comments are unchanged. */
 export function readablePaths(source: string): string {
   return source.replace(tag, (whole) => {
     if (notForUs.test(whole)) return whole;
@@ -27,7 +27,7 @@ type Statement = hbs.AST.Statement;
 type Expression = hbs.AST.Expression;
 type Path = hbs.AST.PathExpression;
 
-/** Names of helpers that stand in rewritten templates only. No template can name them: they hold a space. */
+/** Internal helpers for rewritten templates. Their names contain a space, so user templates cannot call them. */
 export const inner = { print: ' print', up: ' up', parent: ' parent', say: ' say', enter: ' enter', leave: ' leave' };
 
 function loc(node: Node): { loc: hbs.AST.SourceLocation } {
@@ -59,12 +59,12 @@ function write(name: string, params: Expression[], at: Node): hbs.AST.MustacheSt
 function isPath(node: Expression | undefined): node is Path {
   return node?.type === 'PathExpression';
 }
-/** Helpers for which a value that is missing is an answer. */
+/** Helpers that accept a missing value. */
 const asking = new Set(['if', 'unless', 'each', 'with', 'default', 'and', 'or', 'not', 'eq', 'ne', 'lookup']);
 
 /**
- * Parses a template and has its paths looked up by helpers of ours, which know what the original makes of them. `has` tells
- * which other templates there are. Throws what Handlebars throws.
+ * Parses a template and routes path lookups through helpers that emulate the original. `has` tests whether another
+ * template exists. Handlebars errors propagate.
  */
 export function parseTemplate(
   file: string,
@@ -114,7 +114,7 @@ export function parseTemplate(
         if (!isPath(path)) return [node];
         const bare = params.length === 0 && (mustache.hash?.pairs.length ?? 0) === 0;
         if (!bare) parameters(mustache, path.original);
-        // `{{keys}}` is a variable of that name, as in the original, not our helper without anything to work on.
+        // As in the original, `{{keys}}` is a variable, not a helper call without arguments.
         if (!bare && path.original !== 'lookup') return [node];
         const shown = bare ? value(path, 'default') : call('lookup', mustache.params, node);
         const escaped = { type: 'BooleanLiteral', value: bare && mustache.escaped, ...loc(node) } as Expression;
@@ -153,7 +153,7 @@ export function parseTemplate(
           return [
             write(
               inner.say,
-              [textOf(`${place(node)}: there is no template ${name}; nothing stands here`, node), numberOf(1, node)],
+              [textOf(`${place(node)}: there is no template ${name}; nothing is written`, node), numberOf(1, node)],
               node,
             ),
           ];
@@ -178,7 +178,7 @@ export function parseTemplate(
   };
   body(program);
   const name = textOf(file, program);
-  // Bytes in another encoding were decoded as U+FFFD, and are written so.
+  // Bytes in another encoding were decoded as U+FFFD and are written that way.
   const foreign = source.split('\n').findIndex((line) => line.includes('\ufffd')) + 1;
   if (foreign > 0) {
     const said = `${file}: line ${foreign}: not UTF-8; save the file in this encoding`;

@@ -7,21 +7,21 @@ import { FileError } from '../configuration/yaml-text.ts';
 import { compileTemplates, type TemplateSet } from './handlebars.ts';
 import { parseRenderFile, type RenderFile } from './render-yaml.ts';
 
-/** Everything below `templates/<template>`, checked. */
+/** The validated contents of `templates/<template>`. */
 export interface TemplateTree {
   readonly templates: TemplateSet;
   /** Sorted by path. */
   readonly renderFiles: readonly RenderFile[];
-  /** A template reads the schedule of the whole cluster, so that any change of it concerns this role. */
+  /** A template reads the full schedule, so every schedule change affects this role. */
   readonly usesFullSchedule: boolean;
-  /** Over paths and contents. */
+  /** Covers paths and contents. */
   readonly hash: string;
 }
 
 const maxTemplateBytes = 4 * 1024 * 1024;
 const maxDepth = 16;
 
-/** Throws FileError or TemplateError; whichever it is, nothing was run. */
+/** Throws FileError or TemplateError. Runs no commands. */
 export function readTemplateTree(folder: string): TemplateTree {
   const sources: Record<string, string> = {};
   const renders: { path: string; text: string }[] = [];

@@ -1,8 +1,8 @@
 import { emptyRecord, isObject, type Json, type JsonObject } from '../canonical.ts';
 
 /**
- * Merges variables, strongest first, two levels deep: where the strongest value of a key is an
- * object, its missing subkeys are taken whole from weaker objects; a strongest non-object wins alone.
+ * Merges variables two levels deep; earlier layers take precedence. If the winning value is an object, its missing
+ * subkeys are copied unmerged from later layers. Any other winning value is used as is.
  */
 export function mergeVariables(layers: readonly JsonObject[]): JsonObject {
   const result = emptyRecord<Json>();

@@ -20,11 +20,11 @@ export interface ReplayCommandOptions {
 export interface Terminal {
   readonly print: (text: string) => void;
   readonly complain: (text: string) => void;
-  /** Overwrites its own last line; null: nobody watches. */
+  /** Overwrites the previous progress line. Null disables progress output. */
   readonly progress: ((text: string) => void) | null;
 }
 
-/** Longer lists are for --json. */
+/** Use --json to get longer lists. */
 const mostLines = 100;
 const mostFailures = 20;
 
@@ -113,7 +113,7 @@ function readScheduler(dir: string): SchedulerSources {
   }
 }
 
-/** Math.max takes no list of some ten thousand. */
+/** Math.max cannot take tens of thousands of arguments. */
 function lastFew(times: readonly number[]): readonly number[] {
   return times.slice(-1000);
 }

@@ -2,16 +2,16 @@ import { openRecordings, roundsOf } from '../recording/recordings.ts';
 import { runScheduler, type SchedulerLimits } from '../scheduler/engine.ts';
 import { type ReplayedRound, type ReplaySettings, replayer } from './replay-rounds.ts';
 
-// The entry of a process that replays: it reads its rounds itself, so that no input goes from process to process.
+// Entry point of a replay process. It reads the rounds itself, so that inputs are not copied between processes.
 
 export interface ReplayTask {
   readonly paths: readonly string[];
   readonly settings: ReplaySettings;
   readonly limits: SchedulerLimits;
-  /** Of the rounds' timestamps, both included. */
+  /** Inclusive range of round timestamps. */
   readonly fromMs: number;
   readonly toMs: number;
-  /** Rounds up to and with this id were done before. */
+  /** Rounds up to and including this id are already done. */
   readonly afterId: number;
 }
 

@@ -7,11 +7,11 @@ import { type CheckedOutput, checkOutput, type OutputCheck } from '../scheduler/
 import type { SchedulerSources } from '../scheduler/sources.ts';
 
 export interface ReplaySettings {
-  /** Null: each round's own, as it was recorded. */
+  /** If null, each round uses its recorded scheduler. */
   readonly sources: SchedulerSources['files'] | null;
-  /** Each round gets the schedule that the replay gave before, not the one that was recorded. */
+  /** Give each round the previous replayed schedule instead of the recorded parent. */
   readonly chain: boolean;
-  /** Moves are wanted, not only whether something differs. */
+  /** Compute moves, not only whether the schedule differs. */
   readonly diff: boolean;
 }
 
@@ -20,18 +20,18 @@ export interface ReplayedRound {
   readonly timestamp: number;
   readonly hash: string | null;
   readonly recordedHash: string | null;
-  /** Why the scheduler gave no schedule now. */
+  /** Why the replay produced no schedule. */
   readonly error: string | null;
   readonly recordedError: string | null;
-  /** What is not byte for byte as recorded; null: all is, or nothing was recorded to compare with. */
+  /** The part that differs from the recording. Null if all bytes match or no output was recorded. */
   readonly differs: 'schedule' | 'answers' | 'warnings' | 'log' | 'error' | null;
-  /** From the recorded schedule to this one; null: as in the round before of the same replay. */
+  /** Moves from the recorded schedule to this one. Null if they equal those of the previous round. */
   readonly moves: readonly Move[] | null;
 }
 
 type Run = (request: SchedulerRequest) => Promise<SchedulerRun>;
 
-/** Runs rounds one after the other. The settings and the rounds alone decide the results, but for limits of time. */
+/** Runs rounds sequentially. Apart from time limits, results depend only on the settings and the rounds. */
 export function replayer(settings: ReplaySettings, run: Run): (round: RecordedRound) => Promise<ReplayedRound> {
   const check = rememberingCheck();
   let chained: { hash: string; data: JsonObject } | null = null;
@@ -64,7 +64,7 @@ export function replayer(settings: ReplaySettings, run: Run): (round: RecordedRo
   };
 }
 
-/** Reasons tell of metrics, which are never the same twice. */
+/** Ignores reasons, because they quote metrics that change every round. */
 export function movesKey(moves: readonly Move[]): string {
   return JSON.stringify(moves.map(({ why: _, ...move }) => move));
 }
@@ -73,7 +73,7 @@ function difference(
   round: RecordedRound,
   { outcome, log }: Awaited<ReturnType<typeof runInput>>,
 ): ReplayedRound['differs'] {
-  // An input alone, which nobody has run yet.
+  // A bare input has no output to compare with.
   if (round.ok && round.output === null) return null;
   if (!outcome.ok) return !round.ok && (outcome.error === round.error || isLimit(round.error)) ? null : 'error';
   if (!round.ok) return isLimit(round.error) ? null : 'error';
@@ -83,7 +83,7 @@ function difference(
   return log === round.log ? null : 'log';
 }
 
-/** How far a scheduler gets within a limit is no property of its input. */
+/** A scheduler's progress before it hits a limit does not depend only on its input. */
 function isLimit(error: string | null): boolean {
   return error !== null && /(?:time|memory) limit of \d+ \w+ exceeded/.test(error);
 }
@@ -105,7 +105,7 @@ function withParent(input: JsonObject, { hash, data }: { hash: string; data: Jso
   };
 }
 
-/** Most rounds give the text of the round before: what was found out about it holds. */
+/** Caches the last result, because most rounds produce the same text as the previous one. */
 function rememberingCheck(): typeof checkOutput {
   let last: { text: string; hosts: string; options: string; output: CheckedOutput } | null = null;
   return (text, knownHosts, options: OutputCheck = {}) => {

@@ -13,31 +13,31 @@ export interface ReplayOptions {
   readonly fromMs: number;
   readonly toMs: number;
   readonly limits?: SchedulerLimits;
-  /** The bundled replay-process.ts; by default it lies beside the program's bundle. */
+  /** The bundled replay-process.ts. By default it is next to the program's bundle. */
   readonly processUrl?: URL;
-  /** At once; a chain has but one. */
+  /** Number of parallel processes. A chained replay uses one. */
   readonly processes?: number;
 }
 
 export interface ReplayEvents {
-  /** In the order of the rounds. */
+  /** Called in round order. */
   readonly round: (round: ReplayedRound) => void;
-  /** A file that cannot be read to its end. */
+  /** Reports a file that cannot be read completely. */
   readonly problem: (text: string) => void;
 }
 
-/** Lua's hook cannot fire inside one long C function: then the process is ended, after this. */
+/** Lua's hook cannot fire inside a long C function, so the process is killed after this grace period. */
 const graceMs = 3000;
-/** To start a process, and to read what comes before the first wanted round of a segment. */
+/** Time to start a process and read a segment up to the first selected round. */
 const startMs = 60_000;
 
 interface Work {
   readonly paths: readonly string[];
-  /** The rounds that the process will tell of, in order. */
+  /** The rounds that the process will report, in order. */
   readonly heads: readonly Pick<RoundHead, 'id' | 'timestamp' | 'hash' | 'error'>[];
 }
 
-/** Runs recorded rounds again, in as many processes as there are processors; resolves when all are told. */
+/** Replays recorded rounds with one process per CPU. Resolves when all rounds are reported. */
 export async function replay(options: ReplayOptions, events: ReplayEvents): Promise<void> {
   const { recordings, settings, fromMs, toMs } = options;
   const wanted = ({ timestamp }: { readonly timestamp: number }): boolean => timestamp >= fromMs && timestamp <= toMs;
@@ -85,7 +85,7 @@ export async function replay(options: ReplayOptions, events: ReplayEvents): Prom
   await Promise.all(Array.from({ length: count }, work));
 }
 
-/** Where a round holds the process for good, a new one goes on after that round. */
+/** If a round hangs the process, a new process continues after that round. */
 async function perform(work: Work, runner: ReplayProcess, events: ReplayEvents): Promise<void> {
   let done = 0;
   while (done < work.heads.length) {
@@ -99,7 +99,7 @@ async function perform(work: Work, runner: ReplayProcess, events: ReplayEvents):
       if (end.problem !== null) events.problem(end.problem);
       return;
     }
-    // A process that cannot even begin would not with the next round either.
+    // A process that fails at startup would also fail for the next round.
     if (end.kind === 'died' && done === before) return events.problem(`${work.paths.join(', ')}: ${end.error}`);
     const head = work.heads[done];
     if (head === undefined) return;
@@ -127,12 +127,12 @@ interface ReplayProcess {
 }
 
 /**
- * V8's threads that collect garbage beside the program take from the other processes what they give to this one: with
- * one thread a round costs 15 ms of processor time instead of 25. A round's garbage fits into the larger nursery.
+ * V8's background GC threads take CPU time from the other replay processes. With one thread, a round costs 15 ms of CPU
+ * time instead of 25. A round's garbage fits into the larger nursery.
  */
 const nodeFlags = ['--single-threaded-gc', '--max-semi-space-size=64'];
 
-/** A process that stays warm from one piece of work to the next. */
+/** A process that is reused across work items, so that it stays warm. */
 function replayProcess(options: ReplayOptions): ReplayProcess {
   const { settings, fromMs, toMs, limits = defaultLimits } = options;
   const path = fileURLToPath(options.processUrl ?? new URL('./replay-process.js', import.meta.url));

@@ -1,7 +1,7 @@
 import { countMoves, type Move, type MoveCounts } from '../schedule/diff.ts';
 import { movesKey, type ReplayedRound } from './replay-rounds.ts';
 
-/** Rounds one after the other whose schedules differ from the recorded ones in the same way. */
+/** Consecutive rounds whose schedules differ from the recorded ones in the same way. */
 export interface Stretch {
   readonly from: ReplayedRound;
   readonly to: ReplayedRound;
@@ -11,30 +11,30 @@ export interface Stretch {
 
 export interface ReplaySummary {
   readonly rounds: number;
-  /** No schedule came out, or not as it was recorded. */
+  /** Rounds that failed unexpectedly. */
   readonly failed: readonly { readonly id: number; readonly timestamp: number; readonly error: string }[];
-  /** Not byte for byte as recorded. */
+  /** Rounds whose output is not byte-identical to the recording. */
   readonly different: readonly {
     readonly id: number;
     readonly timestamp: number;
     readonly what: string;
     readonly error: string | null;
   }[];
-  /** Rounds with another schedule. */
+  /** Number of rounds with a different schedule. */
   readonly differing: number;
-  /** Of all stretches. */
+  /** Totals over all stretches. */
   readonly moves: MoveCounts;
 }
 
 export interface Stretches {
-  /** The stretch that ends with this round, if one does. */
+  /** Returns the stretch that this round ends, if any. */
   add(round: ReplayedRound): Stretch | null;
-  /** The one that is still open. */
+  /** Returns the stretch that is still open, if any. */
   end(): Stretch | null;
   summary(): ReplaySummary;
 }
 
-/** `ownScheduler`: the recorded scheduler runs again, so that an error that was recorded is no news. */
+/** With `ownScheduler`, the recorded scheduler is replayed, so a recorded error is expected. */
 export function stretches(ownScheduler: boolean): Stretches {
   let open: (Stretch & { readonly key: string }) | null = null;
   let lastMoves: readonly Move[] = [];

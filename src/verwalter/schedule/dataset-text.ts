@@ -22,7 +22,7 @@ export function datasetText(dataset: unknown): string {
   }
 }
 
-/** More tell a person nothing. */
+/** More would be unreadable. */
 const mostSeries = 4;
 
 function many(series: readonly unknown[]): string {
@@ -34,7 +34,7 @@ function many(series: readonly unknown[]): string {
 function oneText(series: unknown): string {
   const [key, chunk, stamps] = Array.isArray(series) ? (series as readonly unknown[]) : [];
   const [kind, held] = Array.isArray(chunk) ? (chunk as readonly unknown[]) : [];
-  // A state is the time since when, and its text.
+  // A state value is a pair of start time and text.
   const value = kind === 'State' && Array.isArray(held) ? held[1] : newestOf(held, stamps);
   const labels = Object.values(recordOf(key)).map(String).join(' ');
   return labels === '' ? valueText(value) : `${labels} ${valueText(value)}`;

@@ -1,15 +1,15 @@
 import { canonicalJson, isObject, type Json, type JsonObject } from '../canonical.ts';
 import { rolesOfNode } from '../render/variables.ts';
 
-/** What a schedule does to one daemon of a role on one node, as the node will see it. */
+/** A change to one daemon of a role on one node, after merging variables. */
 export interface Move {
   readonly role: string;
   readonly node: string;
   /** Null: the role itself, its variables or template. */
   readonly daemon: string | null;
-  /** moved: all instances of `fromNode` go and `node` gets its first; changed: another number, image or variable. */
+  /** moved: `fromNode` loses all instances and `node` gets its first; changed: a different count, image or variable. */
   readonly kind: 'started' | 'stopped' | 'moved' | 'changed';
-  /** Instances; of a role itself 1 = it is there. `before` of a move is what `fromNode` had. */
+  /** Instance count. For the role itself, 1 means present. For `moved`, `before` is the count on `fromNode`. */
   readonly before: number;
   readonly after: number;
   readonly fromNode?: string;
@@ -22,9 +22,9 @@ interface Placed {
   readonly node: string;
   readonly daemon: string | null;
   readonly count: number;
-  /** All but the number of instances. */
+  /** Everything except the instance count. */
   readonly rest: string;
-  /** A role with daemons: that it comes or goes is told by them. */
+  /** True for a role with daemons. Their moves already show that it was added or removed. */
   readonly silent: boolean;
 }
 
@@ -32,7 +32,7 @@ function keyOf(role: string, daemon: string | null): string {
   return JSON.stringify([role, daemon]);
 }
 
-/** Daemon by daemon, then node by node. */
+/** Keyed by daemon, then by node. */
 function placesOf(data: JsonObject): ReadonlyMap<string, ReadonlyMap<string, Placed>> {
   const known = places.get(data);
   if (known !== undefined) return known;
@@ -59,10 +59,10 @@ function placesOf(data: JsonObject): ReadonlyMap<string, ReadonlyMap<string, Pla
   return all;
 }
 
-/** A schedule is compared with the one before and with the one after. */
+/** Cached, because each schedule is compared with both its predecessor and its successor. */
 const places = new WeakMap<JsonObject, ReadonlyMap<string, ReadonlyMap<string, Placed>>>();
 
-/** What `after` changes in `before`; sorted by role, daemon and node. Two empty schedules, or one and itself: nothing. */
+/** Lists the changes from `before` to `after`, sorted by role, daemon and node. Equal schedules give an empty list. */
 export function diffSchedules(before: JsonObject, after: JsonObject): readonly Move[] {
   if (before === after) return [];
   const old = placesOf(before);
@@ -93,7 +93,7 @@ function movesOf(
     else if (before !== after || (after > 0 && was?.rest !== is?.rest))
       moves.push(moved(schedule, any, 'changed', before, after));
   }
-  // A role's variables do not travel; its instances do.
+  // Only instances can move between nodes, not a role's variables.
   const pairs = [...gone, ...come].some(({ daemon }) => daemon === null) ? 0 : Math.min(gone.length, come.length);
   for (const [index, placed] of come.entries()) {
     const from = index < pairs ? gone[index] : undefined;
@@ -132,7 +132,7 @@ function reasonOf(schedule: JsonObject, role: string, node: string): string | nu
   return best.length === 0 ? null : best.slice(0, 3).join('; ');
 }
 
-/** As a word of its own: `web` is not in `web-cache`. */
+/** Matches whole words: `web` does not match `web-cache`. */
 function mentions(text: string, word: string): boolean {
   const isWord = (character: string | undefined): boolean => character !== undefined && /[\w-]/.test(character);
   for (let index = text.indexOf(word); index >= 0; index = text.indexOf(word, index + 1)) {

@@ -1,10 +1,10 @@
 import { datasetText } from './dataset-text.ts';
 import type { Explained, ExplainedNode } from './explain.ts';
 
-/** Where the library for schedulers says what holds for all nodes: what has no place on any. */
+/** The scheduler library uses this key for reasons that apply to all nodes, such as unplaced instances. */
 const everyNode = '*';
 
-/** What `verwalter explain` prints for a person. `node`: that one alone; null: all. */
+/** The text output of `verwalter explain`. `node` selects one node; null selects all. */
 export function explainText(explained: Explained, node: string | null, nowMs: number): string {
   const { role, hash, timestamp, changes, missing } = explained;
   const nodes = Object.entries(explained.nodes).filter(([host]) => node === null || host === node);
@@ -58,7 +58,7 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
     .join('\n');
 }
 
-/** A scheduler's words must not move the cursor of a terminal. */
+/** Scheduler output must not be able to move the terminal's cursor. */
 function oneLine(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: removes control characters
   return text.replaceAll(/[\x00-\x1f\x7f-\x9f]+/g, ' ');

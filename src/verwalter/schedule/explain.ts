@@ -2,40 +2,40 @@ import { emptyRecord, isObject, type Json, type JsonObject } from '../canonical.
 import type { Schedule } from './schedule.ts';
 
 export interface ExplainedNode {
-  /** Something of the role is to run there. */
+  /** The role is scheduled on this node. */
   readonly placed: boolean;
   /** Daemon → wanted number. */
   readonly instances: Readonly<Record<string, number>>;
-  /** What the scheduler said; empty: nothing. */
+  /** The scheduler's reasons, if any. */
   readonly reasons: readonly string[];
   readonly scores: Readonly<Record<string, number>>;
 }
 
-/** Why a role is where it is: GET /v1/explain/ROLE. */
+/** Explains the placement of a role: GET /v1/explain/ROLE. */
 export interface Explained {
   readonly role: string;
   readonly hash: string;
-  /** Of the schedule, ms. */
+  /** Time of the schedule, in ms. */
   readonly timestamp: number;
-  /** By hostname. Where a scheduler put nodes with the same reasons together, "node7 and 12 more". */
+  /** By hostname. A scheduler may group nodes with the same reasons, as in "node7 and 12 more". */
   readonly nodes: Readonly<Record<string, ExplainedNode>>;
-  /** Hostname → rule → dataset, as the last round saw them; null: this node has not led it. */
+  /** Hostname → rule → dataset, as the last round saw them. Null if this node did not lead that round. */
   readonly metrics: Readonly<Record<string, Readonly<Record<string, Json>>>> | null;
-  /** Hostnames of which the last round had no metrics: unknown, not zero. */
+  /** Hosts without metrics in the last round. Their values are unknown, not zero. */
   readonly missing: readonly string[];
-  /** What the schedule says has changed with it, of all roles. */
+  /** The schedule's `changes`, for all roles. */
   readonly changes: readonly string[];
 }
 
 export interface ExplainParts {
   readonly schedule: Schedule;
-  /** Of the last round, of the leader; null elsewhere. */
+  /** The input of the last round on the leader; null on other nodes. */
   readonly input: JsonObject | null;
-  /** Hostnames of the cluster: a node that no schedule speaks of is not placed. */
+  /** All hostnames of the cluster. A node that the schedule omits counts as not placed. */
   readonly hosts: readonly string[];
 }
 
-/** Null: nothing in the schedule has a role of this name. */
+/** Returns null if the schedule has no such role. */
 export function explainRole(role: string, { schedule, input, hosts }: ExplainParts): Explained | null {
   const { data } = schedule;
   const nodes = objectIn(data, 'nodes');
@@ -64,7 +64,7 @@ export function explainRole(role: string, { schedule, input, hosts }: ExplainPar
   };
 }
 
-/** Roles of a schedule that can be asked about. */
+/** The roles of a schedule that can be explained. */
 export function rolesOf(data: JsonObject): readonly string[] {
   const names = new Set([...Object.keys(objectIn(data, 'roles')), ...Object.keys(objectIn(data, 'explain'))]);
   for (const node of Object.values(objectIn(data, 'nodes')))
@@ -82,15 +82,15 @@ function explainedNode(own: JsonObject | null, said: JsonObject): ExplainedNode 
   const scores = emptyRecord<number>();
   for (const [name, score] of Object.entries(objectIn(said, 'scores')))
     if (typeof score === 'number') scores[name] = score;
-  // A role that is rendered with no instance is there only to stop them.
+  // A role with zero instances is rendered only to stop them.
   const placed = own !== null && (counts.length === 0 || counts.some((count) => count > 0));
   return { placed, instances, reasons: textsIn(said, 'reasons'), scores };
 }
 
-/** Rules are named ROLE.NAME by convention; those that carry no role's name are for all. */
+/** Rules are named ROLE.NAME by convention. Rules without a role prefix apply to all roles. */
 function metricsSeen(role: string, data: JsonObject, input: JsonObject) {
   const roles = rolesOf(data);
-  // The same few rules come again for each host.
+  // Cached, because every host has the same few rules.
   const ours = new Map<string, boolean>();
   const isOurs = (rule: string): boolean => {
     const known = ours.get(rule);
@@ -117,7 +117,7 @@ function hostsById(input: JsonObject): (id: string) => string {
   };
 }
 
-/** Own members only: a key that is called as a member of Object's is a key like any other. */
+/** Reads only own properties, so that names from Object.prototype are ordinary keys. */
 function objectIn(value: Json | null | undefined, key: string): JsonObject {
   const member = isObject(value) && Object.hasOwn(value, key) ? value[key] : undefined;
   return isObject(member) ? member : {};

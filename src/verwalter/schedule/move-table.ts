@@ -1,6 +1,6 @@
 import { countMoves, type Move, type MoveCounts } from './diff.ts';
 
-/** Moves as a table for a terminal, one line each; empty where there are none. */
+/** Formats moves as a terminal table, one per line. Returns '' if there are none. */
 export function moveTable(moves: readonly Move[], indent = ''): string {
   const rows = moves.map((move) => [
     move.kind,

@@ -1,9 +1,9 @@
 import { isObject, type Json } from '../canonical.ts';
 
-/** One of a schedule's `plots`: what the page Cluster draws. */
+/** An entry of a schedule's `plots`, drawn on the Cluster page. */
 export interface DeclaredPlot {
   readonly title: string;
-  /** The metrics are counters, and their growth in this time is drawn; null: their values. */
+  /** If set, the metrics are counters and the plot shows their rate per this period. If null, it shows raw values. */
   readonly per: PlotPeriod | null;
   /** A horizontal line. */
   readonly threshold: number | null;
@@ -23,7 +23,7 @@ export type PlotPeriod = (typeof plotPeriods)[number];
 /** Each line asks every node for two sums, and a query has at most 100 rules. */
 export const mostPlotLines = 40;
 
-/** Reads a schedule's `plots`. What cannot be drawn is left out, and `warn` is told where it is and what is wrong. */
+/** Parses a schedule's `plots`. Skips invalid entries and reports their location and error to `warn`. */
 export function readPlots(value: Json | undefined, warn: (text: string) => void = () => {}): readonly DeclaredPlot[] {
   if (value === undefined || value === null) return [];
   if (!Array.isArray(value)) {

@@ -9,16 +9,16 @@ export interface Schedule extends ScheduleStamp {
 
 /** 10 MiB: followers refuse larger bodies. */
 export const maxScheduleBytes = 10 * 1024 * 1024;
-/** The next round's input holds it two levels down, and Lua's tables may nest in 100. */
+/** The next round's input embeds the schedule two levels deep, and Lua tables may nest 100 levels. */
 export const maxScheduleNesting = 98;
-/** Of one that is there already. */
+/** The limit for existing schedules. */
 const mostNesting = 200;
 
 export function stampOf({ timestamp, hash, origin }: ScheduleStamp): ScheduleStamp {
   return { timestamp, hash, origin };
 }
 
-/** Checks a body that came from outside; `expected` is the hash that was asked for. */
+/** Validates an untrusted body. `expected` is the requested hash. */
 export function readSchedule(body: unknown, expected?: string): Schedule | { readonly error: string } {
   if (!isObject(body)) return { error: 'not an object' };
   const { timestamp, hash, origin, data } = body;

@@ -9,13 +9,13 @@ import { planSnapshots, snapshotPattern } from './snapshots.ts';
 
 /** Snapshots of schedules that were rendered here, in the folder of schedule.json. */
 export interface SnapshotStore {
-  /** Makes those that are due. Never rejects: `onProblem` is told. */
+  /** Creates the snapshots that are due. Reports errors to `onProblem` and never rejects. */
   take(schedule: Schedule): Promise<void>;
   /** Names of files, the newest of each kind first. */
   names(): Promise<readonly string[]>;
-  /** As it is on disk, gzip; null: there is none of this name. */
+  /** Opens the raw gzip file. Returns null if it does not exist. */
   open(name: string): Promise<OpenFile | null>;
-  /** Null: there is none of this name; rejects where it is damaged. */
+  /** Returns null if the snapshot does not exist. Rejects if it is damaged. */
   read(name: string): Promise<Schedule | null>;
 }
 
@@ -46,7 +46,7 @@ export function snapshotStore({ storageDir, nowMs, onProblem }: SnapshotOptions)
     if (make.length > 0) {
       const { timestamp, hash, data, origin } = schedule;
       const bytes = await promisify(gzip)(JSON.stringify({ timestamp, hash, data, origin }));
-      // What a crash has left.
+      // A crash may have left this file.
       await rm(temporary, { force: true });
       const file = await open(temporary, 'wx', fileMode);
       try {
@@ -55,7 +55,7 @@ export function snapshotStore({ storageDir, nowMs, onProblem }: SnapshotOptions)
       } finally {
         await file.close();
       }
-      // One file on the disk, however many periods it stands for.
+      // Hard links let several periods share one file.
       for (const name of make) await link(temporary, join(dir, name));
       await rm(temporary);
     }
@@ -86,7 +86,7 @@ export function snapshotStore({ storageDir, nowMs, onProblem }: SnapshotOptions)
   };
 }
 
-/** What is to be known of verwalter. */
+/** The part of verwalter that snapshots need. */
 export interface Rendered {
   status(): { readonly renderedHash: string | null };
   schedule(): Schedule | null;
@@ -94,7 +94,7 @@ export interface Rendered {
   onChange(listener: () => void): () => void;
 }
 
-/** Takes snapshots of what is rendered, from now on. Returns the way to end it. */
+/** Starts taking snapshots of rendered schedules. Returns a function that stops it. */
 export function snapshotRendered(verwalter: Rendered, store: Pick<SnapshotStore, 'take'>): () => void {
   let taken: string | null = null;
   const look = (): void => {

@@ -10,7 +10,7 @@ export const snapshotPattern = /^(hourly-\d{8}T\d{2}|daily-\d{8}|weekly-\d{4}w\d
 
 const dayMs = 86_400_000;
 
-/** "hourly-20260102T03.json.gz": the file of the period that a moment is in. */
+/** The file name for the period that contains a time, such as "hourly-20260102T03.json.gz". */
 export function snapshotName(period: Period, atMs: number): string {
   const [day = '', time = ''] = new Date(atMs).toISOString().split('T');
   const digits = day.replaceAll('-', '');
@@ -36,13 +36,13 @@ function isoWeek(atMs: number): string {
 }
 
 export interface SnapshotPlan {
-  /** For which periods one is due. */
+  /** Snapshots that are due. */
   readonly make: readonly string[];
-  /** The oldest of their kind, which then are too many. */
+  /** The oldest snapshots of each kind that exceed the limit. */
   readonly remove: readonly string[];
 }
 
-/** What to do now that something was rendered, where these files are there. Files of other names are left alone. */
+/** Decides which snapshots to create and remove after a render. Ignores files with other names. */
 export function planSnapshots(present: readonly string[], nowMs: number): SnapshotPlan {
   const make: string[] = [];
   const remove: string[] = [];
@@ -51,7 +51,7 @@ export function planSnapshots(present: readonly string[], nowMs: number): Snapsh
     const old = present.filter((each) => each.startsWith(`${period}-`) && snapshotPattern.test(each));
     const newestFirst = [...new Set([...old, name])].sort().reverse();
     const kept = newestFirst.slice(0, keptOf[period]);
-    // With a clock that was set far back even the newest may be older than all that are kept.
+    // If the clock was set far back, the new snapshot may be older than all retained ones.
     if (kept.includes(name) && !old.includes(name)) make.push(name);
     remove.push(...old.filter((each) => !kept.includes(each)));
   }

@@ -8,7 +8,7 @@ function fileOf(storageDir: string): string {
   return join(storageDir, 'schedule', 'schedule.json');
 }
 
-/** The last schedule of this node; null where there is none, and an error where it is damaged. */
+/** Returns this node's last schedule, null if there is none, or an error if it is damaged. */
 export function loadSchedule(storageDir: string): Schedule | null | { readonly error: string } {
   const file = fileOf(storageDir);
   try {
@@ -20,7 +20,7 @@ export function loadSchedule(storageDir: string): Schedule | null | { readonly e
   }
 }
 
-/** Throws the system's error. */
+/** Throws system errors. */
 export function saveSchedule(storageDir: string, schedule: Schedule): void {
   mkdirSync(join(storageDir, 'schedule'), { recursive: true, mode: 0o700 });
   const { timestamp, hash, data, origin } = schedule;

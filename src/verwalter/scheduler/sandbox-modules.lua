@@ -1,9 +1,9 @@
--- The modules that are always there: json, func, version, inspect, repr. Run once by sandbox.lua,
--- which gives what it has itself, before the scheduler is loaded.
+-- The built-in modules: json, func, version, inspect, repr. sandbox.lua runs this file once before it loads the
+-- scheduler, and passes in the functions that it needs.
 local given = ...
 local store_of, sorted_keys, none = given.store_of, given.sorted_keys, given.none
 local host_marks, host_encode, host_decode = given.host_marks, given.host_encode, given.host_decode
--- Lua's own, which look behind __metatable.
+-- Lua's original functions, which ignore __metatable.
 local raw_next, raw_getmetatable, debug_setmetatable = given.next, given.getmetatable, given.setmetatable
 local raw_rawget, raw_rawset = given.rawget, given.rawset
 
@@ -40,7 +40,7 @@ function json.decode(text)
   return host_decode(text, json.null, read_array)
 end
 
--- The marks are no metatables of the scheduler's: it sees none, and may set its own in their place.
+-- Marks are hidden from the scheduler: it sees no metatable and may set its own.
 local marks = { [array_mark] = true, [object_mark] = true, [read_array] = true }
 function getmetatable(value)
   local meta = raw_getmetatable(value)
@@ -48,7 +48,7 @@ function getmetatable(value)
   return plain_getmetatable(value)
 end
 function setmetatable(t, meta)
-  -- Lua 5.3 takes a <= b for not (b < a) where only __lt is there.
+  -- Lua 5.3 evaluates a <= b as not (b < a) if only __lt is defined.
   if raw_type(meta) == 'table' and raw_rawget(meta, '__lt') and raw_rawget(meta, '__le') == nil then
     raw_rawset(meta, '__le', function(a, b) return not (b < a) end)
   end
@@ -92,7 +92,7 @@ function func.copy(value)
 end
 
 local version = {}
---- Runs of digits as numbers, runs of letters as words; a leading v and everything between are ignored.
+--- Splits a version into numbers and words. Ignores a leading v and all separators.
 local function parts_of(text)
   if raw_type(text) ~= 'string' and raw_type(text) ~= 'number' then
     raw_error('version: a version is a string, not a ' .. raw_type(text), 3)
@@ -104,7 +104,7 @@ local function parts_of(text)
   end
   return parts
 end
---- -1, 0 or 1. A number stands above a word, and where one version ends, the longer is the higher.
+--- Returns -1, 0 or 1. A number sorts above a word. If one version is a prefix of the other, the longer is higher.
 function version.compare(a, b)
   local x, y = parts_of(a), parts_of(b)
   for i = 1, math_max(#x, #y) do
@@ -135,7 +135,7 @@ local function inspect(value, indent, open)
   if #lines == 0 then return '{}' end
   return '{\n' .. raw_concat(lines, ',\n') .. '\n' .. indent .. '}'
 end
---- The same on one line.
+--- Like inspect, but on one line.
 local function repr(value, open)
   open = raw_type(open) == 'table' and open or {}
   if raw_type(value) ~= 'table' or value == json.null then return inspect(value) end

@@ -1,6 +1,6 @@
--- The Lua side of the scheduler's sandbox. It runs first in a fresh Lua state, takes away
--- what could make a round impure, and returns one function for the host, which loads main.lua and calls its scheduler.
--- Of the host it gets functions only; no host object is ever reachable from the scheduler.
+-- The Lua side of the scheduler's sandbox. It runs first in a fresh Lua state and removes everything that could make a
+-- round impure. It returns one function, which the host calls to load main.lua and run its scheduler. The host passes
+-- in only functions, so the scheduler can never reach a host object.
 local host_note, host_marks, host_input, host_encode, host_decode, host_source, load_modules = ...
 
 local raw_next, raw_tostring, raw_type, raw_load, raw_format = next, tostring, type, load, string.format
@@ -20,14 +20,14 @@ local function store_of(t)
   return raw_type(meta) == 'table' and raw_rawget(meta, '__frozen') or nil
 end
 local remember = '; what a round must remember goes into the schedule'
---- Makes `t` and, unless `shallow`, every table within read-only, in place. `what` and `hint` word the error of a write.
+--- Makes `t` read-only in place, recursively unless `shallow`. `what` and `hint` go into the error for a write.
 local function freeze(t, what, hint, shallow)
   local meta = raw_getmetatable(t)
   if raw_type(meta) == 'table' and raw_rawget(meta, '__metatable') ~= nil then return t end
   local store = {}
   for key, value in raw_next, t do store[key] = value end
   for key in raw_next, store do
-    -- What makes it a metatable stays: Lua looks for it without __index, in objects of a class that is a module.
+    -- Keep metamethods in place. A module may be a class, and Lua looks them up without __index.
     if raw_type(key) ~= 'string' or sub(key, 1, 2) ~= '__' then raw_rawset(t, key, nil) end
   end
   raw_setmetatable(store, meta)
@@ -53,8 +53,8 @@ local function freeze(t, what, hint, shallow)
   return t
 end
 
--- Order of keys: Lua's own order hangs on how a table came to be. -------------------------------------------------------
--- Integers ascending, strings bytewise, other numbers ascending, false, true, then the rest as it lies in the table.
+-- Key order. Lua's native order depends on a table's history, so use a fixed one: integers ascending, strings bytewise,
+-- other numbers ascending, false, true, then the rest in native order.
 local none = {}
 local function sorted_keys(t)
   local key = raw_next(t)
@@ -102,7 +102,7 @@ local function sorted_keys(t)
   return keys
 end
 
---- Steps through the keys as they were at the start; what was taken away meanwhile is passed over.
+--- Iterates over a snapshot of the keys, and skips those removed in the meantime.
 local function walk(t, keys)
   local i = 0
   return function()
@@ -212,12 +212,12 @@ function load(chunk, name, mode, env)
   return raw_load(chunk, name or '=(load)', 't', env)
 end
 dofile, loadfile, warn, io, os = nil, nil, nil, nil, nil
---- The sandbox collects by itself; code that asks for it is not to fail.
+--- The sandbox manages garbage collection, but explicit calls must not fail.
 function collectgarbage(what)
   if what == 'count' then return raw_collectgarbage('count') end
   return what == 'isrunning' or 0
 end
---- Where a function or a level of the stack stands. Functions and their variables stay out of reach.
+--- Exposes only source locations of functions and stack levels, never the functions or their variables.
 local told = { 'source', 'short_src', 'what', 'currentline', 'linedefined', 'lastlinedefined', 'name', 'namewhat' }
 local function getinfo(what)
   if raw_type(what) == 'number' then what = what + 1 end
@@ -231,7 +231,7 @@ local function getinfo(what)
   return result
 end
 debug = { traceback = raw_traceback, getinfo = getinfo }
--- Lua 5.3 is built with these; 5.4 has left them out.
+-- Lua 5.3 builds include these functions; 5.4 removed them.
 math.pow = math.pow or function(x, y) return x ^ y end
 math.log10 = math.log10 or function(x) return math_log(x, 10) end
 math.cosh = math.cosh or function(x) return (math_exp(x) + math_exp(-x)) / 2 end
@@ -274,9 +274,9 @@ local json, func, version, inspect, repr, read_array = load_modules {
   host_marks = host_marks, host_encode = host_encode, host_decode = host_decode,
 }
 
--- require ----------------------------------------------------------------------------------------------------------------
--- A file of the operator's goes before a module of ours: a scheduler means what lies beside it. Ours are always at
--- stellwerk/NAME too, where the modules that come with Stellwerk ask for them.
+-- require -------------------------------------------------------------------------------------------------------------
+-- The operator's files take precedence over bundled modules of the same name. Bundled modules are always available as
+-- stellwerk/NAME, which is how they require each other.
 local ours = { json = json, func = func, version = version, inspect = inspect, repr = repr }
 local libraries = { 'string', 'table', 'math', 'utf8', 'coroutine', 'debug' }
 local built_in = { _G = _G, ['version/compare'] = version.compare }
@@ -351,7 +351,7 @@ local function load_main()
 end
 
 local globals = _G
---- From now on nobody writes to globals, to libraries or to modules that are loaded.
+--- Makes globals, libraries and loaded modules read-only.
 local function be_strict()
   strict = true
   for _, name in ipairs(libraries) do freeze(_G[name], name) end
@@ -359,7 +359,7 @@ local function be_strict()
   for path, module in raw_next, loaded do
     if raw_type(module) == 'table' then freeze(module, "module '" .. path .. "'") end
   end
-  -- s:find() goes straight to the functions, and nobody changes them through getmetatable('').
+  -- s:find() calls the functions directly, and getmetatable('') cannot be used to change them.
   local meta = raw_getmetatable('')
   meta.__index = store_of(string)
   meta.__metatable = 'string'
@@ -370,7 +370,7 @@ end
 local function call(main, input)
   local results = raw_pack(main.scheduler(input))
   local first, second = results[1], results[2]
-  -- Kept whatever else is wrong: with nil it says why there is no schedule.
+  -- Keep this text even on failure. With a nil result, it explains why there is no schedule.
   if raw_type(first) ~= 'table' and raw_type(second) == 'string' and second ~= '' then host_note(second) end
   if raw_type(first) == 'string' then
     if second ~= nil and raw_type(second) ~= 'string' then
@@ -396,8 +396,8 @@ local function call(main, input)
   return nil, text, answer_text
 end
 
--- A round is short and its VM is thrown away: garbage is collected when there is nine times as much as remained, or when
--- the limit is met.
+-- A round is short and its VM is discarded. Collect garbage only when the heap has grown ninefold since the last
+-- collection, or at the memory limit.
 raw_collectgarbage('setpause', 900)
 
 --- Returns: kind of failure or nil; JSON text of the schedule, or the failure's message; JSON text of the answers, or the
@@ -408,7 +408,7 @@ return function(be_strict_at_once, with_input, seed)
   if be_strict_at_once then be_strict() end
   local ok, main = raw_xpcall(load_main, handler)
   if not ok then
-    -- Out of memory comes without the handler's table.
+    -- An out-of-memory error bypasses the handler, so it is a string instead of a table.
     if raw_type(main) == 'string' then return 'load', main end
     return 'load', main.message, main.traceback
   end

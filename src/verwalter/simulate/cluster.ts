@@ -4,7 +4,7 @@ import { rolesOfNode } from '../render/variables.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 import type { MetricModel, Plan, PlanEvent } from './plan.ts';
 
-// A virtual cluster at a moment, as its leader sees it. Pure: all is a function of the plan, the seed and the time.
+// A virtual cluster as its leader sees it. A pure function of the plan, the seed and the time.
 
 export interface VirtualNode {
   readonly id: string;
@@ -18,7 +18,7 @@ export interface ClusterView {
   readonly reached: readonly VirtualNode[];
 }
 
-/** Gossip needs some seconds to tell a node dead. */
+/** Gossip takes a few seconds to declare a node dead. */
 const noticedAfterMs = 5000;
 
 export function virtualNodes(count: number): readonly VirtualNode[] {
@@ -32,7 +32,7 @@ function during(event: { readonly at: number; readonly for: number }, atMs: numb
   return atMs >= event.at && atMs < event.at + event.for;
 }
 
-/** When the node became unreachable for the rest; null: it is reached. Of a partition the smaller part is away. */
+/** When the node became unreachable, or null if it is reachable. In a partition, the smaller side is unreachable. */
 function awaySince(node: VirtualNode, events: readonly PlanEvent[], atMs: number, count: number): number | null {
   let since: number | null = null;
   for (const { tag, value } of events) {
@@ -45,7 +45,7 @@ function awaySince(node: VirtualNode, events: readonly PlanEvent[], atMs: number
   return since;
 }
 
-/** Null: no node is left to lead. `lastLeader` leads on as long as it is reached. */
+/** Returns null if no node is left to lead. `lastLeader` stays leader while it is reachable. */
 export function viewAt(
   plan: Plan,
   nodes: readonly VirtualNode[],
@@ -69,7 +69,7 @@ export function viewAt(
         hostname: node.hostname,
         name: `${node.hostname}.example.org`,
         knownSince: plan.start - 3_600_000,
-        // Each is heard at a moment of its own.
+        // Stagger the report times.
         lastReportDirect: since === null ? now - 100 - ((index * 37 + atMs) % 400) : plan.start + since,
         liveness: since === null ? 'alive' : atMs - since < noticedAfterMs ? 'suspect' : 'dead',
         schedule: known,
@@ -88,11 +88,11 @@ export interface MetricsView {
   readonly seed: number;
   readonly atMs: number;
   readonly reached: readonly VirtualNode[];
-  /** What runs: the schedules of the last minute, the newest first, with the time since when. */
+  /** The recent schedules with their start times, newest first. */
   readonly history: readonly { readonly sinceMs: number; readonly data: JsonObject }[];
 }
 
-/** Datasets of the rules that the schedule asks for and the plan knows, by node. */
+/** Datasets by node, for the rules that the schedule requests and the plan defines. */
 export function metricsAt(view: MetricsView): JsonObject {
   const newest = view.history[0];
   const known = (newest === undefined ? [] : rulesOf(newest.data)).flatMap((rule) => {
@@ -139,7 +139,7 @@ function round(value: number): number {
   return Math.round(value * 1000) / 1000;
 }
 
-/** Lowest twelve hours from the peak. */
+/** The load is lowest twelve hours from the peak. */
 function loadAt(plan: Plan, load: { base: number; peak: number; peakAt: number }, atMs: number): number {
   const dayMs = 86_400_000;
   const phase = (2 * Math.PI * ((plan.start + atMs - load.peakAt) % dayMs)) / dayMs;
@@ -162,7 +162,7 @@ function running(
   return typeof count === 'number' ? count : 0;
 }
 
-/** What cantal counts by container. */
+/** Simulates cantal's per-container counts. */
 function containers(daemon: string, count: number): Json {
   const series = Array.from({ length: Math.round(count) }, (_, index): Json[] => [
     { cgroup: `${daemon}.${index}` },
@@ -174,7 +174,7 @@ function containers(daemon: string, count: number): Json {
   return series.length === 1 ? ['SingleTip', ...first] : ['MultiTip', series];
 }
 
-/** In [0, 1), the same for the same text everywhere (FNV-1a and a final mix). */
+/** Deterministic hash of a text into [0, 1): FNV-1a with a final mix. */
 function noiseOf(text: string): number {
   let hash = 0x811c9dc5;
   for (let index = 0; index < text.length; index++) hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193);

@@ -4,7 +4,7 @@ import { checked, decimal, matching, scalar, type ValueOf } from '../../config/s
 import { tagged } from '../../config/tagged.ts';
 import { parseJson } from '../canonical.ts';
 
-// What happens to a virtual cluster: docs/verwalter-time-travel.md shows a plan in full.
+// The scenario of a simulation. docs/verwalter-time-travel.md shows a complete plan.
 
 const duration = scalar('a duration such as 2h, 30m or 1d12h', (text) => {
   const parsed = parseDuration(text);
@@ -39,16 +39,16 @@ export const planSchema = record('a simulation plan', {
     mapping(
       name,
       tagged({
-        /** Of the whole cluster and by second, shared by the nodes that are reached; a day's curve around `base`. */
+        /** Cluster-wide load per second, split among reachable nodes. It follows a daily curve around `base`. */
         Load: record('a load', {
           base: required(amount),
           peak: required(amount),
           'peak-at': optional(duration, 14 * 3_600_000),
           noise: optional(share, 0),
         }),
-        /** Of each node. */
+        /** A value per node. */
         Constant: record('a constant', { value: required(amount), noise: optional(share, 0) }),
-        /** Containers of a daemon as cantal counts them on each node: what the schedule wants, `delay` later. */
+        /** A daemon's container count on each node, as cantal reports it. It follows the schedule after `delay`. */
         Instances: record('instances', {
           role: required(name),
           daemon: required(name),
@@ -62,7 +62,7 @@ export const planSchema = record('a simulation plan', {
     list(
       tagged({
         Crash: record('a crash', { at: required(duration), for: required(duration), node: required(hostname) }),
-        /** These nodes are reached by none of the others; the others go on. */
+        /** Cuts these nodes off from the others, which keep running. */
         Partition: record('a partition', {
           at: required(duration),
           for: required(duration),

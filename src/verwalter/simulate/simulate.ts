@@ -20,7 +20,7 @@ export interface SimulateOptions {
   readonly runner: Pick<SchedulerRunner, 'run'>;
   readonly strictScheduler?: boolean;
   readonly strictSchedule?: boolean;
-  /** Takes every round as a leader would record it; `nowMs` is the virtual clock. */
+  /** Receives each round as a leader would record it. `nowMs` is the virtual clock. */
   readonly record?: (round: RoundToRecord) => Promise<void>;
   /** Called after each round. */
   readonly progress?: (done: number, all: number) => void;
@@ -35,7 +35,7 @@ export type Happening =
 export interface Simulated {
   readonly rounds: number;
   readonly failed: number;
-  /** Rounds that gave another schedule. */
+  /** Number of rounds that changed the schedule. */
   readonly differing: number;
   readonly moves: MoveCounts;
   readonly elections: number;
@@ -43,12 +43,12 @@ export interface Simulated {
   readonly warnings: readonly string[];
 }
 
-/** As a leader's pause between rounds; a virtual round takes no time. */
+/** Matches a leader's pause between rounds. A virtual round takes no time. */
 const roundMs = 5000;
 /** Longer than any `delay` that makes sense. */
 const historyLength = 64;
 
-/** Runs the scheduler through the plan; what happens is told in order. The same options give the same story. */
+/** Runs the scheduler through the plan and yields events in order. The same options give the same events. */
 export async function* simulate(options: SimulateOptions): AsyncGenerator<Happening, Simulated> {
   const { plan, durationMs, seed, sources } = options;
   const nodes = virtualNodes(options.nodes);
@@ -146,7 +146,7 @@ export async function* simulate(options: SimulateOptions): AsyncGenerator<Happen
     failure = '';
     waiting = [];
     for (const warning of outcome.warnings) if (warnings.size < 20) warnings.add(warning);
-    // One object for a schedule as long as it stays: nothing of it is compared or stored twice.
+    // Reuse the object of an unchanged schedule, so that it is not compared or stored twice.
     const data: JsonObject = isNew || parent === null ? outcome.data : parent.data;
     last = { timestamp, hash: outcome.hash, origin: leader.id, data };
     if (!isNew) continue;

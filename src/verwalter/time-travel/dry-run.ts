@@ -8,23 +8,23 @@ import type { SchedulerSources } from '../scheduler/sources.ts';
 // Tests a new scheduler with recorded rounds of the leader before it decides anything.
 
 export interface DryRunResult {
-  /** That were run: fewer than were given where the time was up. */
+  /** Number of rounds run. It is lower than requested if time ran out. */
   readonly rounds: number;
   readonly failed: readonly { readonly id: number; readonly timestamp: number; readonly error: string }[];
-  /** Rounds with another schedule than the recorded one. */
+  /** Number of rounds whose schedule differs from the recorded one. */
   readonly changedRounds: number;
-  /** Of the newest round: what would move if this scheduler went live now. */
+  /** The moves of the newest round, which would happen if this scheduler went live now. */
   readonly moves: readonly Move[];
 }
 
 export interface DryRunOptions {
-  /** The newest first: where the time is up, what is oldest is left out. */
+  /** Newest first, so that the oldest are skipped if time runs out. */
   readonly rounds: AsyncIterable<RecordedRound> | Iterable<RecordedRound>;
   readonly sources: SchedulerSources['files'];
   readonly runner: Pick<SchedulerRunner, 'run'>;
   readonly strictScheduler: boolean;
   readonly strictSchedule: boolean;
-  /** Metadata of today: a round that fails on what was recorded may still do with it. */
+  /** Current metadata. A round that fails with the recorded metadata is retried with this. */
   readonly runtime?: JsonObject;
   /** No round begins later than this. */
   readonly budgetMs: number;
@@ -58,15 +58,15 @@ async function runRecorded(options: DryRunOptions, round: RecordedRound): Promis
   const { outcome } = await runInput({ ...options, input: round.input });
   if (outcome.ok || options.runtime === undefined) return outcome;
   if (JSON.stringify(options.runtime) === JSON.stringify(round.input.runtime)) return outcome;
-  // Who brings new metadata for a new scheduler brings both at once.
+  // A new scheduler may depend on metadata that was deployed with it.
   const again = await runInput({ ...options, input: { ...round.input, runtime: options.runtime } });
   return again.outcome.ok ? again.outcome : outcome;
 }
 
-/** How many of the last rounds, and of the last that changed something, a new scheduler has to get through. */
+/** How many recent rounds, and how many recent rounds with changes, a new scheduler must pass. */
 const trialRounds = 10;
 
-/** Ids for the trial. A round that failed then need not succeed now. */
+/** Selects the rounds for the trial. A round that failed when recorded need not succeed now. */
 export function trialIds(heads: readonly RoundHead[], sinceMs: number): readonly number[] {
   const good = heads.filter(({ ok, timestamp }) => ok && timestamp >= sinceMs);
   const ids = new Set([...good.slice(-trialRounds), ...good.filter(({ changed }) => changed).slice(-trialRounds)]);
@@ -77,5 +77,5 @@ export function refusalText({ failed: [first] }: DryRunResult): string | null {
   return first === undefined
     ? null
     : `${first.error} (in a dry run over the recorded round ${first.id} of ${new Date(first.timestamp).toISOString()}; ` +
-        'the scheduler before stays; `stellwerk verwalter replay` shows it)';
+        'the previous scheduler stays; `stellwerk verwalter replay` shows it)';
 }

@@ -8,24 +8,24 @@ import { readTree, type SchedulerSources } from '../scheduler/sources.ts';
 
 /** The decision of a second scheduler, which is never applied. */
 export interface ShadowStatus {
-  /** Of its tree; null where it cannot be read. */
+  /** Hash of its source tree; null if that is unreadable. */
   readonly hash: string | null;
-  /** Since it was changed last. */
+  /** Rounds since its source last changed. */
   readonly rounds: number;
   readonly differing: number;
   readonly failed: number;
-  /** Rounds of the leader that it was still busy for. */
+  /** Leader rounds that it skipped because it was still busy. */
   readonly skipped: number;
-  /** Of the last round: from the leader's schedule to its own. */
+  /** Moves from the leader's schedule to the shadow's, in the last round. */
   readonly last: { readonly moves: readonly Move[] } | { readonly error: string } | null;
 }
 
 export interface Shadow {
-  /** Null: there is none. */
+  /** Returns null if there is no shadow scheduler. */
   status(): ShadowStatus | null;
   /** Reads the folder again. */
   filesChanged(): void;
-  /** After a round that gave this schedule. */
+  /** Called after a round has produced this schedule. */
   roundEnded(input: JsonObject, schedule: { readonly hash: string; readonly data: JsonObject }): void;
 }
 
@@ -63,7 +63,7 @@ export function openShadow({ configDir, runner, strictScheduler, strictSchedule 
 
   const run = async (own: SchedulerSources, input: JsonObject, schedule: { hash: string; data: JsonObject }) => {
     const { outcome } = await runInput({ runner, sources: own.files, input, strictScheduler, strictSchedule });
-    // Changed meanwhile: this is no word about the new one.
+    // Discard the result if the shadow scheduler has changed in the meantime.
     if (sources !== own || status === null) return;
     const differs = outcome.ok && outcome.hash !== schedule.hash;
     status = {

@@ -11,7 +11,7 @@ import type { SchedulerSources } from '../scheduler/sources.ts';
 import { type DryRunResult, dryRun, refusalText, trialIds } from './dry-run.ts';
 import { openShadow, type ShadowStatus } from './shadow.ts';
 
-// What a leader remembers of its rounds, and what is done with it: recordings, trials of new schedulers, the shadow.
+// Features built on the leader's round history: recordings, trials of new schedulers, and the shadow scheduler.
 
 export interface TimeTravelOptions {
   readonly configDir: string;
@@ -20,7 +20,6 @@ export interface TimeTravelOptions {
   readonly strictScheduler: boolean;
   readonly strictSchedule: boolean;
   readonly runtime: () => JsonObject;
-  /** The scheduler that is live. */
   readonly live: () => SchedulerSources | null;
   readonly workerUrl?: URL;
   readonly limits?: SchedulerLimits;
@@ -32,11 +31,11 @@ export interface TimeTravel {
   readonly recorder: Pick<Recorder, 'heads' | 'read' | 'rounds'>;
   /** Records the round, and lets the shadow run after it. Returns at once. */
   roundEnded(effect: Extract<Effect, { kind: 'start-round' }>, sources: SchedulerSources, result: RoundResult): void;
-  /** Why a new scheduler may not go live; null: it may. */
+  /** Returns why a new scheduler must not go live, or null if it may. */
   tryOut(sources: SchedulerSources): Promise<string | null>;
-  /** Of recorded rounds, by default the last; `files` null: the live scheduler's. */
+  /** Runs recorded rounds, by default the latest. If `files` is null, uses the live scheduler. */
   dryRun(files: SchedulerSources['files'] | null, fromMs: number, toMs: number): Promise<DryRunResult>;
-  /** One round with another input or scheduler; null: there is no such round. */
+  /** Reruns one round with a different input or scheduler. Returns null if the round does not exist. */
   whatIf(
     id: number,
     files: SchedulerSources['files'] | null,
@@ -50,13 +49,13 @@ export interface TimeTravel {
   stop(): Promise<void>;
 }
 
-/** Who saves a file waits this long at the most to see it live. */
+/** The longest time that a trial delays a changed scheduler. */
 const trialMs = 2000;
-/** Who asks for a dry run sees a spinner. */
+/** A user waits for the result, so keep it short. */
 const dryRunMs = 10_000;
-/** By default, and at the most. */
+/** Default and maximum number of rounds. */
 const dryRunRounds = 200;
-/** A round of yesterday says little about today's cluster. */
+/** Older rounds say little about the current cluster. */
 const trialAgeMs = 86_400_000;
 /** The threads of trials are rarely needed. */
 const idleMs = 5000;
@@ -70,7 +69,7 @@ export function openTimeTravel(options: TimeTravelOptions): TimeTravel {
     setError: options.setError,
     log: options.log,
   });
-  // Threads of their own: a round waits for none of them.
+  // Use separate threads, so that live rounds never wait for these.
   const runnerOf = (threadMs?: number) =>
     startRunner({
       ...(options.workerUrl === undefined ? {} : { workerUrl: options.workerUrl }),
@@ -128,7 +127,7 @@ export function openTimeTravel(options: TimeTravelOptions): TimeTravel {
         });
         return refusalText(result);
       } catch (error) {
-        // What cannot be read says nothing about the scheduler.
+        // An unreadable recording is no reason to reject the scheduler.
         options.log(`no dry run: ${(error as Error).message}`);
         return null;
       }

@@ -12,7 +12,7 @@ const everyMs = 5_000;
 const silenceLengths = ['1 hour', '1 day'];
 
 export function AlertsPage() {
-  // Another URL makes the poll ask at once.
+  // Changing the URL triggers an immediate poll.
   const [changes, setChanges] = useState(0);
   const { value, problem } = usePoll<AlertsAnswer>(`/v1/alerts?change=${changes}`, everyMs);
   const button = (title: string, body: object, done: string) => (

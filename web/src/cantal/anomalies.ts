@@ -7,7 +7,7 @@ const everyMs = 10_000;
 
 export const AnomaliesContext = createContext<Polled<Anomalies>>(nothingPolled);
 
-/** For the whole page, once. */
+/** Call once for the whole page. */
 export function useAnomaliesPoll(): Polled<Anomalies> {
   return usePoll<Anomalies>('/v1/anomalies', everyMs);
 }

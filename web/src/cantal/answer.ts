@@ -1,12 +1,12 @@
-/** Answers of the query language, as a page keeps them: oldest sample first, missing ones null. */
+/** Query results as pages store them: oldest sample first, null for missing samples. */
 
 export type Labels = Readonly<Record<string, string>>;
 
 export interface Line {
-  /** The labels as text: one series, one id. */
+  /** The labels as text, unique per series. */
   readonly id: string;
   readonly labels: Labels;
-  /** As many as the table's times. */
+  /** One value per entry of the table's `times`. */
   readonly values: readonly (number | null)[];
 }
 
@@ -19,7 +19,7 @@ export interface Table {
 export interface Tip {
   readonly labels: Labels;
   readonly value: number | null;
-  /** Of a state: what it is, and since when (0: left). */
+  /** For a state: its text and start time (0 if the state was left). */
   readonly state: { readonly text: string; readonly sinceMs: number } | null;
 }
 
@@ -46,7 +46,7 @@ export interface StreamMessage {
 }
 
 export const emptyTable: Table = { times: [], lines: [] };
-/** What cantal keeps. */
+/** The length of cantal's history. */
 export const hourMs = 3_600_000;
 
 function numberOf(value: NumberJson): number | null {
@@ -95,7 +95,7 @@ export function lineId(labels: Labels): string {
   return JSON.stringify(Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** Puts a message into what is held. What is older than the hour goes. */
+/** Merges a message into the stored results and drops samples older than an hour. */
 export function take(held: Answers, message: StreamMessage): Answers {
   return Object.fromEntries(
     Object.entries(message.values).map(([id, dataset]): [string, Answer] => {

@@ -1,13 +1,13 @@
 import type { Column } from '../plot-data.ts';
 
-/** What the strip shows at one moment: how high in which band. A band begins where the one below it ends. */
+/** One point of a strip: a band and a height within it. Each band starts where the previous one ends. */
 export interface Mark {
   readonly band: number;
   /** 0 … 1 of the band's height. */
   readonly share: number;
 }
 
-/** `edges` are the upper ends of the bands, rising; above the last one is one more band, always full. */
+/** `edges` are the upper bounds of the bands, ascending. Above the last one is an extra band that is always full. */
 export function bandOf(value: number, edges: readonly number[]): Mark {
   const band = edges.findIndex((edge) => value <= edge);
   if (band < 0) return { band: edges.length, share: 1 };
@@ -16,12 +16,12 @@ export function bandOf(value: number, edges: readonly number[]): Mark {
   return { band, share: high > low ? Math.max(0, (value - low) / (high - low)) : 1 };
 }
 
-/** More than so many of its usual steps without a sample is a hole. */
+/** More than this many typical intervals without a sample is a gap. */
 const holeSteps = 3.5;
 
 /**
- * The highest value of each of `count` columns between two times; a sample lasts back to the one before it. Null where
- * there was none.
+ * The maximum in each of `count` columns between two times, or null without data. A sample covers the time since the
+ * previous one.
  */
 export function columnsOf(
   times: readonly number[],
@@ -45,7 +45,7 @@ export function columnsOf(
   return columns;
 }
 
-/** The median of the newest steps, ms. */
+/** The median of the latest sample intervals, in ms. */
 export function usualStep(times: readonly number[]): number {
   const newest = times.slice(-30);
   const steps = newest.slice(1).map((time, index) => time - (newest[index] ?? time));

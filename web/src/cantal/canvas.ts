@@ -32,14 +32,14 @@ export function useCanvas(
 
 export interface Surface {
   readonly context: CanvasRenderingContext2D;
-  /** In pixels of the screen. */
+  /** In device pixels. */
   readonly width: number;
   readonly height: number;
   /** The value of a custom property. */
   colour(name: string): string;
 }
 
-/** An empty canvas with one pixel for each of the screen. Null: it is not visible. */
+/** Returns a cleared canvas at device resolution, or null if it is not visible. */
 export function surfaceOf(canvas: HTMLCanvasElement): Surface | null {
   const { clientWidth, clientHeight } = canvas;
   const context = canvas.getContext('2d');
@@ -48,7 +48,7 @@ export function surfaceOf(canvas: HTMLCanvasElement): Surface | null {
     number,
     number,
   ];
-  // Setting the size clears the canvas, so that it is done each time.
+  // Always set the size, because that clears the canvas.
   canvas.width = width;
   canvas.height = height;
   const style = getComputedStyle(canvas);

@@ -21,14 +21,14 @@ interface Props {
   readonly containment: Containment;
 }
 
-/** The whole first. */
+/** The total comes first. */
 const cpuOrder = ['usage', 'user', 'system', 'throttled_time'];
 
 function asShares(lines: readonly ChartLine[]): ChartLine[] {
   return lines.map(({ label, column }) => ({ label, column: asPercent(column) }));
 }
 
-/** One control group: what its controllers say, its processes, what they export. */
+/** One control group: its controller metrics, its processes and their exported metrics. */
 export function CgroupDetail({ name, place, answers, timestamp, processes, containment }: Props) {
   const all = place.params.get('supervisors') === 'yes';
   const span = spanOf(answers, timestamp);
@@ -36,7 +36,7 @@ export function CgroupDetail({ name, place, answers, timestamp, processes, conta
   const shown = processes.filter((process) => all || !isSupervisor(process));
   const hidden = processes.length - shown.length;
   const table = (id: string) => tableIn(answers, id);
-  // A host without the controllers knows what the processes used.
+  // Without the controllers, fall back to the usage of the processes.
   const controlled = table('cpu').lines.length > 0;
   return (
     <>

@@ -1,7 +1,7 @@
 import type { Labels } from './answer.ts';
 import { shownName } from './cgroup-name.ts';
 
-/** What a control group is, beside its name: the agent tells containers by it. */
+/** Container details that the agent derives from a control group's name. */
 export interface Containment {
   readonly container: string | null;
   readonly runtime: string | null;
@@ -16,7 +16,7 @@ export function containmentOf({ container, runtime }: Labels): Containment {
   };
 }
 
-/** The name as a person reads it; the one that the agent knows is its title. */
+/** Shows the display name, with the raw name as its title. */
 export function CgroupName({ name }: { name: string }) {
   const shown = shownName(name);
   // Browsers do not break lines at these characters, so they would break inside a word.

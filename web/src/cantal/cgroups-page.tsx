@@ -19,7 +19,7 @@ const everyMs = 5_000;
 const rateSamples = 16;
 
 const overview = {
-  // Where the host has the controllers; where not, what the processes used.
+  // Controller metrics if the host has them, otherwise the usage of the processes.
   usage: rateOf(equal('metric', 'cgroup.cpu.usage'), rateSamples),
   ticks: rateOf(like('metric', '^processes\\.(user|system)_time$'), rateSamples, sumBy('cgroup')),
   memory: tipOf(equal('metric', 'cgroup.memory.current')),
@@ -80,7 +80,7 @@ interface GroupsProps {
   readonly answers: Answers;
   readonly byCgroup: ReadonlyMap<string, readonly Process[]>;
   readonly filter: string;
-  /** Names of those that were opened, separated by commas; null: nobody said. */
+  /** Comma-separated names of the expanded groups; null selects the default. */
   readonly opened: string | null;
   readonly known: boolean;
 }
@@ -207,7 +207,7 @@ function sumOver(names: readonly string[], figureOf: (name: string) => number | 
   return names.reduce((sum, name) => (hasParent(name) ? sum : sum + (figureOf(name) ?? 0)), 0);
 }
 
-/** Of v1, where no limit is the largest multiple of a page. */
+/** cgroup v1 reports "no limit" as the largest multiple of the page size. */
 const limitless = 2 ** 60;
 function limitText(bytes: number | null): string {
   return bytes !== null && bytes >= limitless ? 'none' : formatBytes(bytes);

@@ -16,13 +16,13 @@ interface Props {
   readonly lines: readonly ChartLine[];
   readonly range: Range;
   readonly unit: Unit;
-  /** The only one of its page. */
+  /** For the only chart on a page. */
   readonly tall?: boolean;
 }
 
-/** Custom properties of style.css. Long lines of many samples are solid: dashes of them only flicker. */
+/** Custom properties from style.css. Lines with many samples are solid, because dashes would flicker. */
 const colours = ['--line-1', '--line-2', '--line-3', '--line-4', '--line-5', '--line-6'] as const;
-/** For each round of the colours. */
+/** One dash pattern per cycle through the colours. */
 const dashes = [[], [6, 3], [2, 3]] as const;
 
 export function Chart({ title, times, lines, range, unit, tall }: Props) {

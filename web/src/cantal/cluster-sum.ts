@@ -2,7 +2,7 @@ import type { Column } from '../plot-data.ts';
 import { type Dataset, emptyTable, readDataset, sumOf, type Table } from './answer.ts';
 import { memoryUse } from './rules.ts';
 
-/** Per second, of one core. */
+/** Ticks per second on one core. */
 const ticksPerCore = 100;
 
 /** POST /v1/query_cluster */
@@ -16,11 +16,11 @@ export interface Total {
   /** Percent of all cores, and of all memory. */
   readonly cpu: Column;
   readonly memory: Column;
-  /** Of the newest step that has them. */
+  /** From the newest step that has a value. */
   readonly cores: number | null;
   readonly memoryUsed: number | null;
   readonly memoryTotal: number | null;
-  /** How many hosts are in a step, fewest and most. */
+  /** Minimum and maximum number of hosts per step. */
   readonly hosts: readonly [number, number] | null;
 }
 
@@ -48,7 +48,7 @@ export function totalOf(answer: ClusterAnswer): Total {
   );
   const total = columns.get('memory.MemTotal');
   const used = times.map((_, index) => memoryUse((metric) => columns.get(metric)?.[index])?.used ?? null);
-  // Of the newest step a scan or two may be all there is.
+  // The newest step may contain only one or two scans.
   const last = (column: Column | undefined) => column?.findLast((value) => value !== null) ?? null;
   const ticks = last(all);
   const counts = answer.hosts_per_bucket.cpu ?? [];

@@ -8,7 +8,7 @@ import { percent } from './units.ts';
 
 const stepMs = 30_000;
 const everyMs = 15_000;
-/** Each host folds its own, and sends only the steps since the last time. */
+/** Each host aggregates its own data and sends only the new steps. */
 const question = {
   rules: {
     cpu: hourOf(cpuTicks, perSecondFold, sumBy('metric')),
@@ -16,15 +16,15 @@ const question = {
   },
   fold: { step: stepMs, across: 'Sum', by: ['metric'] },
 };
-/** Upper ends of the bands: percent of what all hosts have together. */
+/** Upper bounds of the bands, in percent of the cluster's capacity. */
 const shareEdges = [25, 50, 75, 90];
-/** All hosts as if they were one. */
+/** Totals over all hosts. */
 export function ClusterTotal({ range }: { range: Range }) {
   const { value, problem } = usePoll<ClusterAnswer>('/v1/query_cluster', everyMs, question);
   if (value === null) return problem === null ? null : <p class="trouble">{problem}</p>;
   const { times, cpu, memory, cores, memoryUsed, memoryTotal, hosts } = totalOf(value);
   if (times.length === 0) return null;
-  // The newest step has only begun.
+  // The newest step is incomplete.
   const full = Math.max(1, times.length - 1);
   return (
     <section aria-labelledby="total-title">

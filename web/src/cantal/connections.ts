@@ -2,7 +2,7 @@ import { asList, asNumber, asRecord, asText } from '../json.ts';
 import { sortByDomain } from './domain.ts';
 import type { PeerFacts } from './peer-facts.ts';
 
-/** One of GET /remote_stats. */
+/** An entry of GET /remote_stats. */
 export interface Connection {
   readonly id: string;
   readonly hostname: string;
@@ -13,11 +13,11 @@ export interface Connection {
   readonly beaconAt: number | null;
   readonly values: number | null;
   readonly peers: number | null;
-  /** Its clock minus ours, when the beacon came. */
+  /** The peer's clock minus ours when the beacon arrived. */
   readonly clockMs: number | null;
 }
 
-/** What has another shape than expected counts as not said. */
+/** Values of an unexpected shape count as missing. */
 export function connectionsOf(answer: unknown, peers: readonly PeerFacts[]): Connection[] {
   const named = new Map(peers.map((peer) => [peer.id, peer]));
   const found = asList(asRecord(answer).peers).flatMap((each): Connection[] => {

@@ -14,7 +14,7 @@ import { mostAreas, Stack } from './stack.tsx';
 import { clockOf, TimeAxis } from './strips.tsx';
 import { bytes, bytesPerSecond, percent, plain, type Unit } from './units.ts';
 
-/** How often the agent records them. */
+/** How often the agent records the top consumers. */
 const everyMs = 10_000;
 const units: Readonly<Record<Resource, Unit>> = {
   memory: bytes,
@@ -28,7 +28,7 @@ const groups = [
   { group: 'cgroup', title: 'by cgroup' },
 ] as const;
 
-/** What used a resource in the last hour, and the processes of the time that the URL has. */
+/** Shows the consumers of a resource in the last hour, and the processes at the time in the URL. */
 export function Consumers({ params }: { params: URLSearchParams }) {
   const [pointed, setPointed] = useState<number | null>(null);
   const use = resourceOf(params.get('use'));

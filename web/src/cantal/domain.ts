@@ -1,4 +1,4 @@
-/** Neighbours of one domain beside each other: by the last part of the name first. */
+/** Groups hosts by domain, by comparing name components from last to first. */
 export function sortByDomain<T extends { readonly hostname: string }>(hosts: readonly T[]): T[] {
   return hosts
     .map((host) => ({ host, domain: host.hostname.split('.').reverse().join('.') }))

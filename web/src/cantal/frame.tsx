@@ -6,15 +6,15 @@ import { useStatus } from './status.ts';
 
 interface Props {
   readonly title: string;
-  /** Beside the title; default: the host. */
+  /** Shown next to the title; default: the host. */
   readonly of?: ComponentChildren;
-  /** Of the page's stream; a page that only polls has none. */
+  /** State of the page's stream. Absent for pages that only poll. */
   readonly connection?: Connection | undefined;
   readonly problem?: string | null;
   readonly children: ComponentChildren;
 }
 
-/** What stands on every page of cantal: what it is, whose figures these are, and whether they are fresh. */
+/** The common frame of cantal pages: title, host and data freshness. */
 export function Frame({ title, of, connection, problem, children }: Props) {
   const { value: status, problem: away } = useStatus();
   const said = problem ?? away;

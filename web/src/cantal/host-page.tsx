@@ -157,7 +157,7 @@ export function HostPage({ place }: PageProps) {
 
 const memoryShares = [25, 50, 75, 90];
 
-/** Shares of the whole memory. */
+/** Fractions of total memory. */
 function memoryBands(table: Table): Pick<StripGroup, 'edges' | 'edgeWords'> {
   const total = lastKnown(table.lines.find(({ labels }) => labels.metric === 'memory.MemTotal')?.values ?? []) ?? 0;
   return {

@@ -8,12 +8,12 @@ export function labelText(labels: Labels, without: readonly string[] = []): stri
     .join(' ');
 }
 
-/** Labels as a person reads them. */
+/** Formats labels for display. */
 export function shownLabels(labels: Labels, without: readonly string[] = []): string {
   return labelText(labels.cgroup === undefined ? labels : { ...labels, cgroup: shownName(labels.cgroup) }, without);
 }
 
-/** The text that the search takes is the title. */
+/** The title attribute has the labels in search syntax. */
 export function LabelWords({ labels, without }: { labels: Labels; without: readonly string[] }) {
   return <span title={labelText(labels, without)}>{shownLabels(labels, without)}</span>;
 }

@@ -1,7 +1,7 @@
 import type { Table } from './answer.ts';
 import type { ChartLine } from './chart.tsx';
 
-/** Lines called by their metric, without what `cut` fits; in the order of their names. */
+/** Lines named after their metric, with the match of `cut` removed, sorted by name. */
 export function byMetric(table: Table, cut: RegExp, passes = /./): ChartLine[] {
   return table.lines
     .filter(({ labels }) => passes.test(labels.metric ?? ''))
@@ -9,7 +9,7 @@ export function byMetric(table: Table, cut: RegExp, passes = /./): ChartLine[] {
     .sort((a, b) => (a.label < b.label ? -1 : 1));
 }
 
-/** Microseconds in a second as percent of it. */
+/** Converts microseconds per second to percent. */
 export function asPercent(column: readonly (number | null)[]): readonly (number | null)[] {
   return column.map((micros) => (micros === null ? null : micros / 10_000));
 }

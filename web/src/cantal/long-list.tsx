@@ -3,12 +3,12 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 
 export interface ListColumn {
   readonly title: string;
-  /** A CSS length; none: an equal share of what is left. */
+  /** A CSS length; default: an equal share of the remaining width. */
   readonly width?: string;
   /** On a phone; default: an equal share. */
   readonly phoneWidth?: string;
   readonly numeric?: boolean;
-  /** Left out where there is little room. */
+  /** Hidden on narrow screens. */
   readonly roomy?: boolean;
 }
 
@@ -19,20 +19,20 @@ interface Props {
   /** A table row: a head and a cell for each column, with the class of the column. */
   readonly row: (index: number) => ComponentChildren;
   readonly rowHeightPx?: number;
-  /** What the rows were chosen by: another choice is looked at from its start. */
+  /** Identifies the current filter. When it changes, the list scrolls to the top. */
   readonly choice?: string;
-  /** Told which rows can be seen, at first and when that has changed. */
+  /** Called with the visible range, initially and after each change. */
   readonly onSeen?: (first: number, last: number) => void;
 }
 
 const usualRowPx = 26;
-/** Fingers need more. */
+/** Touch targets need taller rows. */
 const touchRowPx = 38;
 const narrow = '(max-width: 760px)';
-/** Drawn beyond what is seen, so that scrolling shows no gaps. */
+/** Extra rows outside the viewport, so that scrolling shows no gaps. */
 const spareRows = 12;
 
-/** A table of any length, of which only what can be seen is in the document. */
+/** A virtualised table: only the visible rows are in the document. */
 export function LongList({ label, columns, count, row, rowHeightPx, choice, onSeen }: Props) {
   const box = useRef<HTMLElement>(null);
   const [view, setView] = useState({ top: 0, height: 600 });
@@ -59,7 +59,7 @@ export function LongList({ label, columns, count, row, rowHeightPx, choice, onSe
     if (box.current) box.current.scrollTop = 0;
   }, [choice]);
 
-  // One more than there are would be a column of its own.
+  // Spanning more columns than are visible would add a column.
   const shown = columns.filter(({ roomy }) => !(isNarrow && roomy)).length;
   const rowPx = rowHeightPx ?? (isNarrow ? touchRowPx : usualRowPx);
   const seen = Math.floor(view.top / rowPx);
@@ -67,7 +67,7 @@ export function LongList({ label, columns, count, row, rowHeightPx, choice, onSe
   const last = Math.min(count, seen + Math.ceil(view.height / rowPx) + spareRows);
   useEffect(() => onSeen?.(first, last), [first, last, count]);
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard (WCAG 2.1.1)
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: scrollable areas must be focusable (WCAG 2.1.1)
     <section class="long-list" ref={box} tabIndex={0} aria-label={label} style={{ '--row': `${rowPx}px` }}>
       <table aria-rowcount={count + 1}>
         <colgroup>

@@ -16,7 +16,7 @@ export type Join = (typeof joins)[number];
 
 type LabelsByName = ReadonlyMap<string, ReadonlySet<string>>;
 
-/** A condition that holds for these metrics and, of all that are known, for no others. */
+/** A condition that matches these metrics and no other known ones. */
 export function exactly(metrics: readonly Metric[], known: LabelsByName): Condition | null {
   const [first, ...others] = metrics.flatMap((metric) => conditionsOf(metric, known));
   return first === undefined ? null : any(first, ...others);
@@ -35,7 +35,7 @@ function conditionsOf({ name, labels }: Metric, known: LabelsByName): Condition[
 /** src/cantal/query/rule.ts allows 200 in a rule. */
 const mostConditions = 180;
 
-/** Rules for the newest values of metrics: as many as the agent's limits need. */
+/** Builds rules for the latest values of metrics, split to fit the agent's limits. */
 export function tipRules(metrics: readonly Metric[], known: LabelsByName): Record<string, unknown> {
   const rules: Record<string, unknown> = {};
   for (const source of ['Fine', 'Tip'] as const) {
@@ -72,7 +72,7 @@ function sizeOf(condition: Condition): number {
   );
 }
 
-/** All labels that metrics of a name have. */
+/** Collects the labels in use for each metric name. */
 export function labelsByName(metrics: readonly Metric[]): LabelsByName {
   const known = new Map<string, Set<string>>();
   for (const { name, labels } of metrics) {
@@ -91,7 +91,7 @@ export function folds(rate: boolean, join: Join, by: string): Fold[] {
   return [...first, join === 'sum' ? sumBy(by) : [`${name}By`, by, 'Ignore']];
 }
 
-/** For a shell: the words of the rule have no single quotes that end the text. */
+/** Quotes the rule for a shell, so that single quotes in it do not end the string. */
 export function curlOf(origin: string, rule: unknown): string {
   return `curl -s ${origin}/query -H 'content-type: application/json' -d '${JSON.stringify({ rules: { plot: rule } }).replaceAll("'", "'\\''")}'`;
 }

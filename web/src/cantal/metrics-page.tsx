@@ -16,11 +16,11 @@ import { useStream } from './stream.ts';
 import { plain, unitOf } from './units.ts';
 import { Zoom } from './zoom.tsx';
 
-/** Which metrics there are; their values come over the stream. */
+/** Poll interval for the list of metrics. Their values come over the stream. */
 const listEveryMs = 30_000;
-/** Where what is searched for is not there: a program may just have been started. */
+/** Poll faster while a search finds nothing, because the program may have just started. */
 const searchEveryMs = 5_000;
-/** More lines than can be told apart. */
+/** More lines would be hard to distinguish. */
 const mostLines = 12;
 const noMetrics: readonly Metric[] = [];
 
@@ -58,7 +58,7 @@ export function MetricsPage({ place: { params } }: PageProps) {
   const rate = params.has('rate')
     ? params.get('rate') === 'yes'
     : shown.length > 0 && shown.every(({ kind }) => kind === 'Counter');
-  // All there are in one plot would tell nobody anything.
+  // A plot of all metrics would be useless.
   const asked = text.trim() !== '' || picked.size > 0;
   const condition =
     numbers.length === 0 || !asked
@@ -253,7 +253,7 @@ function Drawn({ table, reason, title, range, unit }: DrawnProps) {
 interface RowProps {
   readonly index: number;
   readonly metric: Metric;
-  /** Newer than the list. */
+  /** A newer value than the one in the list. */
   readonly tip: Tip | undefined;
   readonly seenAt: number;
   readonly picked: boolean;
@@ -309,7 +309,7 @@ function valueText({ value, labels, name }: Metric, tip: Tip | undefined): strin
   return unit === plain && labels.unit !== undefined ? `${plain.format(newest)} ${labels.unit}` : unit.format(newest);
 }
 
-/** What all lines share needs not be said of each. */
+/** Finds the labels that all lines share, so that line names can omit them. */
 function commonLabels(all: readonly Labels[]): ReadonlySet<string> {
   const [first = {}, ...others] = all;
   if (others.length === 0) return new Set();

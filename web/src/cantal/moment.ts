@@ -1,6 +1,6 @@
 import { usePlace } from '../place.ts';
 
-/** What GET /v1/top can compare. */
+/** The resources that GET /v1/top can rank by. */
 export const resources = [
   { use: 'memory', title: 'Memory' },
   { use: 'cpu', title: 'CPU' },
@@ -19,7 +19,7 @@ export function momentHref(use: Resource, time: number): string {
   return `/local/processes?use=${use}&at=${Math.round(time)}`;
 }
 
-/** The time of the URL; null: now. */
+/** The time in the URL; null means now. */
 export function momentOf(params: URLSearchParams): number | null {
   const at = params.get('at') ?? '';
   return /^\d{1,15}$/.test(at) ? Number(at) : null;
@@ -35,13 +35,13 @@ export function withMoment(href: string): string {
   return at === null || /[?&]at=|#/.test(href) ? href : `${href}${href.includes('?') ? '&' : '?'}at=${at}`;
 }
 
-/** The time next to one in a sorted list, for buttons; null: there is none. */
+/** The previous or next time in a sorted list, or null. */
 export function neighbourOf(times: readonly number[], at: number, direction: 'earlier' | 'later'): number | null {
   const found = direction === 'earlier' ? times.findLast((time) => time < at) : times.find((time) => time > at);
   return found ?? null;
 }
 
-/** The one that is closest; null: the list is empty. */
+/** Returns null if the list is empty. */
 export function nearestOf(times: readonly number[], at: number): number | null {
   return times.reduce<number | null>(
     (best, time) => (best === null || Math.abs(time - at) < Math.abs(best - at) ? time : best),

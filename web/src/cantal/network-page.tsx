@@ -30,7 +30,7 @@ const rules = {
 
 const everyMs = 5_000;
 
-/** Interfaces, and who uses which ports; of one user with ?uid=. */
+/** Interfaces and port usage. ?uid= selects one user. */
 export function NetworkPage({ place }: PageProps) {
   const uid = place.params.get('uid');
   const { answers, timestamp, connection, error } = useStream(rules);

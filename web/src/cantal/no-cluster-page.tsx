@@ -3,7 +3,7 @@ import { Link } from '../link.tsx';
 import { titleOf } from '../sections.ts';
 import { Frame } from './frame.tsx';
 
-/** What stands in place of the pages of all hosts where this agent knows of no other. */
+/** Replaces the cluster-wide pages if this agent knows no other hosts. */
 export function NoClusterPage({ place }: PageProps) {
   return (
     <Frame title={titleOf(place.path) ?? ''}>
@@ -11,7 +11,7 @@ export function NoClusterPage({ place }: PageProps) {
         <h2 id="alone-title">This agent is in no cluster</h2>
         <div class="prose">
           <p>
-            It knows of its own host alone: <Link href="/local/status">its figures</Link>.
+            It only knows its own host: <Link href="/local/status">its figures</Link>.
           </p>
           <p>
             Agents that are started with the same <code>--cluster-name</code> and with <code>--join ADDRESS:PORT</code>{' '}

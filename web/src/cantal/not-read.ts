@@ -5,7 +5,7 @@ export interface Unreadable {
   readonly needs: string;
 }
 
-/** What GET /status says of it. */
+/** The unreadable sources in GET /status. */
 export interface NotRead {
   readonly unreadable?: readonly Unreadable[];
   readonly health: {
@@ -14,7 +14,7 @@ export interface NotRead {
   };
 }
 
-/** One line, or null: everything can be read. */
+/** Returns a one-line summary, or null if everything is readable. */
 export function notReadWords({ unreadable = [], health: { denied = {} } }: NotRead): string | null {
   const rights = unreadable.map(
     ({ what, processes, of, needs }) => `${what} (${processes} of ${of} processes; it needs ${needs})`,

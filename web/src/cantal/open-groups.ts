@@ -1,7 +1,9 @@
 /** Up to this many cgroups, all groups are open. */
 const fewEnough = 30;
 
-/** The open groups: those in the URL; all if they are few or filtered; otherwise `system`, or the first one without it. */
+/**
+ * The open groups: those in the URL; all if they are few or filtered; otherwise `system`, or the first one without it.
+ */
 export function openOf(
   groups: readonly string[],
   names: number,

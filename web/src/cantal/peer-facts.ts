@@ -1,6 +1,6 @@
 import { asList, asNumber, asRecord, asText, type JsonRecord } from '../json.ts';
 
-/** What GET /all_peers and GET /v1/peers say of a peer together; null and empty: it is not said. */
+/** Combined peer data from GET /all_peers and GET /v1/peers. Null or empty means not reported. */
 export interface PeerFacts {
   readonly id: string;
   readonly hostname: string;
@@ -12,7 +12,7 @@ export interface PeerFacts {
   readonly freshness: string | null;
   readonly suspectedBy: number;
   readonly version: string | null;
-  /** Since the last packet of its own, ms. */
+  /** Time since its last direct packet, in ms. */
   readonly silentMs: number | null;
   readonly lastProbeAgoMs: number | null;
   readonly lastReportAgoMs: number | null;
@@ -21,17 +21,17 @@ export interface PeerFacts {
   readonly pingsReceived: number | null;
   readonly pongsReceived: number | null;
   readonly roundtripMs: number | null;
-  /** What another peer measured. */
+  /** As measured by another peer. */
   readonly hearsayMs: number | null;
   readonly skewMs: number | null;
   readonly peers: number | null;
   readonly hasRemote: boolean | null;
 }
 
-/** Silent for longer: they stand in a table of their own. */
+/** Peers that are silent for longer go into a separate table. */
 export const longSilentMs = 300_000;
 
-/** Both lists by id; in the order of the host names. What has another shape than expected counts as not said. */
+/** Joins both lists by id and sorts by host name. Values of an unexpected shape count as missing. */
 export function peerFacts(allPeers: unknown, v1Peers: unknown, nowMs: number): PeerFacts[] {
   const detailed = byId(v1Peers);
   const listed = byId(allPeers);
@@ -101,7 +101,7 @@ function timeOf(value: unknown): number | null {
   );
 }
 
-/** (addr, ms when, ms) or (ms when, ms): the last is what it took. */
+/** Accepts (addr, timestamp, duration) or (timestamp, duration), in ms. */
 function roundtripOf(value: unknown): number | null {
   const record = asRecord(value);
   return (

@@ -41,7 +41,7 @@ interface Cell {
   readonly hint?: string;
 }
 
-/** A column of which nothing is known of anybody is left out. */
+/** Omit columns that are empty for all peers. */
 const cells: readonly Cell[] = [
   { title: 'Round trip', numeric: true, text: (peer) => known(peer.roundtripMs, formatMs) },
   {

@@ -2,24 +2,23 @@ import { useEffect, useState } from 'preact/hooks';
 import { asText, member } from '../json.ts';
 
 export interface Polled<T> {
-  /** The last one that came. */
+  /** The latest response. */
   readonly value: T | null;
-  /** And the one before it, for rates. */
+  /** The previous response, for rates. */
   readonly before: T | null;
   readonly problem: string | null;
-  /** The agent does not serve this path: it is of another version. */
+  /** This version of the agent does not serve the path. */
   readonly missing: boolean;
-  /** From the question to its answer, ms. */
   readonly latencyMs: number | null;
 }
 
 export const nothingPolled = { value: null, before: null, problem: null, missing: false, latencyMs: null } as const;
 
 const requestTimeoutMs = 10_000;
-/** What could not be had is asked for again sooner than what only gets older. */
+/** A failed request is retried sooner than the regular refresh. */
 const retryMs = 3_000;
 
-/** Asks once more `everyMs` after each answer. A `body` makes it a POST. `path` null: asks nothing. */
+/** Polls `everyMs` after each response. A `body` makes it a POST. A null `path` disables polling. */
 export function usePoll<T>(path: string | null, everyMs: number, body?: unknown): Polled<T> {
   const [polled, setPolled] = useState<Polled<T>>(nothingPolled);
   const sent = body === undefined ? null : JSON.stringify(body);
@@ -59,7 +58,7 @@ async function ask<T>(path: string, body: string | null): Promise<Asked<T>> {
     const signal = AbortSignal.timeout(requestTimeoutMs);
     const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body };
     const reply = await fetch(path, body === null ? { signal } : { ...post, signal });
-    // For a path that it does not know the agent sends this very page.
+    // The agent answers unknown paths with this HTML page.
     if (!isJson(reply)) return { kind: 'problem', problem: `this agent does not serve ${path}`, missing: true };
     const value: unknown = await reply.json();
     if (reply.ok) return { kind: 'value', value: value as T };

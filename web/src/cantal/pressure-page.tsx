@@ -12,7 +12,7 @@ import { percent } from './units.ts';
 import { Zoom } from './zoom.tsx';
 
 const machine: Condition = all(like('metric', '^psi\\.[a-z]+\\.(some|full)\\.total$'), not(has('cgroup')));
-/** Of scans every 2 s, and one more: a rate needs two ends. */
+/** One sample per 2 s scan, plus one because a rate needs two endpoints. */
 const windows = [
   { id: 'short', title: '10 s', samples: 6 },
   { id: 'middle', title: '1 min', samples: 31 },
@@ -38,7 +38,7 @@ const resources = [
   { name: 'irq', title: 'Interrupts', words: 'interrupts kept tasks from running' },
 ] as const;
 
-/** What tasks wait for (Documentation/accounting/psi.rst): the share of time in which some, or all, of them did. */
+/** Pressure stall information (Documentation/accounting/psi.rst): the share of time that some or all tasks waited. */
 export function PressurePage({ place }: PageProps) {
   const { answers, timestamp, connection, error } = useStream(rules);
   const hour = tableIn(answers, 'hour');
@@ -143,7 +143,7 @@ function Averages({ answers, names }: { answers: Answers; names: readonly (typeo
   );
 }
 
-/** Those that waited most come first; those that did not wait are left out. */
+/** Sorts groups by stall time, and omits those without any. */
 function Groups({ answers }: { answers: Answers }) {
   const names = [...new Set(tipsIn(answers, 'groups').map(({ labels }) => labels.cgroup ?? ''))];
   const rows = names
@@ -157,9 +157,7 @@ function Groups({ answers }: { answers: Answers }) {
   return (
     <section aria-labelledby="groups-title">
       <h2 id="groups-title">Cgroups that waited, the last minute</h2>
-      {rows.length === 0 && (
-        <p class="muted">Nothing is known of single cgroups: only hosts with cgroup v2 tell what each waits for.</p>
-      )}
+      {rows.length === 0 && <p class="muted">No data for individual cgroups: this requires cgroup v2.</p>}
       {rows.length > 0 && waiting.length === 0 && <p class="muted">None of {rows.length}.</p>}
       {waiting.length > 0 && (
         <table class="narrow">

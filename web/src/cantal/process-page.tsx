@@ -48,7 +48,7 @@ export function ProcessPage({ place }: PageProps) {
       {table !== null && process === undefined && (
         <section>
           <p class="muted">
-            No process has the number {pid || '–'} now. What it used while it ran stands below for an hour.{' '}
+            No process has the number {pid || '–'} now. Its past usage is shown below for an hour.{' '}
             <Link href="/local/processes">All processes</Link>
           </p>
         </section>

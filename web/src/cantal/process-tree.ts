@@ -1,4 +1,4 @@
-/** GET /all_processes, as far as pages show it. */
+/** The fields of GET /all_processes that pages use. */
 export interface Process {
   readonly pid: number;
   readonly ppid: number;
@@ -16,7 +16,7 @@ export interface Process {
   readonly read_bytes: number | null;
   readonly write_bytes: number | null;
   readonly cgroup: string | null;
-  /** 12 digits of the id, and whose it is; null: its cgroup is no container. */
+  /** The 12-digit container id and its runtime; null if the cgroup is not a container. */
   readonly container: string | null;
   readonly runtime: string | null;
 }
@@ -35,7 +35,7 @@ export interface Row {
 
 export type Order = 'tree' | 'cpu' | 'memory' | 'age';
 
-/** Rows in the order of the tree, or without it by what is asked; what is folded is left out. */
+/** Returns rows in tree order, or as a flat list in the requested order. Omits collapsed subtrees. */
 export function processRows(
   all: readonly Process[],
   order: Order,
@@ -60,7 +60,7 @@ export function processRows(
   }
 }
 
-/** Ancestors of what was found stay, so that it hangs somewhere. */
+/** Keeps the ancestors of matches, so that the tree stays connected. */
 function treeRows(all: readonly Process[], found: ReadonlySet<number>, folded: ReadonlySet<number>): Row[] {
   const byPid = new Map(all.map((process) => [process.pid, process]));
   const shown = new Set<number>();
@@ -75,7 +75,7 @@ function treeRows(all: readonly Process[], found: ReadonlySet<number>, folded: R
     else children.set(process.ppid, [...(children.get(process.ppid) ?? []), process]);
   }
   const rows: Row[] = [];
-  // A stack of its own: a chain of processes may be deeper than calls can be.
+  // Use an explicit stack, because a process chain may be deeper than the call stack.
   const waiting = roots.reverse().map((process) => ({ process, depth: 0 }));
   for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
     const { process, depth } = next;
@@ -87,14 +87,14 @@ function treeRows(all: readonly Process[], found: ReadonlySet<number>, folded: R
   return rows;
 }
 
-/** Those that have children, and whose parent is not in the table. */
+/** Processes that have children and whose parent is not in the table. */
 export function rootsOf(all: readonly Process[]): number[] {
   const pids = new Set(all.map(({ pid }) => pid));
   const parents = new Set(all.map(({ ppid }) => ppid));
   return all.filter(({ pid, ppid }) => parents.has(pid) && (ppid === pid || !pids.has(ppid))).map(({ pid }) => pid);
 }
 
-/** Percent of one core between two tables; a pid that was given to another process has no past. */
+/** CPU usage between two tables, in percent of one core. A reused pid has no previous value. */
 export function cpuBetween(before: ProcessTable | null, after: ProcessTable, elapsedMs: number): Map<number, number> {
   const old = new Map(before?.all.map((process) => [process.pid, process]));
   const shares = new Map<number, number>();
@@ -108,12 +108,12 @@ export function cpuBetween(before: ProcessTable | null, after: ProcessTable, ela
   return shares;
 }
 
-/** cmdline has NUL between the words; a kernel thread has none. */
+/** cmdline separates arguments with NUL. It is empty for kernel threads. */
 export function commandOf({ cmdline, name }: Process): string {
   return cmdline === '' ? `[${name}]` : cmdline.replaceAll('\0', ' ').trim();
 }
 
-/** What a supervisor does says nothing about what it supervises. */
+/** A supervisor's activity says nothing about the programs that it supervises. */
 export function isSupervisor({ name }: Process): boolean {
   return name.startsWith('lithos_knot') || name.startsWith('lithos-knot');
 }

@@ -40,7 +40,7 @@ const columns: readonly ListColumn[] = [
   { title: 'Command', roomy: true },
 ];
 
-/** The processes of now, or with `at` those that used most at that time. */
+/** The current processes or, with `at`, the top consumers at that time. */
 export function ProcessesPage({ place }: PageProps) {
   if (!place.params.has('at')) return <PresentProcesses place={place} />;
   return (
@@ -82,14 +82,14 @@ function PresentProcesses({ place }: PageProps) {
               <button
                 type="button"
                 disabled={folded.size === 0}
-                title="Open what was folded"
+                title="Expand all processes"
                 onClick={() => setParams({ folded: null })}
               >
                 unfold all
               </button>
               <button
                 type="button"
-                title="Keep only what hangs at the root"
+                title="Show only top-level processes"
                 onClick={() => setParams({ folded: rootsOf(table?.all ?? []).join(',') })}
               >
                 fold all

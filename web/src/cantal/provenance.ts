@@ -1,14 +1,14 @@
 import { formatDuration, formatMs } from '../format.ts';
 
-/** Where the answers of a host are from. */
+/** The source of a host's data. */
 export type Provenance =
-  /** `own`: this agent's history. `asked`: over HTTP. `stream`: what the host sends by itself. */
+  /** `own`: this agent's history. `asked`: requested over HTTP. `stream`: pushed by the host. */
   | { readonly kind: 'fresh'; readonly from: 'own' | 'asked' | 'stream'; readonly ageMs: number | null }
-  /** It does not answer: what it said before. */
+  /** Cached data of a host that does not answer. */
   | { readonly kind: 'mirror'; readonly ageMs: number | null }
-  /** Nothing is known of it now. */
+  /** No data is available. */
   | { readonly kind: 'missing' }
-  /** Gossip has given it up, so it is not asked. */
+  /** Gossip has declared the host dead, so it is not queried. */
   | { readonly kind: 'dead' };
 
 export interface Source {
@@ -36,7 +36,7 @@ export function toneOf({ kind }: Provenance): 'good' | 'warn' | 'bad' {
   }
 }
 
-/** As a title, and beside the name where it is not as usual. */
+/** Used as a title, and shown next to the name in unusual cases. */
 export function provenanceWords(provenance: Provenance): string {
   const old = (ageMs: number | null) => (ageMs === null ? '' : `, ${formatDuration(ageMs)} old`);
   switch (provenance.kind) {
@@ -46,7 +46,7 @@ export function provenanceWords(provenance: Provenance): string {
       return ageMs === null ? words[from] : `${words[from]}, ${formatMs(ageMs)} old`;
     }
     case 'mirror':
-      return `does not answer: what it said before${old(provenance.ageMs)}`;
+      return `does not answer: cached data${old(provenance.ageMs)}`;
     case 'missing':
       return 'did not answer in time';
     case 'dead':

@@ -2,7 +2,7 @@ import { type Answers, hourMs, tableIn } from './answer.ts';
 
 /** Five scans. */
 export const shortestMs = 10_000;
-/** What a Date can be (ECMA-262, 21.4.1.1). */
+/** The maximum value of a Date (ECMA-262, 21.4.1.1). */
 const latest = 8.64e15;
 
 export interface Range {
@@ -22,22 +22,22 @@ export interface Span {
   readonly newest: number;
 }
 
-/** Of all that the answers hold. */
+/** The span of all samples in the results. */
 export function spanOf(answers: Answers, newest: number): Span {
   const starts = Object.keys(answers).flatMap((id) => tableIn(answers, id).times[0] ?? []);
   return { oldest: Math.min(newest, ...starts), newest };
 }
 
-/** What the plots of a page show: a stretch that was chosen, or the newest `window`. Both are in the URL. */
+/** The time range of a page's plots: a selected range or the latest `window`. Both come from the URL. */
 export function rangeOf(params: URLSearchParams, span: Span): Range {
   const [from, to] = [Number(params.get('from')), Number(params.get('to'))];
   if (from > 0 && to - from >= shortestMs && to < latest) return { from, to };
-  // Before the first answer: now, by the browser's clock.
+  // Until the first response, use the browser's clock.
   const newest = span.newest || Date.now();
   return { from: newest - windowOf(params, span), to: newest };
 }
 
-/** What was asked for; else the shortest that shows all there is: a young agent does not draw an empty hour. */
+/** The requested window, or the shortest that covers all data, so that a new agent does not show an empty hour. */
 export function windowOf(params: URLSearchParams, { oldest, newest }: Span): number {
   const asked = Number(params.get('window')) * 60_000;
   if (asked >= shortestMs && asked <= hourMs) return asked;

@@ -14,7 +14,7 @@ import { percent } from './units.ts';
 
 const rateSamples = 16;
 const rules = {
-  // Where the host has the controllers; where not, what the processes used.
+  // Controller metrics if the host has them, otherwise the usage of the processes.
   usage: rateOf(equal('metric', 'cgroup.cpu.usage'), rateSamples),
   ticks: rateOf(like('metric', '^processes\\.(user|system)_time$'), rateSamples, sumBy('cgroup')),
   memory: tipOf(equal('metric', 'cgroup.memory.current')),
@@ -42,7 +42,7 @@ const columns: readonly ListColumn[] = [
 const orders = ['name', 'host', 'cpu', 'memory'] as const;
 type Order = (typeof orders)[number];
 
-/** Control groups of all hosts, which containers are too. */
+/** Control groups of all hosts, including containers. */
 export function RemoteContainersPage({ place }: PageProps) {
   const { hosts, problem, waiting } = useRemote(rules);
   const words = (place.params.get('q') ?? '').split(/\s+/).filter(Boolean);
@@ -126,7 +126,7 @@ function sorted(rows: readonly Container[], order: Order): readonly Container[] 
   }
 }
 
-/** By the controllers where the host has them, else by what its processes used. */
+/** Uses controller metrics if the host has them, otherwise the usage of the processes. */
 function containersOf({ id, hostname, origin, provenance, answers }: RemoteHost): Container[] {
   if (answers === null) return [];
   const by = (id: string) => new Map(tipsIn(answers, id).map(({ labels, value }) => [labels.cgroup ?? '', value]));

@@ -18,7 +18,7 @@ type Start =
 const everyMs = 6_000;
 const requestTimeoutMs = 10_000;
 
-/** What it costs to ask all hosts, who does so already, and the button for this agent. */
+/** Shows the cost of querying all hosts, the agents that already do so, and a button to enable it here. */
 export function RemoteEnablePage() {
   const blocked = forbidden(useSession().person, 'admin');
   const { value: status } = useStatus();

@@ -29,12 +29,12 @@ import { TimeAxis } from './strips.tsx';
 import { percent } from './units.ts';
 import { Zoom, zoomTo } from './zoom.tsx';
 
-/** Asked often: the agent has it from the streams of the others. */
+/** Polled often, because the agent answers from the streams of its peers. */
 const nowRules = {
   cpu: rateOf(busyTicks, 4, sumOfAll),
   memory: tipOf(memoryMetrics),
 };
-/** Asked of each host anew, so seldom; 120 steps are as much as of 500 hosts can be had. */
+/** Polled rarely, because it queries every host. 120 steps is the maximum for 500 hosts. */
 const hourRules = { cpu: hourOf(busyTicks, perSecondFold, sumOfAll, ['Step', 30_000]) };
 const hourEveryMs = 60_000;
 
@@ -54,7 +54,7 @@ interface Row {
   readonly busy: Column;
 }
 
-/** One row for each host, neighbours by domain beside each other. */
+/** One row per host, grouped by domain. */
 export function RemoteGridPage({ place }: PageProps) {
   const { hosts, problem, waiting } = useRemote(nowRules);
   const { hosts: hours } = useRemote(hourRules, hourEveryMs);

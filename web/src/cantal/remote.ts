@@ -11,10 +11,10 @@ import type { Rules } from './stream.ts';
 export interface RemoteHost {
   readonly id: string;
   readonly hostname: string;
-  /** Of its UI; empty: this page's. */
+  /** Origin of the host's UI; empty for this page's origin. */
   readonly origin: string;
   readonly provenance: Provenance;
-  /** Null: nothing is known of it. */
+  /** Null if there is no data for the host. */
   readonly answers: Answers | null;
 }
 
@@ -28,13 +28,13 @@ export interface RemoteAnswer {
   /** Sorted by their domain, the last part first. */
   readonly hosts: readonly RemoteHost[];
   readonly problem: string | null;
-  /** Nothing came yet. */
+  /** No response has arrived yet. */
   readonly waiting: boolean;
 }
 
 export const remoteEveryMs = 6_000;
 
-/** Asks every host the same through the own agent. */
+/** Sends the same query to every host through this page's agent. */
 export function useRemote(rules: Rules, everyMs = remoteEveryMs): RemoteAnswer {
   const { value, problem }: Polled<ByHost> = usePoll('/v1/query_by_host', everyMs, {
     rules: rulesAt(rules, useMoment()),
@@ -42,7 +42,7 @@ export function useRemote(rules: Rules, everyMs = remoteEveryMs): RemoteAnswer {
   const { value: peers } = usePoll<unknown>('/all_peers', remoteEveryMs);
   const { value: status } = useStatus();
   const known = new Map(peerFacts(peers, null, 0).map((peer) => [peer.id, peer]));
-  // Dead ones are not asked; somebody may look for them.
+  // Dead hosts are not queried, but users still expect them in the list.
   const ids = [...new Set(value === null ? [] : [...Object.keys(value.by_host), ...value.missing, ...known.keys()])];
   const hosts = ids.map((id): RemoteHost => {
     const datasets = value?.by_host[id];
@@ -59,7 +59,7 @@ export function useRemote(rules: Rules, everyMs = remoteEveryMs): RemoteAnswer {
   return { hosts: sortByDomain(hosts), problem, waiting: value === null };
 }
 
-// A poll's answer is read once, not at each render.
+// Parse each response once, not on every render.
 const read = new WeakMap<object, Answers>();
 
 function answersOf(datasets: Readonly<Record<string, Dataset>>): Answers {
@@ -70,7 +70,7 @@ function answersOf(datasets: Readonly<Record<string, Dataset>>): Answers {
   return answers;
 }
 
-/** "old figures of a; no answer from b, c": null where all answered. */
+/** "old figures of a; no answer from b, c", or null if all hosts answered. */
 export function lackWords(hosts: readonly RemoteHost[]): string | null {
   const of = (kind: Provenance['kind']) =>
     hosts.filter(({ provenance }) => provenance.kind === kind).map(({ hostname }) => hostname);

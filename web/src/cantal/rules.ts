@@ -23,7 +23,7 @@ export function any(first: Condition, ...others: readonly Condition[]): Conditio
   return joined('Or', [first, ...others]);
 }
 
-/** As a balanced tree: the agent refuses deep ones. */
+/** Builds a balanced tree, because the agent rejects deep ones. */
 function joined(how: 'And' | 'Or', conditions: readonly Condition[]): Condition {
   const [only] = conditions;
   if (conditions.length === 1 && only !== undefined) return only;
@@ -74,16 +74,16 @@ export function rulesAt(
   return Object.fromEntries(moved);
 }
 
-/** Loopback and virtual neighbours say little about the host. */
+/** Loopback and virtual interfaces say little about the host. */
 export const realInterface = not(like('interface', '^(lo|tun.*|vboxnet.*)$'));
 /** Whole disks: partitions would count twice. */
 export const wholeDisk = like('device', '^(sd[a-z]+|hd[a-z]+|vd[a-z]+|xvd[a-z]+|nvme[0-9]+n[0-9]+|mmcblk[0-9]+)$');
-/** All cores together: the single ones have the label `cpu`. */
+/** Totals over all cores. Per-core series have the label `cpu`. */
 export const cpuTicks = all(
   like('metric', '^cpu\\.(user|nice|system|idle|iowait|irq|softirq|steal)$'),
   not(has('cpu')),
 );
-/** Of them those in which something was done. */
+/** The non-idle ticks. */
 export const busyTicks = all(like('metric', '^cpu\\.(user|nice|system|irq|softirq|steal)$'), not(has('cpu')));
 /** One series for each core. */
 export const whichCpus = all(equal('metric', 'cpu.idle'), has('cpu'));
@@ -107,29 +107,27 @@ export interface MemoryUse {
   readonly words: string;
 }
 
-/** As df(1) counts it: what only root may use is neither used nor available. Null: nothing is known. */
+/** Counts like df(1): space reserved for root is neither used nor available. Returns null without data. */
 export function fullShare(size: number | null, free: number | null, available: number | null): number | null {
   if (size === null || available === null) return null;
   const used = size - (free ?? available);
   return used + available > 0 ? (100 * used) / (used + available) : null;
 }
 
-/** What memoryUse() needs. */
+/** The inputs of memoryUse(). */
 export const memoryMetrics = like('metric', '^memory\\.(MemTotal|MemFree|Buffers|Cached|MemAvailable|ZfsReclaimable)$');
-/** And the swap. */
+/** Also includes swap. */
 export const usedMemoryMetrics = like(
   'metric',
   '^memory\\.(MemTotal|MemFree|Buffers|Cached|MemAvailable|ZfsReclaimable|SwapTotal|SwapFree)$',
 );
 
-/**
- * What is in use: all but what is free or would be given back, also by the kernel's own caches. Null: nothing is known.
- */
+/** Used memory excludes free and reclaimable memory, including kernel caches. Returns null without data. */
 export function memoryUse(at: (metric: string) => number | null | undefined): MemoryUse | null {
   const total = at('memory.MemTotal') ?? 0;
   if (total <= 0) return null;
   const free = at('memory.MemFree') ?? 0;
-  // Linux before 3.14 does not say what is available.
+  // Linux before 3.14 has no MemAvailable.
   const available = at('memory.MemAvailable') ?? free + (at('memory.Buffers') ?? 0) + (at('memory.Cached') ?? 0);
   const used = Math.max(0, total - available - (at('memory.ZfsReclaimable') ?? 0));
   const cached = Math.max(0, total - used - free);

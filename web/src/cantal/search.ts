@@ -2,12 +2,12 @@ import type { Labels } from './answer.ts';
 import { all, type Condition, equal, has, like, not } from './rules.ts';
 
 /**
- * What is typed into the search box: words that all must hold.
+ * A word in the search box. All words must match.
  *
- *   rss              the name has it (a regular expression)
+ *   rss              the name matches this regular expression
  *   cgroup=web       the label has this value      cgroup!=web   another value
- *   cgroup~^web\.    the value fits the regular expression
- *   cgroup=*         the label is there            -WORD         not so
+ *   cgroup~^web\.    the value matches the regular expression
+ *   cgroup=*         the label exists              -WORD         negation
  */
 export interface Term {
   readonly negated: boolean;
@@ -31,7 +31,7 @@ export function parseSearch(text: string): Term[] {
     });
 }
 
-/** The same for the agent. Null: everything. */
+/** Converts terms to a condition for the agent. Null matches everything. */
 export function conditionOf(terms: readonly Term[]): Condition | null {
   const [first, ...others] = terms.map((term) => (term.negated ? not(plain(term)) : plain(term)));
   return first === undefined ? null : all(first, ...others);
@@ -52,7 +52,7 @@ function plain({ label, how, value }: Term): Condition {
   }
 }
 
-/** And for the list that the page holds. A regular expression that is only half typed fits nothing. */
+/** Converts terms to a local filter. An incomplete regular expression matches nothing. */
 export function passes(terms: readonly Term[]): (labels: Labels) => boolean {
   const tests = terms.map(({ negated, label, how, value }): ((labels: Labels) => boolean) => {
     const regex = how === 'like' ? compiled(value) : null;

@@ -30,11 +30,11 @@ const rules = {
   memory: tipOf(memoryMetrics),
 };
 
-/** Below it the side bar is a head (style.css). */
+/** Below this width, the side bar becomes a header (style.css). */
 const narrow = '(max-width: 1000px)';
 const uiVersion = import.meta.env.STELLWERK_VERSION as string;
 
-/** What stands beside every page: where to go, whose figures these are, how this host is, what it costs to know it. */
+/** Shown on every page: navigation, the host's name and health, and the cost of monitoring. */
 export function SideBar({ path }: { path: string }) {
   const { value: status, problem, latencyMs } = useStatus();
   const { answers, timestamp } = usePresentStream(rules);

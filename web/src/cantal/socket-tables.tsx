@@ -146,12 +146,7 @@ export function PortsInUse({ sockets, opened }: { sockets: SocketTable; opened: 
   return (
     <>
       <Ports title="Ports in use" kind="passive" rows={portRows('passive', sockets.passive, null)} opened={opened} />
-      <Ports
-        title="Ports of others, asked"
-        kind="active"
-        rows={portRows('active', sockets.active, null)}
-        opened={opened}
-      />
+      <Ports title="Remote ports" kind="active" rows={portRows('active', sockets.active, null)} opened={opened} />
     </>
   );
 }
@@ -173,7 +168,7 @@ function Ports({ title, kind, rows, opened }: PortsProps) {
         </p>
       </div>
       {rows.length === 0 ? (
-        <p class="muted">{kind === 'passive' ? 'Nothing listens.' : 'There is no connection to elsewhere.'}</p>
+        <p class="muted">{kind === 'passive' ? 'Nothing listens.' : 'There are no outgoing connections.'}</p>
       ) : (
         <table class="ports">
           <thead>

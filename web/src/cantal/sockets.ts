@@ -33,14 +33,14 @@ export interface Port {
 export type PortsByUser = Readonly<Record<string, Readonly<Record<string, Port>>>>;
 
 export interface PortRow {
-  /** One of its table. */
+  /** Unique within its table. */
   readonly id: string;
   readonly uid: string;
   readonly port: string;
   readonly held: Port;
 }
 
-/** Of one user, or of all, in the order of the ports. */
+/** Rows for one user or for all, sorted by port. */
 export function portRows(kind: string, users: PortsByUser, uid: string | null): PortRow[] {
   return Object.entries(users)
     .filter(([owner]) => uid === null || owner === uid)
@@ -50,10 +50,10 @@ export function portRows(kind: string, users: PortsByUser, uid: string | null): 
     .sort((a, b) => Number(a.port) - Number(b.port) || Number(a.uid) - Number(b.uid));
 }
 
-/** Beyond these a table of ports is no help: each connection to elsewhere may have a port of its own. */
+/** Limits the table, because every outgoing connection may have its own port. */
 export const mostPorts = 200;
 
-/** Those with the most sockets, in the order that they had. */
+/** The rows with the most sockets, in their original order. */
 export function busiest(rows: readonly PortRow[], most = mostPorts): readonly PortRow[] {
   if (rows.length <= most) return rows;
   const kept = new Set([...rows].sort((a, b) => totalOf(b.held.stats) - totalOf(a.held.stats)).slice(0, most));
@@ -67,7 +67,7 @@ export function totalOf({ by_state }: Stats): number {
   return Object.values(by_state).reduce((sum, count) => sum + count, 0);
 }
 
-/** Where it listens, or whom it asks: some of them in words. */
+/** Formats the first few listening or remote addresses. */
 export function placesOf({ listeners, connections }: Port, most = 4): string {
   const places = [
     ...new Set(
@@ -81,10 +81,10 @@ export function placesOf({ listeners, connections }: Port, most = 4): string {
   return places.slice(0, most).join(', ') + (rest > 0 ? ` and ${rest} more` : '');
 }
 
-/** What stands for a user in a line: the control groups of its processes, of others the programs. */
+/** A user's summary names the control groups of its processes, or the programs of those without one. */
 const mostNames = 5;
 
-/** The most frequent first; kernel threads are nobody's choice. */
+/** Most frequent first. Omits kernel threads. */
 export function runsOf(processes: readonly Process[]): string {
   const counts = new Map<string, number>();
   for (const process of processes) {

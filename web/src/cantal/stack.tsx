@@ -4,23 +4,23 @@ import { surfaceOf, timeUnder, useCanvas } from './canvas.ts';
 import type { Range } from './range.ts';
 
 interface Props {
-  /** What a screen reader says instead. */
+  /** Text alternative for screen readers. */
   readonly label: string;
   readonly times: readonly number[];
-  /** The lowest first. */
+  /** Bottom to top. */
   readonly columns: readonly Column[];
   readonly range: Range;
   readonly format: (value: number | null) => string;
-  /** Marked by a line. */
+  /** A time to mark with a line. */
   readonly at: number | null;
   readonly onPoint: (time: number | null) => void;
   readonly onPick: (time: number) => void;
 }
 
-/** As many as there are colours. */
+/** One per colour. */
 export const mostAreas = 6;
 
-/** Areas on top of each other, whose sum is the height. */
+/** A stacked area chart. */
 export function Stack({ label, times, columns, range, format, at, onPoint, onPick }: Props) {
   const top = highestSum(times, columns);
   const canvas = useCanvas(

@@ -6,7 +6,7 @@ export interface StateGroup {
   readonly states: readonly { readonly name: string; readonly durationMs: number; readonly count: number }[];
 }
 
-/** "http.reading": the state `reading` of `http`. Of many processes the sum. */
+/** Groups states by prefix: "http.reading" is the state `reading` of `http`. Sums over processes. */
 export function stateGroups(tips: readonly Tip[]): StateGroup[] {
   const groups = new Map<string, Map<string, { durationMs: number; count: number }>>();
   for (const { labels, value } of tips) {

@@ -3,13 +3,13 @@ import { useContext } from 'preact/hooks';
 import type { NotRead } from './not-read.ts';
 import { nothingPolled, type Polled, usePoll } from './poll.ts';
 
-/** GET /status, as far as it is shown. */
+/** The fields of GET /status that pages use. */
 export interface Status extends NotRead {
   readonly version: string;
   readonly id?: string;
   readonly hostname?: string;
   readonly name?: string;
-  /** Not there: this agent is in no cluster. */
+  /** Absent if this agent is not in a cluster. */
   readonly cluster_name?: string | null;
   readonly startup_time: number;
   readonly current_time: number;
@@ -35,7 +35,7 @@ const everyMs = 5_000;
 
 export const StatusContext = createContext<Polled<Status>>(nothingPolled);
 
-/** For the whole page, once. */
+/** Call once for the whole page. */
 export function useStatusPoll(): Polled<Status> {
   return usePoll<Status>('/status', everyMs);
 }

@@ -8,7 +8,7 @@ import { rulesAt } from './rules.ts';
 export interface Streamed {
   readonly connection: Connection;
   readonly answers: Answers;
-  /** Of the newest scan, on the host's clock; 0: none came yet. */
+  /** Time of the newest scan on the host's clock; 0 before the first one. */
   readonly timestamp: number;
   /** Why the rules cannot be answered. */
   readonly error: string | null;
@@ -21,7 +21,7 @@ export function useStream(rules: Rules): Streamed {
   return usePresentStream(rulesAt(rules, useMoment()));
 }
 
-/** Asks the rules over /v1/stream for as long as the page shows them; new rules go over the same connection. */
+/** Subscribes to the rules over /v1/stream while mounted. Changed rules reuse the connection. */
 export function usePresentStream(rules: Rules): Streamed {
   const [streamed, setStreamed] = useState<Streamed>(() => ({
     connection: connecting(Date.now()),
@@ -67,7 +67,7 @@ function changed(held: Streamed, message: StreamMessage | { readonly error: unkn
   return 'error' in message ? { ...held, answers: {}, error: String(message.error) } : taken(held, message);
 }
 
-/** A message without a past is the whole answer; whatever was held may be of other rules. */
+/** A message that is not a delta replaces the stored results, which may belong to other rules. */
 function taken(held: Streamed, message: StreamMessage): Streamed {
   const answers = take(message.after === null ? {} : held.answers, message);
   return { ...held, answers, timestamp: message.timestamp, error: null };

@@ -5,29 +5,29 @@ import { surfaceOf, timeUnder, useCanvas } from './canvas.ts';
 import type { Range } from './range.ts';
 
 interface Props {
-  /** What a screen reader says instead. */
+  /** Text alternative for screen readers. */
   readonly label: string;
   readonly times: readonly number[];
   readonly values: Column;
   readonly range: Range;
   readonly edges: readonly number[];
-  /** Told where the pointer is; null: outside. */
+  /** Called with the time under the pointer, or null when it leaves. */
   readonly onPoint?: (time: number | null) => void;
-  /** Told of the stretch that was drawn over. */
+  /** Called with the range selected by dragging. */
   readonly onZoom?: (range: Range) => void;
-  /** Told of the time that was clicked. */
+  /** Called with the clicked time. */
   readonly onPick?: ((time: number) => void) | undefined;
-  /** Marked by a line. */
+  /** A time to mark with a line. */
   readonly at?: number | null;
 }
 
-/** A click is a stretch of no width. */
+/** A shorter drag counts as a click. */
 const narrowestPx = 6;
 const bandCount = 6;
 
 /**
- * A flat plot whose colour tells the magnitude and whose height tells where in it the value is: idle and busy hosts can
- * be told apart from afar, and small changes are still seen on both.
+ * A horizon chart: colour shows the band of a value, and height its position in the band. Idle and busy hosts differ at
+ * a glance, and small changes stay visible on both.
  */
 export function Strip({ label, times, values, range, edges, onPoint, onZoom, onPick, at = null }: Props) {
   const start = useRef<number | null>(null);

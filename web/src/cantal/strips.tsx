@@ -14,17 +14,17 @@ export interface StripGroup {
   readonly unit: Unit;
   /** Upper ends of the colour bands. */
   readonly edges: readonly number[];
-  /** What the edges are called; default: as values. */
+  /** Labels for the edges; default: the formatted values. */
   readonly edgeWords?: readonly string[];
   readonly times: readonly number[];
   readonly lines: readonly ChartLine[];
-  /** Where the same is drawn large. */
+  /** Link to a larger chart of the same data. */
   readonly href?: string;
-  /** Told of the time that was clicked. */
+  /** Called with the clicked time. */
   readonly onPick?: (time: number) => void;
 }
 
-/** Rows under each other with one time axis: what happened at one moment stands in one column. */
+/** Stacked rows with a shared time axis, so that simultaneous events line up. */
 export function Strips({ groups, range }: { groups: readonly StripGroup[]; range: Range }) {
   const [pointed, setPointed] = useState<number | null>(null);
   const selected = useMoment();

@@ -9,11 +9,11 @@ interface Props {
   readonly without: readonly string[];
   /** The host's clock, ms. */
   readonly now: number;
-  /** Said where there are none. */
+  /** Text shown if there are no rows. */
   readonly empty: string;
 }
 
-/** Newest values by name and labels; a state with how long it has lasted. */
+/** Latest values by name and labels. States include their duration. */
 export function TipTable({ tips, without, now, empty }: Props) {
   if (tips.length === 0) return <p class="muted">{empty}</p>;
   return (

@@ -2,7 +2,7 @@ import { formatBytes, formatCount, unknown } from '../format.ts';
 
 export interface Unit {
   readonly format: (value: number | null) => string;
-  /** The axis is at least so high: an idle host is not drawn as a busy one. */
+  /** Minimum axis range, so that an idle host does not look busy. */
   readonly floor: number;
   /** Bytes: steps of the axis are powers of two. */
   readonly binary?: boolean;
@@ -19,7 +19,7 @@ export function formatNumber(value: number | null): string {
   return String(Number(value.toPrecision(3)));
 }
 
-/** One digit behind the point below ten, none above: columns of them stay calm. */
+/** One decimal below ten and none above, so that columns do not flicker. */
 export function formatPercent(value: number | null): string {
   if (value === null || !Number.isFinite(value)) return unknown;
   if (Math.abs(value) >= 9.95) return `${formatCount(value)} %`;

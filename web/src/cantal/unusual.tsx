@@ -4,11 +4,11 @@ import { useAnomalies } from './anomalies.ts';
 import { type Anomaly, exploreHref, scoreWords } from './anomaly.ts';
 import { LabelWords } from './label-words.tsx';
 
-/** On a screen with the rest of the status. */
+/** Fits on one screen with the rest of the status. */
 const firstRows = 6;
 const mostRows = 200;
 
-/** What does not do what it did in its hour. */
+/** Lists series that deviate from their behaviour in the last hour. */
 export function Unusual() {
   const { value } = useAnomalies();
   if (value === null) return null;
@@ -19,7 +19,7 @@ export function Unusual() {
       <div class="bar">
         <h2 id="unusual-title">Unusual now</h2>
         <p class="muted" role="status">
-          {anomalies.length === 0 ? 'nothing: every series does what it did in its hour' : anomalies.length}
+          {anomalies.length === 0 ? 'nothing: no series deviates from its last hour' : anomalies.length}
         </p>
       </div>
       {first.length > 0 && <Rows anomalies={first} now={timestamp} />}

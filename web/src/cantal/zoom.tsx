@@ -7,7 +7,7 @@ export function zoomTo({ from, to }: Range): void {
   setParams({ from: String(Math.round(from)), to: String(Math.round(to)), window: null });
 }
 
-/** Buttons do what the pointer does by drawing over a plot: nearer, further, to either side, and back to now. */
+/** Button alternatives to dragging on a plot: zoom in, zoom out, pan, and return to now. */
 export function Zoom({ params, span }: { params: URLSearchParams; span: Span }) {
   const range = rangeOf(params, span);
   const width = range.to - range.from;

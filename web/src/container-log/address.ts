@@ -3,7 +3,7 @@ export function containerLogHref(name: string, host: string): string {
   return `/container-log?${new URLSearchParams({ name, host })}`;
 }
 
-/** The list of all containers, reduced to this one: each row leads to its plots. */
+/** Links to the container list, filtered to this container. Each row links to its plots. */
 export function containerMetricsHref(name: string, host: string | null): string {
   // lithos names control groups SANDBOX:PROCESS.N.
   const words = [name.replace('/', ':'), ...(host === null ? [] : [host])];

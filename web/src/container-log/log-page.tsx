@@ -8,13 +8,13 @@ import { setParams } from '../place.ts';
 import { containerMetricsHref } from './address.ts';
 import { useLog } from './use-log.ts';
 
-/** Output of containers: ?name=SANDBOX[/PROCESS[.N]]&host=HOST&q=TEXT. Without a host: of all hosts. */
+/** Container output: ?name=SANDBOX[/PROCESS[.N]]&host=HOST&q=TEXT. The default is all hosts. */
 export function ContainerLogPage({ place }: PageProps) {
   const name = place.params.get('name') ?? '';
   const host = place.params.get('host');
   const search = place.params.get('q') ?? '';
   const { connection, lines, notes, problem } = useLog({ name, host });
-  /** Lines that are shown while the page does not follow; null: it follows. */
+  /** The frozen lines while following is paused; null while following. */
   const [held, setHeld] = useState<readonly LogLine[] | null>(null);
   const all = held ?? lines ?? [];
   const shown = all.filter((line) => matches(line, search));
@@ -69,7 +69,7 @@ function matches({ host, instance, text }: LogLine, search: string): boolean {
   return `${host} ${instance ?? ''} ${text}`.toLowerCase().includes(search.toLowerCase());
 }
 
-/** What is within this of the end counts as the end. */
+/** A scroll position this close to the end counts as the end. */
 const nearEndPx = 40;
 
 function Lines({ lines, follows }: { lines: readonly LogLine[]; follows: boolean }) {
@@ -84,7 +84,7 @@ function Lines({ lines, follows }: { lines: readonly LogLine[]; follows: boolean
     <section
       class="log-lines"
       ref={box}
-      // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard (WCAG 2.1.1)
+      // biome-ignore lint/a11y/noNoninteractiveTabindex: scrollable areas must be focusable (WCAG 2.1.1)
       tabIndex={0}
       aria-label="Lines"
       onScroll={({ currentTarget: { scrollHeight, scrollTop, clientHeight } }) => {
@@ -130,7 +130,7 @@ function timeOf(time: number) {
   );
 }
 
-/** Without the sequences that colour text in a terminal. */
+/** Strips terminal colour sequences. */
 function plain(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they begin such a sequence
   return text.replace(/\x1b\[[\d;?]*[@-~]/g, '');

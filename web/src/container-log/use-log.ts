@@ -19,14 +19,14 @@ export interface AskedLog {
 }
 
 const firstLines = 1_000;
-/** More make a browser slow. */
+/** More lines slow the browser down. */
 const mostLines = 5_000;
 
 /** Holds the newest lines of the containers with this name. */
 export function useLog({ name, host }: AskedLog): LogState {
   const empty = (): LogState => ({ connection: connecting(Date.now()), lines: null, notes: [], problem: null });
   const [state, setState] = useState<LogState>(empty);
-  /** A new connection begins with lines that are known. */
+  /** A new connection repeats lines that are already shown. */
   const isFirst = useRef(true);
 
   useEffect(() => {
@@ -61,7 +61,7 @@ export function useLog({ name, host }: AskedLog): LogState {
     });
   }, [name, host]);
 
-  // A browser does not tell why a WebSocket was refused.
+  // Browsers do not expose why a WebSocket was refused.
   const isWaiting = state.connection.kind === 'waiting';
   useEffect(() => {
     if (!isWaiting) return;

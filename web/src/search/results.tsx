@@ -10,7 +10,7 @@ import { go } from '../place.ts';
 import { useInCluster, useScheduler } from '../served.ts';
 import { bestMatches, type Target, targetsOf } from './targets.ts';
 
-/** The list should not move while somebody chooses. */
+/** Refresh rarely, so that the list does not change during a selection. */
 const everyMs = 60_000;
 
 function useTargets(): { readonly targets: readonly Target[]; readonly otherwise: string } {

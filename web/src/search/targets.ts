@@ -5,7 +5,7 @@ import { asRecord } from '../json.ts';
 import { sections } from '../sections.ts';
 import { roleHref } from '../verwalter/roles/links.ts';
 
-/** Something that the search finds. */
+/** A search result. */
 export interface Target {
   readonly kind: 'page' | 'host' | 'service' | 'container' | 'cgroup' | 'process' | 'metric';
   readonly title: string;
@@ -63,7 +63,9 @@ export function targetsOf({ hasScheduler, hosts, overview, processes, metrics }:
   ];
 }
 
-/** Targets that contain all words: equal titles first, then those that begin with the text, then those that contain it. */
+/**
+ * Targets that contain all words: equal titles first, then those that begin with the text, then those that contain it.
+ */
 export function bestMatches(targets: readonly Target[], text: string): readonly Target[] {
   const wanted = text.trim().toLowerCase();
   const words = wanted.split(/\s+/);

@@ -17,7 +17,7 @@ export interface RemoteTerminal {
   close(): void;
 }
 
-/** A terminal without colours and cursor movements: what a line of input and a text can show. */
+/** The page has only an input line and plain text, so request no colours or cursor movement. */
 const terminal = { columns: 100, rows: 30, type: 'dumb' };
 
 export function connect({ name, host, argv }: Asked, events: TerminalEvents): RemoteTerminal {

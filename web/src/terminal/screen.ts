@@ -1,9 +1,9 @@
-/** As much as a person scrolls back; more makes the page slow. */
+/** Scrollback limit. More slows the page down. */
 const mostLetters = 200_000;
 
 /**
- * The text of a terminal after further output. It knows the end of a line, its beginning and the backspace; other control
- * sequences are left out, because the terminal says that it is a simple one.
+ * Appends output to the terminal text. Handles line feed, carriage return and backspace. Drops other control sequences,
+ * because the terminal type is `dumb`.
  */
 export function shown(text: string, output: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is removed

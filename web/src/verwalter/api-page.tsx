@@ -6,7 +6,7 @@ import { asList, asText, member } from '../json.ts';
 
 const everyMs = 300_000;
 const formats = ['json', 'pretty', 'gron'] as const;
-/** These answer text of their own, in no other format. */
+/** These paths return only plain text. */
 const textPaths = new Set([
   ...['/metrics', '/metrics/node', '/v1/scheduler_debug_info', '/v1/render_log'],
   ...['', '/v1'].flatMap((under) => ['', '/explorer-js', '/explorer-css'].map((part) => `${under}/graphiql${part}`)),
@@ -38,8 +38,8 @@ export function ApiPage() {
         <div class="bar">
           <h2 id="api-title">Addresses</h2>
           <p class="muted">
-            {shown.length === all.length ? all.length : `${shown.length} of ${all.length}`}; JSON is had as CBOR too, by{' '}
-            <code>.cbor</code>. Programs on other hosts need a token.
+            {shown.length === all.length ? all.length : `${shown.length} of ${all.length}`}; JSON is also available as
+            CBOR, with <code>.cbor</code>. Programs on other hosts need a token.
           </p>
           <input
             type="search"

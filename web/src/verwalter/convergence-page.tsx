@@ -25,7 +25,7 @@ const words: Readonly<Record<Progress, string>> = {
   unreachable: 'not reachable',
 };
 
-/** How far each node is with the leader's schedule. */
+/** Shows each node's progress in applying the leader's schedule. */
 export function ConvergencePage() {
   const { overview, connection, receivedAtMs } = useLive();
   const isLive = connection.kind === 'live';

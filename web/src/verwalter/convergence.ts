@@ -1,6 +1,6 @@
 import type { NodeOverview, Overview } from '../api.ts';
 
-/** How far a node is with the leader's schedule. */
+/** A node's progress in applying the leader's schedule. */
 export type Progress = 'converged' | 'rendering' | 'failed' | 'fetching' | 'unreachable' | 'none';
 
 export interface Convergence {
@@ -12,7 +12,7 @@ export interface Convergence {
 const order: readonly Progress[] = ['unreachable', 'failed', 'none', 'fetching', 'rendering', 'converged'];
 
 export function convergenceOf({ nodes, schedule, leaderId }: Overview): readonly Convergence[] {
-  // What the leader holds is what all are to come to; without one, what this node holds.
+  // The target is the leader's schedule, or this node's if there is no leader.
   const wanted = nodes.find(({ id }) => id === leaderId)?.scheduleHash ?? schedule?.hash ?? null;
   return nodes
     .map((node) => ({ node, progress: progressOf(node, wanted) }))

@@ -15,7 +15,7 @@ import { currentName } from './schedule-url.ts';
 const backupsEveryMs = 60_000;
 const shownAtFirst = 200;
 
-/** What another schedule means: ?from=…&to=…, each "current", a hash or a snapshot. */
+/** Compares two schedules: ?from=…&to=…, each "current", a hash or a snapshot. */
 export function DiffPage({ place }: PageProps) {
   const { value, problem } = usePoll<unknown>('/v1/backups', backupsEveryMs);
   const backups = asList(value).map(String);
@@ -41,7 +41,7 @@ export function DiffPage({ place }: PageProps) {
   );
 }
 
-/** A change of today is looked for most often: the oldest of the hours that are kept. */
+/** Users usually look for today's changes, so default to the oldest hourly snapshot. */
 function oldestHourOf(backups: readonly string[]): string {
   return backups.filter((name) => name.startsWith('hourly-')).at(-1) ?? backups.at(-1) ?? '';
 }
@@ -104,7 +104,7 @@ function Difference({ before, after }: { before: Held; after: Held }) {
       {moves.length > 0 && <Moves moves={moves} />}
       {others.length > 0 && (
         <p class="note">
-          Beside what runs where, these differ:{' '}
+          Other differences:{' '}
           {others.map((path) => (
             <code key={path} class="other-part">
               {path}

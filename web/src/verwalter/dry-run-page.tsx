@@ -5,10 +5,10 @@ import { useSession } from '../session.ts';
 import { DryRunResult } from './dry-run-result.tsx';
 import { type Answer, ask, type DryRun } from './recordings.ts';
 
-/** What the agent takes. */
+/** The agent's request size limit. */
 const mostBytes = 1024 * 1024;
 
-/** A scheduler over the last recorded rounds, before it goes live. */
+/** Tests a scheduler on the latest recorded rounds before it goes live. */
 export function DryRunPage() {
   const blocked = forbidden(useSession().person, 'admin');
   const [text, setText] = useState('');
@@ -99,7 +99,7 @@ export function DryRunPage() {
   );
 }
 
-/** Below the folder that was chosen: `v1/lib/x.lua` is `lib/x.lua`. */
+/** The path relative to the chosen folder: `v1/lib/x.lua` becomes `lib/x.lua`. */
 function pathOf(file: File): string {
   return file.webkitRelativePath === '' ? file.name : file.webkitRelativePath.split('/').slice(1).join('/');
 }

@@ -2,7 +2,6 @@ import { Mark } from '../mark.tsx';
 import { MovesTable } from './moves-table.tsx';
 import { type Answer, type DryRun, timeText } from './recordings.ts';
 
-/** What came of a dry run; nothing of it was applied. */
 export function DryRunResult({ answer, movesAre }: { answer: Answer<DryRun>; movesAre: string }) {
   if ('problem' in answer) {
     return (
@@ -16,7 +15,7 @@ export function DryRunResult({ answer, movesAre }: { answer: Answer<DryRun>; mov
     <div class="result" role="status">
       <p>
         <Mark tone={failed.length > 0 ? 'bad' : changed > 0 ? 'warn' : 'good'} />{' '}
-        {rounds === 0 && 'No round is recorded that it could run over.'}
+        {rounds === 0 && 'There are no recorded rounds to run.'}
         {rounds > 0 &&
           `${rounds} ${rounds === 1 ? 'round' : 'rounds'}: ${failed.length} failed, ${changed} with another schedule.`}
       </p>

@@ -10,7 +10,7 @@ import { type Named, nameOf, useNames } from './names.ts';
 const everyMs = 1_000;
 const tones: Readonly<Record<string, Tone>> = { leader: 'good', follower: 'good' };
 
-/** Who leads, and how it came to it, as this node sees it. */
+/** The leader and the election history, as this node sees them. */
 export function ElectionPage() {
   const { value, problem } = usePoll<unknown>('/v1/election', everyMs);
   const names = useNames();
@@ -58,7 +58,7 @@ function State({ election, names }: { election: Election; names: readonly Named[
         <Fact term={state === 'leader' ? 'Next ping' : 'Deadline'}>
           {endsInMs === null ? unknown : `in ${formatCount(Math.max(0, endsInMs))} ms`}
         </Fact>
-        <Fact term="What it knows of its peers">{election.peersAreFresh ? 'is fresh' : 'is old: it does nothing'}</Fact>
+        <Fact term="Peer list">{election.peersAreFresh ? 'is fresh' : 'is stale: the node is passive'}</Fact>
         <Fact term="A minority may lead">{election.allowMinority ? 'yes' : 'no'}</Fact>
       </dl>
     </section>

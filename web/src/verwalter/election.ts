@@ -1,6 +1,6 @@
 import { asList, asNumber, asRecord, asText, member } from '../json.ts';
 
-/** GET /v1/election, as far as it is shown. */
+/** The fields of GET /v1/election that pages use. */
 export interface Election {
   readonly state: string;
   readonly epoch: number;
@@ -14,7 +14,7 @@ export interface Election {
   readonly peersAreFresh: boolean;
   readonly allowMinority: boolean;
   readonly counts: readonly (readonly [name: string, count: number])[];
-  /** Changes of this node's part, newest first; null: this agent keeps none. */
+  /** This node's role changes, newest first; null if the agent does not record them. */
   readonly timeline: readonly Turn[] | null;
 }
 
@@ -58,7 +58,7 @@ function readTurn(value: unknown): readonly Turn[] {
   return [{ atMs, epoch, role, leader: asText(member(value, 'leader')) }];
 }
 
-/** What this node is doing, in words. */
+/** Describes this node's election state. */
 export function electionWords(state: string): string {
   switch (state) {
     case 'leader':

@@ -1,7 +1,7 @@
 import { Mark } from '../mark.tsx';
 import type { Move } from './recordings.ts';
 
-/** Longer lists are for `stellwerk verwalter diff`. */
+/** Use `stellwerk verwalter diff` for longer lists. */
 const mostRows = 200;
 
 const tones = { started: 'good', stopped: 'bad', moved: 'warn', changed: 'idle' } as const;

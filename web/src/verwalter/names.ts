@@ -9,7 +9,7 @@ export interface Named {
 
 const everyMs = 10_000;
 
-/** All nodes of the cluster that this one knows, itself the first. */
+/** All known nodes, starting with this one. */
 export function useNames(): readonly Named[] {
   const { value } = usePoll<unknown>('/v1/peers', everyMs);
   return [member(value, 'self'), ...asList(member(value, 'peers'))].flatMap((node) => {
@@ -18,7 +18,7 @@ export function useNames(): readonly Named[] {
   });
 }
 
-/** Of a node by its id; the beginning of the id where it is not known. */
+/** The name of a node, or a prefix of its id if it is unknown. */
 export function nameOf(names: readonly Named[], id: string): string {
   return names.find((named) => named.id === id)?.hostname ?? `${id.slice(0, 8)}…`;
 }

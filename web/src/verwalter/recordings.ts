@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { asText, member } from '../json.ts';
 
-/** Shapes of /v1/recordings, as src/verwalter/recording/recording-routes.ts makes them. */
+/** Response types of /v1/recordings (src/verwalter/recording/recording-routes.ts). */
 export interface RoundHead {
   readonly id: number;
   readonly timestamp: number;
@@ -39,7 +39,7 @@ export interface DryRun {
   readonly failed: readonly { readonly id: number; readonly timestamp: number; readonly error: string }[];
   readonly changed_rounds: number;
   readonly moves: readonly Move[];
-  /** Of one round with a changed input only. */
+  /** Present only for a single round with modified input. */
   readonly log?: string;
   readonly output?: unknown;
 }
@@ -70,7 +70,7 @@ export async function ask<T>(path: string, body?: unknown): Promise<Answer<T>> {
 
 const newRoundsMs = 5000;
 
-/** The rounds of the last `spanMs`, and what is recorded from then on. */
+/** Loads the rounds of the last `spanMs`, then polls for new ones. */
 export function useRounds(spanMs: number): {
   readonly rounds: readonly RoundHead[] | null;
   readonly problem: string | null;
@@ -105,13 +105,13 @@ export function useRounds(spanMs: number): {
   return { rounds, problem };
 }
 
-/** What is at `path`, asked once; null while it is on its way. */
+/** Fetches `path` once. Returns null while loading. */
 export function useOnce<T>(path: string | null): Answer<T> | null {
   const [held, setHeld] = useState<{ readonly path: string; readonly answer: Answer<T> } | null>(null);
   useEffect(() => {
     if (path === null) return;
     let gone = false;
-    // Who drags the slider means only where it stops.
+    // Debounce, so that dragging the slider fetches only the final position.
     const timer = setTimeout(async () => {
       const answer = await ask<T>(path);
       if (!gone) setHeld({ path, answer });
@@ -124,7 +124,7 @@ export function useOnce<T>(path: string | null): Answer<T> | null {
   return held?.path === path ? held.answer : null;
 }
 
-/** What RFC 7396 makes `after` out of `before` with. */
+/** Computes the RFC 7396 merge patch from `before` to `after`. */
 export function mergePatch(before: unknown, after: unknown): unknown {
   const isRecord = (value: unknown): value is Record<string, unknown> =>
     typeof value === 'object' && value !== null && !Array.isArray(value);

@@ -1,26 +1,26 @@
 import { asNumber, asRecord, type JsonRecord, member } from '../json.ts';
 
-/** What another schedule means for one daemon of a role on one node. */
+/** A change to one daemon of a role on one node. */
 export interface Move {
   readonly role: string;
   readonly node: string;
   /** Empty: the role itself, which has no daemons or whose variables changed. */
   readonly daemon: string;
   readonly kind: 'started' | 'stopped' | 'moved' | 'changed';
-  /** Instances there before and after; both the same where only what is run has changed. */
+  /** Instance counts before and after. They are equal if only the daemon's settings changed. */
   readonly before: number;
   readonly after: number;
   /** How many start, stop, or come from elsewhere. */
   readonly count: number;
-  /** Of what was moved. */
+  /** The source node of a move. */
   readonly fromNode?: string;
-  /** Keys whose values differ, of what was changed. */
+  /** For a change: the keys whose values differ. */
   readonly keys?: readonly string[];
 }
 
 interface Placed {
   readonly instances: number;
-  /** Whatever else is said of it. */
+  /** All other fields. */
   readonly rest: JsonRecord;
 }
 
@@ -49,7 +49,7 @@ function movesOf(role: string, daemon: string, old: ByNode, fresh: ByNode): read
     const [was, is] = [count(old, node), count(fresh, node)];
     const at = { role, node, daemon, before: was, after: is };
     let wanted = is - was;
-    // What stops elsewhere comes here: to the scheduler it is the same instance.
+    // Pair a start here with a stop elsewhere, and report them as one move.
     for (const from of surplus) {
       const taken = Math.min(from.left, wanted);
       if (taken <= 0) continue;
@@ -60,7 +60,7 @@ function movesOf(role: string, daemon: string, old: ByNode, fresh: ByNode): read
     if (wanted > 0) moves.push({ ...at, kind: 'started', count: wanted });
     const [saidOld, saidNew] = [old.get(node)?.rest, fresh.get(node)?.rest];
     const keys = saidOld === undefined || saidNew === undefined ? [] : differing(saidOld, saidNew);
-    // What does not run may change as it likes.
+    // Ignore changes to daemons without instances.
     if (keys.length === 0 || (daemon !== '' && Math.min(was, is) === 0)) continue;
     moves.push({ ...at, kind: 'changed', count: Math.max(1, Math.min(was, is)), keys });
   }
@@ -81,7 +81,7 @@ function rolesWithDaemons(data: unknown): readonly string[] {
   return rolesOfNodes(data).flatMap(([, role, said]) => (Object.keys(asRecord(said.daemons)).length > 0 ? [role] : []));
 }
 
-/** "[role, daemon]" → node → what is there. */
+/** "[role, daemon]" → node → placement. */
 function placements(data: unknown, served: ReadonlySet<string>): ReadonlyMap<string, ByNode> {
   const found = new Map<string, ByNode>();
   const put = (role: string, daemon: string, node: string, placed: Placed): void => {
@@ -95,7 +95,7 @@ function placements(data: unknown, served: ReadonlySet<string>): ReadonlyMap<str
       const { instances, ...own } = asRecord(said);
       put(role, daemon, node, { instances: Math.max(0, asNumber(instances) ?? 0), rest: own });
     }
-    // A role that is only rendered counts as one; of others their daemons tell.
+    // A role without daemons counts as one instance. Other roles are counted by their daemons.
     put(role, '', node, { instances: served.has(role) ? 0 : 1, rest });
   }
   return found;
@@ -107,7 +107,7 @@ function differing(a: JsonRecord, b: JsonRecord): readonly string[] {
     .sort();
 }
 
-/** The same text for the same value, in whatever order its keys come. */
+/** Serialises a value independently of key order. */
 function sorted(value: unknown): string {
   return (
     JSON.stringify(value, (_, each: unknown) =>
@@ -118,7 +118,7 @@ function sorted(value: unknown): string {
   );
 }
 
-/** What differs beside nodes: "vars", "state.web" …, two levels deep. */
+/** Lists differences outside `nodes`, two levels deep: "vars", "state.web" … */
 export function otherDifferences(before: unknown, after: unknown): readonly string[] {
   const paths: string[] = [];
   for (const part of differing(asRecord(before), asRecord(after))) {

@@ -1,6 +1,6 @@
 export const currentName = 'current';
 
-/** "current", a hash, or the name of a snapshot → where it is had. */
+/** The URL for "current", a hash, or a snapshot name. */
 export function scheduleUrl(name: string): string {
   if (name === currentName) return '/v1/schedule';
   if (/^[0-9a-f]{64}$/.test(name)) return `/v1/schedule/${name}`;

@@ -16,10 +16,10 @@ const spans = [
   { name: '24 h', ms: 24 * hourMs },
 ] as const;
 
-/** Any round that this node has led: what it saw, what it decided, what moved, and what would have if. */
+/** Browses the rounds that this node has led: input, decision, moves and what-if runs. */
 export function TimeTravelPage({ place }: PageProps) {
   const wanted = Number(place.params.get('round') ?? Number.NaN);
-  // Ids are times: a link to an older round finds it.
+  // Ids are timestamps, so pick a span that includes the linked round.
   const [spanMs, setSpanMs] = useState(() => spans.find(({ ms }) => Date.now() - wanted < ms)?.ms ?? hourMs);
   const { rounds, problem } = useRounds(spanMs);
   const all = rounds ?? [];
@@ -28,7 +28,7 @@ export function TimeTravelPage({ place }: PageProps) {
   const round = all[index];
   const before = all[index - 1];
   const newest = all.at(-1)?.id;
-  // The round that is looked at stays, whatever is recorded meanwhile: somebody may be editing its input.
+  // Keep the selected round when new ones arrive, because the user may be editing its input.
   useEffect(() => {
     if (found < 0 && newest !== undefined) setParams({ round: String(newest) });
   }, [found, newest]);
@@ -67,7 +67,7 @@ export function TimeTravelPage({ place }: PageProps) {
   );
 }
 
-/** To a percent of the slider. */
+/** Tick positions per percent of the slider. */
 const tickSteps = 4;
 
 function show(round: RoundHead | undefined) {
@@ -169,7 +169,7 @@ function RoundView({ head, before }: RoundViewProps) {
         {head.ok ? (
           <p>
             <Mark tone="good" /> schedule <code title={head.hash ?? ''}>{shortHash(head.hash)}</code>
-            {head.changed ? ', another than before' : ', as before'}
+            {head.changed ? ', changed' : ', as before'}
           </p>
         ) : (
           <p class="trouble">
@@ -178,7 +178,7 @@ function RoundView({ head, before }: RoundViewProps) {
         )}
         {diff !== null && 'problem' in diff && <p class="trouble">{diff.problem}</p>}
         {diff !== null && 'value' in diff && diff.value.moves.length === 0 && (
-          <p class="muted">Nothing moves: only what nodes do not render is different.</p>
+          <p class="muted">Nothing moves: the differences do not affect rendering.</p>
         )}
         {diff !== null && 'value' in diff && diff.value.moves.length > 0 && (
           <MovesTable moves={diff.value.moves} caption="What this round moved" />

@@ -9,7 +9,7 @@ interface Props {
   readonly round: Round;
 }
 
-/** The round once more, with another input or another scheduler. */
+/** Reruns the round with a different input or scheduler. */
 export function WhatIf(props: Props) {
   return (
     <section aria-labelledby="what-if-title">
@@ -88,7 +88,7 @@ function Editors({ round }: Props) {
         </button>
         {blocked !== null && <span class="muted">{blocked}</span>}
       </p>
-      {answer !== null && <DryRunResult answer={answer} movesAre="What would have moved, seen from what was decided" />}
+      {answer !== null && <DryRunResult answer={answer} movesAre="Moves relative to the recorded schedule" />}
     </>
   );
 }

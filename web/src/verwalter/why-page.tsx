@@ -11,10 +11,10 @@ import { setParams } from '../place.ts';
 import { nameOf, useNames } from './names.ts';
 
 const everyMs = 5_000;
-/** The whole schedule, only for the names of its roles. */
+/** Poll rarely, because this fetches the whole schedule just for the role names. */
 const rolesEveryMs = 60_000;
 
-/** Why a role is on which node and not on others: ?role=NAME. */
+/** Explains the placement of a role: ?role=NAME. */
 export function WhyPage({ place }: PageProps) {
   const role = place.params.get('role');
   const { value: schedule, problem } = usePoll<unknown>('/v1/schedule', rolesEveryMs);
@@ -43,14 +43,13 @@ export function WhyPage({ place }: PageProps) {
   );
 }
 
-/** Names of all roles of a schedule. */
 export function rolesIn(data: unknown): readonly string[] {
   const ofNodes = Object.values(asRecord(member(data, 'nodes'))).map((node) => member(node, 'roles'));
   const all = [member(data, 'roles'), member(data, 'explain'), ...ofNodes];
   return [...new Set(all.flatMap((each) => Object.keys(asRecord(each))))].sort();
 }
 
-/** Where a scheduler says what holds for all: what has no place on any node. */
+/** Schedulers use this key for reasons that apply to all nodes, such as unplaced instances. */
 const everyNode = '*';
 
 function Explained({ role }: { role: string }) {

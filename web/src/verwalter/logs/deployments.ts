@@ -6,7 +6,7 @@ export interface IndexEntry {
   readonly atMs: number;
   readonly id: string;
   readonly place: LogPlace;
-  /** Of the render file, of an action. */
+  /** For an action, the render file. */
   readonly detail: string | null;
   readonly marker: string;
 }
@@ -17,11 +17,11 @@ export interface RoleRender {
   readonly startMs: number;
   /** Null: it has not ended, or the agent was killed. */
   readonly endMs: number | null;
-  /** How much it wrote; null where it has not ended in the same file. */
+  /** Size of its output; null unless it ended in the same file. */
   readonly bytes: number | null;
-  /** Render files; one that was begun and not finished has failed. */
+  /** Render files. One that started but did not finish has failed. */
   readonly actions: readonly { readonly file: string; readonly finished: boolean; readonly place: LogPlace }[];
-  /** Logs of other programs, where they ended when the role was rendered. */
+  /** The end positions of other programs' logs when the role was rendered. */
   readonly external: readonly LogPlace[];
 }
 
@@ -30,7 +30,7 @@ export interface Deployment {
   readonly startMs: number;
   readonly endMs: number | null;
   readonly outcome: 'running' | 'finished' | 'failed';
-  /** Its text that belongs to all roles. */
+  /** The log text that is common to all roles. */
   readonly global: LogPlace | null;
   readonly changes: LogPlace | null;
   readonly roles: readonly RoleRender[];
@@ -38,14 +38,14 @@ export interface Deployment {
 
 export interface IndexRead {
   readonly entries: readonly IndexEntry[];
-  /** Lines that are none of an index. */
+  /** Number of invalid lines. */
   readonly broken: number;
 }
 
 /** Lines of an index, oldest first. `cut`: the text begins in the middle of a line. */
 export function readIndex(text: string, cut: boolean): IndexRead {
   const lines = text.split('\n').slice(cut ? 1 : 0);
-  // A line that is being written at the moment has no end yet.
+  // The last line may still be incomplete.
   if (!text.endsWith('\n')) lines.pop();
   const entries: IndexEntry[] = [];
   let broken = 0;
@@ -108,7 +108,7 @@ type RoleDraft = Omit<Draft<RoleRender>, 'actions' | 'external'> & {
 };
 type DeploymentDraft = Omit<Draft<Deployment>, 'roles'> & { roles: RoleDraft[] };
 
-/** Deployments, newest first. One whose beginning is not among the entries is there as far as it is known. */
+/** Groups entries into deployments, newest first. Includes partial ones whose start is missing. */
 export function groupDeployments(entries: readonly IndexEntry[]): readonly Deployment[] {
   const byId = new Map<string, DeploymentDraft>();
   for (const entry of entries) {
@@ -151,7 +151,7 @@ export function groupDeployments(entries: readonly IndexEntry[]): readonly Deplo
         role?.external.push(place);
         break;
       default:
-        // Of a later version.
+        // Ignore entries from newer versions.
         break;
     }
   }
@@ -170,7 +170,7 @@ function startRole(startMs: number, place: LogPlace): RoleDraft {
   };
 }
 
-/** Those that rendered a role, with that role alone; all for null. */
+/** Keeps the deployments that rendered a role, reduced to that role. Null keeps everything. */
 export function ofRole(deployments: readonly Deployment[], role: string | null): readonly Deployment[] {
   if (role === null) return deployments;
   return deployments.flatMap((deployment) => {

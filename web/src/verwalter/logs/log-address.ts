@@ -1,4 +1,4 @@
-/** Which log of this node: its path below /v1/log, as "role/web" or "external/nginx". */
+/** Identifies a log by its path below /v1/log, such as "role/web" or "external/nginx". */
 export type LogPath = 'index' | 'global' | 'changes' | `role/${string}` | `external/${string}`;
 
 /** Where a piece of a log begins. */
@@ -10,12 +10,12 @@ export interface LogPlace {
   readonly offset: number;
 }
 
-/** A place to look from; "end": the file's last piece. */
+/** The start position of a view. "end" selects the last chunk of the file. */
 export interface LogView extends Omit<LogPlace, 'offset'> {
   readonly offset: number | 'end';
 }
 
-/** Null: no path of a log. An alias has one segment, a file below it may have more. */
+/** Returns null for an invalid log path. An alias has one segment; a file below it may have more. */
 export function readLogPath(text: string): LogPath | null {
   if (text === 'index' || text === 'global' || text === 'changes') return text;
   return /^(role|external)\/[^/]+$/.test(text) ? (text as LogPath) : null;
@@ -25,22 +25,21 @@ function encoded(path: string): string {
   return path.split('/').map(encodeURIComponent).join('/');
 }
 
-/** Of the list of its files. */
+/** The URL of a log's file list. */
 export function listUrl(log: LogPath): string {
   return `/v1/log/${encoded(log)}`;
 }
-/** Of a file as it is. */
+/** The URL of a raw log file. */
 export function fileUrl(log: LogPath, file: string): string {
   return `${listUrl(log)}/${encoded(file)}`;
 }
 
-/** The page that shows a log from some byte on. */
+/** Links to the page that shows a log from an offset. */
 export function tailHref({ log, file, offset }: LogView): string {
   const params = new URLSearchParams({ log, file, from: String(offset) });
   return `/logs/tail?${params}`;
 }
 
-/** For a person. */
 export function logTitle(log: LogPath): string {
   const [kind = '', name = ''] = log.split('/');
   switch (kind) {

@@ -2,7 +2,7 @@ import { asList, asNumber, asText, member } from '../../json.ts';
 import { fileUrl, type LogPath } from './log-address.ts';
 import type { Piece, Span } from './tail.ts';
 
-/** GET /v1/log/… of a log: its files, newest first. */
+/** An entry of a log's file list (GET /v1/log/…), which is sorted newest first. */
 export interface LogFile {
   readonly name: string;
   readonly bytes: number;

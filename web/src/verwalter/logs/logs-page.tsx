@@ -15,7 +15,7 @@ import { OtherNodes } from './nodes-line.tsx';
 import { useIndex } from './use-index.ts';
 
 const rolesEveryMs = 10_000;
-/** More at a click. */
+/** More are shown on request. */
 const shownAtFirst = 50;
 
 /** Deployments of this node, newest first; of one role with ?role=, each line of the index with ?raw=1. */
@@ -174,7 +174,7 @@ function RoleRow({ role }: { role: RoleRender }) {
         {role.endMs === null ? 'not ended' : formatTook(role.endMs - role.startMs)}
       </td>
       <td data-label="Render files" class="wrap">
-        {role.actions.length === 0 && <span class="muted">none came to its commands</span>}
+        {role.actions.length === 0 && <span class="muted">no commands were run</span>}
         {role.actions.map(({ file, finished, place }) => (
           <span key={place.offset} class="each" title={file}>
             {!finished && <Mark tone="bad" />}
@@ -194,7 +194,7 @@ function RoleRow({ role }: { role: RoleRender }) {
   );
 }
 
-/** The folder of the configuration is the same for all. */
+/** Omits the configuration folder, which all files share. */
 function templatePath(file: string): string {
   return file.replace(/^.*\/templates\//, '');
 }
@@ -246,7 +246,7 @@ function Marks({ marks }: { marks: readonly IndexEntry[] }) {
   );
 }
 
-/** Logs beside those of deployments. */
+/** Logs other than deployment logs. */
 function Others({ external }: { external: readonly string[] }) {
   const tail = (log: 'global' | 'changes' | 'index') => tailHref({ log, file: 'latest', offset: 'end' });
   return (

@@ -3,7 +3,7 @@ import { asList, asText, member } from '../../json.ts';
 
 const everyMs = 10_000;
 
-/** Logs are each node's own: the same page of the others. */
+/** Logs are local to each node, so link to the same page on the other nodes. */
 export function OtherNodes({ path }: { path: string }) {
   const { value } = usePoll<unknown>('/v1/peers', everyMs);
   const peers = asList(member(value, 'peers')).flatMap((peer) => {

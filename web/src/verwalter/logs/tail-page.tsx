@@ -29,7 +29,7 @@ export function TailPage({ place }: PageProps) {
 
 function LogTail({ log, params }: { log: LogPath; params: URLSearchParams }) {
   const asked = params.get('file');
-  // What is called latest may be another file in an hour: once looked at, it goes by its own name.
+  // `latest` changes on rotation, so resolve it to the real file name once.
   const named = asked === 'latest' ? null : asked;
   const from = params.get('from') === 'end' ? 'end' : Math.max(0, Math.floor(Number(params.get('from') ?? 0)) || 0);
   const [follows, setFollows] = useState(params.get('follow') === '1');
@@ -97,10 +97,10 @@ function Controls({ state: { tail, before, after, toEnd }, follows, onFollow }: 
   );
 }
 
-/** What is within this of the end counts as the end. */
+/** A scroll position this close to the end counts as the end. */
 const nearEndPx = 40;
 
-/** Text as it is: whatever a program wrote, markup too, is shown and not obeyed. */
+/** Shows the log as plain text. Markup in it is never interpreted. */
 function Text({ tail, follows }: { tail: Tail; follows: boolean }) {
   const box = useRef<HTMLElement>(null);
   const was = useRef({ first: tail.first, height: 0, atEnd: true });
@@ -108,7 +108,7 @@ function Text({ tail, follows }: { tail: Tail; follows: boolean }) {
   useLayoutEffect(() => {
     const element = box.current;
     if (element === null) return;
-    // What came before pushes nothing away from under the eyes; who is at the end stays there.
+    // Keep the visible lines in place when text is prepended. A view at the end stays at the end.
     if (tail.first < was.current.first) element.scrollTop += element.scrollHeight - was.current.height;
     else if (follows && was.current.atEnd) element.scrollTop = element.scrollHeight;
     was.current = { ...was.current, first: tail.first, height: element.scrollHeight };
@@ -117,7 +117,7 @@ function Text({ tail, follows }: { tail: Tail; follows: boolean }) {
     <section
       class="log-text"
       ref={box}
-      // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard (WCAG 2.1.1)
+      // biome-ignore lint/a11y/noNoninteractiveTabindex: scrollable areas must be focusable (WCAG 2.1.1)
       tabIndex={0}
       aria-label="Text of the log"
       onScroll={({ currentTarget: { scrollHeight, scrollTop, clientHeight } }) => {
@@ -148,7 +148,7 @@ function Ways({ log, file, offset }: { log: LogPath; file: string; offset: numbe
   );
 }
 
-/** Logs go on in other files. */
+/** Links to the previous and next files of a log. */
 function Neighbours({ log, name, files }: { log: LogPath; name: string; files: readonly LogFile[] | null }) {
   const at = files?.findIndex((file) => file.name === name) ?? -1;
   const isOwn = !log.startsWith('external/');

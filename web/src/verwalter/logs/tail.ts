@@ -1,13 +1,13 @@
-/** The piece of a file that is held: bytes first … first + bytes.length of a file that has `size` by now. */
+/** The loaded part of a file: bytes first … first + bytes.length. `size` is the current file size. */
 export interface Tail {
   readonly first: number;
   readonly bytes: Uint8Array;
   readonly size: number;
 }
 
-/** What is asked for at once. */
+/** Size of one request. */
 export const pieceBytes = 16 * 1024;
-/** Followed for hours a log must not fill the browser: its oldest part goes. */
+/** Older data is dropped, so that following a log for hours does not exhaust memory. */
 export const heldBytes = 1024 * 1024;
 
 export interface Span {
@@ -19,36 +19,36 @@ export function endOf({ first, bytes }: Tail): number {
   return first + bytes.length;
 }
 
-/** The piece before what is held; null: it begins at the beginning. */
+/** The range before the loaded part, or null at the start of the file. */
 export function spanBefore({ first }: Tail): Span | null {
   return first === 0 ? null : { first: Math.max(0, first - pieceBytes), last: first - 1 };
 }
 
 /**
- * The piece after what is held. It begins with the last byte that is held: a question for bytes that are not there yet
- * would be an error.
+ * The range after the loaded part. It includes the last loaded byte, because a range that starts beyond the end of the
+ * file is an error.
  */
 export function spanAfter(tail: Tail, most = pieceBytes): Span {
   const end = endOf(tail);
   return { first: Math.max(0, end - 1), last: end + most - 1 };
 }
 
-/** A piece that came for one of these spans. `cut`: the file is shorter than what is held of it: it is another one. */
+/** The result of `join`. `cut` means that the file is shorter than the loaded part, so it was replaced. */
 export type Joined = { readonly kind: 'tail'; readonly tail: Tail } | { readonly kind: 'cut' };
 
 export interface Piece {
   readonly first: number;
   readonly bytes: Uint8Array;
-  /** Of the whole file. */
+  /** Size of the whole file. */
   readonly size: number;
 }
 
-/** Puts a piece before or after what is held, and keeps the rest of what is too much at the other side. */
+/** Prepends or appends a piece, and trims any excess from the opposite end. */
 export function join(tail: Tail, piece: Piece): Joined {
   const size = piece.size;
   if (size < endOf(tail)) return { kind: 'cut' };
   const pieceEnd = piece.first + piece.bytes.length;
-  // What lies apart is not joined: something asked for twice came late.
+  // Ignore a piece that is not adjacent. It is a late response to a duplicate request.
   if (piece.first > endOf(tail) || pieceEnd < tail.first) return { kind: 'tail', tail: { ...tail, size } };
   const first = Math.min(tail.first, piece.first);
   const bytes = new Uint8Array(Math.max(endOf(tail), pieceEnd) - first);
@@ -62,7 +62,7 @@ export function join(tail: Tail, piece: Piece): Joined {
 
 const decoder = new TextDecoder();
 
-/** As text: without the halves of characters at both ends, which belong to other pieces. */
+/** Decodes the text, omitting partial characters at both ends. */
 export function textOf({ first, bytes, size }: Tail): string {
   let from = 0;
   if (first > 0) while (from < bytes.length && from < 3 && isContinuation(bytes[from])) from += 1;
@@ -78,12 +78,12 @@ function lengthOf(byte: number): number {
   return byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1;
 }
 
-/** Whether a character has begun at the end and not ended: somebody is writing. */
+/** True if the bytes end within a character, as happens during a write. */
 function isOpen(bytes: Uint8Array): boolean {
   return wholeUntil(bytes) < bytes.length;
 }
 
-/** How many bytes are whole characters, as far as can be told from the last four. */
+/** The length without a trailing partial character. Inspects only the last four bytes. */
 function wholeUntil(bytes: Uint8Array): number {
   for (let at = bytes.length - 1; at >= 0 && at > bytes.length - 4; at -= 1) {
     const byte = bytes[at] ?? 0;

@@ -4,14 +4,14 @@ import { type IndexRead, readIndex } from './deployments.ts';
 import { fetchPiece, readFiles } from './log-files.ts';
 
 export interface IndexOfLogs {
-  /** Null: it has not come yet. */
+  /** Null until loaded. */
   readonly read: IndexRead | null;
   /** There is more than is shown. */
   readonly isPart: boolean;
   readonly problem: string | null;
 }
 
-/** Newest part of the index that is looked at. */
+/** Only this much is read from the end of the index. */
 export const indexBytes = 1024 * 1024;
 const everyMs = 5_000;
 
@@ -21,7 +21,7 @@ interface Held {
   readonly text: string;
 }
 
-/** The last MiB of the index, over as many days as that takes; looked at again every 5 s, and only for what is new. */
+/** Loads the last MiB of the index, across daily files. Polls for new entries every 5 s. */
 export function useIndex(): IndexOfLogs {
   const [index, setIndex] = useState<IndexOfLogs>({ read: null, isPart: false, problem: null });
   useEffect(() => {
@@ -44,7 +44,7 @@ export function useIndex(): IndexOfLogs {
   return index;
 }
 
-/** A text is what was wrong. */
+/** Returns a string on error. */
 async function load(held: Map<string, Held>): Promise<Omit<IndexOfLogs, 'problem'> | string> {
   const reply = await fetch('/v1/log/index', { signal: AbortSignal.timeout(everyMs * 2) });
   const listed: unknown = await reply.json().catch(() => null);

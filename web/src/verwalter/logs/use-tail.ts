@@ -24,24 +24,24 @@ interface Asked {
 
 const followMs = 500;
 const listEveryMs = 5_000;
-/** Followed from further behind, a log would only be caught up with late. */
+/** Catching up from further behind would take too long. */
 const farBehind = 16 * pieceBytes;
 
-/** Holds a piece of one file, from an offset on. */
+/** Loads part of a file, starting at an offset. */
 export function useTail({ log, file, from, follows }: Asked): TailState {
   const [tail, setTail] = useState<Tail | null>(null);
   const [files, setFiles] = useState<readonly LogFile[] | null>(null);
   const [problem, setProblem] = useState<string | null>(null);
   const held = useRef<Tail | null>(null);
   const running = useRef(false);
-  /** Moves on with the file: an answer about the one before is of no use. */
+  /** Incremented when the file changes, so that stale responses are ignored. */
   const generation = useRef(0);
   const hold = (next: Tail | null): void => {
     held.current = next;
     setTail(next);
   };
 
-  /** One question at a time: an answer is put beside what was held when it was asked for. */
+  /** One request at a time, because each response extends the data that was loaded when it was requested. */
   const load = async (span: Span, fresh: boolean, skip = 0): Promise<void> => {
     if (file === null || running.current) return;
     running.current = true;
@@ -56,7 +56,7 @@ export function useTail({ log, file, from, follows }: Asked): TailState {
     if (fresh || current === null) return hold(without(piece, span.first, skip));
     const joined = join(current, piece);
     if (joined.kind === 'tail') hold(joined.tail);
-    // Another program has begun its file anew.
+    // Another program has truncated its file.
     else hold({ first: 0, bytes: new Uint8Array(), size: 0 });
   };
   const toEnd = async (): Promise<void> => {
@@ -70,7 +70,7 @@ export function useTail({ log, file, from, follows }: Asked): TailState {
     generation.current += 1;
     running.current = false;
     if (from === 'end') return void toEnd();
-    // From the byte before: a log to which nothing was added since its end was noted has nothing at that place.
+    // Start one byte early, because the offset is the end of the file if nothing was appended since.
     const first = Math.max(0, from - 1);
     void load({ first, last: from + pieceBytes - 1 }, true, from - first);
   }, [log, file, from]);
@@ -117,7 +117,7 @@ export function useTail({ log, file, from, follows }: Asked): TailState {
   };
 }
 
-/** Takes away what was asked for only so that there is something. */
+/** Drops the bytes that were requested only to keep the range non-empty. */
 function without(piece: Piece, asked: number, skip: number): Tail {
   if (piece.first !== asked || piece.bytes.length < skip) return piece;
   return { ...piece, first: piece.first + skip, bytes: piece.bytes.subarray(skip) };

@@ -150,7 +150,7 @@ export function ServerBoxes({
   chosen: readonly string[];
   onChange: (chosen: readonly string[]) => void;
 }) {
-  // A server that is chosen and not known any more can be taken away, too.
+  // Include selected servers that are no longer known, so that they can be deselected.
   const all = [...new Set([...servers, ...chosen])].sort();
   return (
     <fieldset class="server-boxes">

@@ -1,14 +1,14 @@
 import { roleShape } from './role-facts.ts';
 import { isRecord, type Shape, shapeOf, wordsOf } from './shape.ts';
 
-/** Of the kind `api`: groups of services on servers, and their updates. */
+/** Data of the kind `api`: groups of services on servers, and their updates. */
 export interface ApiFacts {
   readonly groups: readonly Group[];
   /** Newest first. */
   readonly versions: readonly string[];
   /** By version and group: the steps that an update to it would take. */
   pipelineOf(version: string, group: string): readonly Step[];
-  /** What a version has, where the scheduler tells; null: it does not. */
+  /** The services of a version, or null if the scheduler does not list them. */
   servicesOf(version: string): readonly string[] | null;
 }
 
@@ -18,7 +18,7 @@ export interface Group {
   readonly autoUpdate: boolean;
   readonly services: readonly Service[];
   readonly update: Update | null;
-  /** Versions that an update came back from, and why. */
+  /** Versions that were rolled back, with the reason. */
   readonly failed: readonly (readonly [string, string])[];
 }
 
@@ -68,7 +68,7 @@ export function readApi(data: unknown, name: string, odd: string[]): ApiFacts {
   return {
     groups: state.each('groups').map(([group, shape]) => groupOf(group, shape, odd)),
     versions: [...new Set(role.texts('versions'))],
-    // Looked at when somebody chooses a version: then nobody reads a list of what was odd.
+    // Read lazily when a version is selected, so shape warnings are not shown.
     pipelineOf: (version, group) => stepsOf(info.at(version).at('group_pipelines'), group, []),
     servicesOf: (version) => (info.at(version).has('services') ? info.at(version).texts('services') : null),
   };
@@ -121,7 +121,7 @@ function updateOf(shape: Shape, odd: string[]): Update {
 function stepsOf(owner: Shape, key: string, odd: string[]): readonly Step[] {
   return owner.list(key).flatMap((item, index): Step[] => {
     const at = `${owner.path}.${key}[${index}]`;
-    // A step may be its name alone.
+    // A step may be just a name.
     const shape = shapeOf(typeof item === 'string' ? { name: item } : item, at, odd);
     const name = isRecord(item) || typeof item === 'string' ? shape.text('name') : null;
     if (name === null) {
@@ -151,14 +151,14 @@ function stepsOf(owner: Shape, key: string, odd: string[]): readonly Step[] {
 
 export type StepState = 'done' | 'current' | 'ahead';
 
-/** Steps `start` and `done` are the scheduler's own names for the ends. */
+/** The scheduler uses `start` and `done` for the two ends of a pipeline. */
 export function stepStates({ pipeline, step }: Update): readonly StepState[] {
   const at = step === 'start' ? -1 : pipeline.findIndex(({ name }) => name === step);
   if (step === 'done') return pipeline.map(() => 'done');
   return pipeline.map((_, index) => (at === -1 || index > at ? 'ahead' : index === at ? 'current' : 'done'));
 }
 
-/** What can be done about an update now, and what each does. */
+/** The actions that are currently available for an update. */
 export function updateButtons({ direction, pipeline, step }: Update): readonly UpdateButton[] {
   const mode = pipeline.find(({ name }) => name === step)?.forwardMode ?? null;
   if (direction === null || direction === 'forward') {
@@ -187,5 +187,5 @@ const ack = button('ack', 'Acknowledge', 'success');
 const pause = button('pause', 'Pause');
 const resume = button('resume', 'Resume', 'success');
 const skip = button('skip', 'Skip step', 'default', 'Go on to the next step without waiting?');
-const revert = button('revert', 'Revert', 'danger', 'Walk back to the version that ran before?');
+const revert = button('revert', 'Revert', 'danger', 'Roll back to the previous version?');
 const fail = button('error', 'Stop with an error', 'danger', 'Stop the update here and mark it as failed?');

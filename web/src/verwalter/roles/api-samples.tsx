@@ -2,7 +2,7 @@ import { Foldable } from '../../foldable.tsx';
 import type { Group } from './api-kind.ts';
 import { curlLine } from './curl-line.ts';
 
-/** The same by script: a line for each thing that the buttons of a group do. */
+/** A command line for each button of a group, for use in scripts. */
 export function ApiSamples({ role, group, newest }: { role: string; group: Group; newest: string | null }) {
   return (
     <Foldable summary="Show API">

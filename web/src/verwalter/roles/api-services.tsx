@@ -84,7 +84,7 @@ function ServiceRows({ role, group, service, servers }: RowProps) {
   );
 }
 
-/** Begins with what is, and keeps what is chosen until it is saved. */
+/** Starts with the current values and keeps edits until they are saved. */
 function EditService({ role, group, service, servers }: RowProps) {
   const [chosen, setChosen] = useState<readonly string[] | null>(null);
   const [typed, setTyped] = useState<number | null>(null);

@@ -20,7 +20,7 @@ interface Props {
   readonly now: number;
 }
 
-/** An update that is under way: where it is, what it waits for, and what can be done. */
+/** Shows a running update: its step, what it waits for, and the available actions. */
 export function UpdateProgress({ role, group, update, now }: Props) {
   const { source, target, direction, step, error } = update;
   const states = stepStates(update);
@@ -99,7 +99,7 @@ function waitsFor({ forwardMode, substeps }: Step, update: Update, now: number):
   if (stepMs === null || forwardTimeS === null) return part;
   const wholeMs = (forwardTimeS * 1000) / (forwardMode === 'smooth' ? (substeps ?? 1) : 1);
   const leftMs = stepMs + wholeMs - now;
-  // The scheduler goes on in a round of its own, and where health is not known, not at all.
+  // The step advances only in a scheduler round, and never while health is unknown.
   const left = leftMs > 0 ? `goes on in ${formatDuration(leftMs)}` : 'its time is up: it waits for health';
   return part === '' ? left : `${part}, ${left}`;
 }

@@ -5,13 +5,13 @@ export interface Button {
   readonly id: string;
   readonly title: string;
   readonly kind: ButtonKind;
-  /** Asked before; null: it is pressed at once. */
+  /** The confirmation prompt, or null if none is needed. */
   readonly confirm: string | null;
   readonly icon: string | null;
   readonly description: string | null;
-  /** Of `global_actions`: on the page Cluster too. */
+  /** For `global_actions`: also show the button on the Cluster page. */
   readonly home: boolean;
-  /** Sent with the press as it is. */
+  /** Sent unchanged with the action. */
   readonly data: unknown;
 }
 
@@ -26,7 +26,7 @@ const kinds: Readonly<Record<string, ButtonKind>> = {
   danger: 'danger',
 };
 
-/** What has no id cannot be pressed, and is left out. */
+/** Skips buttons without an id, because they cannot be sent. */
 export function readButtons(owner: Shape, key: string, odd: string[]): readonly Button[] {
   return owner.list(key).flatMap((item, index) => {
     const at = `${owner.path}.${key}[${index}]`;
@@ -45,7 +45,7 @@ export function readButtons(owner: Shape, key: string, odd: string[]): readonly 
       {
         id,
         title: shape.text('title') ?? id,
-        // A kind that is not known is no reason to hide the button.
+        // Show the button even if its kind is unknown.
         kind: kind !== null && Object.hasOwn(kinds, kind) ? (kinds[kind] ?? 'default') : 'default',
         confirm: shape.text('confirm'),
         icon: shape.text('icon'),
@@ -64,9 +64,9 @@ export interface HomeRole {
   readonly buttons: readonly Button[];
 }
 
-/** The roles that have buttons for the page Cluster, and those buttons. */
+/** The buttons for the Cluster page, by role. */
 export function readHomeButtons(data: unknown): readonly HomeRole[] {
-  // The page of the role says what of it is odd.
+  // The role's page reports shape warnings.
   return shapeOf(data, '', [])
     .each('roles')
     .map(([role, shape]) => ({
@@ -78,7 +78,7 @@ export function readHomeButtons(data: unknown): readonly HomeRole[] {
     .filter(({ buttons }) => buttons.length > 0);
 }
 
-/** `{version}` and the like in a title or a question, by what is pressed; other braces stay. */
+/** Fills placeholders such as `{version}` in a title or prompt. Unknown ones stay unchanged. */
 export function filled(text: string, names: Readonly<Record<string, string>>): string {
   return text.replace(/\{(\w+)\}/g, (all, name: string) => (Object.hasOwn(names, name) ? (names[name] ?? all) : all));
 }

@@ -1,7 +1,7 @@
 import './confirm.css';
 import { render } from 'preact';
 
-/** Resolves when the person has decided; Escape is a no. */
+/** Resolves with the user's decision. Escape cancels. */
 export function confirmed(text: string, yes: string, danger: boolean): Promise<boolean> {
   const place = document.createElement('div');
   document.body.append(place);

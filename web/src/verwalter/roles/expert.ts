@@ -2,7 +2,7 @@ import { store } from './store.ts';
 
 const storageKey = 'stellwerk-expert';
 
-/** Whether the page offers what is rarely needed and easily wrong. Remembered by the browser. */
+/** Expert mode shows rarely needed, risky controls. The browser stores the setting. */
 const expert = store(remembered());
 
 function remembered(): boolean {

@@ -18,17 +18,17 @@ import { SchedulerLog } from './scheduler-log.tsx';
 
 interface Props {
   readonly title: string;
-  /** Beside the title; default: the cluster. */
+  /** Shown next to the title; default: the cluster. */
   readonly of?: ComponentChildren;
   readonly live: Live;
-  /** What of the schedule was not understood, in sentences. */
+  /** Warnings about unrecognised schedule data. */
   readonly odd?: readonly string[];
   readonly children: (overview: Overview, now: number) => ComponentChildren;
 }
 
 const statusEveryMs = 5_000;
 
-/** What stands on every page about roles: who leads, whether the schedule is held here, and what fails. */
+/** The common frame of role pages: the leader, this node's schedule status, and failures. */
 export function Frame({ title, of, live, odd, children }: Props) {
   const { value: status } = usePoll<unknown>('/v1/status', statusEveryMs);
   const { overview } = live;
@@ -116,7 +116,7 @@ function Facts({ overview, situation }: { overview: Overview; situation: Situati
   );
 }
 
-/** What a person must not overlook. */
+/** Warnings that need the user's attention. */
 function Notices({ situation }: { situation: Situation }) {
   const { forcedLeader, held, self, failing, errors } = situation;
   return (
@@ -189,7 +189,7 @@ function Guard({ held }: { held: NonNullable<Situation['held']> }) {
   );
 }
 
-/** A schedule comes from somebody's code: it may say what this page does not understand. */
+/** User code produces the schedule, so it may contain data that this page does not understand. */
 function Odd({ sentences }: { sentences: readonly string[] }) {
   const all = [...new Set(sentences)];
   if (all.length === 0) return null;
@@ -208,7 +208,7 @@ function Odd({ sentences }: { sentences: readonly string[] }) {
   );
 }
 
-/** Renders the roles of the node that serves this page anew; for experts, of all. */
+/** Forces a render on the node that serves this page or, in expert mode, on all nodes. */
 export function ForceRender({ hostname }: { hostname: string }) {
   const expert = useExpert();
   return (

@@ -1,4 +1,3 @@
-/** Where the pages about a role are. */
 export function roleHref(role: string): string {
   return `/role?name=${encodeURIComponent(role)}`;
 }
@@ -8,7 +7,7 @@ export function logsHref(role: string): string {
 export function whyHref(role: string): string {
   return `/why?role=${encodeURIComponent(role)}`;
 }
-/** The same page there. */
+/** The URL of the current page on another agent. */
 export function sameOn(addr: string): string {
   return `http://${addr}${location.pathname}${location.search}`;
 }

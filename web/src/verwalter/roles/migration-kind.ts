@@ -1,11 +1,11 @@
 import { type Button, readButtons } from './button.ts';
 import { roleShape } from './role-facts.ts';
 
-/** Of the kind `migration`: from one version to another, with a progress. */
+/** Data of the kind `migration`: source version, target version and progress. */
 export interface MigrationFacts {
   readonly original: string | null;
   readonly target: string | null;
-  /** 0 … 1; null: not told. */
+  /** 0 … 1; null if not reported. */
   readonly progress: number | null;
   readonly mode: 'forward' | 'backward' | 'paused' | null;
   readonly statusTitle: string | null;
@@ -40,7 +40,7 @@ export function readMigration(data: unknown, name: string, odd: string[]): Migra
   };
 }
 
-/** What is above 1 is percent. */
+/** Values above 1 are percentages. */
 function shareOf(progress: number): number {
   return Math.min(1, Math.max(0, progress > 1 ? progress / 100 : progress));
 }

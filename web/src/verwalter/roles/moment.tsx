@@ -1,9 +1,9 @@
 import { formatAge, unknown } from '../../format.ts';
 
-/** How long ago, or in how long; the time itself when it is pointed at. */
+/** Shows a relative time, with the absolute time on hover. */
 export function Moment({ ms, now }: { ms: number | null; now: number }) {
   const date = ms === null ? null : new Date(ms);
-  // A number that is no time.
+  // The number may not be a valid time.
   if (ms === null || date === null || Number.isNaN(date.getTime())) return <span>{unknown}</span>;
   return (
     <time dateTime={date.toISOString()} title={date.toLocaleString()}>

@@ -1,7 +1,7 @@
 import type { NodeOverview, Overview } from '../../api.ts';
 import { asRecord, asText, member } from '../../json.ts';
 
-/** What the frame says of the node that serves the page, and of the others. */
+/** The status that the frame shows for the serving node and the other nodes. */
 export interface Situation {
   readonly self: NodeOverview | null;
   readonly leader: NodeOverview | null;

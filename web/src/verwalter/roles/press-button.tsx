@@ -8,14 +8,14 @@ import { filled } from './button.ts';
 import { isWaiting } from './press.ts';
 import { press, putAway, type Request, usePresses } from './press-store.ts';
 
-/** Whether there is somebody to decide. */
+/** Whether a leader is available to process actions. */
 export interface Acting {
   readonly leader: string | null;
 }
 
 export const ActingContext = createContext<Acting>({ leader: null });
 
-/** Null: it can be pressed. */
+/** Returns why the button is disabled, or null. */
 export function useBlocked(request: Request, needsLeader = true): string | null {
   const { leader } = useContext(ActingContext);
   const problem = forbidden(useSession().person, needOf(request));
@@ -43,7 +43,7 @@ interface Props {
   readonly icon?: string | null;
   readonly description?: string | null;
   readonly needsLeader?: boolean;
-  /** After it was done; not after a refusal. */
+  /** Called on success only. */
   readonly onDone?: () => void;
 }
 
@@ -82,12 +82,15 @@ export function PressButton({
   );
 }
 
-/** An emoji or a sign, not the name of an icon of some font that this page does not have. */
+/** True for an emoji or symbol. Icon names would need a font that this page does not have. */
 function isSymbol(icon: string): boolean {
   return icon.length <= 4 && !/^[\w-]+$/.test(icon);
 }
 
-/** The scheduler's own buttons; `names`: what they are pressed on, for their questions; `fields` (those) go with the press. */
+/**
+ * Buttons that the scheduler declares. `names` fills the placeholders in their prompts. `fields` is sent with the
+ * action and defaults to `names`.
+ */
 export function SchedulerButtons({
   role,
   buttons,
@@ -99,7 +102,7 @@ export function SchedulerButtons({
   buttons: readonly Button[];
   names?: Readonly<Record<string, string>>;
   fields?: (button: Button) => Readonly<Record<string, unknown>>;
-  /** What is pressed on, in words. */
+  /** Describes the target of the action. */
   what?: string;
 }) {
   if (buttons.length === 0) return null;
@@ -107,7 +110,7 @@ export function SchedulerButtons({
     <div class="presses">
       {buttons.map((button, index) => (
         <PressButton
-          // Two may have one id and differ in their data.
+          // Two buttons may share an id and differ in their data.
           key={`${button.id} ${index}`}
           title={filled(button.title, { role, ...names })}
           kind={button.kind}
@@ -134,7 +137,7 @@ export function actionOf(button: Readonly<Record<string, unknown>>, title: strin
   };
 }
 
-/** What was pressed lately and what came of it, wherever the button was. */
+/** Recent actions from all pages, with their results. */
 export function PressedList() {
   const presses = usePresses();
   return (

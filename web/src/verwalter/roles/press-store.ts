@@ -6,9 +6,9 @@ import { store } from './store.ts';
 const presses = store<readonly Press[]>([]);
 let last = 0;
 
-/** The agent answers a waiting action after 60 s at the latest, or the leader is asked for 65 s. */
+/** The agent waits up to 60 s for an action, or 65 s if it forwards it to the leader. */
 const requestTimeoutMs = 70_000;
-/** Good news is read by then; bad news stays until it is put away. */
+/** Success messages disappear after this time. Errors stay until dismissed. */
 const shownMs = 10_000;
 
 export function usePresses(): readonly Press[] {
@@ -30,7 +30,7 @@ export interface Request {
     | '/v1/force_render_all?nodes=all'
     | `/v1/restart/${string}`;
   readonly body: unknown;
-  /** What a success means; default: the words of the answer. */
+  /** The success message; default: the formatted response. */
   readonly done?: string;
 }
 

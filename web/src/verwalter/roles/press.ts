@@ -1,13 +1,13 @@
 import { asText, member } from '../../json.ts';
 import { isRecord, wordsOf } from './shape.ts';
 
-/** What became of a pressed button. The requests are in press-store.ts. */
+/** The result of a button press. press-store.ts sends the requests. */
 export type Outcome =
   /** The scheduler answered, or the agent did it itself. */
   | { readonly kind: 'done'; readonly words: string }
   /** A round took the action, and the scheduler did not say what it did. */
   | { readonly kind: 'unanswered'; readonly words: string }
-  /** By the agent, or by the scheduler: nothing was done. */
+  /** The agent or the scheduler rejected the action. Nothing was done. */
   | { readonly kind: 'refused'; readonly words: string }
   /** No round took it in time. */
   | { readonly kind: 'timed-out'; readonly words: string }
@@ -16,12 +16,12 @@ export type Outcome =
 
 const unanswered = 'a round has taken it, but the scheduler did not say what it did; check the result';
 
-/** Of the answer to POST /v1/wait_action, /v1/guard or /v1/force_render_all; `body` is undefined where there is none. */
+/** Interprets a response to POST /v1/wait_action, /v1/guard or /v1/force_render_all. An empty `body` is undefined. */
 export function outcomeOf(status: number, body: unknown): Outcome {
   const error = asText(member(body, 'error'));
   if (status === 204) return { kind: 'unanswered', words: unanswered };
   if (status >= 200 && status < 300) {
-    // By convention an answer with `error` is the scheduler's no (docs/verwalter-scheduler.md).
+    // By convention, the scheduler rejects an action with `error` (docs/verwalter-scheduler.md).
     if (error !== null) return { kind: 'refused', words: error };
     if (body === null || body === undefined || body === 'ok') return { kind: 'done', words: 'done' };
     return { kind: 'done', words: answerWords(body) };
@@ -52,10 +52,10 @@ function answerWords(body: unknown): string {
   return parts.length === 0 ? 'done' : parts.join(', ');
 }
 
-/** One press, from the request on. */
+/** A pending or completed button press. */
 export type Press = {
   readonly number: number;
-  /** Of the button: while one waits, it is not pressed again. */
+  /** Identifies the button, which cannot be pressed again while a request is pending. */
   readonly key: string;
   readonly title: string;
 } & ({ readonly kind: 'waiting' } | (Outcome & { readonly tookMs: number }));
@@ -66,7 +66,7 @@ export function isWaiting(presses: readonly Press[], key: string): boolean {
 
 const shownAtMost = 5;
 
-/** The newest first; those that wait are never pushed out. */
+/** Newest first. Pending presses are never evicted. */
 export function addPress(presses: readonly Press[], press: Press): readonly Press[] {
   const others = presses.filter(
     ({ number, kind, key }) => number !== press.number && (kind === 'waiting' || key !== press.key),

@@ -13,7 +13,7 @@ interface Props {
   readonly nodes: readonly NodeOverview[];
 }
 
-/** More are shown when somebody asks for them. */
+/** More are shown on request. */
 const shownAtFirst = 12;
 
 export function ProcessTable({ role, rows, actions, nodes }: Props) {
@@ -86,7 +86,7 @@ export function ProcessTable({ role, rows, actions, nodes }: Props) {
   );
 }
 
-/** A node whose containers are not known runs what was wanted, or not. */
+/** If a node's containers are unknown, they may or may not match the schedule. */
 function Count({ row: { wanted, running } }: { row: ProcessRow }) {
   const missing = wanted !== null && running !== null && running < wanted;
   return (

@@ -10,7 +10,7 @@ export interface ProcessRow {
   readonly config: string | null;
   /** Null: the schedule does not say how many. */
   readonly wanted: number | null;
-  /** Null: it is not known, as the node's containers are not. */
+  /** Null if the node's containers are unknown. */
   readonly running: number | null;
 }
 
@@ -30,7 +30,7 @@ export function readProcesses(data: unknown, nodes: readonly NodeOverview[]): re
       return Object.keys(placed)
         .sort()
         .flatMap((role) => {
-          // As rendering merges them: a daemon is taken whole from the strongest place that has it.
+          // Merge as rendering does: take each daemon whole from the layer with the highest precedence.
           const common = asRecord(member(member(roles, role), 'daemons'));
           const daemons: JsonRecord = {
             ...everywhere,
@@ -57,8 +57,8 @@ export function readProcesses(data: unknown, nodes: readonly NodeOverview[]): re
 }
 
 /**
- * Running containers by "SANDBOX/PROCESS", as a sandbox by convention bears its role's name, and by the process's name
- * alone where only one sandbox has it.
+ * Counts running containers by "SANDBOX/PROCESS", since a sandbox is conventionally named after its role. Also counts
+ * by process name alone if only one sandbox has that name.
  */
 function runningBySandbox(node: NodeOverview): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
@@ -77,7 +77,7 @@ function runningBySandbox(node: NodeOverview): ReadonlyMap<string, number> {
 
 export interface Sum {
   readonly wanted: number;
-  /** Null: of at least one node it is not known. */
+  /** Null if any node's count is unknown. */
   readonly running: number | null;
   readonly nodes: number;
 }
@@ -108,8 +108,8 @@ interface Instances {
 }
 
 /**
- * Containers of the sandboxes that each role fills, for schedules that do not list daemons. Older agents do not tell the
- * sandboxes of a role; by convention one has its name.
+ * Counts the containers in each role's sandboxes, for schedules that list no daemons. Older agents do not report a
+ * role's sandboxes, so assume one with the role's name.
  */
 export function containersByRole(nodes: readonly NodeOverview[]): ReadonlyMap<string, Instances> {
   const sums = new Map<string, { running: number; wanted: number }>();
@@ -126,13 +126,13 @@ export function containersByRole(nodes: readonly NodeOverview[]): ReadonlyMap<st
   return sums;
 }
 
-/** By the schedule if it lists daemons, otherwise by what lithos has been told to run. */
+/** Uses the schedule if it lists daemons, and the lithos config otherwise. */
 export function instancesOf(scheduled: Sum | undefined, found: Instances | undefined): Instances {
   if (scheduled !== undefined && scheduled.wanted > 0) return scheduled;
   return found ?? { running: null, wanted: null };
 }
 
-/** False: some node does not tell which containers of the role run. */
+/** False if any node does not report the role's running containers. */
 export function isKnown(
   role: string,
   running: number | null,
@@ -144,7 +144,7 @@ export function isKnown(
   return wanted === null && nodes.every((node) => node.treeRunning === true || !node.sandboxes?.[role]?.length);
 }
 
-/** The list of roles shows these by themselves. */
+/** The role list shows these separately. */
 const shownApart: readonly string[] = ['render-failed', 'scheduler-note'];
 
 /** How many problems the containers of a role have. */

@@ -10,14 +10,14 @@ export interface RoleNote {
   readonly text: string;
 }
 
-/** What a schedule says of a role to the UI, whatever its kind. */
+/** The UI data that all kinds of role have in a schedule. */
 export interface RoleFacts {
   readonly name: string;
   readonly title: string;
   readonly badge: string | null;
-  /** It has a `frontend`: the list shows it without asking. */
+  /** The role has a `frontend`, so the list shows it by default. */
   readonly listed: boolean;
-  /** Null: it has none, or one that this page does not know. */
+  /** Null if the kind is missing or unknown. */
   readonly kind: RoleKind | null;
   readonly unknownKind: string | null;
   readonly info: readonly (readonly [string, string])[];
@@ -28,7 +28,7 @@ export interface RoleFacts {
   readonly template: string | null;
 }
 
-/** Where a role is: in `roles`, in `state`, or only on nodes. */
+/** Collects role names from `roles`, `state` and the nodes. */
 export function roleNames(data: unknown): readonly string[] {
   const root = shapeOf(data, '', []);
   const names = new Set(Object.keys(root.at('roles').record));
@@ -40,7 +40,7 @@ export function roleShape(data: unknown, name: string, odd: string[]): Shape {
   return shapeOf(data, '', odd).at('roles').at(name);
 }
 
-/** Sentences about what was not understood go to `odd`. */
+/** Appends warnings about unrecognised data to `odd`. */
 export function readRole(data: unknown, name: string, odd: string[]): RoleFacts {
   const role = roleShape(data, name, odd);
   const frontend = role.at('frontend');
@@ -76,7 +76,7 @@ const stop: Button = {
   data: undefined,
 };
 
-/** `frontend.allow_stop`; a scheduler that words the button itself has it once. */
+/** Adds a stop button for `frontend.allow_stop`, unless the scheduler declares its own. */
 function withStop(buttons: readonly Button[], allowed: boolean): readonly Button[] {
   return !allowed || buttons.some(({ id }) => id === stop.id) ? buttons : [...buttons, stop];
 }
@@ -85,7 +85,7 @@ function notesOf(data: unknown, role: string, odd: string[]): RoleNote[] {
   const root = shapeOf(data, '', odd);
   const of = (key: string, level: RoleNote['level']): RoleNote[] =>
     root.list(key).flatMap((item) => {
-      // Of another role, of none, or a plain text: not this page's.
+      // Skip plain strings and entries that do not belong to this role.
       if (!isRecord(item) || item.role !== role) return [];
       const note = shapeOf(item, key, odd);
       const text = note.text('text');

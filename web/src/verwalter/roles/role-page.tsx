@@ -21,7 +21,7 @@ type OfKind =
   | { readonly kind: 'version'; readonly facts: VersionFacts }
   | { readonly kind: 'migration'; readonly facts: MigrationFacts | null }
   | { readonly kind: 'api'; readonly facts: ApiFacts }
-  /** What every role has. */
+  /** Shows only the common sections. */
   | { readonly kind: 'example' };
 
 function readKind(data: unknown, { kind, name }: RoleFacts, odd: string[]): OfKind {
@@ -40,7 +40,7 @@ function readKind(data: unknown, { kind, name }: RoleFacts, odd: string[]): OfKi
   }
 }
 
-/** One role: what its kind says, and what all have. */
+/** One role: the sections for its kind, and the common ones. */
 export function RolePage({ place }: PageProps) {
   const live = useLive();
   const name = place.params.get('name') ?? '';

@@ -9,7 +9,7 @@ import { logsHref, roleHref } from './links.ts';
 import { containersByRole, instancesOf, isKnown, problemsOf, readProcesses, sumsByRole } from './processes.ts';
 import { noteCounts, readRole, roleNames } from './role-facts.ts';
 
-/** All roles; those without a page of their own behind a switch. */
+/** Lists the roles. A switch reveals those without a frontend. */
 export function RolesPage({ place }: PageProps) {
   const live = useLive();
   const filter = place.params.get('q') ?? '';
@@ -28,7 +28,7 @@ function RoleList({ overview, filter, all }: { overview: Overview; filter: strin
   const notes = noteCounts(data);
   const roles = roleNames(data).map((name) => readRole(data, name, []));
   const unlisted = roles.filter(({ listed }) => !listed).length;
-  // A scheduler that gives no role a page wants its roles to be seen all the same.
+  // If no role has a frontend, show all roles.
   const withAll = all || unlisted === roles.length;
   const words = filter.toLowerCase().split(/\s+/).filter(Boolean);
   const shown = roles.filter(

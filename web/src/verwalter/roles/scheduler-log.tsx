@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 const everyMs = 5_000;
 const requestTimeoutMs = 10_000;
 
-/** What the scheduler wrote in its last round; only the leader has it. Asked for while it is open. */
+/** The scheduler's log of the last round, which only the leader has. Fetched while the section is open. */
 export function SchedulerLog() {
   const [open, setOpen] = useState(false);
   const text = useText('/v1/scheduler_debug_info', open);
@@ -11,7 +11,7 @@ export function SchedulerLog() {
     <details class="log-menu" open={open} onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>Log</summary>
       {open && (
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard (WCAG 2.1.1)
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: scrollable areas must be focusable (WCAG 2.1.1)
         <pre tabIndex={0}>
           {text === null ? '…' : text.trim() === '' ? 'The scheduler has written nothing in its last round.' : text}
         </pre>

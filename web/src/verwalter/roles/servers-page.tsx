@@ -16,7 +16,7 @@ import { matcher } from './services.ts';
 const everyMs = 5_000;
 const tones: Readonly<Record<string, Tone>> = { alive: 'good', suspect: 'warn', dead: 'bad' };
 
-/** Every node of the cluster, this one too. */
+/** Lists all nodes of the cluster, including this one. */
 export function ServersPage({ place }: PageProps) {
   const live = useLive();
   const { value } = usePoll<unknown>('/v1/peers', everyMs);
@@ -82,7 +82,7 @@ function Servers({
 
 function Row({ row }: { row: ServerRow }) {
   const { id, hostname, name, addr, liveness, leads, own, knownForMs, lastReportAgoMs } = row;
-  // The page is seen through an address that works here: names may not resolve.
+  // Link by address, because the browser may be unable to resolve host names.
   const there = (text: string) => (own ? text : <a href={sameOn(addr)}>{text}</a>);
   return (
     <tr>

@@ -4,7 +4,7 @@ import type { PeerFacts } from '../../cantal/peer-facts.ts';
 export interface ServerRow {
   readonly id: string;
   readonly hostname: string;
-  /** Null: not told, as of the node that serves the page by an older agent. */
+  /** Null if not reported. An older agent omits its own name. */
   readonly name: string | null;
   readonly addr: string;
   readonly liveness: string;
@@ -15,7 +15,7 @@ export interface ServerRow {
   readonly lastReportAgoMs: number | null;
 }
 
-/** Every node of the overview with what gossip knows of it, in the order of hostnames; `ownName` is that of the page's node. */
+/** Joins the overview with gossip data, sorted by hostname. `ownName` is the name of the serving node. */
 export function serverRows(
   overview: Overview,
   peers: readonly PeerFacts[],

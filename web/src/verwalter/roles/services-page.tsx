@@ -10,10 +10,10 @@ import { roleHref } from './links.ts';
 import { readProcesses } from './processes.ts';
 import { fillOf, type ServiceChoice, type ServiceLine, type ShortInfo, serviceLines } from './services.ts';
 
-/** Of a thousand hosts nobody reads all; the filter finds the others. */
+/** Keeps large clusters readable. The filter finds the remaining hosts. */
 const shownAtFirst = 200;
 
-/** What shall run where, on one page. */
+/** Shows the scheduled placement of all services. */
 export function ServicesPage({ place }: PageProps) {
   const live = useLive();
   const by = place.params.get('by') === 'role' ? 'role' : 'host';
@@ -61,9 +61,7 @@ export function ServicesPage({ place }: PageProps) {
           </div>
           {lines.length === 0 ? (
             <p class="muted">
-              {overview.schedule === null
-                ? 'There is no schedule yet.'
-                : 'Nothing that has such a name, or is not empty.'}
+              {overview.schedule === null ? 'There is no schedule yet.' : 'No entries match the filters.'}
             </p>
           ) : (
             <ul class="service-lines">
@@ -107,7 +105,7 @@ function Line({ line, by, overview }: { line: ServiceLine; by: ServiceChoice['by
       {line.shortinfo.length > 0 && (
         <div class="shortinfo">
           {line.shortinfo.map((info, index) => (
-            // Two may have one title.
+            // Titles are not unique.
             <Short key={index} info={info} />
           ))}
         </div>

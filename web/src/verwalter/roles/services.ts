@@ -2,7 +2,9 @@ import { asNumber } from '../../json.ts';
 import type { ProcessRow } from './processes.ts';
 import { type Shape, shapeOf, wordsOf } from './shape.ts';
 
-/** A figure that the scheduler wants to be seen beside a host or a role: `["num", title, value]`, `["gauge", title, used, total]`. */
+/**
+ * A figure that the scheduler attaches to a host or role: `["num", title, value]` or `["gauge", title, used, total]`.
+ */
 export type ShortInfo =
   | { readonly kind: 'num'; readonly title: string; readonly text: string }
   | { readonly kind: 'gauge'; readonly title: string; readonly used: number; readonly total: number };
@@ -20,11 +22,11 @@ export function readShortInfo(owner: Shape, odd: string[]): readonly ShortInfo[]
   });
 }
 
-/** Full is red; more than full says how much more. */
+/** A full gauge is red. An overfull one also shows the factor. */
 export function fillOf({ used, total }: Extract<ShortInfo, { kind: 'gauge' }>): {
   readonly share: number;
   readonly full: boolean;
-  /** "1.5×"; null: not over. */
+  /** For example "1.5×"; null unless overfull. */
   readonly over: string | null;
 } {
   if (total <= 0) return { share: used > 0 ? 1 : 0, full: used > 0, over: null };
@@ -32,7 +34,7 @@ export function fillOf({ used, total }: Extract<ShortInfo, { kind: 'gauge' }>): 
   return { share: Math.min(1, Math.max(0, share)), full: share >= 1, over: share > 1 ? `${share.toFixed(1)}×` : null };
 }
 
-/** "role{web×4, worker}" in parts: the page makes a link of the role. */
+/** The parts of "role{web×4, worker}", so that the page can link the role. */
 export interface Placed {
   /** The role; in the list by role: the host. */
   readonly name: string;
@@ -70,7 +72,7 @@ export function serviceLines(
     return found;
   };
   for (const name of by === 'host' ? [...Object.keys(nodes.record), ...hosts] : Object.keys(roles.record)) line(name);
-  // A role without daemons is there too: it may only write a configuration.
+  // Include roles without daemons, which may only write configuration.
   for (const host of Object.keys(nodes.record))
     for (const role of Object.keys(nodes.at(host).at('roles').record))
       line(by === 'host' ? host : role).set(by === 'host' ? role : host, []);
@@ -95,7 +97,6 @@ export function serviceLines(
   });
 }
 
-/** Whether a name is one of those that are looked for. */
 export function matcher(filter: string): (name: string) => boolean {
   const text = filter.trim().toLowerCase();
   if (text === '') return () => true;

@@ -1,23 +1,23 @@
 import { asRecord, type JsonRecord } from '../../json.ts';
 
 /**
- * Careful reading of what a scheduler made: every field may be missing, or of another kind than the page expects. What is
- * missing is null or empty; what is there and not understood is also named in `odd`, with its path.
+ * Defensive access to scheduler output, in which any field may be missing or have the wrong type. Such fields read as
+ * null or empty. Wrong types are also reported in `odd`, with their path.
  */
 export interface Shape {
   readonly path: string;
   readonly record: JsonRecord;
-  /** A text; numbers and booleans are written as one. Null where it is missing, empty, or something else. */
+  /** Converts numbers and booleans to strings. Returns null for missing, empty and other values. */
   text(key: string): string | null;
-  /** Finite. */
+  /** Accepts only finite numbers. */
   number(key: string): number | null;
   flag(key: string): boolean | null;
   list(key: string): readonly unknown[];
-  /** Of a list, what is text; the rest is odd. */
+  /** The strings of a list. Other items are reported in `odd`. */
   texts(key: string): readonly string[];
-  /** The object there; an empty one where there is none. */
+  /** The nested object, or an empty one if it is missing. */
   at(key: string): Shape;
-  /** Names and objects of an object of objects, in the order that they come in; others are odd. */
+  /** The entries of an object of objects, in order. Other values are reported in `odd`. */
   each(key: string): readonly (readonly [string, Shape])[];
   has(key: string): boolean;
 }
@@ -38,7 +38,7 @@ export function shapeOf(value: unknown, path: string, odd: string[]): Shape {
   };
   const objectAt = (key: string): JsonRecord => {
     const found = mine(key);
-    // An empty table of Lua may have become a list.
+    // An empty Lua table may have been encoded as a list.
     if (absent(found) || (Array.isArray(found) && found.length === 0)) return {};
     if (typeof found === 'object' && !Array.isArray(found)) return found as JsonRecord;
     return wrong(key, 'an object') ?? {};
@@ -114,7 +114,7 @@ export function kindOf(value: unknown): string {
 
 const longestWords = 400;
 
-/** Any value on a line, for tables of names and values. */
+/** Formats any value on one line, for key-value tables. */
 export function wordsOf(value: unknown): string {
   if (value === null || value === undefined) return '–';
   const plain = textOf(value);

@@ -2,7 +2,7 @@ import { Foldable } from '../../foldable.tsx';
 import { asRecord, member } from '../../json.ts';
 import { wordsOf } from './shape.ts';
 
-/** What the scheduler remembers of a role: `state.ROLE`. */
+/** Shows the scheduler's state for a role: `state.ROLE`. */
 export function StateOfRole({ name, data }: { name: string; data: unknown }) {
   const state = member(member(data, 'state'), name);
   if (state === undefined || state === null) return null;

@@ -1,10 +1,10 @@
 import { useEffect, useState } from 'preact/hooks';
 
-/** A value that lives as long as the document, whichever page is looked at. */
+/** A value that survives navigation between pages. */
 export interface Store<T> {
   get(): T;
   set(next: T): void;
-  /** Its value, followed. */
+  /** A hook that subscribes to the value. */
   use(): T;
 }
 

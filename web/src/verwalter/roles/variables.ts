@@ -1,4 +1,4 @@
-/** "A=1 B=x" → {A: "1", B: "x"}; null: it is something else. */
+/** "A=1 B=x" → {A: "1", B: "x"}. Returns null for invalid input. */
 export function parseVariables(text: string): Readonly<Record<string, string>> | null {
   const pairs = text
     .split(/\s+/)

@@ -2,13 +2,13 @@ import { type Button, readButtons } from './button.ts';
 import { roleShape } from './role-facts.ts';
 import { shapeOf, wordsOf } from './shape.ts';
 
-/** Of the kind `version`: what can be switched to, and what is. */
+/** Data of the kind `version`: the available versions and the current one. */
 export interface VersionFacts {
   /** As the scheduler orders them: newest first. */
   readonly versions: readonly string[];
   /** `state.ROLE.version`: the version that is wanted. */
   readonly current: string | null;
-  /** `state.ROLE.running`, in words. */
+  /** `state.ROLE.running`, formatted. */
   readonly running: string | null;
   readonly buttons: readonly Button[];
 }
@@ -39,7 +39,7 @@ export function readVersions(data: unknown, name: string, odd: string[]): Versio
   };
 }
 
-/** Those that contain every word. */
+/** Keeps the versions that contain every word of the filter. */
 export function filterVersions(versions: readonly string[], filter: string): readonly string[] {
   const words = filter.toLowerCase().split(/\s+/).filter(Boolean);
   return versions.filter((version) => words.every((word) => version.toLowerCase().includes(word)));

@@ -3,7 +3,7 @@ import { Mark } from '../../mark.tsx';
 import { SchedulerButtons } from './press-button.tsx';
 import { filterVersions, type VersionFacts } from './version-kind.ts';
 
-/** The newest are what somebody looks for. */
+/** Users usually want one of the newest versions. */
 const shownAtFirst = 20;
 
 export function VersionRole({ name, facts }: { name: string; facts: VersionFacts }) {
