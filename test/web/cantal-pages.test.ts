@@ -82,7 +82,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       expect(await page.getByRole('link', { name: 'Containers' }).isVisible()).toBe(true);
       expect(await page.getByRole('link', { name: 'Pressure' }).count()).toBe(0);
       await page.goBack();
-      await page.getByRole('heading', { name: 'Status' }).waitFor();
+      await page.getByRole('heading', { name: 'Status', level: 1 }).waitFor();
       expect(await page.title()).toBe('Status · Stellwerk');
       expect(watched.complaints).toEqual([]);
       await page.close();
@@ -488,7 +488,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const watched = await open('/local/nothing');
       await watched.page.getByRole('heading', { name: 'There is no page /local/nothing' }).waitFor();
       await watched.page.getByRole('link', { name: 'to this host' }).click();
-      await watched.page.getByRole('heading', { name: 'Status' }).waitFor();
+      await watched.page.getByRole('heading', { name: 'Status', level: 1 }).waitFor();
       expect(watched.complaints).toEqual([]);
       await watched.page.close();
     });

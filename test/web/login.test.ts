@@ -73,7 +73,7 @@ describe.skipIf(noBrowser('the login'))('the login', { timeout: pageTestMs }, ()
     await page.getByText('This agent does not know the token.').waitFor();
     await looks(page, 'refused');
     await logIn(page, token);
-    await page.getByRole('heading', { name: 'Servers' }).waitFor();
+    await page.getByRole('heading', { name: 'Servers', level: 1 }).waitFor();
     await page.getByRole('status').getByText('live', { exact: true }).waitFor();
     expect(page.url()).toBe(`${origin(0)}/servers?x=1`);
     await page.locator('.account').getByText('admin').waitFor();
