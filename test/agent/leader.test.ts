@@ -138,7 +138,7 @@ describe('actions', () => {
     crashed.crash('a');
     expect(await crashed.call(crashed.b, 'POST', '/v1/action', 1)).toMatchObject({
       status: 503,
-      json: { error: 'asking the leader: connection refused; look at what there is before you repeat it' },
+      json: { error: 'asking the leader: connection refused; check the current state before you retry' },
     });
   });
 

@@ -47,7 +47,7 @@ describe('a devcontainer.json', () => {
     ['{}', 'd.json: image: expected the name of an image'],
     [
       '{"image": "A B"}',
-      'd.json: image "A B": "library/A B" is no repository: expected lower-case letters, digits, . _ - and /',
+      'd.json: image "A B": "library/A B" is not a repository: expected lower-case letters, digits, . _ - and /',
     ],
     ['{"image": "a", "containerEnv": {"X": 1}}', 'd.json: containerEnv.X: expected a text'],
     ['[]', 'd.json: expected an object'],

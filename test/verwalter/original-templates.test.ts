@@ -69,7 +69,7 @@ describe('templates of the original', () => {
 
   it('warns about a template that is not UTF-8', () => {
     const latin1 = decodeText(Buffer.from('a\n# gr\xfc\xdfe\n', 'latin1'));
-    expect(render(latin1)[1]).toEqual(['warning: t.hbs: line 2: not UTF-8; save the file in this encoding']);
+    expect(render(latin1)[1]).toEqual(['warning: t.hbs: line 2: not UTF-8; save the file as UTF-8']);
   });
 
   it('renders a missing variable as empty with a warning, or fails in strict mode', () => {

@@ -181,7 +181,7 @@ export function parseTemplate(
   // Bytes in another encoding were decoded as U+FFFD and are written that way.
   const foreign = source.split('\n').findIndex((line) => line.includes('\ufffd')) + 1;
   if (foreign > 0) {
-    const said = `${file}: line ${foreign}: not UTF-8; save the file in this encoding`;
+    const said = `${file}: line ${foreign}: not UTF-8; save the file as UTF-8`;
     program.body.unshift(write(inner.say, [textOf(said, program), numberOf(0, program)], program));
   }
   program.body = [write(inner.enter, [name], program), ...program.body, write(inner.leave, [name], program)];

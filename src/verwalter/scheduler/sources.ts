@@ -61,6 +61,6 @@ export function encodingWarnings(files: SchedulerSources['files']): string[] {
   return Object.entries(files).flatMap(([path, text]) => {
     const at = text.indexOf('\ufffd');
     if (at === -1) return [];
-    return [`scheduler/v1/${path}:${text.slice(0, at).split('\n').length}: not UTF-8; save the file in this encoding`];
+    return [`scheduler/v1/${path}:${text.slice(0, at).split('\n').length}: not UTF-8; save the file as UTF-8`];
   });
 }

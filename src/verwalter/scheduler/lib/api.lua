@@ -1,20 +1,20 @@
---- The conventions of the page's kind `api`: groups of services on named servers, changed and updated by actions.
--- A group is `{ version, auto_update, services = { NAME = { service, servers, number_per_server, variables } }, update }`;
--- the update is that of stellwerk/rollout.
+--- Implements the frontend kind `api`: groups of services on named servers, changed and updated by actions. A group is
+-- `{ version, auto_update, services = { NAME = { service, servers, number_per_server, variables } }, update }`.
+-- `update` comes from stellwerk/rollout.
 local func = require 'stellwerk/func'
 local json = require 'stellwerk/json'
 local rollout = require 'stellwerk/rollout'
 local api = {}
 
---- Where nobody says otherwise: instance by instance, a quarter of them every 15 s.
+--- The default pipeline restarts a quarter of the instances every 15 s.
 local usual = { { name = 'restart', forward_mode = 'smooth', forward_time = 60, substeps = 4, percent = 100 } }
---- A slip of the finger must not start a million processes.
+--- A typo must not start a million processes.
 local most_per_server = 1000
 --- Pipelines of older versions would only make the schedule larger.
 local shown_versions = 20
 
---- A pipeline as stellwerk/rollout wants it: a step that says neither `count` nor `percent` runs the new version everywhere
--- (`time`, `smooth`) or leaves things as they are (`manual`, `ack`).
+--- Converts a pipeline for stellwerk/rollout. A step without `count` or `percent` runs the new version everywhere
+-- (`time`, `smooth`) or changes nothing (`manual`, `ack`).
 function api.pipeline(steps)
   local out, percent, count = {}, 0, nil
   for i, step in ipairs(steps) do
@@ -74,7 +74,7 @@ local function entry_of(group, action, key)
   return nil, 'group ' .. action.group .. ' has no process ' .. tostring(action[key])
 end
 
---- What changes a group, or the groups; each returns its answer, or nil and what was wrong.
+--- Actions that change groups. Each returns its response, or nil and an error.
 local changes_of = {}
 function changes_of.create_group(groups, action, round, say)
   local name, wrong = name_of(action, 'group_name')
@@ -147,7 +147,7 @@ local function auto_update(on)
 end
 changes_of.enable_auto_update, changes_of.disable_auto_update = auto_update(true), auto_update(false)
 
---- What stellwerk/rollout does with a group.
+--- Actions that stellwerk/rollout handles.
 local updates = { start_update = true, force_version = true, update_action = true }
 
 local function act(groups, action, round, say, later)
@@ -169,7 +169,7 @@ local function pipeline_of(round, version, name)
   return api.pipeline(steps or usual)
 end
 
---- One round. `round.state`: what the last returned, or nil; `round.actions` (toolbox.split_actions); `round.now`;
+--- One round. `round.state`: the previous state, or nil; `round.actions` (toolbox.split_actions); `round.now`;
 -- `round.versions`: names, newest first; `round.known`: map whose keys are the hostnames that may be servers (nil: any);
 -- `round.services`: function of a version → map whose keys are its services (nil: any);
 -- `round.pipeline`: list of steps, or function of version and group → list; see api.pipeline and rollout.check;

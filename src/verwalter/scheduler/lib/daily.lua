@@ -1,4 +1,4 @@
---- Rules by the time of day and of week. There is no clock but the input's `now`, and no time zone but a fixed offset.
+--- Rules by time of day and day of week. The only clock is the input's `now`, and a time zone is a fixed offset.
 local daily = {}
 
 local minutes_a_day, minute_ms = 1440, 60000
@@ -27,12 +27,12 @@ local function holds(rule, minute, day, yesterday)
     return false
   end
   if from <= to then return minute >= from and minute < to and on(day) end
-  -- Over midnight: the morning belongs to the day before.
+  -- In a range that spans midnight, the morning belongs to the previous day.
   return minute >= from and on(day) or minute < to and on(yesterday)
 end
 
---- The first rule that holds at `now`, or nil. A rule is `{ from = '08:00', to = '20:00', days = { 'mon' … }, … }`:
--- `from` counts, `to` does not; `to` before `from` goes over midnight; without `days` it holds on each.
+--- The first rule that matches `now`, or nil. A rule is `{ from = '08:00', to = '20:00', days = { 'mon' … }, … }`.
+-- `from` is inclusive, `to` exclusive. If `to` is earlier, the range spans midnight. `days` defaults to all.
 function daily.pick(now, rules, offset_minutes)
   local minute, day = daily.clock(now, offset_minutes)
   local _, yesterday = daily.clock(now - minutes_a_day * minute_ms, offset_minutes)

@@ -1,4 +1,4 @@
---- Why each role is on a node or is not: fills the schedule's `explain`.
+--- Collects placement reasons for the schedule's `explain`.
 local json = require 'stellwerk/json'
 local explain = {}
 
@@ -30,20 +30,20 @@ local function add(found, reason, scores)
   end
 end
 
---- `role` is on `node`, because of `reason`; `scores` maps names to the numbers that were looked at.
+--- Records why `role` is on `node`. `scores` maps names to the numbers behind the decision.
 function methods:placed(role, node, reason, scores)
   local found = entry(self, role, node)
   found.placed = true
   add(found, reason, scores)
 end
 
---- `role` is not on `node`, because of `reason`. Said of a node where it is placed, it is one more remark.
+--- Records why `role` is not on `node`. If the role is placed there, this only adds a remark.
 function methods:refused(role, node, reason, scores) add(entry(self, role, node), reason, scores) end
 
 local function joined(found) return table.concat(found.reasons, '\0') end
 
---- The schedule's `explain`. Where more than `limit` nodes (200) do not have a role, those with the same reasons are one
--- entry, named after the first of them and their number: a schedule goes to every node.
+--- Builds `explain`. If more than `limit` nodes (200) lack a role, those with equal reasons share one entry, named
+-- after the first node and their count. This keeps the schedule small, since every node gets it.
 function methods:result(limit)
   limit = limit or 200
   local out = json.object {}

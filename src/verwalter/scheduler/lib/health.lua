@@ -1,20 +1,20 @@
---- Self-healing: nodes on which a role fails are left out for a while, then tried again.
+--- Self-healing: nodes on which a role fails are excluded for a while, then tried again.
 local hold = require 'stellwerk/hold'
 local json = require 'stellwerk/json'
 local health = {}
 
 health.defaults = {
-  --- So long a node must be bad before it is left out.
+  --- How long a node must be unhealthy before it is excluded.
   after_ms = 60000,
-  --- Never more than this part of the nodes.
+  --- The largest fraction of nodes to exclude.
   max_fraction = 1 / 3,
-  --- So long it is left out before one instance is tried; doubled each time up to the most.
+  --- How long a node is excluded before one instance is tried. Doubles each time, up to the maximum.
   probation_ms = 600000,
   max_probation_ms = 7200000,
 }
 
---- true, false, or nil where one of the numbers is unknown: bad is fewer running than wanted and errors at the threshold.
--- Fewer running without errors is a start under way; errors with all of them running are the program's own.
+--- True if too few instances run and errors reach the threshold; nil if a number is unknown. Too few without errors
+-- means that they are starting. Errors while all are running are the program's fault, not the node's.
 function health.verdict(seen)
   if seen.running == nil or seen.errors == nil or seen.wanted == nil then return nil end
   return seen.running < seen.wanted and seen.errors >= seen.threshold
@@ -29,7 +29,7 @@ local function words(reason) return reason and ': ' .. reason or '' end
 
 --- One round for one role.
 -- `round.nodes`: hostnames that could be used; `round.verdicts[HOST]`: true is bad, nil unknown; `round.reasons[HOST]`: the
--- numbers, in words; `round.state`: what the last round returned, or nil; `round.now`; `round.rule`: changes to
+-- numbers, in words; `round.state`: the previous state, or nil; `round.now`; `round.rule`: changes to
 -- health.defaults; `round.role` names it in sentences; `round.unblacklist`: set of hostnames whose button was pressed.
 -- Returns the new state (by host: `{ bad, until, reason, backoff_ms, probation, forgiven }`, for the schedule's `state`), the
 -- most instances by host (0 left out, 1 on probation; nil no limit: for spread's `max`), and sentences for `changes`.
@@ -42,7 +42,7 @@ function health.step(round)
   local function say(...) changes[#changes + 1] = string.format(...) end
   local role = round.role or 'service'
 
-  -- A node that nobody hears keeps its entry: it comes back as it went.
+  -- An unreachable node keeps its entry, so it returns in the same state.
   for host, entry in pairs(before) do state[host] = entry end
   local blocked = 0
   for _, host in ipairs(round.nodes) do
@@ -54,7 +54,7 @@ function health.step(round)
     end
     if entry and (entry['until'] or entry.probation) then blocked = blocked + 1 end
   end
-  -- 1/3 of 3 is 1, whatever binary fractions say.
+  -- The epsilon makes 1/3 of 3 equal 1 despite rounding.
   local most = math.min((#round.nodes * rule.max_fraction + 1e-9) // 1, #round.nodes - 1)
 
   local function blacklist(host, entry, reason)
@@ -83,7 +83,7 @@ function health.step(round)
         elseif fine and well >= rule.after_ms then
           say('%s: %s runs again', host, role)
           blocked = blocked - 1
-          -- Should it fail again soon, the pause goes on doubling.
+          -- If it fails again soon, the backoff keeps doubling.
           next_entry = { backoff_ms = entry.backoff_ms, forgiven = now + entry.backoff_ms }
         end
       elseif verdict and held >= rule.after_ms then
@@ -104,7 +104,7 @@ function health.step(round)
   return state, limits, changes
 end
 
---- Adds to an explanation why hosts have few or none.
+--- Adds the reasons why hosts have few or no instances to an explanation.
 function health.explain(collector, role, state)
   for host, entry in pairs(state) do
     if entry['until'] then collector:refused(role, host, 'blacklisted' .. words(entry.reason), { ['until'] = entry['until'] })

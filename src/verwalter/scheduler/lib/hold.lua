@@ -1,11 +1,11 @@
---- How long something has held, by what each round knows of it.
--- A timer is a plain table for the schedule's state, `{ since, unknown_since }` in ms; it changes only when the verdict
--- does, so that a decision that stays the same keeps its hash.
+--- Measures how long a condition has been true across rounds. A timer is a plain table for the schedule's state,
+-- `{ since, unknown_since }` in ms. It changes only when the verdict does, so that an unchanged decision keeps its
+-- hash.
 local hold = {}
 
---- One round: `verdict` is true, false, or nil where the metrics do not tell. Returns the timer (nil while nothing holds)
--- and for how many ms it is known to have held: 0 in a round that does not know. Unknown time stops the clock: it neither
--- counts nor begins anything anew.
+--- Runs one round. `verdict` is true, false, or nil if unknown. Returns the timer (nil while the condition is false)
+-- and how many ms the condition is known to have been true, or 0 if the verdict is unknown. An unknown verdict pauses
+-- the timer without resetting it.
 function hold.step(timer, verdict, now)
   if verdict == false then return nil, 0 end
   if verdict == nil then

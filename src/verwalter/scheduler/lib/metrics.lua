@@ -1,4 +1,4 @@
---- Numbers out of cantal's datasets. What is not known is nil, never zero.
+--- Extracts numbers from cantal's datasets. Unknown values are nil, never zero.
 local metrics = {}
 
 --- Values of a chunk `[kind, values]` newest first, or of a tip `[kind, value]`.
@@ -61,11 +61,11 @@ end
 --- The newest known value, summed over the series whose key has the labels of `where`; nil where none is known.
 function metrics.newest(dataset, where) return pick(dataset, where, newest) end
 
---- The same with the average of each series.
+--- Like metrics.newest, but uses the average of each series.
 function metrics.average(dataset, where) return pick(dataset, where, average) end
 
---- How many series of a dataset are not zero now: with CountBy a cgroup, how many containers run (one that has ended counts
--- 0 processes for a while). None is 0 where the node has answered, nil where it has not.
+--- Counts the series that are currently non-zero. With CountBy on cgroups, these are the running containers (a stopped
+-- one reports 0 for a while). Without series, returns 0 if the node answered and nil if it did not.
 function metrics.count(dataset)
   if type(dataset) ~= 'table' or dataset[1] == 'Incompatible' or dataset[1] == 'Chart' then return nil end
   local count = 0
@@ -82,9 +82,9 @@ function metrics.of(input, id, rule)
   return of_node and of_node[rule] or nil
 end
 
---- Sum over nodes (as nodes.alive lists them). Options: `value` (metrics.newest; or metrics.average), `where` (the labels
--- of the series that count, or a function from the node to them). Returns nil and the hostnames where one does not tell:
--- a sum without it would look like less load.
+--- Sums over nodes from nodes.alive. Options: `value` (metrics.newest by default, or metrics.average) and `where`
+-- (labels that select series, or a function from a node to labels). If any node has no value, returns nil and those
+-- hostnames, because a partial sum would look like less load.
 function metrics.sum(input, list, rule, options)
   options = options or {}
   local value_of, where = options.value or metrics.newest, options.where

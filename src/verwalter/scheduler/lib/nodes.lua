@@ -1,10 +1,10 @@
---- The nodes of a round: the own one and its peers, by hostname.
+--- The nodes of a round: the local node and its peers, by hostname.
 local nodes = {}
 
---- Nodes that can be given work, sorted by hostname: `{ { id, host, own, errors } … }`. A dead agent is not a dead
--- machine: its containers run on, and an agent that is restarted is back in seconds. So a node counts until gossip calls
--- it dead and it was not heard for `timeout_ms` (4 000). Drained nodes are left out. With `known`, a map from hostnames, others are left out; the
--- second result lists their names, the third those not heard.
+--- Nodes that can take work, sorted by hostname: `{ { id, host, own, errors } … }`. Containers outlive their agent, and
+-- an agent restarts in seconds. So a node counts until gossip declares it dead and it has been silent for `timeout_ms`
+-- (4 000). Drained nodes are excluded. If `known` (keyed by hostname) is given, other nodes are excluded too. The
+-- second result lists those, and the third lists the silent nodes.
 function nodes.alive(input, options)
   options = options or {}
   local oldest = input.now - (options.timeout_ms or 4000)

@@ -1,4 +1,4 @@
---- Placement by what instances need and nodes have: processor, memory, ports, images, labels.
+--- Placement by requirements and capacity: CPU, memory, ports, images, labels.
 local json = require 'stellwerk/json'
 local pack = {}
 
@@ -28,7 +28,7 @@ local function room_of(node)
   }
 end
 
---- Why nothing of the task can ever be on the node, or nil.
+--- Why the task can never run on the node, or nil.
 local function misfit(task, room)
   if task.image and room.images and not room.images[task.image] then return 'image ' .. task.image .. ' is not there' end
   local labels = task.labels
@@ -53,7 +53,7 @@ local function lacks(what, needs, free, all)
   return string.format('%s: needs %g, %g free', what, needs, free)
 end
 
---- Why one more of the task has no room on the node now, or nil.
+--- Why another instance of the task does not fit on the node now, or nil.
 local function full(task, room)
   local count = room.counts[task.name] or 0
   if count >= (task.max_per_node or math.huge) then return string.format('at most %d on a node', task.max_per_node) end
@@ -83,7 +83,7 @@ local function take(task, room)
   end
 end
 
---- The greater part of processor or memory that is in use, 0 to 1; nodes of unknown size count as empty.
+--- The higher of CPU and memory utilisation, 0 to 1. Nodes of unknown size count as empty.
 local function used(room)
   local cpu = room.all.cpu and room.all.cpu > 0 and 1 - room.cpu / room.all.cpu or 0
   local memory = room.all.memory and room.all.memory > 0 and 1 - room.memory / room.all.memory or 0
@@ -105,7 +105,7 @@ local function order_of(tasks)
     if not count or count < 0 then error("pack: task '" .. task.name .. "': count must be a whole number from 0", 3) end
     sorted[i] = task
   end
-  -- What is big finds no place later.
+  -- Place large tasks first, because they would not fit later.
   table.sort(sorted, function(a, b)
     local pa, pb = a.priority or 0, b.priority or 0
     if pa ~= pb then return pa > pb end
@@ -121,7 +121,7 @@ local function less(a, b)
   return a.room.name < b.room.name
 end
 
---- The one with the least score to the front; the front's own score has changed, the others' have not.
+--- Restores the min-heap after the score of its root has changed.
 local function sift(heap)
   local at = 1
   while true do
@@ -144,7 +144,7 @@ end
 -- `dynamic_ports` (how many it takes), `image`, `labels` (`{ disk = 'ssd', zone = { 'a', 'b' } }`), `max_per_node`, `apart`
 -- (names of tasks it shares no node with), `affinity` (by node name), `priority` (the higher is placed first).
 -- Node: `name`; optional `cpu`, `memory`, `ports` (number of free ones), `taken_ports`, `images` (list or set; not given:
--- all), `labels`, `max_instances`. What is not given is no limit.
+-- all), `labels`, `max_instances`. Omitted fields are unlimited.
 -- `plan.previous[TASK][NODE]` counts stay where they are while they fit. `plan.strategy`: 'binpack' (default) or 'spread'.
 -- Returns `placed[TASK][NODE]` and `unplaced[TASK]` (only where not 0). `plan.explain` collects reasons for each pair.
 function pack.place(plan)
@@ -155,7 +155,7 @@ function pack.place(plan)
   local placed, unplaced, strategy = json.object {}, json.object {}, plan.strategy or 'binpack'
   local misfits, left = {}, {}
 
-  -- First all that may stay, of all tasks: what runs is not pushed away by what is new, unless it is of lower priority.
+  -- Keep existing instances first. New ones displace them only if they have a higher priority.
   for _, task in ipairs(tasks) do
     local reasons = {}
     misfits[task.name], left[task.name] = reasons, task.count
@@ -167,7 +167,7 @@ function pack.place(plan)
         there[#there + 1] = { room = room, count = before[room.name] }
       end
     end
-    -- Where fewer are wanted than are there: from binpack's emptiest, from spread's fullest.
+    -- When scaling down, binpack removes from the emptiest nodes and spread from the fullest.
     if strategy == 'spread' then
       local progress = true
       while left[task.name] > 0 and progress do

@@ -1,4 +1,4 @@
---- Version rollout: steps with shares, gates on health, and the way back.
+--- Version rollout in steps, with health gates and rollback.
 local func = require 'stellwerk/func'
 local hold = require 'stellwerk/hold'
 local json = require 'stellwerk/json'
@@ -33,7 +33,7 @@ end
 local function at_step(total, step)
   if step == nil then return 0 end
   if step.count then return math.min(step.count, total) end
-  -- Any part of an instance is one: a canary of 1 % of 10 runs.
+  -- Round up, so that a 1 % canary of 10 instances runs one.
   return math.min(total, math.tointeger(math.ceil(total * step.percent / 100 - 1e-9)))
 end
 
@@ -111,9 +111,9 @@ end
 
 local function table_of(value) return type(value) == 'table' and value or {} end
 
---- The forms that a page sends: `{ action, version | to_version }`, `{ action = 'update_action', update_action, step }`, and a
--- plain button of which the id says it all, as `pause`, with the step in its data. Anybody may post anything: what has
--- another type than expected is as good as missing.
+--- Normalises what pages send: `{ action, version | to_version }`, `{ action = 'update_action', update_action, step }`,
+-- or a plain button with an id such as `pause` and the step in its data. The input is untrusted, so a value of the
+-- wrong type counts as missing.
 local function normal(button)
   local name = button.action
   local to = { to_version = button.to_version or button.version }
@@ -134,7 +134,7 @@ local function act(state, action, pipeline, now, say)
   if action.force_version then
     if type(action.force_version.to_version) ~= 'string' then return { error = 'force_version needs to_version' } end
     local to = action.force_version.to_version
-    -- Who leaves a version by hand does not want it back by itself.
+    -- Do not return automatically to a version that an operator has left.
     state.failed[state.update and state.update.target_ver or state.version] = 'left by hand'
     state.failed[state.version], state.failed[to] = 'left by hand', nil
     state.version, state.update = to, nil
@@ -170,7 +170,7 @@ local function act(state, action, pipeline, now, say)
   return { step = state.update and state.update.step or 'done' }
 end
 
---- By time: forward while healthy, backward without asking.
+--- Advances by time: forward only while healthy, backward unconditionally.
 local function proceed(state, verdict, rule, now, say)
   local update = state.update
   if update.direction == 'backward' then
@@ -178,7 +178,7 @@ local function proceed(state, verdict, rule, now, say)
     local at = index_of(update)
     if at > 1 then
       enter(update, at - 1, now)
-      -- The whole of the earlier step: there is no hurry to half of it.
+      -- Return to the end of the earlier step, not to one of its substeps.
       if update.smooth_step then update.smooth_step = update.pipeline[at - 1].substeps end
       return
     end
@@ -198,7 +198,7 @@ local function proceed(state, verdict, rule, now, say)
     else turn_back(update, now, reason, say) end
     return
   end
-  -- Unknown is no reason to go on, and none to go back.
+  -- With unknown health, neither advance nor roll back.
   if verdict ~= true then return end
   local step = update.pipeline[index_of(update)]
   local elapsed = now - update.step_ts
@@ -213,11 +213,11 @@ local function proceed(state, verdict, rule, now, say)
   end
 end
 
---- One round. `round.state`: what the last returned, or nil; `round.version`: runs where nothing is known yet;
+--- One round. `round.state`: the previous state, or nil; `round.version`: the initial version;
 -- `round.target`: version wanted now, with `round.auto` an update to it begins by itself; `round.pipeline`; `round.now`;
 -- `round.verdict`: true healthy, false bad, nil unknown; `round.actions`: `{ { id, button } … }` (toolbox.split_actions);
--- `round.rule`: `bad_ms` (30 000: so long bad before it turns back), `backward_time` (s a step on the way back, 0),
--- `auto_revert` (true; false: it stops with an error), `reason` (words for what is bad).
+-- `round.rule`: `bad_ms` (30 000: unhealthy time before rollback), `backward_time` (s a step on the way back, 0),
+-- `auto_revert` (true; false: it stops with an error), `reason` (describes the failure).
 -- Returns the state `{ version, update, failed, changed }` for the schedule's `state`, sentences
 -- for `changes`, and answers by id of action.
 function rollout.step(round)
@@ -227,7 +227,7 @@ function rollout.step(round)
   state.failed = json.object(state.failed)
   local changes, answers = {}, {}
   local function say(text, ...) changes[#changes + 1] = (round.role and round.role .. ': ' or '') .. string.format(text, ...) end
-  -- A pipeline that was changed under an update no longer says where it is: the update keeps its own.
+  -- An update keeps its own pipeline, because its position would be lost in a changed one.
   if state.update and not index_of(state.update) then state.update = nil end
   for _, action in ipairs(round.actions or {}) do
     answers[action.id] = act(state, action.button, pipeline, now, say)

@@ -1,4 +1,4 @@
---- Even placement that keeps what is where it is: instances move only where evenness demands it.
+--- Even, stable placement: instances move only to restore the balance.
 local json = require 'stellwerk/json'
 local spread = {}
 
@@ -29,7 +29,7 @@ local function pop(heap, before)
   end
 end
 
---- Of two places that are as full: first where an instance is kept, then what is preferred, then the name.
+--- Breaks ties between equally full places: existing instances first, then affinity, then name.
 local function before(a, b)
   if a.fill ~= b.fill then return a.fill < b.fill end
   if a.keeps ~= b.keeps then return a.keeps end
@@ -87,7 +87,7 @@ end
 -- `previous` (counts of the last round), `max` (most on a node), `weight` (share, 1), `affinity` (the higher is preferred
 -- among equals, 0), `zone` (instances are spread over zones first, then within). With `role` and `explain` (a collector of
 -- stellwerk/explain) each node gets its reason; `what` names the instances in it, where a role has several kinds. Nothing
--- in the reasons tells of moves: in the next round they would be others, and so would the schedule's hash.
+-- in the reasons mentions moves, because that would change the schedule hash in the next round.
 -- Returns counts by hostname, and a report: `unplaced` (nobody has room), `started` and `stopped` against `previous`.
 function spread.place(plan)
   local total, names = whole(plan.total), plan.nodes

@@ -1,4 +1,4 @@
---- Levels by thresholds with hysteresis: up at once, down only after a while (the day rule).
+--- Threshold levels with hysteresis: rise immediately, fall only after a delay.
 local hold = require 'stellwerk/hold'
 local threshold = {}
 
@@ -13,7 +13,7 @@ end
 
 --- One round. `rule` is a list of levels, lowest first: `{ { name = 'low' }, { name = 'high', up = 10000, down = 9000,
 -- hold_ms = 300000 } }`. A value at `up` counts as above; a level is left, one at a time, when the value was below its
--- `down` for `hold_ms`. Without a value (nil) the level stays. `state` is what the last round returned, or nil.
+-- `down` for `hold_ms`. Without a value (nil) the level stays. `state` is the previous state, or nil.
 -- Returns the new state `{ level, changed, below }`, and whether the level is another than before.
 function threshold.step(state, value, rule, now)
   check(rule)

@@ -1,10 +1,10 @@
---- Small things that most schedulers need; an example to copy from, as much as a library.
+--- Helpers that most schedulers need. They also serve as examples to copy.
 local func = require 'stellwerk/func'
 local json = require 'stellwerk/json'
 local toolbox = {}
 
---- Of several parents (two partitions that met) the state of each role that was changed last: `changed` (ms) in it says
--- when; a choice made by default carries 0, so that a person's wins. Copies, which may be written to.
+--- Returns a writable copy of each role's newest state across all parents (several after a partition), by `changed`
+-- (ms). A default choice has `changed` 0, so that an operator's choice wins.
 function toolbox.states(parents)
   local states = {}
   for _, parent in ipairs(parents or {}) do
@@ -37,7 +37,7 @@ function toolbox.split_actions(actions)
   return by_role, others
 end
 
---- What a node was told last. A node that nobody hears must find it unchanged when it is back, or it stops everything.
+--- A node's last assignment. An unreachable node must find it unchanged when it returns, or it stops everything.
 function toolbox.last_node(parents, host)
   for _, parent in ipairs(parents or {}) do
     local node = (parent.nodes or {})[host]
@@ -48,8 +48,8 @@ end
 
 local function is_list(value) return type(value) == 'table' and #value > 0 end
 
---- Joins outputs of several roles' schedulers, `{ schedule, actions }` each: lists are put end to end, tables are merged,
--- of two plain values at one place the first stays.
+--- Merges the outputs (`{ schedule, actions }`) of several role schedulers. Lists are concatenated and tables are
+-- merged. If two scalars conflict, the first wins.
 function toolbox.merge(outputs)
   local function join(into, from)
     for key, value in pairs(from) do
