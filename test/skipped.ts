@@ -18,6 +18,8 @@ const packages = {
   curl: 'curl',
   debootstrap: 'debootstrap',
   git: 'git',
+  gpg: 'gnupg',
+  gpgconf: 'gnupg',
   ip: 'iproute2',
   nft: 'nftables',
   nsenter: 'util-linux',
@@ -26,6 +28,8 @@ const packages = {
   ps: 'procps',
   setpriv: 'util-linux',
   slirp4netns: 'slirp4netns',
+  'ssh-keygen': 'openssh-client',
+  sshd: 'openssh-server',
   unshare: 'util-linux',
 } as const;
 

@@ -3,6 +3,7 @@ import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, readSync, 
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { skipped } from '../skipped.ts';
 import { debianPackage, repository } from './place.ts';
 
 let folder: string;
@@ -49,7 +50,10 @@ it('belongs to root, and only root may write', () => {
   expect(lines.filter((line) => !/^(l|[d-]rw[x-]r-[x-]r-[x-]) ?.* root\/root /.test(line))).toEqual([]);
 });
 
-it('names no folder of the machine that built it', () => {
+// A path such as /src or /app is also a part of unrelated texts.
+const isAmbiguous = skipped(repository.lastIndexOf('/') > 0, 'paths in packages', 'the checkout is directly below /');
+
+it.skipIf(isAmbiguous)('names no folder of the machine that built it', () => {
   const found = files().filter((file) => readFileSync(file).includes(repository));
   expect(found.map((file) => relative(folder, file))).toEqual([]);
 });

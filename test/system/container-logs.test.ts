@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { LogAnswer } from '../../src/agent/logs/api.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../skipped.ts';
 import { type WholeNodes, wholeNodes } from './whole-nodes.ts';
 
 const patience = 180_000;
@@ -18,7 +18,10 @@ volumes:
   /usr: !Readonly /usr
 `;
 
-describe.skipIf(skipped(process.getuid?.() === 0, 'logs of several hosts', 'needs root'))('stellwerk logs', () => {
+const reason = process.getuid?.() === 0 ? missingPrograms('ip', 'nsenter', 'curl') : 'needs root';
+const isSkipped = skipped(reason === null, 'logs of several hosts', reason ?? '');
+
+describe.skipIf(isSkipped)('stellwerk logs', () => {
   let nodes: WholeNodes;
   const children: ChildProcess[] = [];
   const want = (number: number, instances: number): void =>

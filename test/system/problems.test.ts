@@ -5,10 +5,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Problem } from '../../src/agent/problems/problem.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../skipped.ts';
 import { putFile, type WholeNodes, wholeNodes } from './whole-nodes.ts';
 
-const isRoot = process.getuid?.() === 0;
 const patience = 120_000;
 const prefix = 'prob';
 const program = join(packageRoot(), 'bin', 'stellwerk.js');
@@ -31,7 +30,10 @@ end }
 /** The disk and memory usage of the test machine is irrelevant here. */
 const ofHost = ['disk-full', 'memory-low'];
 
-describe.skipIf(skipped(isRoot, 'problems of real nodes', 'needs root'))('the list of problems of two nodes', () => {
+const reason = process.getuid?.() === 0 ? missingPrograms('ip', 'nsenter', 'curl') : 'needs root';
+const isSkipped = skipped(reason === null, 'problems of real nodes', reason ?? '');
+
+describe.skipIf(isSkipped)('the list of problems of two nodes', () => {
   let nodes: WholeNodes;
 
   beforeAll(async () => {

@@ -11,6 +11,7 @@ import { sourceFile } from '../../src/vagga/build/download.ts';
 import { checkOut } from '../../src/vagga/build/git.ts';
 import type { BuildJob } from '../../src/vagga/build/job.ts';
 import { noLock } from '../../src/vagga/lock/lock-file.ts';
+import { missingPrograms, skipped } from '../skipped.ts';
 
 let dir = '';
 beforeEach(() => {
@@ -28,7 +29,9 @@ const job = () =>
     lock: noLock,
   }) as unknown as BuildJob;
 
-describe('a git repository without a branch', () => {
+const [noGit, noGpg] = [missingPrograms('git'), missingPrograms('gpg', 'gpgconf')];
+
+describe.skipIf(skipped(noGit === null, 'default branches', noGit ?? ''))('a git repository without a branch', () => {
   it('uses its default branch, even after a rename', async () => {
     const repository = join(dir, 'project/repository');
     const git = (...args: string[]): void =>
@@ -71,7 +74,7 @@ describe('a download', () => {
   });
 });
 
-describe('a signed release', () => {
+describe.skipIf(skipped(noGpg === null, 'expired signatures', noGpg ?? ''))('a signed release', () => {
   it('needs one valid signature and tolerates another by an expired key', async () => {
     const home = join(dir, 'gnupg');
     mkdirSync(home, { mode: 0o700 });
