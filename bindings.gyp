@@ -38,6 +38,20 @@
       "sources": ["<!@(node scripts/batches.mjs hash native/hash)"]
     },
     {
+      "target_name": "sync",
+      "sources": [
+        "<!@(node scripts/batches.mjs sync native/sync --without read_only)",
+        "<!@(node scripts/batches.mjs sync_hash native/hash --only blake2b)"
+      ]
+    },
+    {
+      "target_name": "read-only",
+      "type": "executable",
+      "sources": [
+        "native/sync/read_only.cc"
+      ]
+    },
+    {
       "target_name": "scanner",
       "sources": ["<!@(node scripts/batches.mjs scanner native/history native/scanner)"]
     },

@@ -69,6 +69,10 @@ const benches: Readonly<Record<string, Entry>> = {
     flags: ['--max-semi-space-size=64'],
     load: () => import('./sim.ts'),
   },
+  sync: {
+    about: 'an image to 20 nodes over links of 100 Mbit/s, compared with rsync; needs root',
+    load: () => import('./sync/sync.ts'),
+  },
   'vagga-layers': {
     about: 'a container built again after a change of its last step, and the disk of both versions',
     load: () => import('./vagga-layers.ts'),

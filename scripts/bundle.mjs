@@ -93,6 +93,7 @@ export async function bundleProgram(outdir) {
         'front-worker': 'src/front/worker.ts',
         'reader-worker': 'src/front/reader.ts',
         'scheduler-worker': 'src/verwalter/scheduler/worker.ts',
+        'sync-worker': 'src/sync/mover/worker.ts',
       },
       outExtension: { '.js': '.cjs' },
       format: 'cjs',

@@ -30,6 +30,11 @@ export interface AgentOptions {
   readonly dryRun: boolean;
   readonly useSudo: boolean;
   readonly lithosMaster: string;
+  readonly syncDir: string;
+  readonly syncPort?: number;
+  /** Bytes per second. */
+  readonly syncUp?: number;
+  readonly syncPlacer?: string;
   readonly interval: number;
   /** ms */
   readonly keepHistory: number;

@@ -7,6 +7,7 @@ import type { OpenReaders } from '../http/access.ts';
 import { ListenError } from '../http/listen-error.ts';
 import { packageRoot } from '../native/load.ts';
 import { incurable, mayPass } from '../native/service-exit.ts';
+import { syncMetrics, syncRoutes, syncStream } from '../sync/routes.ts';
 import { auditRoute } from '../verwalter/api/audit-route.ts';
 import { backupRoutes } from '../verwalter/api/backup-routes.ts';
 import { explainRoutes } from '../verwalter/api/explain-routes.ts';
@@ -45,6 +46,7 @@ import { removalRoutes } from './removal/remove.ts';
 import { renderEverywhere, renderPeerRoute } from './render-everywhere.ts';
 import { restartRoutes } from './restart-routes.ts';
 import { agentRoutes } from './routes.ts';
+import { startSync } from './sync-part.ts';
 import { peopleOf } from './token-holders.ts';
 import { treeOf } from './tree.ts';
 import { verwalterMetrics } from './verwalter-metrics.ts';
@@ -116,6 +118,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   if (cluster === null || remote === null) throw new Error('verwalter needs a cluster');
 
   const records = startRecords({ storageDir, keys: identity.keys, cluster, http }, ends);
+  const sync = startSync(options, identity, cluster, records, ends);
 
   const verwalter = startVerwalter({
     peers: cluster,
@@ -131,6 +134,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     version,
     maxShrink: options.maxShrink / 100,
     drained: () => drainedNodes(records),
+    images: () => sync.summary.ready,
     recordKeep: options.recordKeep,
     strictSchedule: options.strictSchedule,
     strictScheduler: options.strictScheduler,
@@ -155,6 +159,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       records,
       verwalter,
       treeStatus: tree.status,
+      sync: () => sync.summary,
       clusterName,
       storageDir,
       intervalMs: options.interval,
@@ -218,6 +223,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     tree,
     audit: (entry) => audit.note(entry),
   });
+  const schedulingMetrics = verwalterMetrics({ verwalter, cluster, wallMs: Date.now });
   await part.listen({
     routes: [
       ...explainRoutes({
@@ -232,6 +238,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       records.route,
       reportRoute(report),
       ...alertRoutes,
+      ...syncRoutes(sync, clusterName),
       ...invitationRoutes({
         records,
         keys: identity.keys,
@@ -265,10 +272,15 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
         nowMs: Date.now,
       }),
     ],
-    streams: [liveStream(overview), containerLogStream(logs), graphql.stream, exec.stream],
+    streams: [liveStream(overview), containerLogStream(logs), graphql.stream, exec.stream, syncStream(sync)],
     peerStreams: [exec.peerStream],
-    onChange: (listener) => verwalter.onChange(listener),
-    metrics: verwalterMetrics({ verwalter, cluster, wallMs: Date.now }),
+    onChange(listener) {
+      const subscriptions = [verwalter.onChange(listener), sync.onChange(listener)];
+      return () => {
+        for (const end of subscriptions) end();
+      };
+    },
+    metrics: () => [...schedulingMetrics(), ...syncMetrics(sync.summary, Date.now())],
     people: peopleOf(records, identity.keys),
     frontends: { folder: join(options.configDir, 'frontend'), defaultName: options.defaultFrontend },
     audit(entry) {
@@ -281,6 +293,9 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   return {
     greeting: `stellwerk ${version}: ${hostname} (${id}) on ${options.host}:${options.port}`,
     onScan: (listener) => void cantal.onScan(listener),
-    reload: part.reload,
+    reload() {
+      part.reload();
+      sync.reload();
+    },
   };
 }

@@ -3,6 +3,7 @@ import { Command, Option } from 'commander';
 import { type CommandNotes, withNotes } from '../base/command-notes.ts';
 import { version } from '../base/version.ts';
 import { incurable } from '../native/service-exit.ts';
+import { defaultSyncDir } from '../sync/share-names.ts';
 import { defaultLogKeep } from '../verwalter/log/retention.ts';
 import { defaultRecordKeep } from '../verwalter/recording/record-keep.ts';
 import type { AgentOptions } from './agent-options.ts';
@@ -18,6 +19,7 @@ import {
   processMetricsOption,
   recordKeep,
   roundInterval,
+  uploadRate,
 } from './option-values.ts';
 import { applyOptionsFile } from './options-file.ts';
 
@@ -118,6 +120,23 @@ export function agentCommand(): Command {
     .option('-n, --dry-run', 'render templates and log the result, but write no files and run no commands', false)
     .option('--use-sudo', 'run the commands of templates as root with sudo -n', false)
     .option('--lithos-master <file>', 'master config of lithos on this host', '/etc/lithos/master.yaml')
+    .option('--sync-dir <dir>', 'folder of the share configs and upload keys', defaultSyncDir)
+    .option(
+      '--sync-port <n>',
+      'TCP port for images, open only if there is a share (default: the port plus 3)',
+      number('sync-port', 1, 65_535),
+    )
+    .option(
+      '--sync-up <bytes>',
+      'limit for the image data sent per second, such as 10M (default: no limit)',
+      uploadRate,
+    )
+    .addOption(
+      new Option(
+        '--sync-placer <socket>',
+        'socket of the placer; without it, the agent places images with its own rights',
+      ).env('STELLWERK_SYNC_PLACER'),
+    )
     .option('-i, --interval <ms>', 'scan period', number('interval', 100, 60_000), 2000)
     .option(
       '--keep-history <duration>',

@@ -108,3 +108,10 @@ export function collectTargets(value: string, all: readonly JoinTarget[]): reado
   if (target !== null) return [...all, target];
   throw new InvalidArgumentError('A node is IP:PORT, NAME:PORT, or @FILE with one of these on each line.');
 }
+
+/** With less, peers would consider the connection stalled. */
+export function uploadRate(text: string): number {
+  const rate = Number(parseInteger(text));
+  if (rate < 100_000) throw new InvalidArgumentError('expected bytes per second, at least 100k, such as 10M');
+  return rate;
+}

@@ -1,9 +1,12 @@
 import { type HttpReply, json, problem, type Route } from '../http/route.ts';
 import { isValidName, isValidSchedulerRole, type TokenRole, tokenRoles } from '../http/token.ts';
+import { readGrant } from '../sync/trust/grant.ts';
 import { isObject, type Json } from '../verwalter/canonical.ts';
 import type { RecordStore } from './records/store.ts';
 
 export const peoplePath = '/v1/people';
+/** The records `upload-grants/NAME` hold the signed rights of people's ssh keys (src/sync/trust/grant.ts). */
+export const grantsKind = 'upload-grants';
 
 /** The value of a record `people/NAME`. */
 export interface Person {
@@ -40,7 +43,7 @@ export function peopleRoutes({ records, hasKey, nowMs }: PeopleOptions): readonl
   const change = async (body: unknown): Promise<HttpReply> => {
     if (!hasKey) return problem(409, 'this host has no cluster key yet. Make a cluster first: stellwerk setup');
     if (!isObject(body)) return problem(400, expected);
-    const { name, remove, role, schedulerRoles = null, digest } = body;
+    const { name, remove, role, schedulerRoles = null, digest, uploadGrant } = body;
     if (typeof name !== 'string' || !isValidName(name)) {
       return problem(
         400,
@@ -48,9 +51,20 @@ export function peopleRoutes({ records, hasKey, nowMs }: PeopleOptions): readonl
       );
     }
     const key = `people/${name}`;
+    const grant = readGrant(uploadGrant);
+    if (uploadGrant !== undefined && (grant?.name !== name || (remove === true && grant.paths.length > 0))) {
+      return problem(400, `uploadGrant is not a signed grant for this change to ${name}`);
+    }
+    /** An upload right must not outlive the role for which it was signed. */
+    const setGrant = async (keepsRights: boolean): Promise<{ readonly endsUploads?: true }> => {
+      const record = `${grantsKind}/${name}`;
+      const ends = grant === null && !keepsRights && (readGrant(records.get(record))?.paths.length ?? 0) > 0;
+      if (grant !== null || ends) await records.set(record, grant && { ...grant.signed });
+      return ends ? { endsUploads: true } : {};
+    };
     if (remove === true) {
       if (records.get(key) === null) return problem(404, `nobody has the name ${name}`);
-      return json({ untold: await records.set(key, null) });
+      return json({ ...(await setGrant(false)), untold: await records.set(key, null) });
     }
     const known = tokenRoles.find((each) => each === role);
     if (known === undefined || typeof digest !== 'string' || !/^[0-9a-f]{64}$/.test(digest))
@@ -64,7 +78,10 @@ export function peopleRoutes({ records, hasKey, nowMs }: PeopleOptions): readonl
       digest,
       at: nowMs(),
     };
-    return json({ untold: await records.set(key, { ...person }) });
+    const former = records.get(key);
+    const keepsRights =
+      isObject(former) && former.role === known && String(former.schedulerRoles) === String(schedulerRoles);
+    return json({ ...(await setGrant(keepsRights)), untold: await records.set(key, { ...person }) });
   };
 
   return [

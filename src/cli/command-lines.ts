@@ -48,6 +48,10 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('./operate/invite.ts')).inviteCommand();
     case 'allow':
       return (await import('./operate/allow.ts')).allowCommand();
+    case 'sync':
+      return (await import('./sync/command.ts')).syncCommand();
+    case 'receive':
+      return (await import('./sync/command.ts')).receiveCommand();
     case 'logs':
       return (await import('./operate/logs.ts')).logsCommand();
     case 'restart':

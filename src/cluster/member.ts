@@ -29,6 +29,8 @@ export interface NodeRecord {
   readonly errors: number;
   /** It holds connections to the other nodes, for queries about the whole cluster. Absent: no. */
   readonly hasRemote?: true;
+  /** 16 hex digits that describe its shares (src/sync/shell.ts). Absent: it has no share. */
+  readonly sync?: string;
 }
 
 /** A report about a node that is passed on. */
@@ -53,7 +55,10 @@ export function sameAddrs(a: readonly string[], b: readonly string[]): boolean {
   return a.length === b.length && a.every((addr, index) => addr === b[index]);
 }
 
-/** Whether both records have the same content, apart from incarnation and liveness. */
+/**
+ * Whether the copy `a` has the content of `b`, apart from incarnation and liveness. A copy may lack `sync`, because
+ * nodes of 0.1.0 drop this field when they pass a record on.
+ */
 export function sameContent(a: NodeRecord, b: NodeRecord): boolean {
   return (
     a.addr === b.addr &&
@@ -63,6 +68,7 @@ export function sameContent(a: NodeRecord, b: NodeRecord): boolean {
     a.version === b.version &&
     a.errors === b.errors &&
     a.hasRemote === b.hasRemote &&
+    (a.sync === undefined || a.sync === b.sync) &&
     sameStamp(a.schedule, b.schedule)
   );
 }

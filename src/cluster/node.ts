@@ -43,6 +43,7 @@ export type NodeEvent =
   /** A scan has finished and took `tookMs`. */
   | { readonly kind: 'scanned'; readonly tookMs: number }
   | { readonly kind: 'remote'; readonly on: boolean }
+  | { readonly kind: 'sync'; readonly sync: string | null }
   /** Whether the program that uses the cluster could do a leader's work. */
   | { readonly kind: 'willing'; readonly willing: boolean }
   /** Nodes were removed from the cluster, or taken back. The list contains perhaps this node. */
@@ -108,6 +109,7 @@ export function stepNode(state: NodeState, event: NodeEvent, env: Env): NodeStep
       run.changed = true;
       break;
     case 'remote':
+    case 'sync':
     case 'add-host':
     case 'addresses':
     case 'scanned':

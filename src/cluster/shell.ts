@@ -94,6 +94,8 @@ export interface Cluster {
   scanned(tookMs: number): void;
   /** Sets whether this node holds connections to the others for queries about the whole cluster. */
   announceRemote(on: boolean): void;
+  /** Sets the field `sync` of this node's record. */
+  announceSync(sync: string | null): void;
   /** False: this node could not do a leader's work. It steps down if it leads, and does not lead until this is true. */
   mayLead(allowed: boolean): void;
   /**
@@ -353,6 +355,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       step({ kind: 'scanned', tookMs });
     },
     announceRemote: (on) => step({ kind: 'remote', on }),
+    announceSync: (sync) => step({ kind: 'sync', sync }),
     mayLead: (allowed) => step({ kind: 'willing', willing: allowed }),
     addHost(addr) {
       if (splitAddr(addr) === null) return 'no IP:PORT';

@@ -27,6 +27,8 @@ export interface Member {
   readonly errors: number;
   /** It holds connections to the other nodes, for queries about the whole cluster. */
   readonly hasRemote: boolean;
+  /** As in NodeRecord. */
+  readonly sync?: string | undefined;
 }
 
 /** `epochMs` converts times of the monotonic clock to milliseconds since the epoch. */
@@ -45,6 +47,7 @@ export function memberOf(peer: Peer, epochMs: number): Member {
     schedule,
     errors,
     hasRemote: peer.record.hasRemote === true,
+    sync: peer.record.sync,
   };
 }
 

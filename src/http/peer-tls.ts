@@ -36,7 +36,7 @@ function derive(key: Uint8Array, purpose: string, bytes: number): Buffer {
   return Buffer.from(hkdfSync('sha256', key, '', `stellwerk peer tls 1 ${purpose}`, bytes));
 }
 
-function sharedKey(key: Uint8Array): SharedKey {
+export function sharedKey(key: Uint8Array): SharedKey {
   return { identity: derive(key, 'identity', 16).toString('hex'), psk: derive(key, 'key', 32) };
 }
 

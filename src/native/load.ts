@@ -15,9 +15,10 @@ export function packageRoot(): string {
 
 /** Compiled programs and addons for this architecture. */
 export type NativeFile =
-  | `${'container' | 'hash' | 'scanner' | 'ffi-napi' | 'ref-napi'}.node`
+  | `${Addon | 'ffi-napi' | 'ref-napi'}.node`
   | `uws_${string}.node`
   | 'knot'
+  | 'read-only'
   | 'early-signals.so'
   | 'vagga'
   | 'vagga-network';
@@ -27,7 +28,7 @@ export function nativeFile(name: NativeFile): string {
   return join(packageRoot(), 'prebuilds', `linux-${process.arch}`, name);
 }
 
-export type Addon = 'container' | 'hash' | 'scanner';
+export type Addon = 'container' | 'hash' | 'scanner' | 'sync';
 
 /** In a worker thread: descriptors of the addons that the process has loaded (thread-program.ts). */
 export const keptAddons: unique symbol = Symbol.for('stellwerk.addons');

@@ -223,6 +223,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
         metrics: await collect(effect.parents[0]?.data ?? null),
         runtime: configuration.runtime(),
         drained: options.drained?.() ?? {},
+        images: options.images?.(),
         lastKnown: state.lastKnown,
         lastRound,
         strictScheduler: options.strictScheduler ?? false,

@@ -41,6 +41,8 @@ export interface VerwalterOptions {
   readonly maxShrink?: number;
   /** Hostname and reason of nodes that get no work; default: none. */
   readonly drained?: () => Readonly<Record<string, string>>;
+  /** Paths of the images that sync has placed, by hostname. */
+  readonly images?: () => Readonly<Record<string, readonly string[]>>;
   /** The bundled scheduler/worker.ts. By default it is next to the program's bundle. */
   readonly workerUrl?: URL;
   /** One line for the operator. */

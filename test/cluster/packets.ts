@@ -76,7 +76,11 @@ const content = {
   errors: small,
 };
 
-const remote: fc.Arbitrary<Pick<NodeRecord, 'hasRemote'>> = fc.constantFrom({}, { hasRemote: true });
+const remote: fc.Arbitrary<Pick<NodeRecord, 'hasRemote' | 'sync'>> = fc.constantFrom(
+  {},
+  { hasRemote: true },
+  { hasRemote: true, sync: '00befedcba987654' },
+);
 
 export const anyRumour: fc.Arbitrary<Rumour> = fc
   .tuple(

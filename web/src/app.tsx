@@ -18,6 +18,7 @@ const pages: Readonly<Record<string, ReturnType<typeof lazyPage>>> = {
   '/role': lazyPage(async () => (await import('./verwalter/roles/role-page.tsx')).RolePage),
   '/services': lazyPage(async () => (await import('./verwalter/roles/services-page.tsx')).ServicesPage),
   '/servers': lazyPage(async () => (await import('./verwalter/roles/servers-page.tsx')).ServersPage),
+  '/images': lazyPage(async () => (await import('./sync/images-page.tsx')).ImagesPage),
   '/logs': lazyPage(async () => (await import('./verwalter/logs/logs-page.tsx')).LogsPage),
   '/logs/tail': lazyPage(async () => (await import('./verwalter/logs/tail-page.tsx')).TailPage),
   '/container-log': lazyPage(async () => (await import('./container-log/log-page.tsx')).ContainerLogPage),

@@ -21,6 +21,7 @@ export const sections: readonly Section[] = [
       { path: '/roles', title: 'Roles' },
       { path: '/services', title: 'Services' },
       { path: '/servers', title: 'Servers' },
+      { path: '/images', title: 'Images' },
       { path: '/logs', title: 'Logs' },
     ],
   },

@@ -5,6 +5,7 @@ import { packageRoot } from '../../../src/native/load.ts';
 import { type Layout, type LayoutOptions, type NodeLayout, writeLayout } from './layout.ts';
 import { writeFirstConfig } from './nginx.ts';
 import { type Service, startService } from './service.ts';
+import { pushImage, writeShare } from './share.ts';
 
 export interface RunningNode {
   readonly layout: NodeLayout;
@@ -33,11 +34,18 @@ const nginxRestartDelayMs = 1_000;
 
 export function startCluster(layout: Layout, options: StartOptions): RunningCluster {
   writeLayout(layout, options);
+  const sign = writeShare(layout);
   const nodes = layout.nodes.map((node) => startNode(layout, node, options));
+  const stopping = new AbortController();
+  pushImage(layout, sign, stopping.signal).then(
+    () => options.say('the image was uploaded to one node and is ready on all three'),
+    (error: Error) => stopping.signal.aborted || options.problem(`the image cannot be distributed: ${error.message}`),
+  );
   return {
     layout,
     nodes,
     async stop() {
+      stopping.abort();
       // Stop the agents first so that scheduling ends. The trees then stop their containers.
       await Promise.all(nodes.map((node) => node.agent.stop()));
       await Promise.all(nodes.flatMap((node) => [node.tree.stop(), node.nginx?.stop()]));
@@ -102,7 +110,7 @@ function startNode(layout: Layout, node: NodeLayout, options: StartOptions): Run
         '--log-dir',
         join(node.dir, 'log'),
       ],
-      ...['--lithos-master', node.lithosMaster],
+      ...['--lithos-master', node.lithosMaster, '--sync-dir', layout.syncDir],
       ...layout.nodes.filter((other) => other !== node).flatMap((other) => ['--join', address(other)]),
     ],
     agentRestartDelayMs,

@@ -19,6 +19,9 @@ export interface NodeLayout {
 export interface Layout {
   readonly dir: string;
   readonly configDir: string;
+  /** The image before its upload. */
+  readonly imageDir: string;
+  readonly syncDir: string;
   readonly tokenFile: string;
   readonly keyFile: string;
   readonly token: string;
@@ -44,6 +47,8 @@ export function planLayout(options: LayoutOptions): Layout {
   return {
     dir,
     configDir: join(dir, 'config'),
+    imageDir: join(dir, 'image'),
+    syncDir: join(dir, 'sync'),
     tokenFile: join(dir, 'token'),
     keyFile: join(dir, 'cluster.key'),
     token: randomBytes(16).toString('hex'),
@@ -71,14 +76,14 @@ export function writeLayout(layout: Layout, options: LayoutOptions): void {
   mkdirSync(layout.dir, { recursive: true });
   writeSecret(layout.tokenFile, layout.token);
   writeSecret(layout.keyFile, randomBytes(32).toString('hex'));
-  writeImage(join(layout.dir, 'images', 'app'), join(example, 'image'));
+  writeImage(layout.imageDir, join(example, 'image'));
 
   rmSync(layout.configDir, { recursive: true, force: true });
   for (const part of ['scheduler', 'templates', 'runtime']) {
     copyTree(join(example, part), join(layout.configDir, part));
   }
   writeFileSync(join(layout.configDir, 'runtime', 'quickstart', 'nodes.yaml'), nodesYaml(layout, options));
-  for (const node of layout.nodes) writeNode(layout, node, options);
+  for (const node of layout.nodes) writeNode(node, options);
 }
 
 function writeSecret(file: string, text: string): void {
@@ -108,7 +113,7 @@ function writeImage(root: string, from: string): void {
   copyTree(join(from, 'config'), join(root, 'config'));
 }
 
-function writeNode(layout: Layout, node: NodeLayout, options: LayoutOptions): void {
+function writeNode(node: NodeLayout, options: LayoutOptions): void {
   const lithos = join(node.dir, 'lithos');
   const nodeDir = dirname(process.execPath);
   for (const folder of ['sandboxes', 'processes']) mkdirSync(join(lithos, folder), { recursive: true });
@@ -131,7 +136,7 @@ config-log-dir: ${JSON.stringify(join(node.dir, 'log', 'config'))}
   writeFileSync(
     join(lithos, 'sandboxes', 'quickstart.yaml'),
     `# Written by the quickstart. What the containers of this node may do at the most.
-image-dir: ${JSON.stringify(join(layout.dir, 'images'))}
+image-dir: ${JSON.stringify(join(node.dir, 'images'))}
 allow-users: [1000]
 allow-groups: [1000]
 default-user: 1000

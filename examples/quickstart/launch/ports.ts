@@ -23,6 +23,7 @@ export async function portsInUse(ports: Ports): Promise<string[]> {
   const tcp = [
     ports.agent,
     ports.agent + 2,
+    ports.agent + 3,
     ports.router,
     ...Array.from({ length: webPortsPerNode }, (_, n) => ports.web + n),
   ];
@@ -39,7 +40,7 @@ export async function portsInUse(ports: Ports): Promise<string[]> {
 export async function freePorts(seed: number): Promise<Ports> {
   for (let attempt = 0; attempt < 50; attempt++) {
     const agent = 20_000 + ((seed + attempt * 7) % 380) * 32;
-    const ports = { agent, router: agent + 1, web: agent + 3 };
+    const ports = { agent, router: agent + 1, web: agent + 4 };
     if ((await portsInUse(ports)).length === 0) return ports;
   }
   throw new Error('no free ports between 20000 and 32200');

@@ -14,7 +14,7 @@ import { requestOf } from './payload.ts';
 import { alertRoutes } from './routes.ts';
 import { activeSilences } from './silence.ts';
 
-export interface AlertingOptions extends Pick<WatchOptions, 'id' | 'hostname' | 'verwalter' | 'treeStatus'> {
+export interface AlertingOptions extends Pick<WatchOptions, 'id' | 'hostname' | 'verwalter' | 'treeStatus' | 'sync'> {
   readonly part: CantalPart;
   readonly records: RecordStore;
   readonly clusterName: string | null;

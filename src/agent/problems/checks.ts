@@ -5,6 +5,7 @@ import { receiverFindings } from './receivers.ts';
 import { alertFindings } from './rules.ts';
 import { errorFindings, heldFindings, renderFindings } from './scheduling.ts';
 import { spaceFindings } from './space.ts';
+import { syncFindings } from './sync.ts';
 import { treeFindings } from './tree.ts';
 
 // To add a kind of problem, write a function from facts to findings with a test, and list it here and in
@@ -19,6 +20,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   spaceFindings,
   receiverFindings,
   alertFindings,
+  syncFindings,
 ];
 
 /** What each node knows about the cluster. */

@@ -2,6 +2,7 @@ import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { ContainerStatus } from '../../lithos/status.ts';
+import type { SyncView } from '../../sync/api.ts';
 import type { Member } from '../../verwalter/ports.ts';
 import type { VerwalterStatus } from '../../verwalter/verwalter.ts';
 
@@ -13,6 +14,8 @@ export interface NodeFacts {
   readonly verwalter: Pick<VerwalterStatus, 'errors' | 'roles' | 'held'>;
   readonly spaces: readonly Space[];
   readonly receivers: readonly SinkStatus[];
+  /** Absent: the agent only monitors. */
+  readonly sync?: SyncView | undefined;
   readonly alerts: {
     readonly results: readonly RuleResult[];
     readonly mistakes: readonly ConfigProblem[];

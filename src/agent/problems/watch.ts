@@ -4,6 +4,7 @@ import type { Cantal } from '../../cantal/shell.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { TreeStatus } from '../../lithos/status.ts';
+import type { SyncView } from '../../sync/api.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { type Alert, alertOf } from '../alerts/alert.ts';
 import type { NodeAlerts } from '../alerts/decide.ts';
@@ -27,6 +28,7 @@ export interface WatchOptions {
   readonly cluster: Pick<Cluster, 'peerViews' | 'electionView'> | null;
   readonly receivers: () => readonly SinkStatus[];
   readonly treeStatus: (() => Promise<TreeStatus>) | null;
+  readonly sync?: () => SyncView;
   readonly rules: Pick<RuleRunner, 'config' | 'results'>;
   readonly alertFailures: () => ReadonlyMap<string, string>;
   readonly silences: () => readonly Silence[];
@@ -70,6 +72,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
       verwalter: verwalter?.status() ?? { errors: {}, roles: [], held: null },
       spaces: readSpaces(cantal.moment()),
       receivers: options.receivers(),
+      sync: options.sync?.(),
       alerts: { results: rules.results(), mistakes: rules.config().problems, failures: options.alertFailures() },
     });
 

@@ -11,6 +11,7 @@ const usualRoots = [
   '/etc/verwalter',
   '/etc/lithos',
   '/etc/cantal',
+  '/etc/stellwerk',
   '/etc/default/stellwerk-agent',
   '/etc/default/lithos-tree',
   '/etc/default/cantal-agent',
@@ -19,7 +20,7 @@ const usualRoots = [
 ];
 
 /** Options of the agent that name a file or folder with keys or state. */
-const pathOptions = ['cluster-key-file', 'token-file', 'storage-dir', 'carbon-dir'];
+const pathOptions = ['cluster-key-file', 'token-file', 'storage-dir', 'carbon-dir', 'sync-dir'];
 
 /** Returns all Stellwerk paths on this host, including those that verwalter.yaml relocates. */
 export function rootsOf(base: string, included: readonly string[]): readonly string[] {

@@ -26,7 +26,8 @@ export function doctorCommand(): Command {
 async function examine(): Promise<readonly Finding[]> {
   const { installation, kernel } = await import('./installation.ts');
   const { host } = await import('./host.ts');
-  return [...kernel(), ...installation(), ...(await host())];
+  const { shares } = await import('./shares.ts');
+  return [...kernel(), ...installation(), ...(await host()), ...(await shares())];
 }
 
 const width = 22;

@@ -72,7 +72,7 @@ function glibc(): Finding {
 
 function addons(): Finding {
   const feature = 'nativeAddons';
-  for (const name of ['container', 'scanner', 'hash'] as const) {
+  for (const name of ['container', 'scanner', 'hash', 'sync'] as const) {
     try {
       loadAddon(name);
     } catch (error) {
@@ -83,7 +83,7 @@ function addons(): Finding {
       return { feature, available: false, detail, fix, required: true };
     }
   }
-  return { feature, available: true, detail: 'container, scanner, hash', required: true };
+  return { feature, available: true, detail: 'container, scanner, hash, sync', required: true };
 }
 
 /** Never reported as missing, because node:http always works. It answers half as many requests. */
@@ -136,7 +136,7 @@ export function packageFiles(root: string, lists = sumFiles(root)): Finding {
 /** One file of each part. If there is no list of checksums, these show whether the copy is complete. */
 const neededFiles = [
   ...['bin/stellwerk.js', 'dist/main.js', 'dist/agent.js', 'dist/web/index.html'],
-  ...['bulk', 'front', 'reader', 'scheduler'].map((thread) => `dist/${thread}-worker.cjs`),
+  ...['bulk', 'front', 'reader', 'scheduler', 'sync'].map((thread) => `dist/${thread}-worker.cjs`),
 ];
 
 function sumOf(path: string, algorithm: string): string | null {

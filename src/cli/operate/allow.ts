@@ -2,13 +2,15 @@ import { createHash, randomBytes } from 'node:crypto';
 import { Command, Option } from 'commander';
 import { withNotes } from '../../base/command-notes.ts';
 import { type TokenRole, tokenRoles } from '../../http/token.ts';
-import { type AgentClient, type ClientReply, errorOf } from '../../verwalter/commands/client.ts';
-import { attempt, type ConnectionOptions, connect, exits, withConnection } from './connection.ts';
+import type { AgentClient } from '../../verwalter/commands/client.ts';
+import { signGrant } from '../sync/grant.ts';
+import { accepted, attempt, type ConnectionOptions, connect, exits, withConnection } from './connection.ts';
 
 interface AllowOptions extends ConnectionOptions {
   readonly role?: TokenRole;
   readonly apps?: readonly string[];
   readonly remove: boolean;
+  readonly identity?: string;
 }
 
 const path = '/v1/people';
@@ -18,7 +20,8 @@ export function allowCommand(): Command {
   const command = withConnection(
     new Command('stellwerk allow')
       .description('Let a person use the cluster and print a new token for them; without a name, list who may use it')
-      .argument('[name]', 'name of the person, which the audit log shows'),
+      .argument('[name]', 'name of the person, which the audit log shows')
+      .argument('[key]', 'file with the public ssh-ed25519 key with which the person may upload images'),
   )
     .addOption(
       new Option(
@@ -29,11 +32,16 @@ export function allowCommand(): Command {
     .option('--apps <names>', 'act on these roles of the scheduler only, such as shop,blog', (text: string) =>
       text.split(','),
     )
+    .addOption(new Option('--admin', 'the same as --role admin').implies({ role: 'admin' }).conflicts('role'))
+    .option(
+      '-i, --identity <file>',
+      'private key that signs or revokes the right to upload; its public key must be in master.key of the hosts (default: as for sync push)',
+    )
     .option('--remove', 'the person may no longer use the cluster', false)
-    .action((name: string | undefined, options: AllowOptions, self: Command) => {
-      const wrong = misuse(name, options);
+    .action((name: string | undefined, keyFile: string | undefined, options: AllowOptions, self: Command) => {
+      const wrong = options.remove && keyFile !== undefined ? '--remove takes no key' : misuse(name, options);
       if (wrong !== null) self.error(`error: ${wrong}`);
-      return attempt('allow', () => allow(connect(options), name, options));
+      return attempt('allow', () => allow(connect(options), name, keyFile, options));
     });
   return withNotes(command, {
     text: [
@@ -48,6 +56,7 @@ export function allowCommand(): Command {
     examples: [
       ['stellwerk allow anna --role admin', 'Let anna administrate the cluster.'],
       ['stellwerk allow bert --apps shop,blog', 'Let bert act on shop and blog only.'],
+      ['stellwerk allow cara cara.pub --apps shop', 'Also let the ssh key of cara upload the images of shop.'],
       ['stellwerk allow bert --remove', 'Refuse the token of bert on all hosts.'],
     ],
   });
@@ -68,14 +77,24 @@ interface Person {
   readonly at: number;
 }
 
-async function allow(agent: AgentClient, name: string | undefined, options: AllowOptions): Promise<number> {
+async function allow(
+  agent: AgentClient,
+  name: string | undefined,
+  keyFile: string | undefined,
+  options: AllowOptions,
+): Promise<number> {
   const { people } = accepted(await agent.get(path, longestMs)) as { readonly people: readonly Person[] };
   if (name === undefined) {
     process.stdout.write(table(people));
     return exits.fine;
   }
   if (options.remove) {
-    report(accepted(await agent.post(path, { name, remove: true }, { timeoutMs: longestMs })));
+    const revocation = options.identity === undefined ? null : await signGrant(agent, name, null, options.identity);
+    report(
+      accepted(
+        await agent.post(path, { name, remove: true, uploadGrant: revocation?.signed }, { timeoutMs: longestMs }),
+      ),
+    );
     process.stderr.write(`${name} may no longer use the cluster.\n`);
     return exits.fine;
   }
@@ -89,7 +108,11 @@ async function allow(agent: AgentClient, name: string | undefined, options: Allo
   // Only its digest leaves this process, so nobody can read it in the network.
   const token = randomBytes(20).toString('hex');
   const digest = createHash('sha256').update(token).digest('hex');
-  report(accepted(await agent.post(path, { name, ...grant, digest }, { timeoutMs: longestMs })));
+  const upload = keyFile === undefined ? null : await signGrant(agent, name, { ...grant, keyFile }, options.identity);
+  report(
+    accepted(await agent.post(path, { name, ...grant, digest, uploadGrant: upload?.signed }, { timeoutMs: longestMs })),
+  );
+  if (upload !== null) process.stderr.write(`${upload.note}\n`);
   process.stdout.write(`${token}\n`);
   const replaced = former === undefined ? '' : ' The former token is no longer valid.';
   process.stderr.write(
@@ -99,13 +122,9 @@ async function allow(agent: AgentClient, name: string | undefined, options: Allo
   return exits.fine;
 }
 
-function accepted(reply: ClientReply): unknown {
-  if (reply.status !== 200) throw new Error(errorOf(reply));
-  return reply.value;
-}
-
 function report(value: unknown): void {
-  const { untold } = value as { readonly untold: readonly string[] };
+  const { untold, endsUploads } = value as { readonly untold: readonly string[]; readonly endsUploads?: true };
+  if (endsUploads) process.stderr.write('The ssh key of this person may no longer upload.\n');
   if (untold.length > 0) process.stderr.write(`These hosts do not know it yet: ${untold.join(', ')}\n`);
 }
 

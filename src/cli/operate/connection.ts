@@ -4,6 +4,8 @@ import {
   AgentUnreachable,
   agentClient,
   agentUrl,
+  type ClientReply,
+  errorOf,
   readableTokens,
   secretOf,
   strongestSecret,
@@ -52,4 +54,10 @@ export async function attempt(name: string, run: () => Promise<number>, program 
     process.stderr.write(`${program} ${name}: ${(error as Error).message}\n`);
     process.exitCode = error instanceof AgentUnreachable ? exits.unreachable : exits.notFine;
   }
+}
+
+/** The value of a successful reply. Throws the error of any other. */
+export function accepted(reply: ClientReply): unknown {
+  if (reply.status !== 200) throw new Error(errorOf(reply));
+  return reply.value;
 }

@@ -34,7 +34,7 @@ export function meet(draft: Edit, { me, report, message }: GossipPacket, addr: s
     : (reachable(state.self, me) ?? { ...me, addr: held.addr, otherAddrs: held.otherAddrs });
   const outdated =
     told.incarnation < held.incarnation ||
-    (told.incarnation === held.incarnation && (held.liveness !== 'alive' || !sameContent(told, held)));
+    (told.incarnation === held.incarnation && (held.liveness !== 'alive' || !sameContent(held, told)));
   // Copied field by field here and in rumourOf, because this runs for every packet and a spread is several times
   // slower.
   const heard: Peer = {
@@ -59,7 +59,7 @@ export function meet(draft: Edit, { me, report, message }: GossipPacket, addr: s
     return rumourOf(heard, atMs);
   }
   const returned = held.liveness === 'dead';
-  if (told.incarnation > held.incarnation) revive(draft, heard, told);
+  if (told.incarnation > held.incarnation || told.sync !== held.sync) revive(draft, heard, told);
   else put(draft, heard);
   if (returned) met(draft, me.id);
   return null;
@@ -206,7 +206,7 @@ function revive(draft: Edit, peer: Peer, record: NodeRecord): void {
     if (held[name] === plain[name]) continue;
     draft.sends.push({ kind: 'renamed', id: held.id, from: held[name], to: plain[name] });
   }
-  const visible = held.liveness !== 'alive' || !sameContent(held, plain);
+  const visible = held.liveness !== 'alive' || held.sync !== plain.sync || !sameContent(held, plain);
   put(draft, { ...peer, record: plain, lastSignMs: env.nowMs, suspicion: null });
   state.suspects.delete(held.id);
   if (visible) draft.changed = true;
@@ -235,7 +235,8 @@ function met(draft: Edit, id: string): void {
 function plainRecord(record: NodeRecord): NodeRecord {
   const { id, addr, otherAddrs, hostname, name, version, incarnation, liveness, schedule, errors, hasRemote } = record;
   const told = { id, addr, otherAddrs, hostname, name, version, incarnation, liveness, schedule, errors };
-  return hasRemote === undefined ? told : { ...told, hasRemote };
+  const withRemote = hasRemote === undefined ? told : { ...told, hasRemote };
+  return record.sync === undefined ? withRemote : { ...withRemote, sync: record.sync };
 }
 
 type Word = Pick<NodeRecord, 'incarnation' | 'liveness'>;

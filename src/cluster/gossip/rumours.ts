@@ -20,7 +20,7 @@ function recordBytes(record: NodeRecord): number {
 
 export function rumourOf(peer: Peer, nowMs: number): Rumour {
   const { record, suspicion } = peer;
-  return {
+  const rumour: { -readonly [Field in keyof Rumour]: Rumour[Field] } = {
     id: record.id,
     addr: record.addr,
     otherAddrs: record.otherAddrs,
@@ -35,6 +35,9 @@ export function rumourOf(peer: Peer, nowMs: number): Rumour {
     silentMs: Math.max(0, Math.round(nowMs - peer.lastSignMs)),
     seenAt: seenFrom(peer),
   };
+  if (record.hasRemote !== undefined) rumour.hasRemote = record.hasRemote;
+  if (record.sync !== undefined) rumour.sync = record.sync;
+  return rumour;
 }
 
 function rumourOfSelf(record: NodeRecord): Rumour {

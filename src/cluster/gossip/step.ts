@@ -33,6 +33,7 @@ export type GossipEvent =
   /** A scan has finished and took `tookMs`. */
   | { readonly kind: 'scanned'; readonly tookMs: number }
   | { readonly kind: 'remote'; readonly on: boolean }
+  | { readonly kind: 'sync'; readonly sync: string | null }
   /** Nodes were removed from the cluster, or taken back. */
   | { readonly kind: 'forgotten'; readonly forgotten: Forgotten };
 
@@ -57,7 +58,10 @@ export function stepGossip(state: GossipState, event: GossipEvent, env: Env): Go
       announce(draft, event.schedule, event.errors);
       break;
     case 'remote':
-      tellOfRemote(draft, event.on);
+      announceRemote(draft, event.on);
+      break;
+    case 'sync':
+      announceSync(draft, event.sync);
       break;
     case 'add-host':
       addHost(draft, event.addr);
@@ -199,10 +203,18 @@ function move(draft: Edit, addr: string, otherAddrs: readonly string[]): void {
   spread(draft, own.id);
 }
 
-function tellOfRemote(draft: Edit, on: boolean): void {
+function announceRemote(draft: Edit, on: boolean): void {
   const { hasRemote = false, ...own } = draft.state.self;
   if (hasRemote === on) return;
   const told = { ...own, incarnation: own.incarnation + 1 };
   draft.state.self = on ? { ...told, hasRemote: true } : told;
+  spread(draft, own.id);
+}
+
+function announceSync(draft: Edit, sync: string | null): void {
+  const { sync: former = null, ...own } = draft.state.self;
+  if (former === sync) return;
+  const next = { ...own, incarnation: own.incarnation + 1 };
+  draft.state.self = sync === null ? next : { ...next, sync };
   spread(draft, own.id);
 }

@@ -292,6 +292,7 @@ function readRecord(reader: Reader, wire: WireRecord): Rumour {
       return problem === null ? value : refuse(problem);
     }),
     ...(field(reader, 'has_remote', () => wire.hasRemote()) ? { hasRemote: true as const } : {}),
+    ...syncOf(field(reader, 'sync', () => wire.sync())),
   };
 }
 
@@ -400,4 +401,8 @@ function finite(reader: Reader, name: string, read: () => number): number {
     const value = read();
     return Number.isFinite(value) ? value : refuse('no finite number');
   });
+}
+
+function syncOf(bits: bigint): Pick<NodeRecord, 'sync'> {
+  return bits === 0n ? {} : { sync: bits.toString(16).padStart(16, '0') };
 }

@@ -209,6 +209,7 @@ function record(builder: Builder, node: NodeRecord | Rumour): Offset {
   WireRecord.addOtherIp6(builder, otherIp6);
   WireRecord.addSeenAt(builder, seenAt);
   WireRecord.addHasRemote(builder, node.hasRemote === true);
+  if (node.sync !== undefined) WireRecord.addSync(builder, BigInt(`0x${node.sync}`));
   if ('accuser' in node) {
     if (node.accuser !== null) WireRecord.addAccuser(builder, id(builder, node.accuser));
     WireRecord.addSilentMs(builder, whole(node.silentMs));

@@ -18,7 +18,7 @@ const othersBits = 0o7177;
 const mostFileBytes = 1_048_576;
 
 /** Reads length-prefixed strings (RFC 4251, section 5). Reads return null if the input is truncated. */
-class Packed {
+export class Packed {
   private at = 0;
   private readonly bytes: Buffer;
   constructor(bytes: Buffer) {

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
 import { version } from '../../base/version.ts';
 import type { RenderOnceOptions } from '../render/render-once.ts';
@@ -43,9 +43,16 @@ export function verwalterCommand(): Command {
       '--schedule <file>',
       'also render this schedule for each node; a reply of /v1/schedule, or the output of a scheduler',
     )
-    .action(async (dir: string, options: { readonly schedule?: string }) => {
-      const { checkConfigDir, configWarnings } = await import('../configuration/check.ts');
-      const { problems, seen } = await checkConfigDir(dir, options.schedule);
+    .addOption(
+      new Option('--only <part>', 'the folder is only this part of a configuration folder')
+        .choices(['templates', 'runtime'])
+        .conflicts('schedule'),
+    )
+    .action(async (dir: string, options: { readonly schedule?: string; readonly only?: 'templates' | 'runtime' }) => {
+      const { checkConfigDir, checkPart, configWarnings } = await import('../configuration/check.ts');
+      const { problems, seen } = options.only
+        ? checkPart(dir, options.only)
+        : await checkConfigDir(dir, options.schedule);
       for (const text of problems) process.stderr.write(`${text}\n`);
       for (const text of configWarnings(dir)) process.stderr.write(`warning: ${text}\n`);
       process.stdout.write(

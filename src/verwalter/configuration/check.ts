@@ -15,11 +15,14 @@ import { missingPrograms } from './missing-programs.ts';
 import { templateFolders } from './template-folders.ts';
 import { problemText } from './yaml-text.ts';
 
+export interface Checked {
+  readonly problems: readonly string[];
+  /** What was checked. */
+  readonly seen: string;
+}
+
 /** Runs all checks of a configuration folder that need no cluster. */
-export async function checkConfigDir(
-  dir: string,
-  scheduleFile?: string,
-): Promise<{ readonly problems: readonly string[]; readonly seen: string }> {
+export async function checkConfigDir(dir: string, scheduleFile?: string): Promise<Checked> {
   const problems: string[] = [];
   let modules = 0;
   try {
@@ -40,7 +43,24 @@ export async function checkConfigDir(
   } catch (error) {
     problems.push((error as Error).message);
   }
-  const folders = templateFolders(join(dir, 'templates'));
+  const templates = checkTemplates(join(dir, 'templates'));
+  problems.push(...templates.problems);
+  try {
+    readSandbox(join(dir, 'sandbox'));
+  } catch (error) {
+    problems.push((error as Error).message);
+  }
+  if (scheduleFile !== undefined) problems.push(...scheduleProblems(dir, scheduleFile));
+  for (const part of ['runtime', 'machine']) problems.push(...readMetadata(join(dir, part)).problems.map(problemText));
+  return {
+    problems: [...new Set(problems)],
+    seen: `${modules} scheduler file(s), ${templates.seen}`,
+  };
+}
+
+function checkTemplates(dir: string): Checked {
+  const folders = templateFolders(dir);
+  const problems: string[] = [];
   for (const folder of folders) {
     try {
       readTemplateTree(folder);
@@ -49,19 +69,17 @@ export async function checkConfigDir(
       problems.push(message.startsWith(folder) ? message : `${folder}: ${message}`);
     }
   }
-  problems.push(...legacyTemplates(join(dir, 'templates')));
-  try {
-    readSandbox(join(dir, 'sandbox'));
-  } catch (error) {
-    problems.push((error as Error).message);
-  }
-  if (scheduleFile !== undefined) problems.push(...scheduleProblems(dir, scheduleFile));
-  for (const part of ['runtime', 'machine']) problems.push(...readMetadata(join(dir, part)).problems.map(problemText));
-  const names = folders.map((folder) => relative(join(dir, 'templates'), folder)).join(', ');
-  return {
-    problems: [...new Set(problems)],
-    seen: `${modules} scheduler file(s), templates ${names === '' ? 'none' : names}`,
-  };
+  const names = folders.map((folder) => relative(dir, folder)).join(', ');
+  return { problems: [...problems, ...legacyTemplates(dir)], seen: `templates ${names === '' ? 'none' : names}` };
+}
+
+/** Checks a folder that will become templates/ or runtime/ of a configuration folder. */
+export function checkPart(dir: string, part: 'templates' | 'runtime'): Checked {
+  if (!statSync(dir, { throwIfNoEntry: false })?.isDirectory())
+    return { problems: [`${dir}: not a folder`], seen: 'nothing checked' };
+  return part === 'templates'
+    ? checkTemplates(dir)
+    : { problems: readMetadata(dir).problems.map(problemText), seen: 'metadata' };
 }
 
 /** Finds configuration that works, but probably not as intended. */

@@ -15,6 +15,8 @@ export interface InputParts {
   readonly runtime: JsonObject;
   /** By hostname, with the reason. Absent: none. */
   readonly drained?: Readonly<Record<string, string>>;
+  /** Paths of the placed images, by hostname. Absent: no share is configured. */
+  readonly images?: Readonly<Record<string, readonly string[]>> | undefined;
   readonly metrics: JsonObject;
   readonly metricsCollectedAtMs: number | null;
   readonly metricsMissing: readonly string[];
@@ -48,8 +50,9 @@ export function schedulerInput(parts: InputParts): JsonObject {
     metrics_meta: { collected_at: parts.metricsCollectedAtMs, missing: parts.metricsMissing },
     partition: { known, fresh, quorum, minority: fresh < quorum },
   };
-  const { drained = {} } = parts;
+  const { drained = {}, images = {} } = parts;
   if (Object.keys(drained).length > 0) input.drained = drained;
+  if (Object.keys(images).length > 0) input.images = images;
   // Of the parents their hashes stand for them: they are most of the input, and were hashed when they came.
   input.seed = seedOf({ ...input, parents: parts.parents.map((parent) => parent.hash) });
   return input;

@@ -43,6 +43,7 @@ export interface RoundParts {
   readonly metrics: CollectedMetrics;
   readonly runtime: JsonObject;
   readonly drained: Readonly<Record<string, string>>;
+  readonly images?: Readonly<Record<string, readonly string[]>> | undefined;
   readonly lastKnown: Schedule | null;
   readonly lastRound: RoundSummary | null;
   readonly strictScheduler: boolean;
@@ -64,6 +65,7 @@ export async function performRound(parts: RoundParts): Promise<RoundResult> {
     actions: effect.actions,
     runtime: parts.runtime,
     drained: parts.drained,
+    images: parts.images,
     metrics: metrics.metrics,
     metricsCollectedAtMs: metrics.collectedAtMs,
     metricsMissing: metrics.missing,

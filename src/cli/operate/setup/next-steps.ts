@@ -44,7 +44,7 @@ export function nextSteps({ self, hosts, leader }: ClusterState, { address, port
   return [
     first,
     '',
-    `Let ${portsText(port)} through the firewalls between the hosts. Then:`,
+    `Let ${portsText(port)} through the firewalls between the hosts, and TCP ${port + 3} for images. Then:`,
     ...steps.map(([what, command]) => `  ${`${what}:`.padEnd(width)}${command}`),
     '',
     twoHosts,

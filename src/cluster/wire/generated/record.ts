@@ -139,8 +139,16 @@ hasRemote():boolean {
   return offset ? !!this.bb!.readInt8(this.bb_pos + offset) : false;
 }
 
+/**
+ * Port of its sync mover (16 bits), then a digest of its shares and images. 0: it has no share.
+ */
+sync():bigint {
+  const offset = this.bb!.__offset(this.bb_pos, 34);
+  return offset ? this.bb!.readUint64(this.bb_pos + offset) : BigInt('0');
+}
+
 static startRecord(builder:flatbuffers.Builder) {
-  builder.startObject(15);
+  builder.startObject(16);
 }
 
 static addId(builder:flatbuffers.Builder, idOffset:flatbuffers.Offset) {
@@ -222,6 +230,10 @@ static addSeenAt(builder:flatbuffers.Builder, seenAtOffset:flatbuffers.Offset) {
 
 static addHasRemote(builder:flatbuffers.Builder, hasRemote:boolean) {
   builder.addFieldInt8(14, +hasRemote, +false);
+}
+
+static addSync(builder:flatbuffers.Builder, sync:bigint) {
+  builder.addFieldInt64(15, sync, BigInt('0'));
 }
 
 static endRecord(builder:flatbuffers.Builder):flatbuffers.Offset {

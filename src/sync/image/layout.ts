@@ -1,0 +1,74 @@
+import { digestOf } from '../../native/sync.ts';
+import { chunkBytes, type Entry, type FileEntry, InvalidIndex } from './index-text.ts';
+
+const pieceBytes = 1024 * 1024;
+/** Limits the size of a request and the time that one piece of tiny files takes. */
+const mostChunksOfPiece = 1_024;
+
+export interface Place {
+  readonly file: FileEntry;
+  readonly offset: number;
+}
+
+/** The unit of verification. It is transferred once, however often it occurs in the image. */
+export interface Chunk {
+  readonly digest: string;
+  readonly size: number;
+  readonly places: [Place, ...Place[]];
+}
+
+/** How an image is divided for the transfer. All nodes compute the same layout from the index. */
+export interface Layout {
+  readonly entries: readonly Entry[];
+  readonly files: readonly FileEntry[];
+  readonly pieces: readonly (readonly Chunk[])[];
+  readonly bytes: number;
+}
+
+let zeros: string | undefined;
+
+/** A full chunk of zeros is not transferred and becomes a hole. */
+export function isHole(digest: string): boolean {
+  zeros ??= digestOf(Buffer.alloc(chunkBytes));
+  return digest === zeros;
+}
+
+export function layoutOf(entries: readonly Entry[]): Layout {
+  const files = entries.filter((entry) => entry.kind === 'file');
+  const chunks = new Map<string, Chunk>();
+  const pieces: Chunk[][] = [];
+  let filled = pieceBytes;
+  for (const file of files) {
+    for (const [index, digest] of file.digests.entries()) {
+      const place = { file, offset: index * chunkBytes };
+      const size = Math.min(chunkBytes, file.size - place.offset);
+      const known = chunks.get(digest);
+      if (size !== (isHole(digest) ? chunkBytes : (known?.size ?? size))) {
+        throw new InvalidIndex(`the index gives ${JSON.stringify(file.path)} a wrong size`);
+      }
+      known?.places.push(place);
+      if (known !== undefined || isHole(digest)) continue;
+      if (filled >= pieceBytes || pieces.at(-1)?.length === mostChunksOfPiece) {
+        pieces.push([]);
+        filled = 0;
+      }
+      const chunk: Chunk = { digest, size, places: [place] };
+      chunks.set(digest, chunk);
+      pieces.at(-1)?.push(chunk);
+      filled += size;
+    }
+  }
+  return { entries, files, pieces, bytes: sizeOf(files) };
+}
+
+export function sizeOf(parts: readonly { readonly size: number }[]): number {
+  return parts.reduce((sum, { size }) => sum + size, 0);
+}
+
+/** `only`: positions within the piece; null selects all. Both arguments may come from another host. */
+export function chunksOf({ pieces }: Layout, piece: number, only: readonly number[] | null): readonly Chunk[] {
+  const chunks = Number.isInteger(piece) ? pieces[piece] : undefined;
+  if (chunks === undefined) throw new Error('the image has no such piece');
+  const selected = new Set(only);
+  return only === null ? chunks : chunks.filter((_, index) => selected.has(index));
+}

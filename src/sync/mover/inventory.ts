@@ -1,0 +1,153 @@
+import { createHash } from 'node:crypto';
+import { type FSWatcher, statSync, watch } from 'node:fs';
+import { basename, dirname } from 'node:path';
+import { shareOf } from '../image/path.ts';
+import type { Catalog, StoredImage, StoredShare } from '../protocols.ts';
+import { isNews, readTickets, type Ticket } from '../trust/ticket.ts';
+import type { PlacerLink } from './placer-link.ts';
+
+const retryMs = 3_000;
+/** Editors and `rm -r` change a folder in several steps. */
+const settleMs = 300;
+const mostRefused = 1_000;
+
+/** A ticket from a peer that the placer has not stored. */
+export interface Unstored {
+  readonly ticket: Ticket;
+  readonly since: number;
+  /** Null: the placer has not seen it yet. */
+  refusal: string | null;
+}
+
+/** Six bytes, which fit into a gossip record together with the port. */
+export function shortDigest(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 12);
+}
+
+/** The mover's copy of the placer's state. It asks the placer again only after a change. */
+export class Inventory {
+  shares: readonly StoredShare[] = [];
+  images: ReadonlyMap<string, StoredImage> = new Map();
+  /** Null until the placer has answered. */
+  catalog: Catalog | null = null;
+  problem: string | null = null;
+  /** By signature and text. Refused tickets are presented again, because the config or the time may change. */
+  readonly unstored = new Map<string, Unstored>();
+  readonly #placer: PlacerLink;
+  readonly #onChange: () => void;
+  #watchers: readonly FSWatcher[] = [];
+  #timer: NodeJS.Timeout | undefined;
+  #settling: NodeJS.Timeout | undefined;
+  #running: Promise<void> = Promise.resolve();
+  #next: Promise<void> | null = null;
+
+  constructor(placer: PlacerLink, onChange: () => void) {
+    this.#placer = placer;
+    this.#onChange = onChange;
+  }
+
+  hasShare(name: string): boolean {
+    return this.catalog === null || this.shares.some((share) => share.name === name);
+  }
+
+  ticketsOf(path: string): readonly Ticket[] {
+    return readTickets(this.images.get(path)?.tickets ?? []);
+  }
+
+  unstoredAs(ticket: Ticket): Unstored | undefined {
+    return this.unstored.get(keyOf(ticket));
+  }
+
+  learn(tickets: readonly Ticket[]): void {
+    const news = tickets.filter((ticket) => this.unstoredAs(ticket) === undefined && this.#isNews(ticket));
+    for (const ticket of news) this.unstored.set(keyOf(ticket), { ticket, since: Date.now(), refusal: null });
+    if (news.length > 0) void this.refresh();
+  }
+
+  #isNews(ticket: Ticket): boolean {
+    return this.hasShare(shareOf(ticket.path)) && isNews(this.ticketsOf(ticket.path), ticket);
+  }
+
+  /** Resolves after a survey that has started after this call. Never rejects. */
+  refresh(): Promise<void> {
+    this.#next ??= this.#running.then(() => {
+      this.#next = null;
+      this.#running = this.#survey();
+      return this.#running;
+    });
+    return this.#next;
+  }
+
+  async #survey(): Promise<void> {
+    clearTimeout(this.#timer);
+    const presented = [...this.unstored];
+    const startMs = Date.now();
+    let againMs: number | null = retryMs;
+    try {
+      const survey = await this.#placer.call('survey', {
+        tickets: presented.map(([, { ticket }]) => ticket.signed),
+        grants: this.#placer.grants,
+      });
+      this.#take(survey.shares);
+      for (const [index, [key, entry]] of presented.entries()) {
+        entry.refusal = survey.refusals[index] ?? null;
+        if (entry.refusal === null || !this.#isNews(entry.ticket) || index < presented.length - mostRefused)
+          this.unstored.delete(key);
+      }
+      const isWatched = this.#watch(survey.watch, startMs);
+      const isEarly = [...this.unstored.values()].some(({ ticket }) => ticket.time > Date.now());
+      againMs = isEarly || !isWatched ? Math.min(30_000, survey.againMs ?? 30_000) : survey.againMs;
+      this.problem = null;
+    } catch (error) {
+      this.problem = `the placer does not work: ${(error as Error).message}`;
+    }
+    if (againMs !== null) this.#timer = setTimeout(() => this.refresh(), againMs);
+    this.#onChange();
+  }
+
+  #take(shares: readonly StoredShare[]): void {
+    // The images of a share with a broken config are still there. The scheduler must not stop what runs on them.
+    const broken = new Set(shares.filter(({ directory }) => directory === null).map(({ name }) => name));
+    const remaining = this.catalog?.ready.filter((path) => broken.has(shareOf(path))) ?? [];
+    const all = shares.flatMap(({ images }) => images);
+    this.shares = shares;
+    this.images = new Map(all.map((image) => [image.path, image]));
+    this.catalog = {
+      shares: shares.map(({ name, images }) => [
+        name,
+        shortDigest(images.flatMap(({ tickets }) => tickets.map(({ signature }) => signature)).sort()),
+      ]),
+      ready: [...remaining, ...all.filter(({ isPlaced }) => isPlaced).map(({ path }) => path)].sort(),
+    };
+  }
+
+  /** False: a path cannot be watched. `sinceMs`: when the placer has begun to read these paths. */
+  #watch(paths: readonly string[], sinceMs: number): boolean {
+    const changed = (): void => {
+      this.#settling ??= setTimeout(() => {
+        this.#settling = undefined;
+        void this.refresh();
+      }, settleMs);
+    };
+    const former = this.#watchers;
+    this.#watchers = paths.flatMap((path) => {
+      try {
+        const stats = statSync(path, { throwIfNoEntry: false });
+        if (stats !== undefined && stats.ctimeMs >= sinceMs && stats.ctimeMs <= Date.now()) changed();
+        // A file is watched through its folder, because editors replace files.
+        const watcher = stats?.isDirectory()
+          ? watch(path, changed)
+          : watch(dirname(path), (_, name) => name === basename(path) && changed());
+        return [watcher.on('error', changed)];
+      } catch {
+        return [];
+      }
+    });
+    for (const watcher of former) watcher.close();
+    return this.#watchers.length === paths.length;
+  }
+}
+
+function keyOf({ signed }: Ticket): string {
+  return signed.signature + signed.text;
+}

@@ -1,0 +1,114 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Caller, Handlers } from '../channel.ts';
+import type { Counts, Data, ImageRef, PlacerProtocol, SourceProtocol } from '../protocols.ts';
+import { offerPieces, offerWaitMs } from './stock.ts';
+
+const mostAtOnce = 8;
+/** Shorter than the time after which an asker considers the connection stalled. */
+const queueMs = 5_000;
+const mostWantedBytes = 128 * 1024;
+const mostImagesCounted = 16;
+
+/** Which pieces of an image this node has. Null: it does not even have the index. */
+export type Holdings = (image: ImageRef) => ((piece: number) => boolean) | null;
+
+/** Serves indexes and pieces to peers. The server enforces the limits, because askers do not know of each other. */
+export class Supply {
+  readonly #placer: Caller<PlacerProtocol>;
+  readonly #holdings: Holdings;
+  readonly #counts: Counts;
+  readonly #passedOn = new Map<string, Map<number, number>>();
+  readonly #askers = new Set<() => void>();
+  readonly #queue = new Set<() => void>();
+  #sending = 0;
+
+  constructor(placer: Caller<PlacerProtocol>, holdings: Holdings, counts: Counts) {
+    this.#placer = placer;
+    this.#holdings = holdings;
+    this.#counts = counts;
+  }
+
+  /** For one connection. */
+  handlers(): Handlers<SourceProtocol> {
+    let previous: Promise<void> = Promise.resolve();
+    let beforePrevious = previous;
+    const send = async (image: ImageRef, sent: Promise<void>, read: () => Promise<Data>): Promise<Data> => {
+      if (this.#holdings(image) === null) throw new Error('this node does not have the image');
+      // One asker holds at most two turns.
+      const earlier = beforePrevious;
+      [beforePrevious, previous] = [previous, sent];
+      await earlier;
+      await this.#turn();
+      void sent.then(() => this.#endTurn());
+      const reply = await read();
+      this.#counts.bytes_sent += reply.data.length;
+      return reply;
+    };
+    return {
+      offer: (request) => this.#offer(request),
+      index: (image, sent) => send(image, sent, () => this.#placer.call('index', image)),
+      piece: (piece, sent) => send(piece, sent, () => this.#placer.call('piece', piece)),
+    };
+  }
+
+  /** Call this when the node has more pieces. */
+  restock(): void {
+    for (const ask of [...this.#askers]) ask();
+  }
+
+  #offer(request: ImageRef & Data): Promise<{ readonly pieces: readonly number[] }> {
+    const wanted = request.data.subarray(0, mostWantedBytes);
+    return new Promise((resolve) => {
+      const answer = (pieces: readonly number[]): void => {
+        clearTimeout(timer);
+        this.#askers.delete(ask);
+        resolve({ pieces });
+      };
+      const ask = (): void => {
+        const has = this.#holdings(request);
+        const pieces = has === null ? [] : offerPieces(this.#countsOf(request.id), has, wanted, Math.random);
+        if (pieces.length > 0) answer(pieces);
+      };
+      const timer = setTimeout(answer, offerWaitMs, []);
+      this.#askers.add(ask);
+      ask();
+    });
+  }
+
+  #countsOf(id: string): Map<number, number> {
+    if (this.#passedOn.size > mostImagesCounted) this.#passedOn.clear();
+    const counts = this.#passedOn.get(id) ?? new Map<number, number>();
+    this.#passedOn.set(id, counts);
+    return counts;
+  }
+
+  async #turn(): Promise<void> {
+    if (this.#sending < mostAtOnce) {
+      this.#sending += 1;
+      return;
+    }
+    await new Promise<void>((resolve, reject) => {
+      this.#queue.add(resolve);
+      setTimeout(() => this.#queue.delete(resolve) && reject(new Error('this node is busy')), queueMs);
+    });
+  }
+
+  #endTurn(): void {
+    const [next] = this.#queue;
+    if (next === undefined) this.#sending -= 1;
+    else if (this.#queue.delete(next)) next();
+  }
+}
+
+/** Limits all callers together to `rate` bytes per second. Unused time counts for 50 ms, because timers are inexact. */
+export function pacer(
+  rate: number,
+  nowMs: () => number,
+  wait: (ms: number) => Promise<unknown> = sleep,
+): (bytes: number) => Promise<void> {
+  let dueMs = 0;
+  return async (bytes) => {
+    dueMs = Math.max(dueMs, nowMs() - 50) + (1000 * bytes) / rate;
+    if (dueMs > nowMs()) await wait(dueMs - nowMs());
+  };
+}

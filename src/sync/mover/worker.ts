@@ -1,0 +1,13 @@
+import { parentPort, workerData } from 'node:worker_threads';
+import { yieldToOthers } from '../../base/nice.ts';
+import { Channel } from '../channel.ts';
+import { type AgentProtocol, type MoverProtocol, type MoverSettings, mostLocalBytes } from '../protocols.ts';
+import { threadStream } from '../thread-stream.ts';
+import { Mover } from './mover.ts';
+
+// The mover has its own thread and a low priority, so that transfers delay neither gossip nor scans.
+yieldToOthers();
+const mover = new Mover(workerData as MoverSettings, (summary) => void agent.call('summary', summary));
+const agent: Channel<AgentProtocol, MoverProtocol> = new Channel(threadStream(parentPort!), mover.handlers, {
+  mostBytes: mostLocalBytes,
+});

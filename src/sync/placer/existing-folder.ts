@@ -1,0 +1,26 @@
+import { closeSync, constants } from 'node:fs';
+import { listTree } from '../../native/sync.ts';
+import { closing, openFolder, openIn } from '../image/files.ts';
+import type { Entry } from '../image/index-text.ts';
+import { listedEntries } from '../image/listing.ts';
+import { wrongChunks } from './incoming.ts';
+
+/**
+ * Whether a folder that sync has not placed has the names, links and file contents of an index. Such folders come from
+ * ciruela or rsync, so modes, owners and times may differ.
+ */
+export async function hasContent(folder: string, entries: readonly Entry[]): Promise<boolean> {
+  const found = listedEntries(listTree(folder));
+  if (found.length !== entries.length) return false;
+  const types = { folder: constants.S_IFDIR, file: constants.S_IFREG, link: constants.S_IFLNK };
+  for (const [index, entry] of entries.entries()) {
+    const { path, mode, size, target } = found[index]!;
+    if (path !== entry.path || (mode & constants.S_IFMT) !== types[entry.kind]) return false;
+    if (entry.kind === 'link' && target !== entry.target) return false;
+    if (entry.kind !== 'file') continue;
+    const fd = closing(openFolder(folder), (root) => openIn(root, path));
+    const wrong = await wrongChunks(fd, entry).finally(() => closeSync(fd));
+    if (size !== entry.size || wrong.size > 0) return false;
+  }
+  return true;
+}

@@ -1,0 +1,64 @@
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { inflateSync } from 'node:zlib';
+import { isIndexOf, readIndex } from '../image/index-text.ts';
+import { type Layout, layoutOf } from '../image/layout.ts';
+import { mostIndexBytes, type Ticket } from '../trust/ticket.ts';
+
+const mostLayouts = 4;
+
+/** The deflated indexes of a share. Each is verified when it is parsed, so a damaged one counts as missing. */
+export class Indexes {
+  readonly #folder: string;
+  readonly #layouts = new Map<string, Layout>();
+
+  constructor(folder: string) {
+    this.#folder = folder;
+  }
+
+  /** False: it is not the index that the ticket names. */
+  store({ id, indexBytes }: Ticket, deflated: Buffer): boolean {
+    if (verified(() => deflated, id, indexBytes) === null) return false;
+    if (this.text(id) === null) writeFileSync(join(this.#folder, id), deflated, { mode: 0o600 });
+    return true;
+  }
+
+  deflated(id: string): Buffer {
+    return readFileSync(join(this.#folder, id));
+  }
+
+  text(id: string): Buffer | null {
+    return verified(() => this.deflated(id), id, mostIndexBytes);
+  }
+
+  /** Throws InvalidIndex. */
+  layout(id: string): Layout | null {
+    let layout = this.#layouts.get(id);
+    if (layout === undefined) {
+      const text = this.text(id);
+      if (text === null) return null;
+      layout = layoutOf(readIndex(text));
+    }
+    this.#layouts.delete(id);
+    this.#layouts.set(id, layout);
+    for (const oldest of [...this.#layouts.keys()].slice(0, -mostLayouts)) this.#layouts.delete(oldest);
+    return layout;
+  }
+
+  keepOnly(ids: ReadonlySet<string>): void {
+    for (const id of readdirSync(this.#folder)) {
+      if (ids.has(id)) continue;
+      rmSync(join(this.#folder, id));
+      this.#layouts.delete(id);
+    }
+  }
+}
+
+function verified(read: () => Buffer, id: string, maxOutputLength: number): Buffer | null {
+  try {
+    const text = inflateSync(read(), { maxOutputLength });
+    return isIndexOf(text, id) ? text : null;
+  } catch {
+    return null;
+  }
+}

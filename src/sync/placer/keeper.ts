@@ -1,0 +1,171 @@
+import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import type { CleanLine } from '../api.ts';
+import { namesOf, shareOf } from '../image/path.ts';
+import type { ImageRef, PlacerSettings, StoredImage } from '../protocols.ts';
+import { readGrant } from '../trust/grant.ts';
+import { isAuthentic } from '../trust/signature.ts';
+import { currentTickets, type Ticket } from '../trust/ticket.ts';
+import type { Share } from './config.ts';
+import { type Decision, decide } from './decide.ts';
+import { isDiskFull } from './folders.ts';
+import type { PathRecord } from './ledger.ts';
+import { wantedImages } from './retention.ts';
+import { type Authority, signerText } from './rules.ts';
+import { oldTreeMs, Store } from './store.ts';
+import { readUsage, type Usage } from './usage.ts';
+
+/** A node that has refused a tree serves it for a while, because other nodes may accept it. */
+const refusedTreeMs = 600_000;
+const cleanEveryMs = 600_000;
+/** Shorter than the idle time of the placer, which holds the only copy of an unsaved ledger. */
+const saveAgainMs = 5_000;
+
+export interface Judged extends Decision {
+  readonly record: PathRecord;
+  readonly keep: string | null;
+  readonly isUrgent: boolean;
+}
+
+/** Applies the decisions about one share to its files. */
+export class Keeper {
+  readonly store: Store;
+  authority: Authority;
+  judged: ReadonlyMap<string, Judged> = new Map();
+  problems: readonly string[] = [];
+  watch: readonly string[] = [];
+  againMs: number | null = null;
+  readonly #settings: PlacerSettings;
+  readonly nowMs: () => number;
+
+  constructor(share: Share, settings: PlacerSettings, nowMs: () => number) {
+    this.store = new Store(share);
+    this.authority = { share, clusterName: settings.clusterName, grants: [] };
+    this.#settings = settings;
+    this.nowMs = nowMs;
+  }
+
+  configure(share: Share, presented: readonly unknown[]): void {
+    const { clusterName } = this.#settings;
+    const newest = this.store.ledger.grants;
+    const valid = presented
+      .flatMap((each) => readGrant(each) ?? [])
+      .filter(
+        ({ key, cluster, signed }) => share.masterKeys.has(key) && cluster === clusterName && isAuthentic(signed),
+      );
+    for (const { name, time } of valid) newest.set(name, Math.max(time, newest.get(name) ?? 0));
+    this.authority = { share, clusterName, grants: valid.filter(({ name, time }) => time === newest.get(name)) };
+    this.store.reconcile(this.nowMs());
+  }
+
+  /** The ticket must be valid. */
+  add(ticket: Ticket): void {
+    const record = this.store.ledger.paths.get(ticket.path) ?? { tickets: [] };
+    record.tickets = currentTickets([...record.tickets, ticket]);
+    this.store.ledger.paths.set(ticket.path, record);
+  }
+
+  #judge({ current, kept }: Usage): ReadonlyMap<string, Judged> {
+    const { share } = this.authority;
+    // Records from before a change of the share's name or levels could name folders that are no images now.
+    const records = [...this.store.ledger.paths].filter(
+      ([path]) => shareOf(path) === share.name && namesOf(path).length === share.numLevels,
+    );
+    const candidates = records.flatMap(([path, { tickets, placed }]) => {
+      const newest = tickets.findLast(({ mode }) => mode !== 'remove');
+      return newest === undefined
+        ? []
+        : [{ path, time: newest.time, use: kept.reason(path), isPlaced: placed !== undefined }];
+    });
+    const wanted = wantedImages(candidates, share, this.nowMs());
+    const [useProblem = null] = current.problems;
+    const [retentionProblem = null] = kept.problems;
+    return new Map(
+      records.map(([path, record]) => {
+        const facts = { wanted: wanted.get(path) ?? null, use: current.reason(path), useProblem, retentionProblem };
+        const keep = facts.wanted ?? facts.use ?? retentionProblem;
+        return [path, { ...decide(record, facts, this.authority), record, keep, isUrgent: facts.use !== null }];
+      }),
+    );
+  }
+
+  #usage(): Usage {
+    return readUsage(this.authority.share, this.#settings.lithosMaster, this.nowMs());
+  }
+
+  /** What `apply` would do with the placed images. */
+  plan(): readonly CleanLine[] {
+    return [...this.#judge(this.#usage())]
+      .filter(([, { record }]) => record.placed !== undefined)
+      .map(([path, { discard, keep }]) => ({
+        path,
+        action: discard === null ? 'keep' : 'remove',
+        reason: discard ?? keep ?? '',
+      }));
+  }
+
+  /** Returns the images whose incoming trees remain. */
+  apply(): readonly ImageRef[] {
+    const { store } = this;
+    const { share } = this.authority;
+    const usage = this.#usage();
+    const problems = share.autoClean ? usage.kept.problems.map((problem) => `no image is removed: ${problem}`) : [];
+    this.judged = this.#judge(usage);
+    const discarded = [...this.judged].filter(([, { discard }]) => discard !== null);
+    for (const [path, { record }] of discarded) {
+      try {
+        store.discard(path, record);
+      } catch (error) {
+        problems.push(`${path} cannot be removed: ${(error as Error).message}`);
+      }
+    }
+    if (discarded.length > 0) this.judged = this.#judge(usage);
+    const all = [...this.judged.values()];
+    const incoming = all.filter((each) => each.state === 'wanted' || this.servesRefused(each));
+    const images = incoming.map(({ ticket }) => ticket);
+    store.keepOnly(images);
+    void store.old.sweep(this.nowMs());
+    const lingers = ({ record: { placed, tickets }, state }: Judged): boolean =>
+      placed !== undefined && tickets[0]?.mode === 'remove' && state !== 'ready';
+    const waits = !store.old.isEmpty || all.some((each) => lingers(each) || this.servesRefused(each));
+    this.againMs = waits ? oldTreeMs : share.autoClean ? cleanEveryMs : null;
+    try {
+      store.ledger.save();
+    } catch (error) {
+      // Tickets must still work on a full disk, because one of them may remove an image.
+      if (!isDiskFull(error)) throw error;
+      this.againMs = saveAgainMs;
+    }
+    this.problems = store.old.problem === null ? problems : [...problems, store.old.problem];
+    const placed = all.filter(({ record }) => record.placed !== undefined);
+    this.watch = [...usage.watch, ...placed.map(({ ticket }) => dirname(store.folderOf(ticket.path)))];
+    return images;
+  }
+
+  servesRefused({ state, ticket, record: { refusal } }: Judged): boolean {
+    if (state !== 'refused' || refusal?.id !== ticket.id) return false;
+    return this.nowMs() - refusal.atMs < refusedTreeMs && existsSync(this.store.incomingOf(ticket));
+  }
+
+  images(): readonly StoredImage[] {
+    return [...this.judged.values()].map((judged) => {
+      const { ticket, state, reason, record, isUrgent } = judged;
+      const { path, id, bytes, indexBytes, time } = ticket;
+      return {
+        path,
+        id,
+        bytes,
+        indexBytes,
+        time,
+        signer: signerText(ticket, this.authority),
+        state,
+        reason,
+        since: state === 'ready' ? (record.placed?.atMs ?? null) : null,
+        tickets: record.tickets.map(({ signed }) => signed),
+        isPlaced: record.placed !== undefined,
+        isComplete: record.placed?.id === id || this.servesRefused(judged),
+        isUrgent,
+      };
+    });
+  }
+}

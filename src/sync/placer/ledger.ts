@@ -1,0 +1,67 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { replaceFile } from '../../base/replace-file.ts';
+import type { Signed } from '../trust/signature.ts';
+import { readTickets, type Ticket } from '../trust/ticket.ts';
+
+/** What a node remembers about one path. */
+export interface PathRecord {
+  /** Oldest first; never empty. */
+  tickets: readonly Ticket[];
+  placed?: { readonly id: string; readonly atMs: number } | undefined;
+  /** Written before the rename. After a crash, the inode shows whether the rename has happened. */
+  placing?: { readonly id: string; readonly inode: string; readonly spare: string } | undefined;
+  /** Somebody deleted the folder when this was the time of the newest ticket. */
+  deleted?: number | undefined;
+  /** Valid until a ticket arrives that is newer than `time`. */
+  refusal?: { readonly id: string; readonly time: number; readonly reason: string; readonly atMs: number } | undefined;
+}
+
+interface Stored {
+  readonly version: number;
+  readonly paths: readonly (readonly [string, Omit<PathRecord, 'tickets'> & { readonly tickets: readonly Signed[] }])[];
+  readonly grants: readonly (readonly [string, number])[];
+}
+
+/** The persistent state of a share. */
+export class Ledger {
+  readonly paths = new Map<string, PathRecord>();
+  /** Time of each person's newest grant, so that an agent cannot present an older one again. */
+  readonly grants = new Map<string, number>();
+  readonly #file: string;
+  #written: string;
+
+  constructor(file: string) {
+    this.#file = file;
+    try {
+      if (existsSync(file)) this.#load(JSON.parse(readFileSync(file, 'utf8')));
+    } catch (error) {
+      throw new Error(`${file}: ${(error as Error).message}; remove the file to get the tickets from the other nodes`);
+    }
+    this.#written = this.#text();
+  }
+
+  #load({ version, paths, grants }: Stored): void {
+    if (version !== 1) throw new Error(`unknown version ${version}`);
+    for (const [path, record] of paths) {
+      const tickets = readTickets(record.tickets);
+      if (tickets.length === 0) throw new Error(`${path} has no valid ticket`);
+      this.paths.set(path, { ...record, tickets });
+    }
+    for (const [name, time] of grants) this.grants.set(name, time);
+  }
+
+  #text(): string {
+    const paths = [...this.paths].map(
+      ([path, record]) => [path, { ...record, tickets: record.tickets.map(({ signed }) => signed) }] as const,
+    );
+    return `${JSON.stringify({ version: 1, paths, grants: [...this.grants] } satisfies Stored)}\n`;
+  }
+
+  /** Writes only after a change. */
+  save(): void {
+    const text = this.#text();
+    if (text === this.#written) return;
+    replaceFile(this.#file, text, { mode: 0o600, temporary: `${this.#file}.new`, durable: true });
+    this.#written = text;
+  }
+}

@@ -1,0 +1,45 @@
+import { randomBytes } from 'node:crypto';
+import { readdirSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { mountedNames, removeTree } from './folders.ts';
+
+/** The folder for trees that wait for their deletion. Each name starts with the earliest time for it. */
+export class OldTrees {
+  problem: string | null = null;
+  readonly #folder: string;
+  #sweeping: Promise<void> = Promise.resolve();
+
+  constructor(folder: string) {
+    this.#folder = folder;
+  }
+
+  newPath(deleteAtMs: number): string {
+    return join(this.#folder, `${deleteAtMs}-${randomBytes(8).toString('hex')}`);
+  }
+
+  /** A tree loses its name first, so that nobody takes a half-deleted one for complete. */
+  take(path: string): void {
+    renameSync(path, this.newPath(0));
+  }
+
+  get isEmpty(): boolean {
+    return readdirSync(this.#folder).length === 0;
+  }
+
+  /** Deletes the trees that are due and not mounted. Never rejects. */
+  sweep(nowMs: number): Promise<void> {
+    const note = (error: Error): void => {
+      this.problem = `${this.#folder}: cannot delete an old tree: ${error.message}`;
+    };
+    this.#sweeping = this.#sweeping
+      .then(async () => {
+        this.problem = null;
+        const due = readdirSync(this.#folder).filter((name) => Number.parseInt(name, 10) <= nowMs);
+        const mounted = await mountedNames(due);
+        for (const name of due)
+          if (!mounted.has(name)) await removeTree(Buffer.from(join(this.#folder, name))).catch(note);
+      })
+      .catch(note);
+    return this.#sweeping;
+  }
+}

@@ -1,0 +1,191 @@
+import { dirname, join } from 'node:path';
+import type { Handlers } from '../channel.ts';
+import { shareOf } from '../image/path.ts';
+import type {
+  Accepted,
+  ImageRef,
+  PlacerProtocol,
+  PlacerSettings,
+  Refusal,
+  StoredShare,
+  Submission,
+  Survey,
+  Verdict,
+} from '../protocols.ts';
+import { readTicket, type Ticket } from '../trust/ticket.ts';
+import { Builder } from './builder.ts';
+import { loadShares, type ShareConfig } from './config.ts';
+import { codeOf, freeBytes } from './folders.ts';
+import { Keeper } from './keeper.ts';
+import { signersOf, signerText, ticketProblem, uploadRefusal } from './rules.ts';
+
+/** A share may be unusable for reasons outside its config, such as a missing disk. */
+const retryMs = 30_000;
+
+/** The only part that writes images. It verifies tickets, indexes and chunks, because it does not trust the agent. */
+export class Placer {
+  readonly #settings: PlacerSettings;
+  readonly #nowMs: () => number;
+  readonly #builders = new Map<string, Builder>();
+  #configs = new Map<string, ShareConfig>();
+  #grants: readonly unknown[] = [];
+
+  constructor(settings: PlacerSettings, nowMs: () => number) {
+    this.#settings = settings;
+    this.#nowMs = nowMs;
+  }
+
+  readonly handlers: Handlers<PlacerProtocol> = {
+    survey: ({ tickets, grants }) => this.#survey(tickets, grants),
+    admit: (submission) => {
+      this.#configure(submission.grants);
+      return this.#admit(submission);
+    },
+    clean: async ({ plan }) => {
+      this.#configure(this.#grants);
+      const lines = [...this.#builders.values()].flatMap(({ keeper }) => keeper.plan());
+      if (!plan) {
+        this.#apply();
+        await this.sweep();
+      }
+      return { lines };
+    },
+    storeIndex: (image) => this.#verdict(image, (builder) => builder.storeIndex(image, image.data)),
+    write: (piece) => this.#verdict(piece, (builder) => builder.write(piece, piece.data)),
+    begin: async (image) => {
+      const builder = this.#builder(image);
+      return (await builder.attempt(image, () => builder.begin(image))) ?? { kind: 'no-index' };
+    },
+    finish: (image) => {
+      const builder = this.#builder(image);
+      return builder.attempt(image, () => builder.finish(image).then(() => ({ kind: 'done' }) as const));
+    },
+    index: (image) => ({ data: this.#builder(image).index(image) }),
+    piece: async (piece) => ({ data: await this.#builder(piece).read(piece) }),
+  };
+
+  /** Stops all builds. A later request resumes them. */
+  pause(): void {
+    for (const builder of this.#builders.values()) builder.close();
+  }
+
+  /** Resolves when the old trees that are due have been deleted. */
+  async sweep(): Promise<void> {
+    for (const { keeper } of this.#builders.values()) await keeper.store.old.sweep(this.#nowMs());
+  }
+
+  #builder({ path }: Pick<ImageRef, 'path'>): Builder {
+    const builder = this.#builders.get(shareOf(path));
+    if (builder === undefined) throw new Error(this.#unusable(shareOf(path)));
+    return builder;
+  }
+
+  #unusable(name: string): string {
+    const problems = this.#configs.get(name)?.problems;
+    return problems === undefined
+      ? `this node has no share /${name}`
+      : `the share /${name} is unusable: ${problems.join('; ')}`;
+  }
+
+  #verdict(image: ImageRef, work: (builder: Builder) => boolean | Promise<boolean>): Promise<Verdict> {
+    const builder = this.#builder(image);
+    return builder.attempt(image, async (): Promise<Verdict> => ({ kind: (await work(builder)) ? 'done' : 'wrong' }));
+  }
+
+  #configure(grants: readonly unknown[]): void {
+    this.#grants = [...grants];
+    this.#configs = new Map(loadShares(this.#settings).map((config) => [config.name, config]));
+    for (const [name, { keeper }] of this.#builders) {
+      const share = this.#configs.get(name)?.share ?? null;
+      if (share === null || !keeper.store.isFor(share)) this.#close(name);
+    }
+    for (const { name, share } of this.#configs.values()) {
+      if (share === null) continue;
+      this.#isolated(name, () => {
+        const builder = this.#builders.get(name) ?? new Builder(new Keeper(share, this.#settings, this.#nowMs));
+        this.#builders.set(name, builder);
+        builder.keeper.configure(share, grants);
+      });
+    }
+  }
+
+  #close(name: string): void {
+    this.#builders.get(name)?.close();
+    this.#builders.delete(name);
+  }
+
+  /** A failure disables only its own share. */
+  #isolated(name: string, work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      const advice =
+        codeOf(error) === 'EROFS' ? '; add the folder to ReadWritePaths= with: systemctl edit stellwerk-sync' : '';
+      this.#configs.set(name, { name, share: null, problems: [`${(error as Error).message}${advice}`] });
+      this.#close(name);
+    }
+  }
+
+  #apply(): void {
+    for (const [name, builder] of this.#builders) this.#isolated(name, () => builder.apply());
+  }
+
+  /** Returns the ticket, or why it is invalid. */
+  #verify(signed: unknown): Ticket | string {
+    const ticket = readTicket(signed);
+    if (ticket === null) return 'the ticket is malformed or has no ssh-ed25519 signature';
+    const keeper = this.#builders.get(shareOf(ticket.path))?.keeper;
+    if (keeper === undefined) return this.#unusable(shareOf(ticket.path));
+    return ticketProblem(ticket, keeper.authority, this.#nowMs()) ?? ticket;
+  }
+
+  #admit(submission: Submission): Accepted | Refusal {
+    const ticket = this.#verify(submission.ticket);
+    if (typeof ticket === 'string') return { kind: 'refused', error: ticket };
+    const builder = this.#builder(ticket);
+    const { authority, store } = builder.keeper;
+    if (submission.as !== null && !signersOf(ticket, authority).includes(submission.as)) {
+      return { kind: 'refused', error: `this connection accepts only the key of ${submission.as}` };
+    }
+    const refusal = uploadRefusal(ticket, store.ledger.paths.get(ticket.path)?.tickets ?? [], authority, this.#nowMs());
+    if (refusal !== null) return refusal;
+    builder.keeper.add(ticket);
+    builder.apply();
+    return { kind: 'accepted', signer: signerText(ticket, authority) };
+  }
+
+  #survey(tickets: readonly unknown[], grants: readonly unknown[]): Survey {
+    this.#configure(grants);
+    const refusals = tickets.map((signed) => {
+      const ticket = this.#verify(signed);
+      if (typeof ticket === 'string') return ticket;
+      this.#builder(ticket).keeper.add(ticket);
+      return null;
+    });
+    this.#apply();
+    const keepers = [...this.#builders.values()].map(({ keeper }) => keeper);
+    const delays = [
+      ...keepers.flatMap(({ againMs }) => againMs ?? []),
+      ...(keepers.length < this.#configs.size ? [retryMs] : []),
+    ];
+    const own = ['', 'configs', 'keys'].map((name) => join(this.#settings.syncDir, name));
+    return {
+      shares: [...this.#configs.values()].map((config) => this.#view(config)),
+      refusals,
+      watch: [...new Set([...own, ...keepers.flatMap(({ watch }) => watch)])],
+      againMs: delays.length === 0 ? null : Math.min(...delays),
+    };
+  }
+
+  #view({ name, problems }: ShareConfig): StoredShare {
+    const keeper = this.#builders.get(name)?.keeper;
+    if (keeper === undefined) return { name, directory: null, freeBytes: null, problems, images: [] };
+    return {
+      name,
+      directory: keeper.authority.share.directory,
+      freeBytes: freeBytes(dirname(keeper.store.stateDir)),
+      problems: [...problems, ...keeper.problems],
+      images: keeper.images(),
+    };
+  }
+}

@@ -1,0 +1,88 @@
+import { formatBytes } from '../../base/quantities.ts';
+import { isBelow } from '../../config/paths.ts';
+import { inRanges } from '../../lithos/config/common.ts';
+import type { Layout } from '../image/layout.ts';
+import { namesOf } from '../image/path.ts';
+import type { Refusal } from '../protocols.ts';
+import type { Grant } from '../trust/grant.ts';
+import { fingerprintOf, isAuthentic } from '../trust/signature.ts';
+import { isNews, sameTicket, type Ticket } from '../trust/ticket.ts';
+import type { Share } from './config.ts';
+
+/** Pure rules for tickets and indexes. The functions named …Problem return the reason for a refusal, or null. */
+
+const mostAheadMs = 30_000;
+const mostUploadAgeMs = 3_600_000;
+
+export interface Authority {
+  readonly share: Share;
+  readonly clusterName: string;
+  /** Already verified. */
+  readonly grants: readonly Grant[];
+}
+
+/** Names of the key file and of the people that may sign this ticket with its key. */
+export function signersOf({ key, path }: Ticket, { share, grants }: Authority): readonly string[] {
+  const people = grants.filter(({ holder, paths }) => holder === key && paths.some((top) => isBelow(path, top)));
+  const file = share.keys.get(key);
+  return [...people.map(({ name }) => name), ...(file === undefined ? [] : [file])];
+}
+
+export function signerText(ticket: Ticket, authority: Authority): string {
+  return signersOf(ticket, authority)[0] ?? fingerprintOf(ticket.key);
+}
+
+export function ticketProblem(ticket: Ticket, authority: Authority, nowMs: number): string | null {
+  if (!isAuthentic(ticket.signed)) return 'the signature does not match the ticket';
+  if (ticket.cluster !== authority.clusterName) {
+    return `the ticket is for the cluster ${JSON.stringify(ticket.cluster)}, not for "${authority.clusterName}"`;
+  }
+  return configProblem(ticket, authority) ?? (ticket.time > nowMs + mostAheadMs ? clockText(ticket, nowMs) : null);
+}
+
+/** These rules apply again before a stored ticket is used, because the config may have changed. */
+export function configProblem(ticket: Ticket, authority: Authority): string | null {
+  const { name, numLevels, appendOnly, maxSize } = authority.share;
+  if (signersOf(ticket, authority).length === 0) {
+    return `the key ${fingerprintOf(ticket.key)} may not upload to ${ticket.path}; add it to upload-keys of /${name}`;
+  }
+  if (namesOf(ticket.path).length !== numLevels)
+    return `expected a path of the form /${name}${'/NAME'.repeat(numLevels)}`;
+  if (ticket.mode === 'replace' && appendOnly)
+    return `/${name} is append-only; choose another name instead of --replace`;
+  return ticket.bytes > maxSize
+    ? `the image has ${formatBytes(ticket.bytes)}; max-size of /${name} is ${formatBytes(maxSize)}`
+    : null;
+}
+
+function clockText({ time }: Ticket, nowMs: number): string {
+  return `the ticket was signed at ${new Date(time).toISOString()}, but the time here is ${new Date(nowMs).toISOString()}; check both clocks`;
+}
+
+/** Further rules for a valid ticket that comes from an uploader. `known`: the current tickets of its path. */
+export function uploadRefusal(
+  ticket: Ticket,
+  known: readonly Ticket[],
+  authority: Authority,
+  nowMs: number,
+): Refusal | null {
+  const refuse = (error: string): Refusal => ({ kind: 'refused', error });
+  // An uploader that has lost its connection presents the same ticket again.
+  if (known.some((each) => sameTicket(each, ticket))) return null;
+  if (ticket.time < nowMs - mostUploadAgeMs) return refuse(clockText(ticket, nowMs));
+  const newest = known.at(-1);
+  if (newest === undefined) return ticket.mode === 'remove' ? refuse(`there is no image ${ticket.path}`) : null;
+  if (!isNews(known, ticket)) {
+    return refuse(`${signerText(newest, authority)} signed a newer ticket at ${new Date(newest.time).toISOString()}`);
+  }
+  if (ticket.mode !== 'append' || known.every(({ mode, id }) => mode === 'remove' || id === ticket.id)) return null;
+  const advice = authority.share.appendOnly ? 'choose another name' : 'use --replace';
+  return { ...refuse(`${ticket.path} exists with other content; ${advice}`), isUnfinished: true };
+}
+
+export function layoutProblem({ bytes, entries }: Layout, ticket: Ticket, { owners, name }: Share): string | null {
+  if (bytes !== ticket.bytes) return `the ticket says ${ticket.bytes} bytes, but the index has ${bytes}`;
+  const foreign = entries.find(({ uid, gid }) => [uid, gid].some((id) => id !== 0 && !inRanges(owners, id)));
+  if (foreign === undefined) return null;
+  return `${JSON.stringify(foreign.path)} belongs to ${foreign.uid}:${foreign.gid}; add these ids to owners of /${name}, or use --owners root`;
+}

@@ -1,0 +1,119 @@
+import { existsSync, lstatSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { syncFolder } from '../../base/replace-file.ts';
+import { digestOf } from '../../native/sync.ts';
+import { namesOf } from '../image/path.ts';
+import type { ImageRef } from '../protocols.ts';
+import { ownerProblem, type Share } from './config.ts';
+import { inodeOf, moveIntoPlace } from './folders.ts';
+import { Indexes } from './indexes.ts';
+import { Ledger, type PathRecord } from './ledger.ts';
+import { OldTrees } from './old-trees.ts';
+
+/** Programs may still be reading a tree that was just replaced. */
+export const oldTreeMs = 60_000;
+
+/** On the file system of the images, so that a rename places them. */
+export function stateDirOf({ directory, numLevels }: Share): string {
+  return numLevels === 0 ? join(dirname(directory), `.sync.${basename(directory)}`) : join(directory, '.sync');
+}
+
+/** The files of one share. Each change leaves a state from which `reconcile` recovers after a crash. */
+export class Store {
+  readonly stateDir: string;
+  readonly ledger: Ledger;
+  readonly indexes: Indexes;
+  readonly old: OldTrees;
+  readonly #directory: string;
+  readonly #inode: string | null;
+
+  constructor(share: Share) {
+    this.#directory = share.directory;
+    this.stateDir = stateDirOf(share);
+    makeOwnFolder(dirname(this.stateDir), 0o755);
+    for (const name of ['', 'incoming', 'indexes', 'old']) makeOwnFolder(join(this.stateDir, name), 0o700);
+    this.#inode = inodeOf(this.stateDir);
+    this.ledger = new Ledger(join(this.stateDir, 'ledger.json'));
+    this.indexes = new Indexes(join(this.stateDir, 'indexes'));
+    this.old = new OldTrees(join(this.stateDir, 'old'));
+  }
+
+  /** False if the share has moved, or if somebody has deleted its state. */
+  isFor(share: Share): boolean {
+    return stateDirOf(share) === this.stateDir && inodeOf(this.stateDir) === this.#inode;
+  }
+
+  folderOf(path: string): string {
+    return join(this.#directory, ...namesOf(path));
+  }
+
+  incomingOf({ path, id }: ImageRef): string {
+    return join(this.stateDir, 'incoming', digestOf(Buffer.from(`${id}${path}`)).slice(0, 32));
+  }
+
+  /** Whether the path holds data that sync has not placed. */
+  isForeign(path: string): boolean {
+    const stats = lstatSync(this.folderOf(path), { throwIfNoEntry: false });
+    if (stats === undefined || this.ledger.paths.get(path)?.placed !== undefined) return false;
+    return !stats.isDirectory() || readdirSync(this.folderOf(path)).length > 0;
+  }
+
+  /** Updates the ledger after a crash, and after somebody has deleted an image. */
+  reconcile(nowMs: number): void {
+    for (const [path, record] of this.ledger.paths) {
+      const { placing } = record;
+      if (placing === undefined && record.placed === undefined) continue;
+      const inode = inodeOf(this.folderOf(path));
+      if (placing !== undefined) {
+        if (inode === placing.inode) record.placed = { id: placing.id, atMs: nowMs };
+        else if (inodeOf(placing.spare) === placing.inode)
+          renameSync(placing.spare, this.incomingOf({ path, id: placing.id }));
+        record.placing = undefined;
+      } else if (inode === null) record.deleted = record.tickets.findLast(({ id }) => id === record.placed?.id)?.time;
+      if (inode === null) record.placed = undefined;
+    }
+  }
+
+  /** The incoming tree must be complete and on the disk. */
+  place(image: ImageRef, record: PathRecord, nowMs: number): void {
+    const [tree, target] = [this.incomingOf(image), this.folderOf(image.path)];
+    const parents = namesOf(image.path).map((_, depth, names) => join(this.#directory, ...names.slice(0, depth)));
+    for (const parent of parents) makeOwnFolder(parent, 0o755);
+    // The exchange happens among the old trees, so that the former image never has the name of an incoming one.
+    const spare = this.old.newPath(nowMs + oldTreeMs);
+    record.placing = { id: image.id, inode: inodeOf(tree) ?? '', spare };
+    try {
+      this.ledger.save();
+      renameSync(tree, spare);
+      moveIntoPlace(spare, target, inodeOf(target) !== null);
+      for (const parent of new Set([...parents, dirname(target)])) syncFolder(parent);
+      record.deleted = undefined;
+    } finally {
+      this.reconcile(nowMs);
+    }
+  }
+
+  discard(path: string, record: PathRecord): void {
+    this.old.take(this.folderOf(path));
+    syncFolder(dirname(this.folderOf(path)));
+    record.placed = undefined;
+  }
+
+  /** Discards all incoming trees and indexes that neither these images nor the placed ones need. */
+  keepOnly(images: readonly ImageRef[]): void {
+    const trees = new Set(images.map((image) => this.incomingOf(image)));
+    const folder = join(this.stateDir, 'incoming');
+    for (const name of readdirSync(folder)) if (!trees.has(join(folder, name))) this.old.take(join(folder, name));
+    const placed = [...this.ledger.paths.values()].flatMap((record) => record.placed ?? []);
+    this.indexes.keepOnly(new Set([...images, ...placed].map(({ id }) => id)));
+  }
+}
+
+function makeOwnFolder(path: string, mode: number): void {
+  // The recursive mkdir of Node.js 20 reports ENOENT for a read-only file system.
+  const missing: string[] = [];
+  for (let folder = path; !existsSync(folder); folder = dirname(folder)) missing.unshift(folder);
+  for (const folder of missing) mkdirSync(folder, mode);
+  const problem = ownerProblem(path);
+  if (problem !== null) throw new Error(problem);
+}

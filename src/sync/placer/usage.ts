@@ -1,0 +1,81 @@
+import { existsSync, realpathSync } from 'node:fs';
+import { join } from 'node:path';
+import { readTextFile } from '../../base/text-file.ts';
+import { formatProblem } from '../../config/problem.ts';
+import { currentUse } from '../../lithos/clean/current-use.ts';
+import { imageDirsOf, reasonToKeep } from '../../lithos/clean/image-dirs.ts';
+import { parseUsedImages, pastImages } from '../../lithos/clean/used-images.ts';
+import { loadMaster } from '../../lithos/config/master.ts';
+import { namesOf } from '../image/path.ts';
+import type { Share } from './config.ts';
+
+export interface Use {
+  /** What uses the image at this path; null: nothing. */
+  reason(path: string): string | null;
+  /** If there is any, `reason` may be incomplete. */
+  readonly problems: readonly string[];
+}
+
+export interface Usage {
+  /** Containers, process configs and the keep list. Even `sync remove` waits for these. */
+  readonly current: Use;
+  /** Also everything else that `lithos clean` keeps, such as earlier versions for a rollback. */
+  readonly kept: Use;
+  readonly watch: readonly string[];
+}
+
+/** The defaults of `lithos clean`. */
+const history = { historyDays: null, versionsMin: 0, versionsMax: 1000 };
+const unused: Use = { reason: () => null, problems: [] };
+
+export function readUsage(share: Share, lithosMaster: string, nowMs: number): Usage {
+  const lithos = lithosUsage(share, lithosMaster, nowMs);
+  const current = either(lithos.current, keepList(share));
+  const watch = share.keepListFile === null ? lithos.watch : [...lithos.watch, share.keepListFile];
+  return { current, kept: either(current, lithos.kept), watch };
+}
+
+function either(a: Use, b: Use): Use {
+  return { reason: (path) => a.reason(path) ?? b.reason(path), problems: [...new Set([...a.problems, ...b.problems])] };
+}
+
+function keepList({ keepListFile: file, numLevels }: Share): Use {
+  if (file === null) return unused;
+  try {
+    const { images, problems } = parseUsedImages(readTextFile(file), numLevels, file);
+    return { reason: (path) => images.get(namesOf(path).join('/')) ?? null, problems };
+  } catch (error) {
+    return {
+      ...unused,
+      problems: [`keep-list-file ${file} cannot be read (${(error as NodeJS.ErrnoException).code})`],
+    };
+  }
+}
+
+/** Also protects a share that names the image folder of a sandbox with `directory`, as configs of ciruela do. */
+function lithosUsage(share: Share, masterFile: string, nowMs: number): Usage {
+  if (!existsSync(masterFile) || !existsSync(share.directory)) return { current: unused, kept: unused, watch: [] };
+  const loaded = loadMaster(masterFile);
+  if (loaded.kind === 'refused') {
+    return { current: { ...unused, problems: loaded.problems.map(formatProblem) }, kept: unused, watch: [masterFile] };
+  }
+  const { master } = loaded;
+  const real = realpathSync(share.directory);
+  const { sandboxes, running, others, problems } = currentUse(master);
+  const now = imageDirsOf(sandboxes, running, others).find(({ dir }) => dir === real);
+  const watch = [masterFile, master.sandboxesDir];
+  if (now === undefined) return { current: { ...unused, problems }, kept: unused, watch };
+  const pasts = sandboxes
+    .filter(({ sandbox }) => share.autoClean && now.sandboxes.includes(sandbox.name))
+    .map(({ sandbox }) => ({ sandbox, ...pastImages(sandbox, master.configLogDir, history, nowMs) }));
+  const [past = now] = imageDirsOf(pasts, running, others);
+  const folderOf = (path: string): string => join(real, ...namesOf(path));
+  return {
+    current: { reason: (path) => reasonToKeep(now, folderOf(path)), problems: [...problems, ...now.problems] },
+    kept: {
+      reason: (path) => (now.autoClean ? reasonToKeep(past, folderOf(path)) : 'auto-clean of the sandbox is false'),
+      problems: past.problems,
+    },
+    watch: [...watch, master.processesDir],
+  };
+}

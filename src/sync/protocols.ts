@@ -1,0 +1,196 @@
+import type { CleanLine, ClusterImage, ImageState, ImageView, ShareView, SyncView, Transfers } from './api.ts';
+import type { Signed } from './trust/signature.ts';
+import { mostIndexBytes } from './trust/ticket.ts';
+
+/** The messages between uploader, movers and placer (channel.ts). Fields and methods are only ever added. */
+
+export type Nothing = Record<never, never>;
+
+/** Enough for a piece and for the state of an image on a thousand nodes. */
+export const mostNetworkBytes = 2 * 1024 * 1024;
+export const mostLocalBytes = mostIndexBytes + mostNetworkBytes;
+
+export interface ImageRef {
+  readonly path: string;
+  readonly id: string;
+}
+
+export interface PieceRef extends ImageRef {
+  readonly piece: number;
+  /** Positions of chunks within the piece; null: all. */
+  readonly only: readonly number[] | null;
+}
+
+export interface Data {
+  readonly data: Buffer;
+}
+
+/** Peers and uploaders answer these. */
+export type SourceProtocol = {
+  /** The reply is deflated. */
+  index: [ImageRef, Data];
+  /** `data`: the wanted pieces as bits. The source waits briefly until it has some of them. */
+  offer: [ImageRef & Data, { readonly pieces: readonly number[] }];
+  piece: [PieceRef, Data & { readonly deflated?: boolean }];
+};
+
+/** What the digest in a node's gossip record stands for. */
+export interface Catalog {
+  /** Name of the share, and digest of its tickets. */
+  readonly shares: readonly (readonly [string, string])[];
+  /** Paths of the placed images. */
+  readonly ready: readonly string[];
+}
+
+export interface Report {
+  /** Null: the node does not have the share. */
+  readonly image: ImageView | null;
+  /** Pieces of the requested image: bits in base64, or true for all. */
+  readonly pieces: string | true;
+  /** Number of pieces of the image; absent or 0 unless the node is fetching them. */
+  readonly count?: number;
+}
+
+export type PeerProtocol = SourceProtocol & {
+  catalog: [Nothing, Catalog];
+  tickets: [{ readonly share: string }, { readonly tickets: readonly Signed[] }];
+  /** Also delivers the ticket. */
+  report: [{ readonly ticket: Signed }, Report];
+};
+
+/** What an uploader asks its node. */
+export type UploadProtocol = { progress: [Nothing, ClusterImage] };
+
+export interface Submission {
+  readonly ticket: Signed;
+  /** Only the key with this name is accepted; null: any key of the share. */
+  readonly as: string | null;
+}
+
+export interface Refusal {
+  readonly kind: 'refused';
+  readonly error: string;
+  /** The path belongs to an upload that no node has completed. The uploader may remove it and try again. */
+  readonly isUnfinished?: boolean;
+}
+
+export interface Accepted {
+  readonly kind: 'accepted';
+  readonly signer: string;
+}
+
+export type Admission = Refusal | (Accepted & { readonly port: number; readonly secret: string });
+
+export interface StoredImage extends Omit<ImageView, 'percent' | 'rate' | 'since'> {
+  readonly state: Extract<ImageState, 'wanted' | 'ready' | 'refused' | 'conflict' | 'removed'>;
+  readonly since: number | null;
+  readonly indexBytes: number;
+  readonly tickets: readonly Signed[];
+  /** A folder that sync has placed is at the path, possibly of an earlier version. */
+  readonly isPlaced: boolean;
+  /** All pieces of `id` can be read. */
+  readonly isComplete: boolean;
+  /** A container or a keep list names it. */
+  readonly isUrgent: boolean;
+}
+
+export interface StoredShare extends Omit<ShareView, 'images'> {
+  readonly images: readonly StoredImage[];
+}
+
+export interface Survey {
+  readonly shares: readonly StoredShare[];
+  /** For each ticket of the request: why it was refused, or null. */
+  readonly refusals: readonly (string | null)[];
+  /** The survey must be repeated when these files or folders change, or after `againMs`. */
+  readonly watch: readonly string[];
+  readonly againMs: number | null;
+}
+
+export interface Needs {
+  readonly kind: 'needs';
+  readonly pieces: number;
+  readonly missing: readonly (readonly [piece: number, only: readonly number[] | null])[];
+  readonly missingBytes: number;
+  readonly reusedBytes: number;
+}
+
+/** The placer trusts none of these requests. */
+export type PlacerProtocol = {
+  /** Reads configs and folders again, stores valid tickets and applies the retention rules. */
+  survey: [{ readonly tickets: readonly Signed[]; readonly grants: readonly unknown[] }, Survey];
+  admit: [Submission & { readonly grants: readonly unknown[] }, Accepted | Refusal];
+  clean: [{ readonly plan: boolean }, { readonly lines: readonly CleanLine[] }];
+  storeIndex: [ImageRef & Data, Verdict];
+  begin: [ImageRef, Needs | { readonly kind: 'no-index' } | Obstacle];
+  write: [PieceRef & Data, Verdict];
+  finish: [ImageRef, { readonly kind: 'done' } | Obstacle];
+  index: SourceProtocol['index'];
+  piece: SourceProtocol['piece'];
+};
+
+export interface Obstacle {
+  readonly kind: 'disk' | 'refused';
+  readonly reason: string;
+}
+
+export type Verdict = { readonly kind: 'done' | 'wrong' } | Obstacle;
+
+export interface Peer {
+  readonly host: string;
+  /** "ip:port" of its mover. */
+  readonly addr: string;
+  /** Digest of its catalog. */
+  readonly digest: string;
+}
+
+export interface Counts {
+  bytes_received: number;
+  bytes_sent: number;
+  bytes_reused: number;
+  chunks_refused: number;
+  disk_waits: number;
+}
+
+export function noCounts(): Counts {
+  return { bytes_received: 0, bytes_sent: 0, bytes_reused: 0, chunks_refused: 0, disk_waits: 0 };
+}
+
+/** The mover sends this to the agent's control loop after each change. */
+export interface Summary extends SyncView, Transfers {
+  /** Null until the placer has answered. */
+  readonly digest: string | null;
+  /** Paths of placed images by host name. */
+  readonly ready: Readonly<Record<string, readonly string[]>>;
+  readonly counts: Counts;
+}
+
+export type MoverProtocol = {
+  peers: [{ readonly peers: readonly Peer[] }, Nothing];
+  /** Also starts a survey. */
+  grants: [{ readonly grants: readonly unknown[] }, Nothing];
+  submit: [Submission, Admission];
+  image: [{ readonly path: string }, { readonly image: ClusterImage | null }];
+  clean: PlacerProtocol['clean'];
+  stop: [Nothing, Nothing];
+};
+
+export type AgentProtocol = { summary: [Summary, Nothing] };
+
+/** Where the placer finds its configuration. */
+export interface PlacerSettings {
+  readonly syncDir: string;
+  readonly lithosMaster: string;
+  readonly clusterName: string;
+}
+
+export interface MoverSettings extends PlacerSettings {
+  readonly hostname: string;
+  readonly hosts: readonly string[];
+  readonly port: number;
+  readonly keys: readonly Uint8Array[];
+  /** Bytes per second to peers; null: no limit. */
+  readonly upRate: number | null;
+  /** Null: the placer runs as a child of the agent. */
+  readonly placerSocket: string | null;
+}

@@ -1,0 +1,119 @@
+import { spawn } from 'node:child_process';
+import { lookup } from 'node:dns/promises';
+import { Duplex } from 'node:stream';
+import { hostOf, joinAddr } from '../../base/address.ts';
+import { agentClient, agentUrl, errorOf } from '../../verwalter/commands/client.ts';
+import { Channel, type Handlers } from '../channel.ts';
+import { connectMover } from '../connect.ts';
+import {
+  type Accepted,
+  type Admission,
+  mostLocalBytes,
+  mostNetworkBytes,
+  type Nothing,
+  type Refusal,
+  type UploadProtocol,
+} from '../protocols.ts';
+import type { Signed } from '../trust/signature.ts';
+import { PushFailure } from './failure.ts';
+import type { SenderProtocol } from './sender.ts';
+
+/** What an uploader asks of one node, directly or through `stellwerk receive`. */
+export type GateProtocol = UploadProtocol & {
+  cluster: [Nothing, { readonly cluster: string }];
+  submit: [{ readonly ticket: Signed }, Accepted | Refusal];
+};
+
+export type Gate = {
+  readonly [M in keyof GateProtocol]: (request: GateProtocol[M][0]) => Promise<GateProtocol[M][1]>;
+} & { close(): void };
+
+const ticketPath = '/v1/sync/ticket';
+
+/** Replaces each name by all its addresses. A name that does not resolve stays, and fails when it is tried. */
+export async function resolveTargets(targets: readonly string[]): Promise<readonly string[]> {
+  const all = targets.map(async (target) => {
+    if (/^ssh:\/\/\w/.test(target) || target.startsWith('ssh://[')) return [target];
+    let url: URL;
+    try {
+      if (/^(?!http:)\w+:\/\//.test(target)) throw new Error('unknown scheme');
+      url = new URL(agentUrl(target));
+    } catch {
+      throw new PushFailure('usage', `--to ${target}: expected HOST, HOST:PORT or ssh://USER@HOST`);
+    }
+    const host = hostOf(url.host) ?? '';
+    const found = await lookup(host, { all: true }).catch(() => [{ address: host }]);
+    return found.map(({ address }) => joinAddr(address, Number(url.port || 80)));
+  });
+  return [...new Set((await Promise.all(all)).flat())];
+}
+
+export function openGate(target: string, sender: Handlers<SenderProtocol>): Gate {
+  return target.startsWith('ssh://') ? sshGate(target, sender) : directGate(target, sender, null);
+}
+
+/** `as`: only the key with this name is accepted. */
+function directGate(addr: string, sender: Handlers<SenderProtocol>, as: string | null): Gate {
+  const agent = agentClient(agentUrl(addr), null);
+  let channel: Channel<UploadProtocol, SenderProtocol> | null = null;
+  return {
+    async cluster() {
+      const reply = await agent.get(ticketPath, 5_000);
+      const cluster = (reply.value as { readonly cluster?: unknown } | null)?.cluster;
+      if (typeof cluster !== 'string') throw new Error(`it does not accept uploads: ${errorOf(reply)}`);
+      return { cluster };
+    },
+    async submit({ ticket }) {
+      const reply = await agent.post(ticketPath, { ticket, as }, { timeoutMs: 30_000 });
+      if (reply.status >= 500) throw new Error(errorOf(reply));
+      const admission = reply.value as Admission | null;
+      if (admission?.kind !== 'accepted') return { error: errorOf(reply), ...admission, kind: 'refused' };
+      channel?.close();
+      const socket = connectMover(joinAddr(hostOf(addr) ?? '', admission.port), Buffer.from(admission.secret, 'hex'));
+      const opened = new Channel<UploadProtocol, SenderProtocol>(socket, sender, { mostBytes: mostNetworkBytes });
+      // A request may wait for minutes behind pieces on a slow link, so only silence in both directions is a failure.
+      socket.setTimeout(20_000, () => opened.close(new Error(`no traffic on port ${admission.port} for 20 s`)));
+      channel = opened;
+      return { kind: 'accepted', signer: admission.signer };
+    },
+    progress: () => channel?.call('progress', {}) ?? Promise.reject(new Error('no ticket was accepted')),
+    close: () => channel?.close(),
+  };
+}
+
+function sshGate(target: string, sender: Handlers<SenderProtocol>): Gate {
+  const ssh = spawn(
+    'ssh',
+    ['-T', '-o', 'ServerAliveInterval=10', '-o', 'ConnectTimeout=10', target, 'stellwerk', 'receive'],
+    { stdio: ['pipe', 'pipe', 'inherit'] },
+  );
+  const channel = new Channel<GateProtocol, SenderProtocol>(
+    Duplex.from({ readable: ssh.stdout, writable: ssh.stdin }),
+    sender,
+    { mostBytes: mostNetworkBytes },
+  );
+  ssh.on('error', () =>
+    channel.close(new PushFailure('usage', 'ssh cannot be started; install the package openssh-client')),
+  );
+  void channel.closed.then(() => ssh.kill());
+  return {
+    cluster: () => channel.call('cluster', {}),
+    submit: (request) => channel.call('submit', request),
+    progress: () => channel.call('progress', {}),
+    close: () => channel.close(),
+  };
+}
+
+/** The other end of `sshGate`: connects the stream to the agent at `addr` until the stream ends. */
+export async function relay(stream: Duplex, addr: string, as: string | null): Promise<void> {
+  const sender: Handlers<SenderProtocol> = {
+    index: (request) => channel.call('index', request, { mostBytes: mostLocalBytes }),
+    piece: (request) => channel.call('piece', request),
+  };
+  const { close, ...handlers } = directGate(addr, sender, as);
+  const channel: Channel<SenderProtocol, GateProtocol> = new Channel<SenderProtocol, GateProtocol>(stream, handlers, {
+    mostBytes: mostNetworkBytes,
+  });
+  await channel.closed;
+  close();
+}

@@ -1,0 +1,136 @@
+import { constants, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { replaceFile } from '../../base/replace-file.ts';
+import { digestOf, hasExtendedAttributes, type Listing, listTree } from '../../native/sync.ts';
+import { closing, digestAt, openFolder, openIn } from '../image/files.ts';
+import { chunkBytes, type Entry, mostEntries, writeIndex } from '../image/index-text.ts';
+import { type Listed, listedEntries } from '../image/listing.ts';
+import { mostIndexBytes } from '../trust/ticket.ts';
+
+export interface ScanOptions {
+  readonly owners: 'root' | 'keep';
+  /** Later times become this one (SOURCE_DATE_EPOCH), in seconds. */
+  readonly latest: number | null;
+  /** Null: all files are read. */
+  readonly cacheDir: string | null;
+  readonly onRead?: (bytes: number) => void;
+}
+
+export interface ScanFacts {
+  readonly id: string;
+  readonly indexBytes: number;
+  readonly bytes: number;
+  readonly files: number;
+  /** Numbers of entries that lose something or are left out. */
+  readonly special: number;
+  readonly setId: number;
+  readonly withAttributes: number;
+  /** Entries that only root can read on the nodes. */
+  readonly private: number;
+}
+
+export interface Scan extends ScanFacts {
+  readonly root: string;
+  index(): Buffer;
+}
+
+type Content = readonly [digests: readonly string[], hasAttributes: boolean];
+
+/** A file can change again without a new time within the resolution of its file system. */
+const racyMs = 2_000;
+const cacheKeepMs = 30 * 86_400_000;
+
+/** Computes the index of a folder. Files with the same inode, size and times as in the last scan are not read. */
+export function scanFolder(root: string, options: ScanOptions): Scan {
+  const settledMs = Date.now() - racyMs;
+  const listing = listTree(root);
+  const cache = options.cacheDir === null ? null : join(options.cacheDir, digestOf(Buffer.from(root)).slice(0, 32));
+  const state = `${digestOf(listing.entries)} ${options.owners} ${options.latest}`;
+  const build = (): ReturnType<typeof buildIndex> =>
+    buildIndex(root, listing, new Map(readCache<Content>(cache, 'files')), options);
+  const unchanged = new Map(readCache<ScanFacts>(cache, 'tree')).get(state);
+  if (unchanged !== undefined) return { ...unchanged, root, index: () => build().text };
+  const { facts, text, contents } = build();
+  if (!listTree(root).entries.equals(listing.entries))
+    throw new Error(`${root} changed while it was read; push it again`);
+  writeCache(
+    cache,
+    'files',
+    [...contents].filter(([stamp]) => Number(stamp.split(' ').at(-1)) / 1e6 < settledMs),
+  );
+  if (listing.lastChangeMs < settledMs) writeCache(cache, 'tree', [[state, facts]]);
+  return { ...facts, root, index: () => text };
+}
+
+function buildIndex(
+  root: string,
+  listing: Listing,
+  known: ReadonlyMap<string, Content>,
+  options: ScanOptions,
+): { readonly facts: ScanFacts; readonly text: Buffer; readonly contents: ReadonlyMap<string, Content> } {
+  const counts = { bytes: 0, files: 0, special: 0, setId: 0, withAttributes: 0, private: 0 };
+  const contents = new Map<string, Content>();
+  const entryOf = (folder: number, listed: Listed): readonly Entry[] => {
+    const { path, size, stamp, target } = listed;
+    const type = listed.mode & constants.S_IFMT;
+    const [uid, gid] = options.owners === 'keep' ? [listed.uid, listed.gid] : [0, 0];
+    if (type === constants.S_IFLNK) return [{ kind: 'link', path, uid, gid, target }];
+    if (type !== constants.S_IFDIR && type !== constants.S_IFREG) {
+      counts.special += 1;
+      return [];
+    }
+    const mode = listed.mode & 0o1777;
+    const mtime = path === '/' ? 0 : Math.max(0, Math.min(listed.mtime, options.latest ?? listed.mtime));
+    if ((listed.mode & 0o6000) !== 0) counts.setId += 1;
+    if (uid === 0 && gid === 0 && (mode & 0o004) === 0) counts.private += 1;
+    if (type === constants.S_IFDIR) return [{ kind: 'folder', path, mode, uid, gid, mtime }];
+    const content = known.get(stamp) ?? closing(openIn(folder, path), (fd) => readContent(fd, size, options));
+    contents.set(stamp, content);
+    counts.files += 1;
+    counts.bytes += size;
+    if (content[1]) counts.withAttributes += 1;
+    return [{ kind: 'file', path, mode, uid, gid, mtime, size, digests: content[0] }];
+  };
+  const entries = closing(openFolder(root), (folder) =>
+    listedEntries(listing).flatMap((each) => entryOf(folder, each)),
+  );
+  const text = writeIndex(entries);
+  if (entries.length > mostEntries || text.length > mostIndexBytes) {
+    throw new Error(`${root} is too large: an image has at most ${mostEntries} entries and an index of 256 MiB`);
+  }
+  return { facts: { ...counts, id: digestOf(text), indexBytes: text.length }, text, contents };
+}
+
+function readContent(fd: number, size: number, { onRead }: ScanOptions): Content {
+  const digests = Array.from({ length: Math.ceil(size / chunkBytes) }, (_, index) => {
+    onRead?.(Math.min(chunkBytes, size - index * chunkBytes));
+    return digestAt(fd, index * chunkBytes, size);
+  });
+  return [digests, hasExtendedAttributes(fd)];
+}
+
+function readCache<T>(cache: string | null, kind: string): readonly (readonly [string, T])[] {
+  try {
+    return cache === null ? [] : [...new Map<string, T>(JSON.parse(readFileSync(`${cache}.${kind}-1`, 'utf8')))];
+  } catch {
+    return [];
+  }
+}
+
+function writeCache(cache: string | null, kind: string, entries: readonly (readonly [string, unknown])[]): void {
+  if (cache === null || entries.length === 0) return;
+  try {
+    const folder = dirname(cache);
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    replaceFile(`${cache}.${kind}-1`, JSON.stringify(entries), {
+      mode: 0o600,
+      temporary: `${cache}.${process.pid}`,
+      durable: false,
+    });
+    for (const name of readdirSync(folder)) {
+      if (Date.now() - statSync(join(folder, name)).mtimeMs > cacheKeepMs) rmSync(join(folder, name));
+    }
+  } catch {
+    // Without the cache, the next scan only takes longer.
+  }
+}

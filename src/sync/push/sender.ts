@@ -1,0 +1,76 @@
+import { promisify } from 'node:util';
+import { deflate, deflateSync } from 'node:zlib';
+import type { Handlers } from '../channel.ts';
+import { closing, openFolder, readChunks, verifiedParts } from '../image/files.ts';
+import { readIndex } from '../image/index-text.ts';
+import { chunksOf, type Layout, layoutOf } from '../image/layout.ts';
+import type { PieceRef, SourceProtocol } from '../protocols.ts';
+import { PushFailure } from './failure.ts';
+import type { Scan } from './scan.ts';
+
+export type SenderProtocol = Omit<SourceProtocol, 'offer'>;
+
+/** One core deflates about this many bytes per millisecond. Compression would slow down a faster link. */
+const deflateRate = 30_000;
+const measureMs = 500;
+const fast = { level: 1 };
+
+/** Answers a node's requests for the index and the pieces of a scanned folder. */
+export class Sender {
+  sentBytes = 0;
+  /** The folder no longer matches its index. */
+  failure: PushFailure | null = null;
+  readonly #scan: Scan | null;
+  #layout: Layout | null = null;
+  #firstMs: number | null = null;
+  #isLinkSlow = false;
+
+  /** Null: a removal, which has no content. */
+  constructor(scan: Scan | null) {
+    this.#scan = scan;
+  }
+
+  readonly handlers: Handlers<SenderProtocol> = {
+    index: () => ({ data: this.#count(deflateSync(this.#content().index(), fast)) }),
+    piece: async (request) => {
+      const plain = this.#read(request);
+      const deflated = this.#shouldDeflate(plain);
+      return { data: this.#count(deflated ? await promisify(deflate)(plain, fast) : plain), deflated };
+    },
+  };
+
+  #content(): Scan {
+    if (this.#scan === null) throw new Error('a removal has no content');
+    return this.#scan;
+  }
+
+  #count(data: Buffer): Buffer {
+    this.sentBytes += data.length;
+    return data;
+  }
+
+  #read({ piece, only }: PieceRef): Buffer {
+    const { root, index } = this.#content();
+    this.#layout ??= layoutOf(readIndex(index()));
+    const chunks = chunksOf(this.#layout, piece, only);
+    try {
+      const bytes = closing(openFolder(root), (folder) => readChunks(folder, chunks));
+      if (verifiedParts(chunks, bytes) === null) throw new Error('a file has other content');
+      return bytes;
+    } catch (error) {
+      this.failure = new PushFailure(
+        'refused',
+        `${root} changed while it was read (${(error as Error).message}); push it again`,
+      );
+      throw this.failure;
+    }
+  }
+
+  #shouldDeflate(plain: Buffer): boolean {
+    this.#firstMs ??= performance.now();
+    const elapsedMs = performance.now() - this.#firstMs;
+    this.#isLinkSlow ||= elapsedMs > measureMs && this.sentBytes / elapsedMs < deflateRate;
+    const probe = plain.subarray(plain.length >> 1, (plain.length >> 1) + 8_192);
+    return this.#isLinkSlow && deflateSync(probe, fast).length < 0.9 * probe.length;
+  }
+}

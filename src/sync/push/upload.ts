@@ -1,0 +1,142 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { NodeView } from '../api.ts';
+import { fingerprintOf } from '../trust/signature.ts';
+import { readTicket, type Ticket, type TicketFields, ticketText } from '../trust/ticket.ts';
+import { PushFailure } from './failure.ts';
+import { type Gate, openGate } from './gate.ts';
+import { type Outcome, outcomeOf, type Wait } from './outcome.ts';
+import type { Scan } from './scan.ts';
+import { Sender } from './sender.ts';
+import type { Signer } from './signer.ts';
+
+export interface UploadOptions {
+  readonly path: string;
+  readonly mode: Ticket['mode'];
+  /** Null for a removal. */
+  readonly scan: Scan | null;
+  /** From resolveTargets. */
+  readonly targets: readonly string[];
+  readonly sign: Signer;
+  readonly wait: Wait;
+  /** The deadline. */
+  readonly signal: AbortSignal;
+  readonly onEvent: (event: UploadEvent) => void;
+}
+
+export type UploadEvent =
+  | { readonly kind: 'accepted'; readonly target: string; readonly signer: string; readonly fingerprint: string }
+  | { readonly kind: 'lost'; readonly target: string; readonly reason: string }
+  | {
+      readonly kind: 'progress';
+      readonly outcome: Outcome;
+      readonly nodes: readonly NodeView[];
+      readonly safe: boolean;
+      readonly sentBytes: number;
+    };
+
+/** With several targets, an upload that makes no progress tries the next one. */
+const stuckMs = 15_000;
+
+/** Uploads through the first node that answers, and through the next if it is lost. Rejects with a PushFailure. */
+export function upload(options: UploadOptions): Promise<void> {
+  return new Upload(options).run();
+}
+
+class Upload {
+  readonly #options: UploadOptions;
+  readonly #sender: Sender;
+  #ticket: Ticket | null = null;
+  #gate: Gate | null = null;
+  #outcome: Outcome | null = null;
+
+  constructor(options: UploadOptions) {
+    this.#options = options;
+    this.#sender = new Sender(options.scan);
+  }
+
+  async run(): Promise<void> {
+    const { targets, signal, onEvent } = this.#options;
+    const close = (): void => this.#gate?.close();
+    const failures: string[] = [];
+    signal.addEventListener('abort', close, { once: true });
+    for (let turn = 0; !signal.aborted; turn++) {
+      const target = targets[turn % targets.length] ?? '';
+      this.#gate = openGate(target, this.#sender.handlers);
+      try {
+        await this.#follow(this.#gate, await this.#submit(this.#gate, target));
+        signal.removeEventListener('abort', close);
+        return;
+      } catch (error) {
+        if (error instanceof PushFailure) throw error;
+        if (signal.aborted) break;
+        const reason = (error as Error).message;
+        if (this.#outcome === null && failures.push(`${target}: ${reason}`) === targets.length) {
+          throw new PushFailure('unreachable', ['no node answered; name one with --to', ...failures].join('\n  '));
+        }
+        onEvent({ kind: 'lost', target, reason });
+      } finally {
+        close();
+      }
+      if ((turn + 1) % targets.length === 0) await sleep(1_000);
+    }
+    throw new PushFailure('deadline', this.#shortfall('the deadline has passed, and '));
+  }
+
+  #shortfall(prefix: string): string {
+    const { ready = 0, total = 0, others = [] } = this.#outcome ?? {};
+    const { path, mode } = this.#options;
+    return [
+      `${prefix}${path} is ${mode === 'remove' ? 'removed' : 'ready'} on ${ready} of ${total} nodes`,
+      ...others,
+    ].join('\n  ');
+  }
+
+  #signed(cluster: string, mode: Ticket['mode']): Ticket {
+    const { path, scan, sign } = this.#options;
+    const { id = '', bytes = 0, indexBytes = 0 } = mode === 'remove' ? {} : (scan ?? {});
+    const fields: TicketFields = { cluster, path, mode, id, bytes, indexBytes, time: Date.now() };
+    const ticket = readTicket(sign(ticketText(fields)));
+    if (ticket === null) throw new PushFailure('usage', `no valid ticket can be made for ${path}`);
+    return ticket;
+  }
+
+  async #submit(gate: Gate, target: string): Promise<Ticket> {
+    const { mode, onEvent } = this.#options;
+    const { cluster } = await gate.cluster({});
+    this.#ticket ??= this.#signed(cluster, mode);
+    let answer = await gate.submit({ ticket: this.#ticket.signed });
+    if (answer.kind === 'refused' && answer.isUnfinished === true && this.#outcome === null) {
+      // An abandoned or refused upload must not block its name.
+      await gate.submit({ ticket: this.#signed(cluster, 'remove').signed });
+      this.#ticket = this.#signed(cluster, mode);
+      answer = await gate.submit({ ticket: this.#ticket.signed });
+    }
+    if (answer.kind === 'refused') throw new PushFailure('refused', `refused by ${target}: ${answer.error}`);
+    onEvent({ kind: 'accepted', target, signer: answer.signer, fingerprint: fingerprintOf(this.#ticket.key) });
+    return this.#ticket;
+  }
+
+  async #follow(gate: Gate, ticket: Ticket): Promise<void> {
+    const { wait, onEvent, targets, signal } = this.#options;
+    const startMs = performance.now();
+    for (let movedMs = startMs; ; ) {
+      signal.throwIfAborted();
+      const image = await gate.progress({});
+      if (this.#sender.failure !== null) throw this.#sender.failure;
+      const { nodes, safe } = image;
+      const outcome = outcomeOf(image, ticket, wait);
+      this.#outcome = outcome;
+      onEvent({ kind: 'progress', outcome, nodes, safe, sentBytes: this.#sender.sentBytes });
+      if (outcome.kind === 'done') return;
+      const isStuck =
+        nodes.some(({ state }) => state === 'waits: source') && nodes.every(({ reason }) => reason !== null);
+      // The node that receives the upload has refused it before the content, so no other node can get it.
+      const isHopeless = isStuck && nodes.some(({ state }) => state === 'refused');
+      if (!isStuck) movedMs = performance.now();
+      const givesUp = performance.now() - movedMs > stuckMs;
+      if (outcome.kind === 'failed' || (givesUp && isHopeless)) throw new PushFailure('refused', this.#shortfall(''));
+      if (givesUp && targets.length > 1) throw new Error('it does not take the image');
+      await sleep(Math.min(400, 20 + (performance.now() - startMs) / 20));
+    }
+  }
+}

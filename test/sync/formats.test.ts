@@ -1,0 +1,177 @@
+import { execFileSync } from 'node:child_process';
+import { chmodSync, mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Duplex } from 'node:stream';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
+import { blake2b } from '@noble/hashes/blake2.js';
+import fc from 'fast-check';
+import { afterAll, expect, it } from 'vitest';
+import { Channel, Misbehaviour, type Protocol } from '../../src/sync/channel.ts';
+import { InvalidIndex, readIndex } from '../../src/sync/image/index-text.ts';
+import { pacer } from '../../src/sync/mover/supply.ts';
+import { wantedImages } from '../../src/sync/placer/retention.ts';
+import { scanFolder } from '../../src/sync/push/scan.ts';
+import { Sender } from '../../src/sync/push/sender.ts';
+import { generateKey, signText } from '../../src/sync/trust/signature.ts';
+import { currentTickets, readTicket, type Ticket, ticketText } from '../../src/sync/trust/ticket.ts';
+import { writeTree } from './trees.ts';
+
+const dir = mkdtempSync(join(tmpdir(), 'sync-formats-'));
+afterAll(() => rmSync(dir, { recursive: true }));
+const portable = (text: string) => Buffer.from(blake2b(Buffer.from(text), { dkLen: 32 })).toString('hex');
+const index = `stellwerk-index 2\nd 0755 0 0 0 "/"\nf 0644 0 0 1000 5 ${portable('hello')} "/hello"\nl 0 0 "hello" "/link"\n`;
+
+it('the id of an image is the same in C++, in TypeScript and with b2sum', () => {
+  const root = writeTree(dir, { hello: 'hello' });
+  chmodSync(root, 0o755);
+  chmodSync(join(root, 'hello'), 0o644);
+  symlinkSync('hello', join(root, 'link'));
+  const scan = scanFolder(root, { owners: 'root', latest: 1000, cacheDir: null });
+  expect(scan.index().toString()).toBe(index);
+  expect([
+    portable(index),
+    execFileSync('b2sum', ['-l', '256'], { input: index, encoding: 'utf8' }).slice(0, 64),
+  ]).toEqual([scan.id, scan.id]);
+});
+
+it('a scan reads only changed files, and a later change ends the upload', async () => {
+  const root = writeTree(dir, { a: 'aaa', b: 'bbbbb' });
+  await sleep(2_100);
+  const scan = () => {
+    const read: number[] = [];
+    return {
+      ...scanFolder(root, {
+        owners: 'root',
+        latest: null,
+        cacheDir: join(dir, 'cache'),
+        onRead: (bytes) => read.push(bytes),
+      }),
+      read,
+    };
+  };
+  const first = scan();
+  expect(scan()).toMatchObject({ id: first.id, read: [] });
+  writeFileSync(join(root, 'a'), 'AAA');
+  utimesSync(join(root, 'a'), 1_700_000_000, 1_700_000_000);
+  expect(scan()).toMatchObject({ id: expect.not.stringContaining(first.id), read: [3] });
+  await expect(
+    new Sender(first).handlers.piece({ path: '/s/a', id: first.id, piece: 0, only: null }, Promise.resolve()),
+  ).rejects.toThrow(/changed while it was read/);
+});
+
+it('a damaged index is refused or contains only plain paths', () => {
+  const insert = fc.oneof(fc.string({ maxLength: 3 }), fc.constantFrom('/', '..', '/../', '\n', '\\u0000', '"'));
+  fc.assert(
+    fc.property(fc.nat(index.length), fc.nat(6), insert, (at, cut, text) => {
+      let paths: readonly string[] = [];
+      try {
+        paths = readIndex(Buffer.from(index.slice(0, at) + text + index.slice(at + cut))).map(({ path }) => path);
+      } catch (error) {
+        expect(error).toBeInstanceOf(InvalidIndex);
+      }
+      for (const path of paths) expect(join('/', path.replaceAll('\0', ''))).toBe(path);
+    }),
+    { numRuns: 3_000 },
+  );
+});
+
+it('all nodes keep the same tickets, in whatever order these arrive', () => {
+  const ticket = fc
+    .tuple(
+      fc.constantFrom('append', 'replace', 'remove'),
+      fc.constantFrom('a', 'b'),
+      fc.nat(4),
+      fc.constantFrom(generateKey(), generateKey()),
+    )
+    .map(
+      ([mode, id, time, key]) =>
+        readTicket(
+          signText(
+            ticketText({
+              cluster: '',
+              path: '/s',
+              mode,
+              id: mode === 'remove' ? '' : id.repeat(64),
+              time,
+              bytes: 0,
+              indexBytes: 0,
+            }),
+            key,
+          ),
+        )!,
+    );
+  const merged = (all: readonly Ticket[]) =>
+    all.reduce((known: readonly Ticket[], each) => currentTickets(known.concat(each)), []);
+  fc.assert(
+    fc.property(fc.array(ticket), (all) => void expect(merged([...all.toReversed(), ...all])).toEqual(merged(all))),
+  );
+});
+
+it('retention keeps used images, then recent ones up to the maximum, then the newest up to the minimum', () => {
+  const image = fc.record({ time: fc.nat(100), use: fc.constantFrom(null, null, 'used') });
+  fc.assert(
+    fc.property(
+      fc.uniqueArray(image, { selector: ({ time }) => time }),
+      fc.nat(4),
+      fc.nat(4),
+      fc.nat(100),
+      (given, min, max, keepRecent) => {
+        const rules = { autoClean: true, keepMinDirectories: min, keepMaxDirectories: max, keepRecent };
+        const images = given.map((each) => ({ ...each, path: `/s/a/${each.time}`, isPlaced: true }));
+        const used = images.filter(({ use }) => use !== null);
+        const rest = images.filter(({ use }) => use === null).sort((a, b) => b.time - a.time);
+        const count = Math.max(
+          Math.min(max, rest.filter(({ time }) => 100 - time < keepRecent).length),
+          min - used.length,
+        );
+        // Neither an image of another folder nor one that has not arrived displaces any.
+        const others = [
+          { path: '/s/b/x', time: 101, use: null, isPlaced: true },
+          { path: '/s/a/x', time: 101, use: null, isPlaced: false },
+        ];
+        const kept = [...wantedImages([...images, ...others], rules, 100).keys()].filter((path) => !path.endsWith('x'));
+        expect(kept.sort()).toEqual([...used, ...rest.slice(0, count)].map(({ path }) => path).sort());
+      },
+    ),
+  );
+});
+
+it('the rate limit holds within 1 % over 10 s, even if timers are late', async () => {
+  let [nowMs, bytes] = [1_000, 0];
+  const pace = pacer(
+    5e6,
+    () => nowMs,
+    async (ms) => {
+      nowMs += ms + 7;
+    },
+  );
+  for (; nowMs < 11_000; bytes += 16_384) await pace(16_384);
+  expect(Math.abs(bytes / 5e7 - 1)).toBeLessThan(0.01);
+});
+
+it('a channel answers any frame or closes', async () => {
+  const json = fc.oneof(
+    fc.json(),
+    fc.string(),
+    fc.constantFrom('{"method":"echo","data":1}', '{"method":"constructor"}'),
+  );
+  await fc.assert(
+    fc.asyncProperty(
+      fc.constantFrom(0, 1, 1, 2, 3),
+      json,
+      fc.constantFrom(0, 2 ** 32 - 1),
+      async (kind, text, bodyBytes) => {
+        const written: Buffer[] = [];
+        const stream = new Duplex({ read() {}, write: (bytes, _, done) => done(void written.push(bytes)) });
+        const channel = new Channel<Protocol, Protocol>(stream, { echo: (request) => request }, { mostBytes: 1_000 });
+        const head = Buffer.from(Uint32Array.of(kind, 1, Buffer.byteLength(text), bodyBytes).buffer).swap32();
+        for (const byte of Buffer.concat([head, Buffer.from(text)])) stream.push(Buffer.of(byte));
+        await setImmediate();
+        if (channel.isOpen) expect(written[0]?.readUInt32BE(0)).toBe(text.includes('"echo"') ? 2 : 3);
+        else expect(await channel.closed).toBeInstanceOf(Misbehaviour);
+        channel.close();
+      },
+    ),
+  );
+});
