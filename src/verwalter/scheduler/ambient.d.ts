@@ -19,6 +19,7 @@ declare namespace WebAssembly {
     grow(pages: number): number;
   }
   interface Table {
+    readonly length: number;
     grow(by: number): number;
     get(index: number): unknown;
     set(index: number, value: unknown): void;

@@ -1,7 +1,8 @@
 import { isObject } from '../canonical.ts';
 import { librarySource } from './library.ts';
+import type { LuaState } from './lua-api.ts';
 import { type PushMarks, pushJson, type Reading, type ReadMarks, readJson } from './lua-data.ts';
-import { createVm, type LuaState, type LuaVm, leastMemoryBytes, luaErrorMemory, luaType, readText } from './lua-vm.ts';
+import { createVm, type LuaVm, leastMemoryBytes, luaErrorMemory, luaType, readText } from './lua-vm.ts';
 import sandboxLua from './sandbox.lua';
 import sandboxModulesLua from './sandbox-modules.lua';
 import { encodingWarnings } from './sources.ts';
@@ -98,6 +99,7 @@ export async function runScheduler(
       `${refusedAt === undefined || refusedAt === '' ? 'scheduler/v1: ' : refusedAt}memory limit of ${limits.memoryLimitBytes / 1024 / 1024} MiB exceeded`,
     );
 
+  let release = (): void => {};
   try {
     const vm: LuaVm = createVm({
       memoryBytes: Math.max(limits.memoryLimitBytes, leastMemoryBytes),
@@ -105,6 +107,7 @@ export async function runScheduler(
         if (running !== 0) refusedAt = vm.position(running);
       },
     });
+    release = vm.release;
     const { api, state } = vm;
     const times = { vm: 0, input: 0, output: 0 };
     const warnings = encodingWarnings(request.sources);
@@ -153,13 +156,17 @@ export async function runScheduler(
   } catch (thrown) {
     if (overTime !== undefined) return failure('time', overTime);
     return failure('run', thrown instanceof Error ? thrown.message : String(thrown));
+  } finally {
+    release();
   }
 }
 
 /** What is wrong with a Lua text, with chunk name and line; null = it compiles. Nothing of it runs. */
 export function luaSyntaxProblem(text: string, name: string): string | null {
   const vm = createVm({ memoryBytes: defaultLimits.memoryLimitBytes, onRefused: () => {} });
-  return vm.load(text, name) ? null : textAt(vm, -1);
+  const problem = vm.load(text, name) ? null : textAt(vm, -1);
+  vm.release();
+  return problem;
 }
 
 /** The string at an index; '' where there is none. */

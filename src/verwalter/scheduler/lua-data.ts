@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import { type LuaState, type LuaText, type LuaVm, luaType } from './lua-vm.ts';
+import type { LuaState } from './lua-api.ts';
+import { type LuaText, type LuaVm, luaType } from './lua-vm.ts';
 
 // JSON on one side, Lua tables on the other: walked once, through the C API, without a text
 // between. Everything here runs within a call of Lua, so that an error in it unwinds to the pcall around.

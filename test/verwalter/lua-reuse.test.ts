@@ -1,0 +1,53 @@
+import { createHash } from 'node:crypto';
+import { describe, expect, it } from 'vitest';
+import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
+import { createVm, type LuaVm, leastMemoryBytes } from '../../src/verwalter/scheduler/lua-vm.ts';
+
+const newVm = (): LuaVm => createVm({ memoryBytes: leastMemoryBytes, onRefused: () => {} });
+
+function stateOf(vm: LuaVm): object {
+  return {
+    memory: createHash('sha256').update(vm.bytes()).digest('hex'),
+    stack: vm.api.stackSave(),
+    nextFunction: vm.cFunction(() => 0),
+  };
+}
+
+describe('the VM after a round', () => {
+  const fresh = stateOf(newVm());
+
+  it.each([
+    ['succeeds', 'leak = ("x"):rep(3e6); math.random(); return { schedule = {} }', 'ok', true],
+    ['fails', 'error("no")', 'run', true],
+    ['exceeds the time limit', 'while true do end', 'time', true],
+    ['overflows the C stack', 'local function f() ("x"):gsub("x", f) end f()', 'run', true],
+    ['grows the memory', 'leak = ("x"):rep(1e7); return { schedule = {} }', 'ok', false],
+  ])('that %s equals a new one in every byte', async (_name, body, outcome, isReused) => {
+    const before = newVm();
+    before.release();
+    let nowMs = 0;
+    const sources = { 'main.lua': `return { scheduler = function() ${body} end }` };
+    const run = await runScheduler({ sources, input: {}, seed: 1 }, undefined, () => nowMs++);
+    expect(run.ok ? 'ok' : run.kind).toBe(outcome);
+    const after = newVm();
+    expect(after.api === before.api).toBe(isReused);
+    expect(stateOf(after)).toEqual(fresh);
+  });
+
+  it('that a JavaScript error interrupts equals a new one', () => {
+    const vm = newVm();
+    vm.hook(vm.state, 1, () => {
+      throw new Error('interrupted');
+    });
+    vm.load('return 1', '=test');
+    expect(() => vm.api.lua_pcallk(vm.state, 0, 0, 0, 0, 0)).toThrow('interrupted');
+    vm.release();
+    expect(stateOf(newVm())).toEqual(fresh);
+  });
+
+  it('is given to only one caller', () => {
+    newVm().release();
+    const first = newVm();
+    expect(newVm().api === first.api).toBe(false);
+  });
+});
