@@ -14,14 +14,13 @@ import { counted, noCounts } from './round/counts.ts';
 import { type CollectedMetrics, metricsCollector } from './round/metrics.ts';
 import { queries, queryLimits } from './round/query.ts';
 import { performRound, type RoundSummary } from './round/round.ts';
+import { tickDelayMs } from './round/tick-delay.ts';
 import { maxScheduleBytes } from './schedule/schedule.ts';
 import { loadSchedule, saveSchedule } from './schedule/storage.ts';
 import { startRunner } from './scheduler/runner.ts';
 import { openTimeTravel, type TimeTravel } from './time-travel/time-travel.ts';
 import type { ErrorKind, Verwalter, VerwalterOptions, VerwalterStatus } from './verwalter.ts';
 
-/** Deadlines of the machine are at least this long; a tick costs microseconds. */
-const tickMs = 100;
 const fetchTimeoutMs = 3000;
 /** Of the debug log of a round that failed. */
 const loggedLines = 100;
@@ -58,6 +57,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
   let counts = noCounts;
   let errorsOccurred = 0;
   let stopped = false;
+  let nextTick: { readonly atMs: number; readonly timer: NodeJS.Timeout } | null = null;
 
   const setError = (kind: ErrorKind, text: string | null): void => {
     if (text === null) errors.delete(kind);
@@ -123,11 +123,28 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
     for (const listener of listeners) listener();
   };
 
+  const tick = (): void => {
+    nextTick = null;
+    // The cluster reports no change when it hears a peer, but a gathering leader waits for that.
+    if (state.phase.kind === 'gathering') look();
+    dispatch({ kind: 'tick' });
+  };
+
+  /** Never postpones a tick, so that frequent events cannot prevent it. */
+  const planTick = (nowMs: number): void => {
+    const delayMs = Math.ceil(tickDelayMs(state, nowMs));
+    if (nextTick !== null && nextTick.atMs <= nowMs + delayMs) return;
+    clearTimeout(nextTick?.timer);
+    nextTick = { atMs: nowMs + delayMs, timer: setTimeout(tick, delayMs) };
+  };
+
   const dispatch = (event: Event): void => {
     if (stopped) return;
     const before = state;
-    const result = step(state, event, { nowMs: performance.now(), wallMs: Date.now(), random: Math.random });
+    const nowMs = performance.now();
+    const result = step(state, event, { nowMs, wallMs: Date.now(), random: Math.random });
     state = result.state;
+    planTick(nowMs);
     counts = counted(counts, event, result.effects);
     for (const kind of ['scheduler', 'fetch', 'guard'] as const) {
       if (before.errors[kind] !== state.errors[kind]) setError(kind, state.errors[kind]);
@@ -279,11 +296,6 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
   });
   const look = (): void => dispatch({ kind: 'cluster', leadership: peers.leadership(), members: peers.members() });
   const unsubscribe = peers.onChange(look);
-  const ticker = setInterval(() => {
-    // That a peer was heard is no change worth telling, but a gathering leader waits for just that.
-    if (state.phase.kind === 'gathering') look();
-    dispatch({ kind: 'tick' });
-  }, tickMs);
   look();
   changed();
 
@@ -351,7 +363,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
     },
     async stop() {
       stopped = true;
-      clearInterval(ticker);
+      clearTimeout(nextTick?.timer);
       unsubscribe();
       configuration.stop();
       desk.close();
