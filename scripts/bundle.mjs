@@ -40,16 +40,29 @@ const daemons = { agent: 'src/agent/agent.ts', 'cantal-agent': 'src/agent/cantal
 /**
  * V8 keeps the source text in memory, and one comment outside Latin-1 doubles its size. Names stay, for stack traces.
  */
-const resident = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 };
+const resident = {
+  minifyWhitespace: true,
+  minifySyntax: true,
+  lineLimit: 200,
+  // Unused parts of a package can be removed only from its ES modules.
+  alias: { flatbuffers: 'flatbuffers/mjs/flatbuffers.js', graphql: 'graphql/index.mjs' },
+};
 
-/** An ES import of a module of Node.js evaluates all its exports, which loads megabytes of unused code. */
+/**
+ * An ES import of a module of Node.js evaluates all its exports, which loads megabytes of unused code. So the bundle
+ * uses require(). All files import it through one module, because esbuild creates a getter for each export and importer
+ * of a CommonJS module.
+ */
 const lazyBuiltins = {
   name: 'lazy-builtins',
   setup(build) {
-    build.onResolve({ filter: /^node:/ }, ({ path, kind }) =>
-      kind === 'import-statement' ? { path, namespace: 'builtin' } : undefined,
+    build.onResolve({ filter: /^node:/ }, ({ path, kind, namespace }) =>
+      kind === 'import-statement' ? { path, namespace: namespace === 'builtin' ? 'required' : 'builtin' } : undefined,
     );
     build.onLoad({ filter: /.*/, namespace: 'builtin' }, ({ path }) => ({
+      contents: `export * from '${path}'; export { default } from '${path}';`,
+    }));
+    build.onLoad({ filter: /.*/, namespace: 'required' }, ({ path }) => ({
       contents: `module.exports = require('${path}');`,
     }));
   },
