@@ -55,6 +55,8 @@ const sink = (more: Partial<CarbonConfig> = {}): CarbonConfig => ({
   ...more,
 });
 
+const singleLines = (blocks: readonly string[]): string[] => blocks.flatMap((block) => block.split(/(?<=\n)/));
+
 describe('the config folder', () => {
   it('gives the receivers, and a line for each ignored file', () => {
     writeFileSync(join(folder, 'main.carbon.yaml'), 'host: graphite\nenable_cgroup-stats: true\n');
@@ -131,7 +133,7 @@ describe('lines', () => {
   };
 
   it('have the names and values of the original', () => {
-    const lines = carbonLines(moment(), sink());
+    const lines = singleLines(carbonLines(moment(), sink()));
     const web = 'cantal.main.node1.example.cgroups.lithos.box:web.0';
     expect([...lines].sort()).toEqual(
       [
@@ -165,6 +167,18 @@ describe('lines', () => {
     ]);
   });
 
+  it('contain each series once if they fill several blocks', () => {
+    const made = memoryScanner();
+    const ids = Array.from({ length: 450 }, (_, n) =>
+      made.series({ metric: `m${n}`, group: 'b', pid: '1', appname: 'c' }, integer),
+    );
+    for (const ms of [1000, 3000]) made.scan(ms, Object.fromEntries(ids.map((id, n) => [id, n])));
+    const lines = singleLines(carbonLines({ ...moment(), source: scannerSource(made).now() }, sink()));
+    expect(lines.filter((line) => line.includes('.apps.c.'))).toEqual(
+      ids.map((_, n) => `cantal.main.node1.example.apps.c.groups.b.m${n} ${n} 3\n`),
+    );
+  });
+
   it('are empty before there are two samples', () => {
     const made = memoryScanner();
     const id = made.series({ metric: 'a', group: 'b', pid: '1', appname: 'c' }, integer);
@@ -192,6 +206,15 @@ describe('lines', () => {
 });
 
 describe('the queue', () => {
+  it('counts and drops single lines of a block', () => {
+    const queue = lineQueue(3);
+    queue.push(['a\nb\n', 'c\nd\ne\n', 'f\n']);
+    expect(queue).toMatchObject({ size: 3, dropped: 3 });
+    expect(queue.take(1)).toEqual(['d\ne\n']);
+    expect(queue.confirm()).toBe(2);
+    expect(queue.size).toBe(1);
+  });
+
   it('keeps the newest lines and counts the dropped ones, in any order of events', () => {
     const step = fc.oneof(
       fc.record({ push: fc.nat({ max: 30 }) }),
@@ -458,7 +481,7 @@ describe.skipIf(skipped(hasCarbon, 'Graphite', withoutCarbon))('carbon-cache', (
         hostname: 'node1',
         peers: { known: 2, stale: 0 },
       };
-      sent.push(...carbonLines(now, { ...config, enableCgroupStats: false }));
+      sent.push(...singleLines(carbonLines(now, { ...config, enableCgroupStats: false })));
       return now;
     };
     const pusher = startSinks({ folder, moment, version: '1', log: () => {} });

@@ -76,16 +76,16 @@ export function rate({ key, values, timestamps }: Series): Tip {
 
 /**
  * Mean growth per second from the oldest to the newest sample. Steps across a reset count neither in value nor in time,
- * and missing samples are skipped. Returns null if there is no valid step.
+ * and missing samples (null or NaN) are skipped. Returns null if there is no valid step.
  */
-export function meanGrowth(values: readonly Sample[], timestamps: readonly number[]): number | null {
+export function meanGrowth(values: ArrayLike<Sample>, timestamps: readonly number[]): number | null {
   let grown = 0;
   let ms = 0;
   let newer: number | bigint | null = null;
   let newerTime = 0;
   for (let index = 0; index < values.length; index++) {
     const value = values[index] ?? null;
-    if (value === null) continue;
+    if (value === null || Number.isNaN(value)) continue;
     const time = timestamps[index] ?? 0;
     if (newer !== null && newer >= value) {
       grown += growth(newer, value);

@@ -1,6 +1,6 @@
 /**
- * A queue of lines for a receiver with at most `most` entries. If it is full, drops and counts the oldest lines that
- * are not being sent.
+ * A queue of at most `most` lines for a receiver. If it is full, drops and counts the oldest lines that are not being
+ * sent. Each string is a block of one or more complete lines.
  */
 export interface LineQueue {
   /** Includes lines that were taken but neither confirmed nor given back. */
@@ -8,51 +8,80 @@ export interface LineQueue {
   /** Since the start. */
   readonly dropped: number;
   push(lines: readonly string[], size?: 'limited' | 'unlimited'): void;
-  /** Takes the oldest lines, up to this many characters but at least one line; null: the queue is empty. */
+  /** Takes the oldest blocks, up to this many characters but at least one block; null: the queue is empty. */
   take(characters: number): readonly string[] | null;
-  /** Confirms the first of the lines that are being sent. */
-  confirm(): void;
+  /** Confirms the oldest unconfirmed result of take(). Returns its number of lines. */
+  confirm(): number;
   /** Puts all lines that are being sent back at the front, because they may not have arrived. */
   giveBack(): void;
 }
 
+interface Block {
+  readonly text: string;
+  readonly lines: number;
+}
+
 export function lineQueue(most: number): LineQueue {
-  let waiting: string[] = [];
-  let taken: readonly (readonly string[])[] = [];
+  let waiting: Block[] = [];
+  const taken: (readonly Block[])[] = [];
+  let size = 0;
   let dropped = 0;
-  const onTheWay = (): number => taken.reduce((sum, lines) => sum + lines.length, 0);
   return {
     get size() {
-      return waiting.length + onTheWay();
+      return size;
     },
     get dropped() {
       return dropped;
     },
-    push(lines, size = 'limited') {
-      const all = [...waiting, ...lines];
-      const over = size === 'unlimited' ? 0 : Math.min(all.length, Math.max(0, all.length + onTheWay() - most));
-      waiting = all.slice(over);
+    push(lines, limit = 'limited') {
+      const added = lines.map(blockOf);
+      waiting = [...waiting, ...added];
+      size += linesIn(added);
+      if (limit === 'unlimited' || size <= most) return;
+      const over = Math.min(linesIn(waiting), size - most);
+      waiting = withoutFirstLines(waiting, over);
+      size -= over;
       dropped += over;
     },
     take(characters) {
       let length = 0;
       let count = 0;
-      for (const line of waiting) {
-        if (count > 0 && length + line.length > characters) break;
-        length += line.length;
+      for (const { text } of waiting) {
+        if (count > 0 && length + text.length > characters) break;
+        length += text.length;
         count += 1;
       }
       if (count === 0) return null;
-      const lines = waiting.splice(0, count);
-      taken = [...taken, lines];
-      return lines;
+      const blocks = waiting.splice(0, count);
+      taken.push(blocks);
+      return blocks.map(({ text }) => text);
     },
     confirm() {
-      taken = taken.slice(1);
+      const lines = linesIn(taken.shift() ?? []);
+      size -= lines;
+      return lines;
     },
     giveBack() {
-      waiting = [...taken.flat(), ...waiting];
-      taken = [];
+      waiting = [...taken.splice(0).flat(), ...waiting];
     },
   };
+}
+
+function blockOf(text: string): Block {
+  let lines = 0;
+  for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) lines += 1;
+  return { text, lines };
+}
+
+function linesIn(blocks: readonly Block[]): number {
+  return blocks.reduce((sum, { lines }) => sum + lines, 0);
+}
+
+function withoutFirstLines(blocks: readonly Block[], count: number): Block[] {
+  let left = count;
+  for (const [at, { text, lines }] of blocks.entries()) {
+    if (left < lines) return [blockOf(text.split('\n').slice(left).join('\n')), ...blocks.slice(at + 1)];
+    left -= lines;
+  }
+  return [];
 }

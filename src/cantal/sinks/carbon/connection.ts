@@ -136,9 +136,8 @@ export function carbonConnection(options: ConnectionOptions): CarbonConnection {
       if (error || mine !== socket) return;
       clearTimeout(watch);
       failures = 0;
-      sent += lines.length;
+      sent += queue.confirm();
       inFlight -= text.length;
-      queue.confirm();
       if (inFlight > 0) watchWrites(mine);
       flush();
     });

@@ -16,7 +16,9 @@ const processRates: Readonly<Record<string, string>> = {
   write_bytes: 'write_bps',
 };
 
-/** The lines for a receiver at one moment; empty until there are two samples. */
+const linesPerBlock = 200;
+
+/** The lines for a receiver at one moment, joined into blocks; empty until there are two samples. */
 export function carbonLines(moment: Moment, sink: CarbonConfig): readonly string[] {
   const { source } = moment;
   const [newest] = source.scanTimes;
@@ -44,7 +46,20 @@ export function carbonLines(moment: Moment, sink: CarbonConfig): readonly string
     const slot = table.slots[at] ?? 0;
     if (value !== null) sums[slot] = (sums[slot] || 0) + value;
   });
-  return table.paths.map((path, slot) => line(path, sums[slot] ?? Number.NaN, seconds)).filter((text) => text !== null);
+  return blocksOf(table.paths, sums, seconds);
+}
+
+/** Joins lines early. Thousands of single strings would survive until they are sent, and make the heap grow. */
+function blocksOf(paths: readonly string[], values: Float64Array, seconds: number): readonly string[] {
+  const blocks: string[] = [];
+  for (let first = 0; first < paths.length; first += linesPerBlock) {
+    const block = paths
+      .slice(first, first + linesPerBlock)
+      .map((path, at) => line(path, values[first + at] ?? Number.NaN, seconds) ?? '')
+      .join('');
+    if (block !== '') blocks.push(block);
+  }
+  return blocks;
 }
 
 function addProcesses(rows: readonly GroupedProcess[], root: string, add: (path: string, value: number) => void): void {
@@ -104,6 +119,6 @@ function reader(source: SeriesSource, windowMs: number): (id: number) => number 
     const sample = source.tip(id);
     if (sample === null) return null;
     if (source.kind(id) !== 'Counter') return Number.isFinite(Number(sample)) ? Number(sample) : null;
-    return meanGrowth(source.history(id, scans), times);
+    return meanGrowth(source.floats(id, scans) ?? source.history(id, scans), times);
   };
 }
