@@ -19,7 +19,7 @@ export function scannerSource(scanner: Narrow, inSlices = false): { now(): Serie
   const scanTimes = (snapshot: Snapshot): readonly number[] => {
     if (times?.generation === snapshot.generation) return times.scanTimes;
     // A scan may have ended since the snapshot was taken: what it does not know must not be seen.
-    const found = Array.from(scanner.scanTimes()).filter((time) => time <= snapshot.timestamp);
+    const found = timesUpTo(scanner.scanTimes(), snapshot.timestamp);
     times = { generation: snapshot.generation, scanTimes: found };
     return found;
   };
@@ -45,6 +45,14 @@ export function scannerSource(scanner: Narrow, inSlices = false): { now(): Serie
       };
     },
   };
+}
+
+/** Both lists are newest first. Array.from() and filter() would allocate many times the size of the result. */
+function timesUpTo(times: Float64Array, newest: number): readonly number[] {
+  const first = times.findIndex((time) => time <= newest);
+  const found = new Array<number>(first < 0 ? 0 : times.length - first);
+  for (let at = 0; at < found.length; at++) found[at] = times[first + at] ?? 0;
+  return found;
 }
 
 function tipOf(snapshot: Snapshot, id: number, kind: number | undefined): Sample {

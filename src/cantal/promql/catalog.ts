@@ -27,17 +27,32 @@ export interface Entry {
 /** Rebuilt only after series were added or removed. */
 export function catalogs(): (source: SeriesSource) => Catalog {
   let last: { readonly index: LabelIndex; readonly revision: number; readonly catalog: Catalog } | null = null;
-  let stems = new Map<string, string>();
-  const stemOfMetric = (metric: string): string => stems.get(metric) ?? stemOf(familyOf({ metric }, false).name);
+  let stems: Stems = { ofMetric: new Map(), metrics: new Map() };
   return (source) => {
     const { index } = source;
     const revision = index.revision();
     if (last?.index !== index || last.revision !== revision) {
-      stems = new Map(Array.from(index.values('metric'), (metric) => [metric, stemOfMetric(metric)]));
+      stems = stemsOf([...index.values('metric')], stems);
       last = { index, revision, catalog: catalogOf(source, stems) };
     }
     return last.catalog;
   };
+}
+
+interface Stems {
+  readonly ofMetric: ReadonlyMap<string, string>;
+  /** The metrics of each stem. */
+  readonly metrics: ReadonlyMap<string, readonly string[]>;
+}
+
+/** Usually returns `before`, because new processes add series but no names. */
+function stemsOf(metrics: readonly string[], before: Stems): Stems {
+  const known = before.ofMetric;
+  if (metrics.length === known.size && metrics.every((metric) => known.has(metric))) return before;
+  const ofMetric = new Map(
+    metrics.map((metric) => [metric, known.get(metric) ?? stemOf(familyOf({ metric }, false).name)]),
+  );
+  return { ofMetric, metrics: groupBy(metrics, (metric) => ofMetric.get(metric) ?? '') };
 }
 
 /** Series keep their labels object, so their tags are computed once. */
@@ -63,9 +78,8 @@ function entriesOf(source: SeriesSource, ids: readonly number[]): readonly Entry
  * Names only the series that a selector can match. Alert rules read a few series every few seconds, and processes
  * change the index about as often.
  */
-function catalogOf(source: SeriesSource, stems: ReadonlyMap<string, string>): Catalog {
+function catalogOf(source: SeriesSource, stems: Stems): Catalog {
   const { index } = source;
-  const metricsByStem = groupBy([...stems.keys()], (metric) => stems.get(metric) ?? '');
   const byStem = new Map<string, readonly Entry[]>();
   let entries: readonly Entry[] | null = null;
   const all = (): readonly Entry[] => {
@@ -74,7 +88,7 @@ function catalogOf(source: SeriesSource, stems: ReadonlyMap<string, string>): Ca
   };
   const withStem = (stem: string): readonly Entry[] => {
     if (stemsWithoutMetric.includes(stem)) return all();
-    const metrics = metricsByStem.get(stem);
+    const metrics = stems.metrics.get(stem);
     if (metrics === undefined) return [];
     const found =
       byStem.get(stem) ??

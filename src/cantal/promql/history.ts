@@ -14,7 +14,7 @@ export interface Moment {
 
 /** The history of this agent. A scan that has not seen a series ends it. */
 export function historyStorage({ source, catalog, budget }: Moment): Storage {
-  const times = Float64Array.from(source.scanTimes.toReversed());
+  const times = new Float64Array(source.scanTimes).reverse();
 
   const read = (id: number, samples: number): Float64Array => {
     const floats = source.floats(id, samples);
