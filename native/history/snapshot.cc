@@ -17,25 +17,37 @@ constexpr std::size_t kSeriesAt = kSnapshotMagic.size() + sizeof(std::uint32_t);
 constexpr std::uint32_t kMostStamps = 100'000'000;
 constexpr std::uint32_t kMostKey = 1 << 20;
 
-constexpr std::array<std::uint32_t, 256> crcTable() {
-  std::array<std::uint32_t, 256> table{};
-  for (std::uint32_t i = 0; i < table.size(); ++i) {
-    std::uint32_t value = i;
-    for (int bit = 0; bit < 8; ++bit) {
-      value = (value >> 1) ^ ((value & 1) != 0 ? 0x82f63b78u : 0);
+constexpr std::size_t kCrcSlices = 8;
+using CrcTables = std::array<std::array<std::uint32_t, 256>, kCrcSlices>;
+
+// Table n holds the checksum of a byte that is followed by n zeros.
+constexpr CrcTables crcTables() {
+  CrcTables tables{};
+  for (std::uint32_t byte = 0; byte < tables[0].size(); ++byte) {
+    std::uint32_t value = byte;
+    for (auto& table : tables) {
+      for (int bit = 0; bit < 8; ++bit) {
+        value = (value >> 1) ^ ((value & 1) != 0 ? 0x82f63b78u : 0);
+      }
+      table[byte] = value;
     }
-    table[i] = value;
   }
-  return table;
+  return tables;
 }
 
 } // namespace
 
+// Slicing-by-8: the lookups for eight bytes do not depend on each other.
 std::uint32_t crc32c(std::span<const std::uint8_t> bytes) noexcept {
-  static constexpr auto kTable = crcTable();
+  static constexpr CrcTables kTables = crcTables();
   std::uint32_t crc = 0xffffffff;
+  for (; bytes.size() >= kCrcSlices; bytes = bytes.subspan(kCrcSlices)) {
+    crc = kTables[7][(crc ^ bytes[0]) & 0xff] ^ kTables[6][((crc >> 8) ^ bytes[1]) & 0xff] ^
+          kTables[5][((crc >> 16) ^ bytes[2]) & 0xff] ^ kTables[4][(crc >> 24) ^ bytes[3]] ^ kTables[3][bytes[4]] ^
+          kTables[2][bytes[5]] ^ kTables[1][bytes[6]] ^ kTables[0][bytes[7]];
+  }
   for (const std::uint8_t byte : bytes) {
-    crc = (crc >> 8) ^ kTable[(crc ^ byte) & 0xff];
+    crc = (crc >> 8) ^ kTables[0][(crc ^ byte) & 0xff];
   }
   return ~crc;
 }

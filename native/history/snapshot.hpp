@@ -36,6 +36,7 @@ class SnapshotWriter {
 public:
   // `bootId` identifies this boot; empty: not known.
   explicit SnapshotWriter(const Timeline& timeline, std::string_view bootId = {});
+  void reserve(std::size_t bytes) { bytes_.reserve(bytes); }
   // The history must be locked for each call only. Samples that a series gets after the writer was made are ignored by
   // the reader.
   void add(std::string_view key, Kind kind, const SeriesCode& series, const BlockPool& pool);

@@ -78,6 +78,19 @@ TEST(Snapshot, HasTheChecksumOfTheStandard) {
   EXPECT_EQ(crc32c({reinterpret_cast<const std::uint8_t*>(text.data()), text.size()}), 0xe3069283u);
 }
 
+TEST(Snapshot, HasTheBitwiseChecksumAtEveryLength) {
+  std::vector<std::uint8_t> bytes;
+  std::uint32_t crc = 0xffffffff;
+  for (unsigned length = 0; length < 300; ++length) {
+    ASSERT_EQ(crc32c(bytes), ~crc) << length;
+    bytes.push_back(static_cast<std::uint8_t>(length * 151));
+    crc ^= bytes.back();
+    for (int bit = 0; bit < 8; ++bit) {
+      crc = (crc >> 1) ^ ((crc & 1) != 0 ? 0x82f63b78u : 0);
+    }
+  }
+}
+
 TEST(Snapshot, GivesBackEachSampleBitForBit) {
   for (std::uint32_t scans : {0u, 1u, 2u, 40u, 1800u}) {
     for (std::uint64_t seed = 1; seed <= 10; ++seed) {

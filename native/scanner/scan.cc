@@ -151,7 +151,10 @@ std::vector<std::uint8_t> Scan::save() {
   constexpr std::uint32_t kSeriesAtOnce = 64;
   SnapshotWriter writer = publication_.withHistory([this](const History& history) {
     stretch_ = true;
-    return SnapshotWriter(history.timeline(), options_.bootId);
+    SnapshotWriter begun(history.timeline(), options_.bootId);
+    // Leaves room for the keys. Unused pages cost nothing, but growing would copy megabytes.
+    begun.reserve(history.bytes() + history.bytes() / 2);
+    return begun;
   });
   for (std::uint32_t from = 0;; from += kSeriesAtOnce) {
     const bool more = publication_.withHistory([&](const History& history) {
