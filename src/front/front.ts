@@ -166,6 +166,8 @@ export async function startFront(options: FrontOptions): Promise<Front> {
     if (early !== null) return;
     early = setTimeout(() => {
       early = null;
+      if (stopping) return;
+      beats.refresh();
       beat();
     }, earlyBeatMs).unref();
   });

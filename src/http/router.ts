@@ -40,7 +40,8 @@ export function router(routes: readonly Route[]): Router {
     seen.set(shape, route);
   }
   // At the first difference between two paths, literal segments come before parameters.
-  const ordered = compiled.toSorted((a, b) => rank(a).localeCompare(rank(b)));
+  // localeCompare() would load the collation tables of ICU.
+  const ordered = compiled.toSorted((a, b) => Number(rank(a) > rank(b)) - Number(rank(a) < rank(b)));
 
   const find = (method: string, path: string, format: Format | null): Match => {
     const segments = split(path);
