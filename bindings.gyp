@@ -1,5 +1,5 @@
-# Everything native that a release has: the addons, knot, vagga. Debug and sanitizer builds, unit tests and fuzzers are
-# those of CMakeLists.txt, from the same sources.
+# Builds the native code of a release: the addons, knot and vagga. CMakeLists.txt makes debug and sanitizer builds, unit
+# tests and fuzzers from the same sources.
 {
   "target_defaults": {
     "default_configuration": "Release",
@@ -15,7 +15,7 @@
         "defines": ["NAPI_VERSION=8", "NODE_ADDON_API_DISABLE_CPP_EXCEPTIONS", "NODE_ADDON_API_DISABLE_DEPRECATED", "NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS"],
         "include_dirs": ["<!@(node -p \"require('node-addon-api').include_dir\")"]
       }],
-      # Static: nothing of the host's libraries is needed, or kept in memory per container.
+      # Static programs need no libraries of the host, and map none for each container.
       ["_type==\"executable\"", {
         "ldflags!": ["-rdynamic"],
         "ldflags": ["-static", "-Wl,--gc-sections", "-s"]

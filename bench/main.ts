@@ -91,7 +91,7 @@ const benches: Readonly<Record<string, Entry>> = {
 
 const words = process.argv.slice(2);
 const [first] = words;
-// Only the process of a single benchmark has a channel to the process that started it.
+// Only a child process that runs a single benchmark has an IPC channel.
 const own = process.send !== undefined && first !== undefined ? benches[first] : undefined;
 if (own !== undefined) await answer(async () => (await own.load()).measure());
 

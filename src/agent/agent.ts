@@ -54,7 +54,7 @@ import { verwalterMetrics } from './verwalter-metrics.ts';
 /** Half of the page's period: a node that answers later is shown as not reachable. */
 const reportTimeoutMs = 1_000;
 
-/** Runs the agent until SIGTERM or SIGINT. The exit code: 0, or 3 where it could not start. */
+/** Runs the agent until SIGTERM or SIGINT. Returns the exit code (daemon.ts). */
 export function runAgent(options: AgentOptions): Promise<number> {
   return runDaemon({
     log: logToJournalOrJson(options.logLevel, process.env),
@@ -80,7 +80,7 @@ function electionOf(options: AgentOptions): Partial<ElectionConfig> {
   };
 }
 
-/** Agents without a key do not sign what they ask each other, so they could not read either. */
+/** Agents without a key do not sign their requests, so a required token would lock out the other agents. */
 function openTo({ readAccess, clusterKeyFile }: AgentOptions): OpenReaders {
   if (readAccess === 'local') return 'local';
   if (clusterKeyFile !== undefined) return 'nobody';

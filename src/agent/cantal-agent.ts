@@ -84,7 +84,7 @@ function identityOf(options: CantalAgentOptions): Identity {
   }
   return readIdentity({
     host,
-    // Whole, with its dots: Graphite's names have it so. The short one is verwalter's.
+    // Graphite paths contain the full host name. Only verwalter uses the short one.
     hostname: hostname(),
     gossips: clusterName !== undefined,
     openCluster: options.openCluster,
@@ -110,7 +110,7 @@ function scanOptions(options: CantalAgentOptions) {
   };
 }
 
-/** All that a start would stumble over, or would warn of; what it would only warn of is no failure. */
+/** Reports the errors and warnings that a start would report. Warnings do not fail the check. */
 function checkConfig(options: CantalAgentOptions): number {
   const say = (line: string): void => void process.stderr.write(`cantal-agent: ${line}\n`);
   let bad = false;

@@ -58,9 +58,9 @@ export interface CantalPartOptions {
   readonly pressureAverages: boolean;
   readonly procRoot: string;
   readonly sysRoot: string;
-  /** What the other nodes may choose this host by. */
+  /** Labels by which queries select this host. */
   readonly label: HostLabels;
-  /** Folder of the history's snapshots; null: they are not even made. */
+  /** Folder of the history's snapshots; null: no snapshots are made. */
   readonly historyDir: string | null;
   /** Folder of the files that name receivers. */
   readonly sinksDir: string;
@@ -74,10 +74,10 @@ export interface ClusterPartOptions {
   readonly name: string;
   readonly join: readonly JoinTarget[];
   readonly network: NetworkKind;
-  /** Where the peers of the last run are remembered; null: nowhere. */
+  /** Folder that stores the known peers across restarts; null: they are not stored. */
   readonly storageDir: string | null;
   readonly allowMinority: boolean;
-  /** Where it differs from the defaults, as `neverLead` of an agent that would not know what to do as a leader. */
+  /** Overrides the defaults. For example, an agent that only monitors sets `neverLead`. */
   readonly election: Partial<ElectionConfig>;
 }
 
@@ -85,20 +85,20 @@ export interface MoreToServe {
   readonly routes: readonly Route[];
   readonly streams: readonly Stream[];
   readonly peerStreams?: readonly PeerStream[];
-  /** What the parts around cantal tell of themselves; asked after each scan, the same names each time. */
+  /** Metrics of the other parts of the agent. Called after each scan; must always return the same names. */
   readonly metrics?: () => readonly OwnMetric[];
   readonly audit?: Audit;
-  /** Whose tokens are accepted besides those of the token file. */
+  /** Users whose tokens are accepted in addition to those of the token file. */
   readonly people?: People;
-  /** Tells of changes to what these routes show. Returns the way to unsubscribe. */
+  /** Reports changes to the data of these routes. Returns a function that unsubscribes. */
   readonly onChange?: (listener: () => void) => () => void;
   readonly frontends?: { readonly folder: string; readonly defaultName: string };
 }
 
-/** What monitors a node: started by `cantal-agent` alone, and by `stellwerk agent` beside verwalter. */
+/** The monitoring of a node. `cantal-agent` runs it alone, `stellwerk agent` together with verwalter. */
 export interface CantalPart {
   readonly cantal: Cantal;
-  /** Null: in no cluster; so are the two that follow. */
+  /** Null, like `remote`: the node is in no cluster. */
   readonly cluster: Cluster | null;
   readonly remote: Remote | null;
   readonly http: PeerClient;
@@ -108,11 +108,11 @@ export interface CantalPart {
   readonly rules: RuleRunner;
   /** Reads the files of receivers and rules and the token file again. */
   reload(): void;
-  /** Last of all, when every route is known. */
+  /** Must be called last, when all routes are known. */
   listen(more: MoreToServe): Promise<HttpServer>;
 }
 
-/** Each that was started leaves its stop in `stops`, the last one first to be called. */
+/** Adds a stop function to `stops` for each component that it starts. */
 export async function startCantalPart(
   options: CantalPartOptions,
   { id, hostname, name, keys, tokenFile, tokens }: Identity,
@@ -268,7 +268,7 @@ export async function startCantalPart(
           return cantal.healthy() ? json({ ok: true }) : json({ ok: false, error: 'scans have stopped' }, 503);
         },
       };
-      // What is added may stand in the place of what monitors alone: readiness is more there.
+      // Added routes replace those of cantal. For example, verwalter has a stricter readiness check.
       const isSame = (a: Route, b: Route) => a.method === b.method && a.path === b.path;
       const instead = [...more.routes, ...(more.routes.some((route) => isSame(route, ready)) ? [] : [ready])];
       const all = [...own.filter((route) => !instead.some((other) => isSame(route, other))), ...instead];
@@ -285,7 +285,7 @@ export async function startCantalPart(
         openTo: options.openTo,
         clusterKeys: keys,
         peerTls: cluster === null ? 'off' : options.peerTls,
-        // Names of nodes resolve in many networks; an address always does.
+        // Clients may use the node's name. IP addresses are always accepted.
         hostNames: isIP(hostname) === 0 ? [hostname] : [],
         software: `cantal/${version}`,
         audit: more.audit,
@@ -297,9 +297,9 @@ export async function startCantalPart(
           data: { scanner: shareScanner(scanner), intervalMs: interval, version, procRoot, node } satisfies ReaderFacts,
           paths: readerPaths,
         },
-        // Each operation is run for its client alone.
+        // Clients do not share GraphQL operations, so each one adds work.
         mostClients: { '/graphql': 50, '/v1/graphql': 50 },
-        // A cluster on one machine without a key signs nothing.
+        // Without a cluster key, requests of peers are unsigned, so their path must give them priority.
         first: new Set(['/v1/schedule/:hash']),
         health: ['/health', '/v1/health', '/ready', '/v1/ready'],
         onChange(listener) {
@@ -344,7 +344,7 @@ export async function startCantalPart(
   };
 }
 
-/** What the front does, in the agent's status. */
+/** Adds the HTTP counters and the state of TLS to the agent's status. */
 function withCounts(route: Route, front: () => Front, link: PeerLink): Route {
   return {
     ...route,
@@ -382,7 +382,7 @@ async function startNode(
   });
   stops.push(() => cluster.stop());
   const discovery = startDiscovery({
-    // Addresses are the cluster's own seeds: it knocks at them for as long as it is alone.
+    // The cluster itself retries plain addresses while this node is alone.
     targets: targets.filter(({ kind }) => kind !== 'address'),
     addHost: (addr) => cluster.addHost(addr),
     hasPeers: () => cluster.members().some(({ liveness }) => liveness === 'alive'),

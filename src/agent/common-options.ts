@@ -1,7 +1,7 @@
 import type { JsonObject } from '../verwalter/canonical.ts';
 import type { AgentOptions } from './agent-options.ts';
 
-/** Options that must be the same on all hosts of a cluster, by their names in verwalter.yaml. New hosts take them over. */
+/** Options that must be equal on all hosts of a cluster, by their names in verwalter.yaml. New hosts copy them. */
 export const commonOptions = {
   port: 'port',
   'cluster-name': 'clusterName',

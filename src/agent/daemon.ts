@@ -7,21 +7,21 @@ import { serviceManager } from '../native/systemd.ts';
 export const exitCodes = {
   stopped: 0,
   badStart: 2,
-  /** Of cantal; also how verwalter says that it could not start. */
+  /** cantal cannot listen, or verwalter cannot start. */
   noHttp: 3,
   storage: 81,
-  /** Told by the scanner itself, whose thread cannot wait for ours (native/scanner). */
+  /** The scan thread exits with this code itself, because it cannot wait for the event loop (native/scanner). */
   scan: 82,
   eventLoop: 83,
-  /** Of verwalter: the event loop does not move. Told by a thread of its own. */
+  /** The event loop of verwalter is blocked. A watchdog thread exits with this code. */
   stalled: 91,
 } as const;
 
-/** A part without which the agent is none. */
+/** A part without which the agent cannot run. */
 export type VitalPart = 'storage' | 'eventLoop';
 
 export interface Stops {
-  /** Called in the end, the last one first. */
+  /** Called at shutdown, in reverse order. */
   readonly stops: (() => Promise<void> | void)[];
   readonly warn: (line: string) => void;
   /** Ends the process at once with the part's exit code. */
@@ -29,11 +29,11 @@ export interface Stops {
 }
 
 export interface Running {
-  /** For people: who this is and where it listens. */
+  /** A log message with the name and address of the daemon. */
   readonly greeting: string;
-  /** Calls after each scan. */
+  /** Calls the listener after each scan. */
   onScan(listener: () => void): void;
-  /** At SIGHUP. */
+  /** Called on SIGHUP. */
   reload(): void;
 }
 
@@ -41,23 +41,23 @@ export interface DaemonOptions {
   readonly log: Logger;
   /** Scan period. */
   readonly intervalMs: number;
-  /** What is said at the end, before the parts stop. */
+  /** Logged at shutdown, before the parts stop. */
   readonly farewell: string;
-  /** Puts the parts together. */
+  /** Starts and connects the parts. */
   start(stops: Stops): Promise<Running>;
-  /** Exit code where the event loop does not move for a minute. */
+  /** Exit code if the event loop is blocked for a minute. */
   readonly stalledCode: number;
   /** Exit code of a start that failed. */
   failed(error: unknown): number;
 }
 
-/** Far longer than anything takes that the event loop has to do; a follower is missed by its leader after seconds. */
+/** Far longer than any task of the event loop. A leader notices a blocked follower within seconds. */
 const longestStallMs = 60_000;
 const beatIntervalMs = 1_000;
-/** A disk that hangs must not hold the end up for longer: systemd would kill after 90 s. */
+/** Limits how long a hanging disk delays the shutdown. systemd kills the process after 90 s. */
 const longestStopMs = 20_000;
 
-/** Runs until SIGTERM or SIGINT; returns the exit code. Tells systemd of start, scans and end where it listens. */
+/** Runs until SIGTERM or SIGINT and returns the exit code. Under systemd, reports the start, scans and shutdown. */
 export async function runDaemon({
   log,
   intervalMs,
@@ -90,7 +90,7 @@ export async function runDaemon({
   const beat = setInterval(() => watch.beat(), beatIntervalMs).unref();
   let scanned = false;
   running.onScan(() => {
-    // With the first scan there is something to answer with.
+    // Queries have data only after the first scan.
     if (!scanned) manager.ready(running.greeting);
     scanned = true;
     manager.alive();
@@ -101,7 +101,7 @@ export async function runDaemon({
     manager.ready(running.greeting);
   };
   process.on('SIGHUP', reread);
-  // Nothing is left to wait for, and nobody asked for the end.
+  // The event loop is empty, although no signal requested a shutdown.
   const empty = (): void => lost(new Error('nothing is left to do'));
   process.on('beforeExit', empty);
   log.info(running.greeting);
@@ -115,19 +115,19 @@ export async function runDaemon({
   clearInterval(beat);
   watch.stop();
   if (stopped) return exitCodes.stopped;
-  // What holds the end up is a disk: nothing else that stops waits for anybody.
+  // Only a disk can block the shutdown; no other part waits without a limit.
   log.error(`not everything stopped within ${longestStopMs} ms; the last snapshot may be missing`);
   process.exit(exitCodes.storage);
 }
 
-/** Also one that comes while the parts are put together. */
+/** Also catches a signal that arrives during the start. */
 function endSignal(): Promise<string> {
   return new Promise((resolve) => {
     for (const name of ['SIGTERM', 'SIGINT'] as const) process.once(name, () => resolve(name));
   });
 }
 
-/** False: time was up. */
+/** Returns false after a timeout. */
 async function stopAll(stops: Stops['stops']): Promise<boolean> {
   let timer: NodeJS.Timeout | undefined;
   const timeUp = new Promise<false>((resolve) => {

@@ -9,7 +9,7 @@ import { type ProblemWatch, treeFacts } from './problems/watch.ts';
 
 /** Where agents ask each other for their reports. */
 export const reportPath = '/v1/peer/node';
-/** Some hundred containers. */
+/** Enough for several hundred containers. */
 const mostReportBytes = 1024 * 1024;
 const unscheduled = { stamp: null, renderedHash: null, failedRoles: [], roles: [], errors: {}, held: null };
 
@@ -20,14 +20,14 @@ export interface ReportSources {
   readonly cantal: Pick<Cantal, 'scanMs' | 'machineUsage' | 'usageOfContainers'>;
   /** Null, like `treeStatus`: the agent only monitors. */
   readonly verwalter: Pick<Verwalter, 'status'> | null;
-  /** Rejects where no tree answers. */
+  /** Rejects if the tree does not answer. */
   readonly treeStatus: (() => Promise<TreeStatus>) | null;
-  /** What a node that was removed from the cluster says of that; null: it was not. */
+  /** Returns a message if this node was removed from the cluster, otherwise null. */
   readonly removed?: () => string | null;
   readonly problems: Pick<ProblemWatch, 'ofNode'>;
 }
 
-/** What this node says of itself. A tree that does not answer makes the report shorter, not wrong. */
+/** Builds this node's report. If the tree does not answer, the report has no containers. */
 export async function nodeReport(sources: ReportSources): Promise<NodeReport> {
   const { cantal, verwalter } = sources;
   const facts = await treeFacts(sources.treeStatus);
@@ -89,7 +89,7 @@ export async function askReport(
   return report;
 }
 
-/** As much of a peer's report as shows that it is one: peers have the key, but perhaps another version. */
+/** Checks only the basic shape, because peers are trusted but may run another version. */
 function isNodeReport(value: unknown): value is NodeReport {
   if (typeof value !== 'object' || value === null) return false;
   const { id, hostname, containers, failedRoles, errors } = value as Readonly<Record<string, unknown>>;

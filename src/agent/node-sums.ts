@@ -11,12 +11,12 @@ export interface Wanted {
   readonly byMetric: boolean;
 }
 
-/** Hosts are asked for a little more, so that the first slot has its value everywhere. */
+/** Extends the queried time, so that every host has a value for the first slot. */
 const marginMs = 3 * gridMs;
 
 /**
- * The rules by which each host sums what it has. Where several nodes share a host, the label `node` tells their series
- * apart; everywhere else series have no such label and belong to the host that answers.
+ * The rules by which each host sums its series. If several nodes share a host, the label `node` distinguishes their
+ * series. Series without this label belong to the host that answers.
  */
 export function sumRules(id: string, wanted: Wanted, spanMs: number): Readonly<Record<string, unknown>> {
   const { condition, growth, byMetric } = wanted;
@@ -38,14 +38,14 @@ export function sumRules(id: string, wanted: Wanted, spanMs: number): Readonly<R
 }
 
 export interface NodeSum {
-  /** Empty where sums are not by metric. */
+  /** Empty without `byMetric`. */
   readonly metric: string;
   readonly points: Points;
 }
 
 /**
- * The sums of all nodes. Agents that share a host see the series of all its nodes, so each node's counts once: the
- * longest, because an agent that was started again remembers less than the others.
+ * The sums of all nodes. Agents that share a host all report the series of all its nodes. Only the longest series of
+ * each node counts, because a restarted agent has less history than the others.
  */
 export function nodeSums(id: string, { byMetric }: Wanted, byHost: ByHost['byHost']): readonly NodeSum[] {
   const best = new Map<string, NodeSum>();
@@ -68,7 +68,7 @@ interface Keyed {
   readonly points: Points;
 }
 
-/** The series in a dataset of spec cantal 7.2; what has another shape (a peer sent it) holds none. */
+/** The series in a dataset from a peer. Returns none if the dataset has an unexpected shape. */
 function seriesOf(dataset: unknown): readonly Keyed[] {
   if (!Array.isArray(dataset)) return [];
   const [name, ...rest] = dataset as readonly unknown[];

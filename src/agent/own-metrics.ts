@@ -29,7 +29,7 @@ export function agentMetrics({ webSocketClients, backlog, packets }: AgentNumber
   ];
 }
 
-/** The scanner's own, for those who read the exported file; in the history it puts them itself. */
+/** The scanner's metrics for the exported file. The scanner adds them to the history itself. */
 export function scannerMetrics(health: ScannerHealth): readonly OwnMetric[] {
   return [
     { name: 'scan.number', kind: 'counter', value: health.scans },
@@ -42,14 +42,15 @@ export function scannerMetrics(health: ScannerHealth): readonly OwnMetric[] {
 }
 
 export interface OwnExport {
-  /** The same names as at the beginning. */
+  /** The names must equal those given to exportOwn(). */
   set(metrics: readonly OwnMetric[]): void;
   close(): void;
 }
 
 /**
- * The agent exports as any program does (clients/node), where its environment has CANTAL_PATH. The variable is taken out of
- * it: the scanner sees the environment at exec, and programs that the agent starts must not write the same files.
+ * Exports the agent's metrics like those of any program (clients/node) if CANTAL_PATH is set. Removes the variable, so
+ * that child processes do not write the same files. The scanner still sees it, because it reads the initial
+ * environment.
  */
 export function exportOwn(
   environment: NodeJS.ProcessEnv,
@@ -69,7 +70,7 @@ export function exportOwn(
   try {
     files = exportMetrics([...exported.values()], { path: path.replace(/\/+$/, '') });
   } catch (error) {
-    // Monitoring the monitor is not worth its end.
+    // The agent can run without exporting its own metrics.
     warn(`CANTAL_PATH=${path}: the agent cannot export its own numbers: ${(error as Error).message}`);
     return null;
   }

@@ -13,7 +13,7 @@ export interface PeerLinkOptions {
   readonly log: (line: string) => void;
 }
 
-/** How this agent asks others. */
+/** The connections of this agent to other agents. */
 export interface PeerLink {
   readonly http: PeerClient;
   /** For streams; undefined: without TLS. */

@@ -11,9 +11,9 @@ export type HostTree = Pick<TreeClient, 'status' | 'restart' | 'exec'>;
 /** lithos is not set up on this host. */
 export class NoMaster extends Error {}
 
-/** Shorter than other agents wait for a report, so that a tree that hangs does not make the whole node unreachable. */
+/** Shorter than the timeout for reports, so that a hanging tree does not make the whole node unreachable. */
 const answerTimeoutMs = 700;
-/** While a tree is busy, its last answer holds for so long. */
+/** How long the last answer of a busy tree remains valid. */
 const recentMs = 10_000;
 
 /**

@@ -11,8 +11,8 @@ export interface VerwalterMetricsOptions {
 const electionNames = { asked: 'asked', elections: 'started', won: 'won', steppedDown: 'stepped_down' } as const;
 
 /**
- * What verwalter tells of itself. Of the election each thing twice: how often it happened (`_no`)
- * and when it was last seen to have (`_tm`, ms since the epoch; 0 never).
+ * The metrics of verwalter. Each election event has two: its count (`_no`), and when the count was last seen to change
+ * (`_tm`, in ms since the epoch; 0: never).
  */
 export function verwalterMetrics({ verwalter, cluster, wallMs }: VerwalterMetricsOptions): () => readonly OwnMetric[] {
   const last = new Map<string, { readonly count: number; readonly atMs: number }>();
@@ -33,7 +33,7 @@ export function verwalterMetrics({ verwalter, cluster, wallMs }: VerwalterMetric
     });
     return [
       { group: 'global', name: 'actions_executed', kind: 'counter', value: actionsExecuted },
-      // So the original spells it, and dashboards know it.
+      // Dashboards depend on the original's misspelling.
       { group: 'global', name: 'errors_occured', kind: 'counter', value: errorsOccurred },
       { group: 'global', name: 'roles_failed', kind: 'counter', value: rolesFailed },
       { group: 'global', name: 'current_errors', kind: 'integer', value: Object.keys(errors).length },

@@ -22,7 +22,7 @@ import { openTimeTravel, type TimeTravel } from './time-travel/time-travel.ts';
 import type { ErrorKind, Verwalter, VerwalterOptions, VerwalterStatus } from './verwalter.ts';
 
 const fetchTimeoutMs = 3000;
-/** Of the debug log of a round that failed. */
+/** How many lines of a failed round's debug log go to the agent's log. */
 const loggedLines = 100;
 
 export function startVerwalter(options: VerwalterOptions): Verwalter {
@@ -32,7 +32,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
     ...(options.workerUrl === undefined ? {} : { workerUrl: options.workerUrl }),
     ...(options.schedulerLimits === undefined ? {} : { limits: options.schedulerLimits }),
   });
-  // Of a thread of its own: a query does not wait for a round.
+  // Queries have their own thread, so that they do not wait for a round.
   const queryRunner = startRunner({
     ...(options.workerUrl === undefined ? {} : { workerUrl: options.workerUrl }),
     limits: queryLimits,
@@ -206,7 +206,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
     const get = (path: string): Promise<unknown> =>
       options.peerHttp.getJson(addr, path, fetchTimeoutMs, maxScheduleBytes);
     try {
-      // A peer that keeps no store of bodies may still have the one wanted as its last.
+      // A peer that does not serve schedules by hash may have the wanted one as its current schedule.
       const body = await get(`/v1/schedule/${hash}`).catch(() => get('/v1/schedule'));
       dispatch({ kind: 'fetched', request, body });
     } catch (error) {
@@ -258,7 +258,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
           log(`scheduler: answers to actions that it was not given: ${unasked.slice(0, 10).join(', ')}`);
         dispatch({ kind: 'round-done', round, data: outcome.data, hash: outcome.hash, answers: outcome.answers });
       } else {
-        // Once for each error: it comes again every second.
+        // Logs each error once, because a failed round is repeated every second.
         if (state.errors.scheduler !== outcome.error) logTail(result.log);
         dispatch({ kind: 'round-failed', round, error: outcome.error });
       }
@@ -272,7 +272,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
     for (const line of text.split('\n').slice(-loggedLines)) if (line !== '') log(`scheduler log: ${line}`);
   };
 
-  // Until a scheduler has been loaded.
+  // The node must not lead until it has loaded a scheduler.
   peers.mayLead(false);
   const configuration = openConfiguration({
     configDir,
@@ -285,7 +285,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
     tryOut: (next) => timeTravel.tryOut(next),
     onChange(reason) {
       dispatch({ kind: 'changed', reason });
-      // query.lua may tell of other roles.
+      // The new query.lua may return other roles.
       if (reason === 'scheduler') renderer.recheck();
     },
     onFiles() {

@@ -7,7 +7,7 @@ export interface Alert extends Pick<Problem, 'kind' | 'severity' | 'host' | 'mes
   readonly id: string;
   /** Machine id of the only node that can see it; null: each node can. */
   readonly origin: string | null;
-  /** Of the series that matched a rule. */
+  /** Labels of the series that matched a rule. */
   readonly labels: Readonly<Record<string, string>>;
 }
 

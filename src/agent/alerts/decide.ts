@@ -33,7 +33,7 @@ export interface Notification {
 export interface Situation {
   readonly cluster: ClusterAlerts;
   readonly receiver: Pick<AlertReceiver, 'kind' | 'minSeverity'>;
-  /** To this receiver. */
+  /** The deliveries to this receiver. */
   readonly deliveries: readonly Delivery[];
   readonly silences: readonly Silence[];
   readonly nowMs: number;

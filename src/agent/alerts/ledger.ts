@@ -13,7 +13,7 @@ export interface Delivery {
   readonly at: number;
 }
 
-/** What receivers know. Nodes exchange it, so that a new sender repeats nothing. */
+/** The notifications that receivers have accepted. Nodes exchange them, so that a new sender repeats nothing. */
 export interface Ledger {
   all(): readonly Delivery[];
   /** Takes the valid entries that are newer than its own. Never rejects. */

@@ -5,7 +5,7 @@ import { type ClusterAlerts, deliveriesAfter, dueNotifications, type NodeAlerts,
 import type { Delivery, Ledger } from './ledger.ts';
 import type { Silence } from './silence.ts';
 
-/** What agents ask each other. */
+/** The alert state that agents exchange. */
 export interface PeerAlerts extends NodeAlerts {
   /** Ids of the receivers that it offers to serve. */
   readonly receivers: readonly string[];
@@ -43,7 +43,7 @@ const rounds = {
   beforeOffer: 2,
   /** By then this node knows its peers, and the former sender has seen its offer and finished its last request. */
   beforeSending: 5,
-  /** A sender that misses a question may only be busy. */
+  /** A sender that misses a request may only be busy. */
   beforeTakeover: 4,
 } as const;
 /** Per request. Their deliveries must fit into one request to a peer. */

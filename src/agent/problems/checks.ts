@@ -11,7 +11,7 @@ import { treeFindings } from './tree.ts';
 // To add a kind of problem, write a function from facts to findings with a test, and list it here and in
 // docs/verwalter-api.md.
 
-/** What each node finds out about itself. */
+/** Checks of the node itself. */
 const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   treeFindings,
   renderFindings,
@@ -23,7 +23,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   syncFindings,
 ];
 
-/** What each node knows about the cluster. */
+/** Checks of the cluster, which every node runs. */
 const ofCluster: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   leaderFindings,
   goneFindings,

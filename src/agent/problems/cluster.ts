@@ -50,7 +50,7 @@ export function goneFindings({ members }: Pick<ClusterFacts, 'members'>): readon
     }));
 }
 
-/** Compares all clocks with the one in the middle, so that all nodes name the same hosts. */
+/** Compares all clocks with the median, so that all nodes name the same hosts. */
 export function clockFindings({ hostname, members }: Pick<ClusterFacts, 'hostname' | 'members'>): readonly Finding[] {
   const known = members.filter(({ liveness }) => liveness === 'alive');
   const clocks = [{ hostname, skewMs: 0 }, ...known.flatMap(clockOf)].sort((a, b) => a.skewMs - b.skewMs);

@@ -49,14 +49,14 @@ export type ContainerFacts = Pick<
   | 'lastOutput'
 >;
 
-/** Something of which a host has a limited amount. */
+/** A limited resource of a host. */
 export interface Space {
   readonly what: 'memory' | 'disk' | 'inodes';
   /** Mount point; empty for memory. */
   readonly mount: string;
   readonly free: number;
   readonly all: number;
-  /** How fast it became less in the last hour, per millisecond; null: it did not, or this is not known. */
+  /** Decrease per millisecond in the last hour; null: no decrease, or unknown. */
   readonly shrinkPerMs: number | null;
 }
 
@@ -67,7 +67,7 @@ export interface ClusterFacts {
   readonly version: string;
   readonly members: readonly MemberFacts[];
   readonly election: ElectionFacts;
-  /** Of the newest schedule. */
+  /** The notes in the newest schedule. */
   readonly notes: unknown;
 }
 

@@ -5,7 +5,7 @@ import type { Finding } from './problem.ts';
 
 /** An image may have to be read from a slow disk first. */
 const startMs = 30_000;
-/** A single end that is followed by a start is not a problem yet. */
+/** A single exit followed by a restart is not a problem yet. */
 const downMs = 5_000;
 
 /** Processes whose instances fail or do not run, one finding for each. */
@@ -48,7 +48,7 @@ function failingSince(container: ContainerFacts, nowMs: number): number | null {
   const { failing: told, lastEnd, phase, startedAtMs } = container;
   const isUp = phase === 'running';
   if (told === undefined) {
-    // An older tree tells only how the last run ended.
+    // An older tree reports only how the last run ended.
     if (lastEnd === null || !isFailure(lastEnd)) return null;
     const isNew = startedAtMs === null || nowMs - startedAtMs < downMs;
     return (isUp && !isNew) || (container.restarts < 2 && nowMs - lastEnd.atMs < downMs) ? null : lastEnd.atMs;
@@ -85,7 +85,7 @@ function missing(name: string, all: readonly ContainerFacts[], nowMs: number): r
     (container) =>
       failingSince(container, nowMs) === null &&
       (container.phase === 'starting' ||
-        // One that has ended regularly waits for its next start.
+        // An instance that exited normally waits for its next start.
         (container.phase === 'waiting' && container.lastEnd === null)),
   );
   const [first] = found;

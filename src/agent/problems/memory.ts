@@ -1,10 +1,10 @@
 import type { Finding, Problem } from './problem.ts';
 
-/** When a finding was there. */
+/** The times at which a finding was observed. */
 interface Seen {
-  /** Kept if it comes and goes. */
+  /** Does not change if the finding disappears and returns. */
   readonly firstMs: number;
-  /** Start of the present time without a longer break. */
+  /** Start of the current uninterrupted period. */
   readonly spellMs: number;
   readonly lastMs: number;
 }
@@ -21,10 +21,10 @@ export interface Observation {
 
 /** A fault that returns within this time is the same one. */
 const forgottenMs = 600_000;
-/** Longer than the interval of the checks: a check that does not find it ends a spell. */
+/** A gap of this length ends a period. It exceeds the interval of the checks. */
 const breakMs = 9_000;
 
-/** Adds what only time shows: since when, and whether it has lasted for long enough to be a problem. */
+/** Adds to each finding when it began, and whether it has lasted long enough to be a problem. */
 export function remember(
   memory: Memory,
   findings: readonly Finding[],

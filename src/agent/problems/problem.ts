@@ -7,7 +7,7 @@ export interface Problem {
   readonly severity: Severity;
   /** What is wrong, in one sentence. */
   readonly message: string;
-  /** Null, like the other places: it concerns the whole cluster, or there is none. */
+  /** Null, as in the following fields: the problem concerns the whole cluster, or the field does not apply. */
   readonly host: string | null;
   readonly sandbox: string | null;
   /** `SANDBOX/PROCESS.N` */
@@ -24,17 +24,17 @@ export interface Problem {
   readonly silencedUntil?: number;
 }
 
-/** What a check finds. Left out: null, or nothing. */
+/** The result of a check. Omitted fields become null or empty. */
 export interface Finding
   extends Pick<Problem, 'kind' | 'severity' | 'message' | 'advice'>,
     Partial<Pick<Problem, 'sandbox' | 'instance' | 'role' | 'file' | 'output'>> {
-  /** Default: the node that looks; null: the whole cluster. */
+  /** Default: the node that runs the check; null: the whole cluster. */
   readonly host?: string | null;
-  /** Tells apart findings of one kind and host: a process, a receiver. The message may change, this does not. */
+  /** Distinguishes findings of one kind and host, such as by process or receiver. Unlike the message, it is stable. */
   readonly subject?: string;
-  /** Of the series that matched a rule. */
+  /** Labels of the series that matched a rule. */
   readonly labels?: Readonly<Record<string, string>>;
-  /** Since when, if this is known. Default: since it was first found. */
+  /** The start time, if known. Default: when it was first found. */
   readonly sinceMs?: number;
   /** It is a problem only if it lasts for longer. */
   readonly afterMs?: number;
@@ -53,7 +53,7 @@ function compare(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** Problems in the report of another node, which may have another version. What is not understood is left out. */
+/** Reads the problems in the report of another node, which may run another version. Skips invalid entries. */
 export function readProblems(value: unknown): readonly Problem[] {
   return Array.isArray(value) ? value.flatMap(readProblem) : [];
 }

@@ -1,7 +1,7 @@
 import type { NodeFacts } from './facts.ts';
 import type { Finding } from './problem.ts';
 
-/** Receivers are restarted too; meanwhile data waits. */
+/** Allows for a restart of the receiver, during which data is queued. */
 const patienceMs = 15_000;
 
 /** Receivers of metrics that cannot be reached or refuse what they get. */

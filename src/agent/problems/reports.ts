@@ -4,7 +4,7 @@ import type { Finding } from './problem.ts';
 import { errorFindings, heldFindings, renderFailed } from './scheduling.ts';
 import { treeSilent } from './tree.ts';
 
-/** A node as this one has just asked it. */
+/** A node with the result of the latest request for its report. */
 export interface AskedNode {
   readonly hostname: string;
   readonly liveness: 'alive' | 'suspect' | 'dead';
@@ -16,11 +16,11 @@ export interface AskedNode {
 /** A node that has just joined may still be starting. */
 const joiningMs = 15_000;
 
-/** What the reports themselves show. */
+/** Findings derived from the reports of the nodes. */
 export function reportFindings(nodes: readonly AskedNode[], nowMs: number): readonly Finding[] {
   return nodes.flatMap(({ hostname, liveness, knownSince, report }): readonly Finding[] => {
     if (report !== null) return report.problems === undefined ? olderFindings(report, nowMs) : [];
-    // A dead one is reported as gone.
+    // Another check reports dead nodes.
     if (liveness === 'dead' || nowMs - knownSince < joiningMs) return [];
     return [
       {
@@ -34,7 +34,7 @@ export function reportFindings(nodes: readonly AskedNode[], nowMs: number): read
   });
 }
 
-/** Agents of version 0.1.0 send no problems, but much of what these are made of. */
+/** Agents of version 0.1.0 send no problems, so these are derived from the other fields of the report. */
 function olderFindings(report: NodeReport, nowMs: number): readonly Finding[] {
   const { hostname, containers, treeRunning, failedRoles, errors, held } = report;
   const told = errors.map((error) => /^(?<part>\w+): (?<text>.*)$/s.exec(error)?.groups ?? { part: '', text: error });

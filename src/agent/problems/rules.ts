@@ -4,7 +4,7 @@ import { formatProblem } from '../../config/problem.ts';
 import type { NodeFacts } from './facts.ts';
 import type { Finding } from './problem.ts';
 
-/** Receivers are restarted too; meanwhile notifications wait. */
+/** Allows for a restart of the receiver, during which notifications wait. */
 const patienceMs = 15_000;
 
 /** Alert rules that match, and faults of the alerting itself. */

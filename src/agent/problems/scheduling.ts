@@ -50,7 +50,7 @@ export function heldFindings({ verwalter: { held } }: Pick<NodeFacts, 'verwalter
   ];
 }
 
-/** What is wrong, by the part that reports it. Null: another check tells it. */
+/** The finding for each kind of error. Null: another check reports it. */
 const errorKinds: Readonly<Record<ErrorKind, Pick<Finding, 'kind' | 'severity' | 'advice' | 'afterMs'> | null>> = {
   scheduler_load: {
     kind: 'scheduler-error',

@@ -7,7 +7,7 @@ import type { Finding } from './problem.ts';
 const trendShare = 0.15;
 const lowShare = 0.05;
 const emptyShare = 0.02;
-/** Of a very large disk, a small share is still plenty. */
+/** On a very large disk, a small share is still enough. */
 const plentyBytes = 100 * 1024 ** 3;
 const leastTrendMs = 600_000;
 const soonMs = { memory: 3_600_000, disk: 24 * 3_600_000, inodes: 24 * 3_600_000 } as const;
@@ -66,7 +66,7 @@ export function readSpaces(source: SeriesSource): readonly Space[] {
   return spaces;
 }
 
-/** File systems are not asked at each scan. */
+/** Not every scan reads the file systems. */
 const newestScans = 10;
 
 function newest(source: SeriesSource, id: number | undefined): number | null {

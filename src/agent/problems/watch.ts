@@ -39,16 +39,16 @@ export interface WatchOptions {
 }
 
 export interface ProblemWatch {
-  /** Of this node, given what its tree has just answered. */
+  /** The problems of this node, given the latest answer of its tree. */
   ofNode(tree: TreeFacts): readonly Problem[];
-  /** Of all nodes together, most serious first. */
+  /** The problems of all nodes, most serious first. */
   ofAll(nodes: readonly AskedNode[]): readonly Problem[];
   /** The result of the last periodic check. */
   alerts(): Pick<NodeAlerts, 'firing' | 'active' | 'complete'>;
   stop(): void;
 }
 
-/** Of one node: a report has a limited size. */
+/** Limits the problems of one node, because a report has a limited size. */
 const mostOfNode = 100;
 
 /** Collects the facts for the checks (checks.ts), and remembers what they found. */

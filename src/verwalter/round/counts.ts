@@ -1,8 +1,8 @@
 import type { Effect, Event } from '../decide/state.ts';
 
-/** What happened since the start of this process. */
+/** Counters since the start of this process. */
 export interface Counts {
-  /** That a round has seen. */
+  /** Actions that a round has processed. */
   readonly actionsExecuted: number;
   readonly roundsSucceeded: number;
   readonly roundsFailed: number;

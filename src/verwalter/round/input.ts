@@ -53,12 +53,12 @@ export function schedulerInput(parts: InputParts): JsonObject {
   const { drained = {}, images = {} } = parts;
   if (Object.keys(drained).length > 0) input.drained = drained;
   if (Object.keys(images).length > 0) input.images = images;
-  // Of the parents their hashes stand for them: they are most of the input, and were hashed when they came.
+  // Uses the known hashes of the parents, because their data is most of the input.
   input.seed = seedOf({ ...input, parents: parts.parents.map((parent) => parent.hash) });
   return input;
 }
 
-/** 48 bits of the hash of everything else: the same input draws the same numbers. */
+/** 48 bits of the input's hash, so that the same input gives the same random numbers. */
 function seedOf(input: JsonObject): number {
   return Number.parseInt(hashJson(input).slice(0, 12), 16);
 }

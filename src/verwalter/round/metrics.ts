@@ -9,7 +9,7 @@ export interface CollectedMetrics {
 
 /** A round waits no longer than this for the other nodes. */
 const deadlineMs = 2000;
-/** A host that does not answer is taken from an earlier round, up to this age; after that it is unknown. */
+/** If a host does not answer, its metrics of an earlier round are used up to this age. */
 const oldestMs = 15_000;
 
 /** Collects the datasets of a schedule's rules, host by host. */

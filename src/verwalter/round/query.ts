@@ -7,7 +7,7 @@ import type { SchedulerSources } from '../scheduler/sources.ts';
 
 /** Runs scheduler/v1/query.lua on any node, in the scheduler's sandbox. */
 export interface Queries {
-  /** Null: no query.lua, or none that has this function. Rejects with what was wrong, file and line first. */
+  /** Null: query.lua is missing or lacks this function. Error messages begin with file and line. */
   renderRoles(schedule: Schedule, deploymentId: string, previous: JsonObject | null): Promise<RolesData | null>;
   query(schedule: Schedule | null, path: string, body: Json): Promise<{ readonly value: Json } | null>;
 }
@@ -16,7 +16,7 @@ export interface Queries {
 export const queryLimits = { timeLimitMs: 1000, memoryLimitBytes: 128 * 1024 * 1024 } as const;
 
 export interface QueriesOptions {
-  /** With `queryLimits`. */
+  /** Must use `queryLimits`. */
   readonly runner: Pick<SchedulerRunner, 'run'>;
   readonly sources: () => SchedulerSources | null;
   readonly hostname: string;
@@ -46,7 +46,7 @@ export function queries({ runner, sources, hostname }: QueriesOptions): Queries 
   let last: { readonly key: string; readonly roles: RolesData | null } | null = null;
   return {
     async renderRoles({ data, hash }, deploymentId, previous) {
-      // The same schedule and sources give the same roles; templates are looked at every few seconds.
+      // Caches the roles for the same schedule and sources, because templates are checked every few seconds.
       const key = `${hash} ${sources()?.hash}`;
       if (last?.key === key) return last.roles;
       const reply = await ask('render_roles', data, { deployment_id: deploymentId, previous_schedule: previous });
@@ -60,13 +60,13 @@ export function queries({ runner, sources, hostname }: QueriesOptions): Queries 
 
 const where = 'scheduler/v1/query.lua: render_roles';
 
-/** {Ok: …} or {Err: …} as of the original, or what is in Ok alone. */
+/** Accepts the original's {Ok: …} and {Err: …}, or just the value of Ok. */
 function rolesDataOf(value: Json): RolesData {
   if (!isObject(value)) throw new Error(`${where} returned no table`);
   if (value.Err !== undefined) throw new Error(errorText(value.Err));
   const { to_render: toRender = emptyRecord<Json>(), all_roles: allRoles = [] } = isObject(value.Ok) ? value.Ok : value;
   if (!isObject(toRender)) throw new Error(`${where}: to_render is not a table of roles`);
-  // An empty table of Lua is an object as much as a list.
+  // An empty Lua table may arrive as an object or as a list.
   const names = Array.isArray(allRoles) ? allRoles : Object.values(isObject(allRoles) ? allRoles : {});
   if (!isObject(allRoles) && !Array.isArray(allRoles)) throw new Error(`${where}: all_roles is not a list of names`);
   const roles = Object.entries(toRender).map(([role, variables]) => {

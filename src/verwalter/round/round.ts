@@ -8,18 +8,18 @@ import type { SchedulerSources } from '../scheduler/sources.ts';
 import { schedulerInput } from './input.ts';
 import type { CollectedMetrics } from './metrics.ts';
 
-/** As status and the next round's `previous` tell of it. */
+/** The data of a round for the status and for `previous` of the next round. */
 export interface RoundSummary {
   readonly durationMs: number;
   readonly ok: boolean;
-  /** Its start, since the epoch. */
+  /** Start time in milliseconds since the epoch. */
   readonly atMs: number;
 }
 
 /** One run of the scheduler, from the metrics to the checked schedule. */
 export interface RoundResult extends RoundSummary {
   readonly input: JsonObject;
-  /** Debug log; of a run that failed with its error and traceback. */
+  /** The debug log. After a failure it ends with the error and the traceback. */
   readonly log: string;
   readonly schedulerHash: string;
   readonly outcome:
@@ -38,7 +38,7 @@ export interface RoundParts {
   readonly sources: SchedulerSources;
   readonly runner: Pick<SchedulerRunner, 'run'>;
   readonly self: Peers['self'];
-  /** Read when the metrics have come. */
+  /** Called after the metrics have arrived. */
   readonly members: () => readonly Member[];
   readonly metrics: CollectedMetrics;
   readonly runtime: JsonObject;
@@ -83,15 +83,15 @@ export interface InputRun {
   readonly runner: Pick<SchedulerRunner, 'run'>;
   readonly sources: SchedulerSources['files'];
   readonly input: JsonObject;
-  /** Those that the schedule may name; by default the input's own and its peers. */
+  /** Hosts that the schedule may name; default: the leader and the peers in the input. */
   readonly hosts?: ReadonlySet<string>;
   readonly strictScheduler: boolean;
   readonly strictSchedule: boolean;
-  /** For one who checks the same text again and again. */
+  /** Lets a caller cache the check of repeated output. */
   readonly check?: typeof checkOutput;
 }
 
-/** The scheduler on an input, now or again: what a round is but for its clock. */
+/** Runs the scheduler on a current or recorded input and checks its output. */
 export async function runInput(
   parts: InputRun,
 ): Promise<Pick<RoundResult, 'input' | 'durationMs' | 'log' | 'outcome'>> {
@@ -111,7 +111,7 @@ export async function runInput(
   return { ...done, log: run.log, outcome: output.ok ? { ...output, answers: run.answers } : output };
 }
 
-/** Short names of the leader and of its peers, as the input has them. */
+/** Short names of the leader and its peers in the input. */
 export function hostsOf(input: JsonObject): ReadonlySet<string> {
   const hosts = new Set<string>();
   if (typeof input.current_host === 'string') hosts.add(input.current_host);

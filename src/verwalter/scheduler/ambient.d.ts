@@ -1,10 +1,10 @@
-/** A Lua file, as its text: the bundler's text loader makes it so (scripts/build.mjs, vitest.config.ts). */
+/** The bundler imports a Lua file as text (scripts/bundle.mjs, vitest.config.ts). */
 declare module '*.lua' {
   const text: string;
   export = text;
 }
 
-/** What lua-vm.ts uses of WebAssembly (ECMAScript API); Node's own types leave it to those of browsers. */
+/** The parts of the WebAssembly API that this folder uses. The types of Node.js do not declare them. */
 declare namespace WebAssembly {
   class Module {
     constructor(bytes: Uint8Array);

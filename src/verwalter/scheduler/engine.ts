@@ -9,9 +9,9 @@ import { encodingWarnings } from './sources.ts';
 
 /** Limits of one round. */
 export interface SchedulerLimits {
-  /** A round has 5 s: it comes every 5 s, and a leader that thinks longer is of no use. */
+  /** Default 5 s, the usual interval between rounds. */
   readonly timeLimitMs: number;
-  /** 256 MiB: enough for the input of a thousand nodes several times over. At least 16 MiB, where a VM begins. */
+  /** Default 256 MiB, several times the input of a thousand nodes. At least 16 MiB, the initial size of a VM. */
   readonly memoryLimitBytes: number;
 }
 
@@ -24,11 +24,11 @@ export interface SchedulerRequest {
   readonly input?: unknown;
   /** Seeds math.random. */
   readonly seed: number;
-  /** Writes to globals are errors; main.lua can ask for it too, by `strict = true` beside `scheduler`. */
+  /** Makes writes to globals errors. main.lua can also enable this by returning `strict = true`. */
   readonly strict?: boolean;
 }
 
-/** Where the time of a round went, in ms; `lua` is the scheduler's own. */
+/** Durations of the phases of a round in ms; `lua` is the scheduler's own code. */
 export interface RoundTimes {
   readonly vm: number;
   readonly input: number;
@@ -39,37 +39,37 @@ export interface RoundTimes {
 export type SchedulerRun =
   | {
       readonly ok: true;
-      /** JSON text of the schedule, not yet checked; undefined where no input was given. */
+      /** JSON text of the schedule, not yet checked; undefined without an input. */
       readonly text: string | undefined;
       readonly log: string;
-      /** Of values that JSON cannot hold and that were left out, by path. */
+      /** Names the values that JSON cannot represent and the sources that are not UTF-8. */
       readonly warnings: readonly string[];
       /** Answers to actions by id. */
       readonly answers: Readonly<Record<string, unknown>>;
       readonly durationMs: number;
       readonly times: RoundTimes;
-      /** Of the VM; it grows by what was needed and never shrinks. */
+      /** Size of the VM's memory, which never shrinks during a round. */
       readonly memoryBytes: number;
     }
   | {
       readonly ok: false;
-      /** load: the sources; run: an error in Lua; output: what it returned; time, memory: a limit. */
+      /** load: invalid sources; run: a Lua error; output: an invalid result; time, memory: an exceeded limit. */
       readonly kind: 'load' | 'run' | 'output' | 'time' | 'memory';
-      /** Begins with file and line where Lua knows them. */
+      /** Begins with file and line if Lua knows them. */
       readonly message: string;
       readonly traceback: string;
       readonly log: string;
       readonly durationMs: number;
     };
 
-/** How many VM instructions pass between two looks at the clock: some microseconds of Lua. */
+/** VM instructions between two checks of the time limit. They take a few microseconds. */
 const instructionsPerHook = 1000;
-/** The debug log is kept to its end. */
+/** A longer debug log loses its beginning. */
 const maxLogBytes = 1024 * 1024;
 
 /**
- * Runs the scheduler once in a VM of its own, so that nothing survives from one round to the next. Blocks its thread for
- * up to `timeLimitMs`, or longer inside a single C function of Lua: call it in a worker (runner.ts).
+ * Runs the scheduler once in a fresh VM, so that no state survives a round. Blocks the thread for up to `timeLimitMs`,
+ * or longer inside a single C function of Lua, so call it in a worker (runner.ts).
  */
 export async function runScheduler(
   request: SchedulerRequest,
@@ -119,7 +119,7 @@ export async function runScheduler(
     const look = (where: LuaState): void => {
       running = where;
       if (nowMs() <= deadline) return;
-      // From now on at every instruction, or a loop around pcall would go on for ever.
+      // Raises the error at every instruction from now on. Otherwise a loop around pcall would never end.
       vm.hook(where, 1, look);
       const message = `${vm.position(where)}time limit of ${limits.timeLimitMs} ms exceeded`;
       overTime ??= message;
@@ -131,7 +131,7 @@ export async function runScheduler(
     api.lua_pushboolean(state, request.input === undefined ? 0 : 1);
     api.lua_pushinteger(state, BigInt(Math.trunc(request.seed)));
     const status = api.lua_pcallk(state, 3, 3, 0, 0, 0);
-    // A pcall in the scheduler may have swallowed the error: the round is over time all the same.
+    // The round fails even if a pcall in the scheduler has caught the timeout.
     if (overTime !== undefined) return failure('time', overTime);
     if (status === luaErrorMemory) return memoryFailure();
     if (status !== 0) return failure('run', textAt(vm, -1));
@@ -161,7 +161,7 @@ export async function runScheduler(
   }
 }
 
-/** What is wrong with a Lua text, with chunk name and line; null = it compiles. Nothing of it runs. */
+/** Compiles a Lua text without running it. Returns the error with chunk name and line, or null. */
 export function luaSyntaxProblem(text: string, name: string): string | null {
   const vm = createVm({ memoryBytes: defaultLimits.memoryLimitBytes, onRefused: () => {} });
   const problem = vm.load(text, name) ? null : textAt(vm, -1);
@@ -169,7 +169,7 @@ export function luaSyntaxProblem(text: string, name: string): string | null {
   return problem;
 }
 
-/** The string at an index; '' where there is none. */
+/** The string at a stack index; '' if the value is not a string. */
 function textAt(vm: LuaVm, index: number): string {
   return vm.api.lua_type(vm.state, index) === luaType.string ? readText(vm, vm.text(vm.state, index)) : '';
 }
@@ -226,7 +226,7 @@ function installSandbox(
       try {
         value = JSON.parse(text);
       } catch {
-        // V8 words its errors differently from version to version; a scheduler may keep the message.
+        // Omits V8's message, which depends on its version, because a scheduler may store the error.
         vm.raise(on, `json.decode: not JSON: ${text.length} characters, beginning '${text.slice(0, 40)}'`);
       }
       if (value === null) api.lua_pushvalue(on, 2);
@@ -278,7 +278,7 @@ function tailLog(): { note(text: string): void; text(): string } {
     const bytes = Buffer.from(text);
     if (bytes.length <= maxLogBytes) return text;
     let from = bytes.length - maxLogBytes;
-    // Not within a character.
+    // Cuts at a character boundary.
     while (((bytes[from] ?? 0) & 0xc0) === 0x80) from++;
     return bytes.toString('utf8', from);
   };

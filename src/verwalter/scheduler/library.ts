@@ -15,7 +15,7 @@ import toolbox from './lib/toolbox.lua';
 
 const modules = { api, daily, explain, health, hold, metrics, nodes, pack, ramp, rollout, spread, threshold, toolbox };
 
-/** The modules that come with Stellwerk, `require "stellwerk/NAME"`: path → text. A scheduler's own file goes first. */
+/** The built-in modules for `require "stellwerk/NAME"`: path → text. A scheduler's own files take precedence. */
 export const library: Readonly<Record<string, string>> = Object.fromEntries(
   Object.entries(modules).map(([name, text]) => [`stellwerk/${name}.lua`, text]),
 );

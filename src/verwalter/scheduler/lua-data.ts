@@ -2,20 +2,20 @@ import { isUtf8 } from 'node:buffer';
 import type { LuaState } from './lua-api.ts';
 import { type LuaText, type LuaVm, luaType } from './lua-vm.ts';
 
-// JSON on one side, Lua tables on the other: walked once, through the C API, without a text
-// between. Everything here runs within a call of Lua, so that an error in it unwinds to the pcall around.
+// Converts between JSON and Lua tables in one pass through the C API. All functions run within a Lua call, so that
+// errors unwind to the enclosing pcall.
 
-/** Deeper nesting is a mistake, or a table that grows into itself. */
+/** Deeper nesting indicates a mistake or a cyclic table. */
 export const maxDepth = 100;
 const maxWhole = 2 ** 53;
 
-/** Where the marks of json.array and its like lie on the stack of the running C function. */
+/** Stack indexes of the markers, such as json.null, in the running C function. */
 export interface PushMarks {
   readonly null: number;
   readonly readArray: number;
 }
 
-/** Pushes a JSON value. Null is nil (a key without it is not there), within an array json.null. */
+/** Pushes a JSON value. Null becomes json.null in an array and nil elsewhere, so objects lose such keys. */
 export function pushJson(vm: LuaVm, state: LuaState, value: unknown, marks: PushMarks): void {
   const { api } = vm;
   const push = (item: unknown, depth: number): void => {
@@ -76,20 +76,20 @@ export interface ReadMarks {
 }
 
 export interface Reading {
-  /** Named in messages as the whole value. */
+  /** The name of the root value in messages. */
   readonly name: string;
-  /** What to do about NaN and infinities; where it does not throw, they become null. */
+  /** Called for NaN and infinities. If it returns, they become null. */
   readonly notFinite: (path: string) => void;
   /** Has to throw. */
   readonly fail: (message: string) => never;
 }
 
-/** Interned by Lua: equal strings of this length at most are one, at one address. */
+/** Lua interns strings up to this length, so equal ones have the same address. */
 const internedBytes = 40;
 
 /**
- * The value at the top of the stack as canonical JSON (RFC 8785). Allocates nothing in the VM once it has begun, so that
- * no string it has seen can be collected. Leaves one more value below the one that was read.
+ * Returns the value at the top of the stack as canonical JSON (RFC 8785). Allocates nothing in the VM during the
+ * traversal, so that Lua collects no visited string. Leaves an additional value below the one that it read.
  */
 export function readJson(vm: LuaVm, state: LuaState, marks: ReadMarks, reading: Reading): string {
   const { api } = vm;
@@ -154,7 +154,7 @@ export function readJson(vm: LuaVm, state: LuaState, marks: ReadMarks, reading: 
       mark = api.lua_topointer(state, -1);
       if (mark === marks.array || mark === marks.object || mark === marks.readArray) api.lua_settop(state, -2);
       else {
-        // A frozen table is empty; its content lies in its metatable.
+        // A frozen table is empty; its metatable holds the content.
         api.lua_pushvalue(state, frozenKey);
         if (api.lua_rawget(state, -2) === luaType.table) {
           api.lua_rotate(state, -2, 1);
@@ -258,7 +258,7 @@ function nameFrom(text: string): Name {
   return { text, quoted: JSON.stringify(text) };
 }
 
-/** By UTF-16 code units, as RFC 8785 has it. Most tables have few fields, for which a call of sort costs more than it does. */
+/** Sorts by UTF-16 code units (RFC 8785). Avoids the overhead of sort() for the many tables with few fields. */
 function sortFields(fields: Field[]): void {
   if (fields.length > 12) {
     fields.sort((a, b) => (a.name.text < b.name.text ? -1 : a.name.text > b.name.text ? 1 : 0));

@@ -12,21 +12,21 @@ const maskCount = 8;
 export interface LuaVm {
   readonly api: LuaApi;
   readonly state: LuaState;
-  /** Of the memory as it is now: it is another object after each growth. */
+  /** The current memory. Each growth replaces the object. */
   bytes(): Buffer;
-  /** Pushes a string; what is no Unicode in it becomes U+FFFD. */
+  /** Pushes a string. Invalid Unicode becomes U+FFFD. */
   pushText(state: LuaState, text: string): void;
-  /** The string at an index, which must be one (a number there would be changed to a string). */
+  /** The string at a stack index. The value must be a string, because Lua would convert a number in place. */
   text(state: LuaState, index: number): LuaText;
   /** Raises a Lua error. */
   raise(state: LuaState, message: string): never;
-  /** Index in the function table of a lua_CFunction. */
+  /** Adds a lua_CFunction to the function table and returns its index. */
   cFunction(run: (state: LuaState) => number): number;
-  /** Calls `look` after each so many instructions of the VM. */
+  /** Calls `look` each time the VM has run this many instructions. */
   hook(state: LuaState, instructions: number, look: (state: LuaState) => void): void;
   /** Compiles a text chunk; leaves the function, or the error message, on the stack. */
   load(text: string, name: string): boolean;
-  /** "file:line: " of the running Lua function; empty in none. Allocates nothing. */
+  /** "file:line: " of the running Lua function; empty outside of one. Allocates nothing. */
   position(state: LuaState): string;
   /** Erases the VM, so that the next one can use its instance. This must be the last call. */
   release(): void;
@@ -44,7 +44,7 @@ export function readLua(): Uint8Array<ArrayBuffer> {
 
 let compiled: WebAssembly.Module | undefined;
 
-/** To be called before the first VM is made, where the file is not to be read: it may be that of a newer version. */
+/** Call this before the first VM to avoid reading the file, which an upgrade may have replaced. */
 export function useLua(bytes: Uint8Array<ArrayBuffer>): void {
   compiled = new WebAssembly.Module(bytes);
 }
@@ -54,7 +54,7 @@ function compile(): WebAssembly.Module {
   return compiled;
 }
 
-/** Memory of the module at its start; a smaller limit cannot be kept. */
+/** The initial memory of the module, and thus the lowest possible limit. */
 export const leastMemoryBytes = 16 * 1024 * 1024;
 
 /** Offsets in lua_Debug (lua.h 5.4, 32-bit pointers). */
@@ -98,7 +98,7 @@ export function createVm(limits: VmLimits): LuaVm {
     if (length * 3 <= scratchBytes) return use(scratch, memory().write(text, scratch));
     const bytes = Buffer.byteLength(text);
     const pointer = api.malloc(bytes);
-    // Whoever asks for so much has the error message of Lua, which raises it when it cannot have it either.
+    // Requests an impossible size, so that Lua raises its own out-of-memory error.
     if (pointer === 0) return use(0, 0x7fff_ffff);
     memory().write(text, pointer);
     const result = use(pointer, bytes);
@@ -155,7 +155,7 @@ export function createVm(limits: VmLimits): LuaVm {
   return vm;
 }
 
-/** The text of a string in the VM's memory; what is no UTF-8 becomes U+FFFD. */
+/** Decodes a string in the VM's memory. Invalid UTF-8 becomes U+FFFD. */
 export function readText(vm: LuaVm, { pointer, length }: LuaText): string {
   return vm.bytes().toString('utf8', pointer, pointer + length);
 }

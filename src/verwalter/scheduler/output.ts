@@ -20,15 +20,15 @@ export type CheckedOutput =
   | { readonly ok: false; readonly error: string };
 
 export interface OutputCheck {
-  /** Found before: by the walk over Lua's tables. */
+  /** Warnings from the conversion of the Lua tables. */
   readonly warnings?: readonly string[];
   /** Every warning is fatal. */
   readonly strict?: boolean;
 }
 
 /**
- * Checks the JSON text that a scheduler returned. Fatal is what no node could read; what only some node could not
- * render is a warning, named by its path.
+ * Checks the JSON text that a scheduler returned. A schedule that no node can read is an error. A value that only some
+ * nodes cannot render causes a warning with its path.
  */
 export function checkOutput(
   text: string,

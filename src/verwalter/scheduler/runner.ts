@@ -5,28 +5,30 @@ import { readLua } from './lua-vm.ts';
 import type { WorkerAnswer, WorkerParts, WorkerQuestion } from './worker.ts';
 
 export interface SchedulerRunner {
-  /** One at a time: the next begins when the one before has ended. */
+  /** Requests run one after another. */
   run(request: SchedulerRequest): Promise<SchedulerRun>;
   stop(): Promise<void>;
 }
 
 export interface RunnerOptions {
-  /** The bundled worker.ts; by default it lies beside the program's bundle. */
+  /** The bundled worker.ts; default: in the folder of the program's bundle. */
   readonly workerUrl?: URL;
   readonly limits?: SchedulerLimits;
-  /** How long the thread is kept with nothing to run; by default longer than a leader waits between rounds. */
+  /** How long an idle thread is kept. The default exceeds the usual pause between rounds. */
   readonly idleMs?: number;
 }
 
-/** A thread holds some 10 MiB. Who does not lead runs the scheduler only to see that it loads. */
+/** A thread needs about 10 MiB, and followers use it only to check that the scheduler loads. */
 const defaultIdleMs = 30_000;
 
-/** Lua's hook cannot fire inside one long C function (a pattern match): then the whole thread is ended, after this. */
+/**
+ * Lua's hook cannot interrupt a C function, such as a pattern match. The thread is terminated after this extra time.
+ */
 const graceMs = 1000;
 
 let lua: Uint8Array<ArrayBuffer> | null = null;
 
-/** All that a thread needs, read when the first runner is made. What cannot be read is told by each run. */
+/** Reads the thread's files when the first runner is created. If that fails, each run reports the error. */
 function readThread(url: URL): { readonly program: string; readonly parts: WorkerParts } {
   try {
     lua ??= readLua();
@@ -77,7 +79,7 @@ export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
         settle({ ok: false, kind, message, traceback: '', log: '', durationMs: performance.now() - started });
       const onMessage = (answer: WorkerAnswer): void => {
         if (answer.id !== id) return;
-        // What a round took at its limit is given back at once with its thread, otherwise when V8 gets to it.
+        // Ending the thread frees the memory at once, without waiting for a garbage collection.
         if (!answer.run.ok && answer.run.kind === 'memory') void drop();
         settle(answer.run);
       };
@@ -90,7 +92,7 @@ export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
         fail('run', `the scheduler's thread ended with ${code}`);
       };
       const watchdog = setTimeout(() => {
-        // Nothing but its end stops such a thread.
+        // Only termination stops a thread inside a C function.
         void drop();
         fail('time', `scheduler/v1: time limit of ${limits.timeLimitMs} ms exceeded within one library call`);
       }, limits.timeLimitMs + graceMs);

@@ -1,7 +1,7 @@
 import type { Json, JsonObject } from '../canonical.ts';
 
-// Where the form of a schedule says list or object. An empty Lua table is neither: at these
-// places it takes the kind known, elsewhere it is an object.
+// The places where a schedule requires a list or an object. An empty Lua table gets the required kind there, and
+// becomes an object elsewhere.
 
 type Kind =
   | 'list'
@@ -51,8 +51,8 @@ const schedule: Kind = {
 };
 
 /**
- * Gives empty tables the kind that their place knows, and takes away numbers that JSON cannot hold. Changes `data` itself:
- * it may be of megabytes, and was read for this.
+ * Converts empty tables to the required kind and removes numbers that JSON cannot represent. Changes `data` in place,
+ * because it may have megabytes.
  */
 export function setKnownKinds(data: JsonObject, notFinite: (path: string) => void): void {
   const path: string[] = [];
@@ -84,7 +84,7 @@ export function setKnownKinds(data: JsonObject, notFinite: (path: string) => voi
     path.push(key);
     const result = right(value, kind);
     path.pop();
-    // A key such as __proto__ is a key like any other.
+    // Treats __proto__ as an ordinary key.
     if (result !== value)
       Object.defineProperty(within, key, { value: result, enumerable: true, writable: true, configurable: true });
   };

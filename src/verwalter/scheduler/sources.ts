@@ -7,11 +7,11 @@ import { libraryHash } from './library.ts';
 export interface SchedulerSources {
   /** Path within scheduler/v1, as `a/b.lua` → text. */
   readonly files: Readonly<Record<string, string>>;
-  /** SHA-256 over paths and texts, Stellwerk's own modules included: two leaders with the same hash decide alike. */
+  /** SHA-256 of paths and texts, including built-in modules. Leaders with the same hash make the same decisions. */
   readonly hash: string;
 }
 
-/** A source file is written by a person. */
+/** Far more than a hand-written file needs. */
 const maxSourceBytes = 4 * 1024 * 1024;
 
 const wasmTwins: ReadonlyMap<string, string> = new Map([
@@ -19,12 +19,12 @@ const wasmTwins: ReadonlyMap<string, string> = new Map([
   ['query.wasm', 'scheduler/v1/query.lua, which returns { init, render_roles, query }'],
 ]);
 
-/** Reads `<configDir>/scheduler/v1` whole; throws an Error that names the file. */
+/** Reads all sources in `<configDir>/scheduler/v1`. Errors name the file. */
 export function readSources(configDir: string): SchedulerSources {
   return readTree(join(configDir, 'scheduler', 'v1'));
 }
 
-/** Reads the folder of a main.lua whole; throws an Error that names the file. */
+/** Reads all sources in the folder of a main.lua. Errors name the file. */
 export function readTree(root: string): SchedulerSources {
   const files: Record<string, string> = {};
   const walk = (folder: string, prefix: string): void => {
@@ -34,7 +34,7 @@ export function readTree(root: string): SchedulerSources {
       const stat = statSync(path);
       if (stat.isDirectory()) walk(path, `${prefix}${name}/`);
       else if (prefix === '' && wasmTwins.has(name)) {
-        // The original would run it in the place of Lua: not to is no choice to make in silence.
+        // The original would run this file instead of Lua, so it must not be ignored silently.
         const twin = wasmTwins.get(name);
         throw new Error(`${path}: WebAssembly is not run; write ${twin} instead, then take this file away`);
       } else if (name.endsWith('.lua')) {
@@ -48,7 +48,7 @@ export function readTree(root: string): SchedulerSources {
   return sourcesOf(files);
 }
 
-/** `files` in the order of their names, as they are read. */
+/** `files` must be sorted by name, as readTree() returns them. */
 export function sourcesOf(files: SchedulerSources['files']): SchedulerSources {
   return {
     files,

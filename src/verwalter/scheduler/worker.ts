@@ -2,7 +2,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { runScheduler, type SchedulerLimits, type SchedulerRequest, type SchedulerRun } from './engine.ts';
 import { useLua } from './lua-vm.ts';
 
-// The entry of the thread in which Lua runs: whatever it does there, the agent's event loop goes on.
+// The program of the thread that runs Lua, so that a scheduler cannot block the agent's event loop.
 
 export interface WorkerParts {
   /** readLua() of the thread that starts this one. */
