@@ -33,13 +33,17 @@ export type Addon = 'container' | 'hash' | 'scanner' | 'sync';
 /** In a worker thread: descriptors of the addons that the process has loaded (thread-program.ts). */
 export const keptAddons: unique symbol = Symbol.for('stellwerk.addons');
 
-/** Loads `prebuilds/linux-ARCH/NAME.node`. If it is missing, the error says how to build it. */
+const addons = new Map<Addon, unknown>();
+
+/** Loads `prebuilds/linux-ARCH/NAME.node` once per thread. If it is missing, the error says how to build it. */
 export function loadAddon(name: Addon): unknown {
+  if (addons.has(name)) return addons.get(name);
   const kept = (globalThis as { readonly [keptAddons]?: Partial<Record<Addon, string>> })[keptAddons];
   const file = kept?.[name] ?? nativeFile(`${name}.node`);
   if (!existsSync(file)) throw new Error(`stellwerk: ${file} is missing; in a checkout, build it with: npm run build`);
   // Does what require does in the end, but does not search for package.json, which would delay short commands.
   const loaded = { exports: {} };
   process.dlopen(loaded, file);
+  addons.set(name, loaded.exports);
   return loaded.exports;
 }

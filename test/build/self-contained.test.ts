@@ -103,5 +103,9 @@ describe('an installation without node_modules', () => {
     };
     expect(await ask('endless')).toEqual([500, { error: expect.stringContaining('within one library call') }]);
     expect(await ask('again')).toEqual([200, { path: '/again' }]);
+    // The shutdown writes a snapshot, which needs the addon.
+    const exitCode = new Promise((resolve) => agent?.once('exit', resolve));
+    agent?.kill('SIGTERM');
+    expect(await exitCode).toBe(0);
   });
 });
