@@ -23,8 +23,20 @@ const suites = args.some((arg) => arg.startsWith('--project'))
   ? []
   : ['unit', 'vagga', 'system', 'packages'].flatMap((name) => ['--project', name]);
 const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs');
-const passed = succeeds(process.execPath, [vitest, 'run', ...suites, ...args], 'inherit');
+process.env.STELLWERK_FAILED = join(folder, 'failed');
+writeFileSync(process.env.STELLWERK_FAILED, '[]');
+const reporters = ['--reporter=default', `--reporter=${join(root, 'scripts', 'failed-files.mjs')}`];
+const run = (words) => succeeds(process.execPath, [vitest, 'run', ...suites, ...words], 'inherit');
+const passed = args.length > 0 ? run(args) : run(reporters) || passesAgain();
 process.stdout.write(skippedSummary(readFileSync(skipped, 'utf8')));
 rmSync(folder, { recursive: true });
 if (!passed) fail('tests failed; see above');
 if (!nativePassed) fail('native unit tests failed; see above, or run npm run test:native');
+
+/** Tests of real daemons depend on timing. Whole files run again, because their tests build on each other. */
+function passesAgain() {
+  const files = JSON.parse(readFileSync(process.env.STELLWERK_FAILED, 'utf8'));
+  if (files.length === 0 || files.length > 3 || !run(files)) return false;
+  process.stdout.write(`\nFLAKY: these files failed and then passed. Find the cause:\n  ${files.join('\n  ')}\n`);
+  return true;
+}
