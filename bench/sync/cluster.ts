@@ -51,7 +51,7 @@ export class SyncCluster {
       copyFileSync(`${this.keyFile}.pub`, this.path(node, 'sync/keys/ci.key'));
       writeFileSync(
         this.path(node, 'config/scheduler/v1/main.lua'),
-        'function scheduler(input) return { vars = { images = input.images } } end\n',
+        'return { scheduler = function(input) return { schedule = { vars = { images = input.images } } } end }\n',
       );
     }
     if (options.uid !== undefined) execFileSync('chown', ['-R', `${options.uid}:${options.uid}`, this.dir]);
