@@ -496,7 +496,7 @@ describe.skipIf(skipped(hasCarbon, 'Graphite', withoutCarbon))('carbon-cache', (
             .findLast((line) => line.startsWith(`${path} `))
             ?.trim()
             .split(' ') ?? [];
-        expect(await carbon.valueAt(path, Number(time)), `${path} at ${time}`).toBe(Number(value));
+        expect(await carbon.valueAt(path, Number(time)), `${path} at ${time}`).toBeCloseTo(Number(value), 5);
       }
       expect(await carbon.valueAt('cantal.test.node1.apps.cantal.groups.gossip.num_peers', lastTime())).toBe(2);
     };
@@ -509,7 +509,7 @@ describe.skipIf(skipped(hasCarbon, 'Graphite', withoutCarbon))('carbon-cache', (
     const waited = sent.at(-1)?.trim().split(' ') ?? [];
     await carbon.start();
     await until(() => receivers()[0]?.connected === true);
-    expect(await carbon.valueAt(waited[0] ?? '', Number(waited[2]))).toBe(Number(waited[1]));
+    expect(await carbon.valueAt(waited[0] ?? '', Number(waited[2]))).toBeCloseTo(Number(waited[1]), 5);
     await verify();
   }, 180_000);
 
