@@ -265,7 +265,7 @@ describe.skipIf(noRootless)('a layer', () => {
     const dry = project.vagga(['_clean', '--layers', '--at-least', '1day', '--dry-run']);
     expect(dry.stdout.match(/Would remove/g)).toHaveLength(old.length);
     const stay = layersOf(project, 'kept').length - old.length;
-    expect(project.vagga(['_clean', '--layers', '--at-least', '1day']).stderr).toContain(`what ${old.length} steps`);
+    expect(project.vagga(['_clean', '--layers', '--at-least', '1day']).stderr).toContain(`${old.length} layers`);
     expect(layersOf(project, 'kept')).toHaveLength(stay);
     expect(project.vagga(['_clean', '--layers-over', '1Gi']).status).toBe(0);
     expect(layersOf(project, 'kept')).toHaveLength(stay);
