@@ -56,7 +56,9 @@ describe.skipIf(cannotSync('sync on real disks', true))('disks', () => {
     const copies: string[] = [];
     const cut = () => copyFileSync(file, copies[copies.push(join(dir, `copy${copies.length}`)) - 1]!);
     for (let round = 0; round < 6; round++) {
-      const root = node.tree({ a: 200_000, 'b/c': 5_000 });
+      // Small and large trees reach the disk in different ways.
+      const more = Object.fromEntries(Array.from({ length: round === 3 ? 250 : 0 }, (_, n) => [`many/${n}`, 10]));
+      const root = node.tree({ a: 200_000, 'b/c': 5_000, ...more });
       const { send, image } = await node.begin(root, '/s/a', 'replace');
       trees.set(image.id, describeTree(root));
       await send();

@@ -5,7 +5,7 @@ import { chunksOf, type Layout } from '../image/layout.ts';
 import type { ImageRef, Needs, Obstacle, PieceRef } from '../protocols.ts';
 import { runCheck } from './check.ts';
 import { hasContent } from './existing-folder.ts';
-import { flushFileSystem, isDiskFull } from './folders.ts';
+import { flushTree, isDiskFull } from './folders.ts';
 import { type Donor, Incoming } from './incoming.ts';
 import type { Judged, Keeper } from './keeper.ts';
 import { layoutProblem } from './rules.ts';
@@ -163,7 +163,7 @@ export class Builder {
     }
     const failure = await runCheck(authority.share.check, incoming.tree);
     if (failure !== null) throw new Refused(failure);
-    await flushFileSystem(incoming.tree);
+    await flushTree(incoming.tree, incoming.layout.entries);
     // A newer ticket may have arrived in the meantime.
     if (this.#builds.get(incoming.tree)?.incoming !== incoming) throw new Error('the image is no longer wanted');
     try {

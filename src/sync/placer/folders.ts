@@ -4,6 +4,7 @@ import {
   closeSync,
   constants,
   fstatSync,
+  fsync,
   lstatSync,
   openSync,
   readdirSync,
@@ -17,6 +18,8 @@ import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { formatBytes } from '../../base/quantities.ts';
 import { renameAtomically } from '../../native/sync.ts';
+import { closing, openFolder, openIn } from '../image/files.ts';
+import type { Entry } from '../image/index-text.ts';
 
 export const isRoot = process.geteuid?.() === 0;
 
@@ -49,9 +52,18 @@ export function expectSpace(folder: string, bytes: number, keepFree: number): vo
   throw Object.assign(new Error(message), { code: 'ENOSPC' });
 }
 
-/** syncfs(2) is much faster than an fsync(2) for each file. */
-export async function flushFileSystem(folder: string): Promise<void> {
-  await promisify(execFile)('/bin/sync', ['-f', folder]);
+const fewEntries = 200;
+
+/** syncfs(2) is much faster than many calls of fsync(2), but it also waits for the writes of all other programs. */
+export async function flushTree(tree: string, entries: readonly Entry[]): Promise<void> {
+  if (entries.length > fewEntries) {
+    await promisify(execFile)('/bin/sync', ['-f', tree]);
+    return;
+  }
+  for (const { path } of entries.filter(({ kind }) => kind !== 'link')) {
+    const fd = closing(openFolder(tree), (root) => openIn(root, path));
+    await promisify(fsync)(fd).finally(() => closeSync(fd));
+  }
 }
 
 export function inodeOf(path: string): string | null {

@@ -58,13 +58,12 @@ class Upload {
     const { targets, signal, onEvent } = this.#options;
     const close = (): void => this.#gate?.close();
     const failures: string[] = [];
-    signal.addEventListener('abort', close, { once: true });
     for (let turn = 0; !signal.aborted; turn++) {
       const target = targets[turn % targets.length] ?? '';
       this.#gate = openGate(target, this.#sender.handlers);
+      signal.addEventListener('abort', close, { once: true });
       try {
         await this.#follow(this.#gate, await this.#submit(this.#gate, target));
-        signal.removeEventListener('abort', close);
         return;
       } catch (error) {
         if (error instanceof PushFailure) throw error;
@@ -75,6 +74,7 @@ class Upload {
         }
         onEvent({ kind: 'lost', target, reason });
       } finally {
+        signal.removeEventListener('abort', close);
         close();
       }
       if ((turn + 1) % targets.length === 0) await sleep(1_000);
