@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import {
   chmodSync,
+  cpSync,
   existsSync,
   lstatSync,
   mkdirSync,
@@ -279,6 +280,8 @@ describe('the quickstart', () => {
         { helpers: { quote: (value: unknown) => JSON.stringify(String(value)) } },
       );
       for (const node of layout.nodes) {
+        // In a running cluster, sync places the image.
+        cpSync(layout.imageDir, join(node.dir, 'images', 'app'), { recursive: true, verbatimSymlinks: true });
         const loaded = loadMaster(node.lithosMaster);
         if (loaded.kind === 'refused') throw new Error(loaded.problems.map(formatProblem).join('\n'));
         const { master } = loaded;

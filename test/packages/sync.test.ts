@@ -21,6 +21,7 @@ mkdir -p /etc/stellwerk/sync/configs /root/tree/private
 cd /etc/stellwerk/sync
 cp /root/keys/ci.pub master.key
 echo 'allow-users: [1000]' > /etc/lithos/sandboxes/box.yaml
+echo '{}' > /etc/lithos/processes/box.yaml
 printf 'lithos: box\\nkeep-free: 0\\n' > configs/images.yaml
 printf 'directory: /etc/verwalter/templates\\nnum-levels: 0\\nappend-only: false\\nkeep-free: 0\\n' > configs/templates.yaml
 echo 'check: [stellwerk, verwalter, check, --only, templates, "@{path}"]' >> configs/templates.yaml
