@@ -1,6 +1,7 @@
-import { existsSync, mkdirSync, rmdirSync, rmSync, statfsSync } from 'node:fs';
+import { rmdirSync, rmSync, statfsSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { dirname } from 'node:path';
+import { makeFolders } from '../../../src/base/make-folders.ts';
 import { containerAddon } from '../../../src/native/container.ts';
 import { playStory } from './check.ts';
 import { endLeftovers, type RunningCluster, startCluster } from './cluster.ts';
@@ -107,17 +108,6 @@ export async function runQuickstart(name: string, options: QuickstartOptions): P
   say(`\n  http://127.0.0.1:${ports.agent}/#token=${layout.token}\n`);
   say('The page shows the cluster and has a button that doubles the load. Ctrl-C stops everything.');
   say(`Test failures:  kill -9 $(cat ${dir}/node1/agent.pid)     or tree.pid; both are started again`);
-}
-
-/**
- * Creates `dir` and its missing parents, and returns the topmost folder created. The recursive mkdir of Node.js 20
- * reports ENOENT on a read-only file system and never returns in /proc.
- */
-function makeFolders(dir: string): string | undefined {
-  const missing: string[] = [];
-  for (let folder = dir; !existsSync(folder); folder = dirname(folder)) missing.unshift(folder);
-  for (const folder of missing) mkdirSync(folder);
-  return missing[0];
 }
 
 /** Removes `dir` and its parents up to `made`. Keeps parents that are now in use. */

@@ -1,5 +1,6 @@
-import { existsSync, lstatSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
+import { lstatSync, readdirSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { makeFolders } from '../../base/make-folders.ts';
 import { syncFolder } from '../../base/replace-file.ts';
 import { digestOf } from '../../native/sync.ts';
 import { namesOf } from '../image/path.ts';
@@ -110,10 +111,7 @@ export class Store {
 }
 
 function makeOwnFolder(path: string, mode: number): void {
-  // The recursive mkdir of Node.js 20 reports ENOENT for a read-only file system.
-  const missing: string[] = [];
-  for (let folder = path; !existsSync(folder); folder = dirname(folder)) missing.unshift(folder);
-  for (const folder of missing) mkdirSync(folder, mode);
+  makeFolders(path, mode);
   const problem = ownerProblem(path);
   if (problem !== null) throw new Error(problem);
 }
