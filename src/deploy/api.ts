@@ -1,0 +1,199 @@
+// The HTTP API of apps. Times are milliseconds since the epoch.
+import type { Release } from './release.ts';
+
+/** `button` of an action, without `role`, which is the name of the app. */
+export type AppAction = { readonly by?: string } & (
+  | {
+      readonly action: 'deploy' /** An ID of /releases/APP, or the number of a kept release. */;
+      readonly release: string | number;
+    }
+  | { readonly action: 'rollback'; readonly to?: number }
+  | { readonly action: 'scale'; readonly process: string; readonly instances: number }
+  | { readonly action: 'restart'; readonly process?: string }
+  | { readonly action: 'pause'; readonly message?: string }
+  | { readonly action: 'resume' }
+  | { readonly action: 'remove'; readonly volumes?: boolean }
+  /** Starts the `shell` of a release. It ends unless `keep-run` arrives at least every two minutes. */
+  | { readonly action: 'run'; readonly release?: number }
+  | { readonly action: 'keep-run' | 'end-run'; readonly container: string }
+  /** Ties the volumes of a process to another host. No data is copied. */
+  | { readonly action: 'move'; readonly process: string; readonly host: string }
+);
+
+/** Buttons of the role `hosts`. */
+export type HostsAction =
+  | { readonly action: 'domain'; readonly name: string }
+  /** Stops the instances that cannot leave a drained host, until it is undrained. */
+  | { readonly action: 'stop-rest'; readonly host: string };
+
+export type ActionAnswer =
+  /** `retry`: the leader lacks something that is on its way, such as the release. */
+  | { readonly error: string; readonly retry?: boolean }
+  | {
+      /** Views with at least this revision include the action. */
+      readonly revision: number;
+      /** Of `deploy` and `rollback`. Deploying the newest release again gives the same numbers unless it has failed. */
+      readonly release?: number;
+      readonly update?: number;
+      /** Of `run`. */
+      readonly container?: string;
+      readonly host?: string;
+      /** For the user. */
+      readonly note?: string;
+    };
+
+/** GET /v1/apps. Every node answers from the schedule that it holds. */
+export interface AppsView {
+  readonly domain: string | null;
+  readonly apps: readonly AppView[];
+}
+
+/** GET /v1/apps/APP. 404 after a removal is complete. */
+export interface AppView {
+  readonly name: string;
+  readonly revision: number;
+  /** The release that serves. */
+  readonly release: number | null;
+  readonly since: number | null;
+  /** Nothing is starting, moving or being replaced. Old instances may still drain, and some may have no place. */
+  readonly settled: boolean;
+  readonly removing: boolean;
+  readonly paused: { readonly message: string; readonly since: number } | null;
+  readonly urls: readonly string[];
+  readonly certificates: readonly CertificateView[];
+  readonly processes: readonly ProcessView[];
+  readonly jobs: readonly JobView[];
+  /** Containers of jobs, `prepare` and `run`. */
+  readonly runs: readonly InstanceView[];
+  /** Newest first. */
+  readonly releases: readonly ReleaseView[];
+  /** The last three, newest first. */
+  readonly updates: readonly UpdateView[];
+  /** Complete sentences. */
+  readonly warnings: readonly string[];
+}
+
+export interface ProcessView {
+  readonly name: string;
+  readonly wanted: number;
+  readonly ready: number;
+  /** Set while `scale` overrides the manifest. */
+  readonly scaled: { readonly by: string; readonly manifest: number | null } | null;
+  readonly door: number | null;
+  readonly memory: number;
+  readonly cpu: number;
+  readonly volumes: readonly { readonly name: string; readonly host: string | null; readonly bytes: number | null }[];
+  readonly instances: readonly InstanceView[];
+  /** If an instance has no place: the reason of each host. */
+  readonly unplaced: Readonly<Record<string, string>> | null;
+}
+
+export interface InstanceView {
+  /** `web.2` */
+  readonly name: string;
+  /** Its name in lithos: `app@shop/web-r7-2.0`. */
+  readonly container: string;
+  readonly host: string;
+  readonly release: number;
+  readonly state: 'starting' | 'ready' | 'failing' | 'leaving' | 'draining' | 'lost';
+  /** Why it is not ready. */
+  readonly detail: string | null;
+  /** Why it is on this host. */
+  readonly reason: string;
+  readonly port: number | null;
+  readonly since: number;
+}
+
+export interface JobView {
+  readonly name: string;
+  readonly at: string;
+  readonly next: number | null;
+  readonly running: boolean;
+  readonly last: { readonly start: number; readonly end: number; readonly ok: boolean; readonly text: string } | null;
+}
+
+/** GET /v1/apps/APP/releases/NUMBER returns the whole `Release`. */
+export interface ReleaseView {
+  readonly number: number;
+  readonly id: string;
+  readonly by: string;
+  readonly at: number;
+  readonly commit: string | null;
+  readonly note: string | null;
+  readonly state: 'deploying' | 'serving' | 'served' | 'failed' | 'superseded';
+}
+
+export interface UpdateView {
+  readonly id: number;
+  readonly release: number;
+  /** `failed` is set when the previous release serves alone again. */
+  readonly outcome: 'running' | 'done' | 'failed' | 'superseded';
+  readonly steps: readonly UpdateStep[];
+  /** `container` and `host` name the log that explains it. */
+  readonly failure: { readonly text: string; readonly container?: string; readonly host?: string } | null;
+  readonly successor: { readonly release: number; readonly by: string } | null;
+}
+
+export interface UpdateStep {
+  readonly name: 'prepare' | 'start' | 'watch' | 'serve' | 'back';
+  readonly text: string;
+  readonly from: number;
+  /** Absent while the step is under way. */
+  readonly to?: number;
+}
+
+/** Body of POST /v1/apps/APP/plan. */
+export interface PlanRequest {
+  readonly release: Release;
+  /** Size of the images that the cluster does not have. */
+  readonly bytes: number;
+}
+
+export interface PlanAnswer {
+  /** Why the release would be refused; possibly several lines. */
+  readonly refusal: string | null;
+  /** The number that it would get. */
+  readonly release: number;
+  readonly urls: readonly string[];
+  readonly processes: readonly (Pick<ProcessView, 'name' | 'wanted' | 'memory' | 'cpu' | 'unplaced'> & {
+    readonly hosts: Readonly<Record<string, number>>;
+  })[];
+  readonly warnings: readonly string[];
+}
+
+/** GET /v1/apps/APP/secrets, also before the first release. POST takes `{name, sealed}`; null removes the secret. */
+export interface SecretsView {
+  /** A line in the format of OpenSSH. Null: this host is not set up for apps. */
+  readonly publicKey: string | null;
+  readonly secrets: Readonly<Record<string, { readonly sealed: string; readonly at: number; readonly by: string }>>;
+}
+
+/** GET /v1/apps/APP/usage?seconds=60&points=1: measurements of all hosts, by process. Null means unknown. */
+export interface UsageView {
+  /** The end of each interval, oldest first. Each list below has one value per interval. */
+  readonly times: readonly number[];
+  readonly processes: Readonly<Record<string, ProcessUsage>>;
+  /** Hosts that did not answer. */
+  readonly missing: readonly string[];
+}
+
+export interface ProcessUsage {
+  readonly requestsPerSecond: readonly (number | null)[];
+  readonly errorsPerSecond: readonly (number | null)[];
+  readonly meanMs: readonly (number | null)[];
+  /** Sums over the instances, now. */
+  readonly memoryBytes: number | null;
+  readonly cores: number | null;
+  /** The most that one instance has used in the last hour. */
+  readonly peakMemoryBytes: number | null;
+}
+
+/** GET /v1/certificates returns a list. POST takes `{domain, certificate, key}` in PEM, or `{domain, remove: true}`. */
+export interface CertificateView {
+  readonly domain: string;
+  readonly source: 'acme' | 'own';
+  /** Null: there is no certificate yet. */
+  readonly notAfter: number | null;
+  /** Why it is missing or was not renewed. */
+  readonly problem: string | null;
+}

@@ -1,0 +1,30 @@
+// How apps and their instances are called in lithos.
+
+export const appNamePattern = /^[a-z0-9](?:[a-z0-9-]{0,30}[a-z0-9])?$/;
+/** Roles of the included scheduler. */
+export const reservedAppNames: readonly string[] = ['hosts', 'router'];
+/** Containers of an app that the manifest does not name. */
+export const reservedProcessNames: readonly string[] = ['prepare', 'run'];
+
+const sandboxPrefix = 'app@';
+
+export function sandboxOf(app: string): string {
+  return `${sandboxPrefix}${app}`;
+}
+
+export function appOfSandbox(sandbox: string): string | null {
+  return sandbox.startsWith(sandboxPrefix) ? sandbox.slice(sandboxPrefix.length) : null;
+}
+
+export interface InstanceName {
+  /** A process, a job, `prepare` or `run`. */
+  readonly process: string;
+  readonly release: number;
+  readonly index: number;
+}
+
+/** Each instance is a lithos process of its own, so that any one can be stopped: `web-r7-2` is `web.2` of release 7. */
+export function parseInstance(lithosProcess: string): InstanceName | null {
+  const [, process, release, index] = /^(.+)-r(\d+)-(\d+)$/.exec(lithosProcess) ?? [];
+  return process === undefined ? null : { process, release: Number(release), index: Number(index) };
+}

@@ -1,0 +1,69 @@
+// The stored format of a release: release.json in the image /releases/APP/ID. Lua reads it, so no field is null.
+
+export const releaseFile = 'release.json';
+
+export interface Release {
+  readonly format: 1;
+  readonly app: string;
+  /** Who made it. */
+  readonly by: string;
+  readonly commit?: string;
+  /** The subject of the commit, or the change if there is no new commit: `secret API_KEY`. */
+  readonly note?: string;
+  /** The image /apps/APP/ID with the files of the project. */
+  readonly image: string;
+  /** Empty for a static site. */
+  readonly processes: Readonly<Record<string, ReleaseProcess>>;
+  readonly prepare?: Program;
+  readonly jobs: Readonly<Record<string, Program & { readonly at: string }>>;
+  /** A container that only waits. `stellwerk run` executes its program in it. */
+  readonly shell?: Program;
+  /** Sealed values by the name of the variable. */
+  readonly secrets: Readonly<Record<string, string>>;
+  readonly routes: readonly ReleaseRoute[];
+  /** Domains that redirect to the first route. */
+  readonly redirects: readonly string[];
+  /** URL path → absolute folder in `image`. Applies to all domains of the app. */
+  readonly static: Readonly<Record<string, string>>;
+  readonly limits: { readonly bodyBytes: number; readonly timeMs: number };
+  readonly tls: 'auto' | 'own' | 'off';
+}
+
+export interface ReleaseRoute {
+  /** Absent: the name of the app below the domain of the cluster. May begin with `*.`. */
+  readonly domain?: string;
+  /** `/`, or a prefix without a final slash. */
+  readonly path: string;
+  /** Absent: static files only. */
+  readonly process?: string;
+}
+
+export interface Program {
+  /** The ID of /apps/APP/ID. */
+  readonly image: string;
+  /** The lithos container config in the image. */
+  readonly config: string;
+  /** Reserved bytes and cores. */
+  readonly memory: number;
+  readonly cpu: number;
+  /** Networks (`10.0.3.0/24`) and processes of other apps (`billing/api`). */
+  readonly reaches: readonly string[];
+  /** Labels that the host must have. */
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+export interface ReleaseProcess extends Program {
+  /** Absent: 2 if a route leads to it and there are several hosts, otherwise 1. */
+  readonly instances?: number;
+  readonly port: number | 'find' | 'none';
+  /** A path, `tcp`, `none`, or `auto`: like `tcp` if the program listens, otherwise like `none`. */
+  readonly check: string;
+  /** Names of its volumes. */
+  readonly volumes: readonly string[];
+  readonly update: {
+    readonly watchMs: number;
+    readonly readyWithinMs: number;
+    readonly drainMs: number;
+    readonly order: 'start-first' | 'stop-first';
+  };
+}

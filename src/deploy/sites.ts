@@ -1,0 +1,27 @@
+import type { Release } from './release.ts';
+
+/** The variables of the role `router`. On a drained host the role also has `drained: true`. */
+export interface RouterRole {
+  /** By domain. `_` answers for all names. Changes only with names, paths and limits, never with a deployment. */
+  readonly sites: Readonly<Record<string, Site>>;
+  /** The message of each paused app. */
+  readonly paused: Readonly<Record<string, string>>;
+  /** For each app with static files: those of the newest release, then those of the one before for an hour. */
+  readonly files: Readonly<Record<string, readonly Pick<Release, 'image' | 'static'>[]>>;
+}
+
+export interface Site {
+  readonly tls: Release['tls'];
+  /** The domain and path to which this domain redirects. It then has no locations. */
+  readonly redirect?: string;
+  /** By path: `/`, or a prefix without a final slash. */
+  readonly locations: Readonly<Record<string, SiteLocation>>;
+}
+
+export interface SiteLocation {
+  readonly app: string;
+  /** Both are absent for static files, whose path is a key of `static`. */
+  readonly process?: string;
+  readonly door?: number;
+  readonly limits: Release['limits'];
+}

@@ -1,0 +1,53 @@
+// What the agent and the tree tell each other about doors.
+
+/** Apps and the router connect to this address. Connections go to all ready instances of the cluster in turn. */
+export const doorAddress = '10.82.0.1';
+/**
+ * For a second and third attempt. These lead to different hosts whenever two hosts have a ready instance, and the first
+ * one prefers this host. Taking turns would not do: under load, all three attempts could reach the same failed host.
+ */
+export const fallbackAddresses = ['10.82.0.2', '10.82.0.3'] as const;
+
+/** PUT /v1/doors of tree.sock. It replaces the previous table and outlives the tree. */
+export interface DoorTable {
+  /** Identifies the content. */
+  readonly version: string;
+  /** Addresses of the other hosts that are not dead. Only these may connect to doors. */
+  readonly hosts: readonly string[];
+  readonly doors: readonly Door[];
+}
+
+export interface Door {
+  readonly port: number;
+  readonly sandbox: string;
+  /** `reaches` of a process config names the door as SANDBOX/NAME. */
+  readonly name: string;
+  /** The number of ready instances by the address of another host. */
+  readonly remote: Readonly<Record<string, number>>;
+}
+
+/**
+ * PUT /v1/checks of tree.sock, by the name of the container. A verdict applies only to the run with this pid. A door
+ * without a verdict stays as it is. If no request has arrived for 6 s, listening is enough to open a door.
+ */
+export type CheckVerdicts = Readonly<Record<string, { readonly pid: number; readonly ok: boolean }>>;
+
+/** `network` of a container's status. */
+export interface InstanceNetwork {
+  readonly address: string;
+  /** All listening TCP sockets, as `0.0.0.0:3000` or `[::1]:3000`. */
+  readonly listens: readonly string[];
+  /** The port behind the door. Null until the program listens on the configured port, or on exactly one reachable port. */
+  readonly port: number | null;
+  readonly door: 'shut' | 'open' | 'draining';
+  /** The number of refused outgoing connections by `ADDRESS:PORT`. */
+  readonly refused: Readonly<Record<string, number>>;
+}
+
+/** `doors` of the tree's status. Present if a sandbox or a pattern has a network with doors. */
+export interface DoorsStatus {
+  /** Of the table in effect. */
+  readonly version: string | null;
+  /** Why doors do not work on this host. */
+  readonly problem: string | null;
+}
