@@ -1,5 +1,17 @@
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { readTextFile } from '../base/text-file.ts';
-import { isValidName, type KeptToken, keptToken, readTokens, type Token, tokenRoles } from '../http/token.ts';
+import {
+  digestOf,
+  isValidName,
+  type KeptToken,
+  keptToken,
+  readTokens,
+  receiveKeyName,
+  receiveSecrets,
+  type Token,
+  tokenRoles,
+} from '../http/token.ts';
 import type { Json } from '../verwalter/canonical.ts';
 import type { RecordStore } from './records/store.ts';
 
@@ -23,9 +35,10 @@ export function tokenHolders(
   warn: (line: string) => void,
 ): TokenHolders {
   let own = first.map(keptToken);
+  let overSsh = sshTokens(file, warn);
   const listeners = new Set<() => void>();
   return {
-    now: () => [...(people?.now() ?? []), ...own],
+    now: () => [...(people?.now() ?? []).flatMap((person) => [person, ...overSsh(person)]), ...own],
     onChange(listener) {
       listeners.add(listener);
       const quiet = people?.onChange(listener);
@@ -42,9 +55,26 @@ export function tokenHolders(
         warn(`the tokens stay as they were: ${(error as Error).message}`);
         return;
       }
+      overSsh = sshTokens(file, warn);
       for (const listener of [...listeners]) listener();
     },
   };
+}
+
+/** With receive.key, each person has a second token with the same rights. */
+function sshTokens(
+  tokenFile: string | undefined,
+  warn: (line: string) => void,
+): (person: KeptToken) => readonly KeptToken[] {
+  const file = tokenFile === undefined ? null : join(dirname(tokenFile), receiveKeyName);
+  if (file === null || !existsSync(file)) return () => [];
+  try {
+    const secretOf = receiveSecrets(readTextFile(file));
+    return (person) => [{ ...person, digest: digestOf(secretOf(person.name)) }];
+  } catch (error) {
+    warn(`requests through ssh are refused: ${(error as Error).message}`);
+    return () => [];
+  }
 }
 
 /**

@@ -51,7 +51,7 @@ async function definition(name: CommandName): Promise<Command> {
     case 'sync':
       return (await import('./sync/command.ts')).syncCommand();
     case 'receive':
-      return (await import('./sync/command.ts')).receiveCommand();
+      return (await import('./ssh/command.ts')).receiveCommand();
     case 'logs':
       return (await import('./operate/logs.ts')).logsCommand();
     case 'restart':

@@ -9,7 +9,7 @@ export const summaries = {
   invite: 'print an invitation for new hosts',
   allow: 'let people use the cluster; list and remove them',
   sync: 'distribute images and other folders to all nodes',
-  receive: 'pass an upload from ssh to the agent of this host',
+  receive: 'pass requests and uploads from ssh to the agent of this host',
   logs: 'print or follow the output of containers on all hosts',
   restart: 'restart containers on all hosts, one after the other',
   exec: 'run a program in a running container on any host',

@@ -1,4 +1,4 @@
-import { createHash, timingSafeEqual } from 'node:crypto';
+import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 
 /** Each role includes the ones before it: read; request actions from the scheduler; change the agent's behaviour. */
 export const tokenRoles = ['view', 'act', 'admin'] as const;
@@ -114,6 +114,15 @@ export function tokenRing(tokens: readonly KeptToken[]): TokenRing {
     },
     named: (name) => tokens.filter((token) => token.name === name),
   };
+}
+
+/** Next to the token file. Only the agent and the user of `stellwerk receive` may read it. */
+export const receiveKeyName = 'receive.key';
+
+/** The tokens with which `stellwerk receive` acts for people whom sshd has authenticated. Valid on this host only. */
+export function receiveSecrets(key: string): (name: string) => string {
+  if (key.trim().length < 32) throw new Error(`${receiveKeyName} needs at least 32 characters`);
+  return (name) => createHmac('sha256', key.trim()).update(name).digest('hex');
 }
 
 export function digestOf(secret: string): string {

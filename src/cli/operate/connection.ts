@@ -12,7 +12,12 @@ import {
 } from '../../verwalter/commands/client.ts';
 
 /** Exit codes of the commands that ask an agent. */
-export const exits = { fine: 0, notFine: 1, usage: 2, unreachable: 3 } as const;
+export const exits = { fine: 0, notFine: 1, usage: 2, unreachable: 3, partly: 4 } as const;
+
+export const localAgent = '127.0.0.1:8379';
+
+/** Wrong arguments, or a mistake in stellwerk.yaml. */
+export class UsageError extends Error {}
 
 export interface ConnectionOptions {
   readonly to: string;
@@ -22,8 +27,13 @@ export interface ConnectionOptions {
 
 /** Options of all commands that operate a cluster through an agent. */
 export function withConnection(command: Command): Command {
+  return withToken(
+    command.option('--to <agent>', 'agent to ask: HOST, HOST:PORT or a URL; any node of the cluster', localAgent),
+  );
+}
+
+export function withToken(command: Command): Command {
   return command
-    .option('--to <agent>', 'agent to ask: HOST, HOST:PORT or a URL; any node of the cluster', '127.0.0.1:8379')
     .option(
       '--token-file <file>',
       'file with the access token (default: ~/.config/stellwerk/tokens, then /etc/verwalter/tokens)',
@@ -36,7 +46,7 @@ export function connect(options: ConnectionOptions): AgentClient {
 }
 
 /** Returns the secret to send. Null if there is no token file, in which case only anonymous requests work. */
-export function secretFor({ tokenFile, as: name }: ConnectionOptions): string | null {
+export function secretFor({ tokenFile, as: name }: Omit<ConnectionOptions, 'to'>): string | null {
   if (tokenFile !== undefined) return secretOf(tokenFile, name);
   const file = readableTokens();
   if (file === null) {
@@ -52,7 +62,8 @@ export async function attempt(name: string, run: () => Promise<number>, program 
     process.exitCode = await run();
   } catch (error) {
     process.stderr.write(`${program} ${name}: ${(error as Error).message}\n`);
-    process.exitCode = error instanceof AgentUnreachable ? exits.unreachable : exits.notFine;
+    if (error instanceof UsageError) process.exitCode = exits.usage;
+    else process.exitCode = error instanceof AgentUnreachable ? exits.unreachable : exits.notFine;
   }
 }
 

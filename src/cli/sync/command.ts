@@ -82,19 +82,6 @@ export function syncCommand(): Command {
   });
 }
 
-export function receiveCommand(): Command {
-  return new Command('stellwerk receive')
-    .description('Pass an upload from ssh to the agent of this host; `stellwerk sync push --to ssh://HOST` runs it')
-    .argument('[name]', 'accept only the key of this person or key file; for a forced command in authorized_keys')
-    .option('--to <agent>', 'IP:PORT of the agent', '127.0.0.1:8379')
-    .action(async (name: string | undefined, { to }: { readonly to: string }, self: Command) => {
-      if (process.stdin.isTTY)
-        self.error('error: this command reads an upload from ssh; use: stellwerk sync push --to ssh://HOST');
-      const [{ Duplex }, { relay }] = await Promise.all([import('node:stream'), import('../../sync/push/gate.ts')]);
-      await relay(Duplex.from({ readable: process.stdin, writable: process.stdout }), to, name ?? null);
-    });
-}
-
 function withUpload(command: Command): Command {
   return command
     .option(

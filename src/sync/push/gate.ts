@@ -49,7 +49,7 @@ export async function resolveTargets(targets: readonly string[]): Promise<readon
 }
 
 export function openGate(target: string, sender: Handlers<SenderProtocol>): Gate {
-  return target.startsWith('ssh://') ? sshGate(target, sender) : directGate(target, sender, null);
+  return target.startsWith('ssh://') ? streamGate(sshStream(target), sender) : directGate(target, sender, null);
 }
 
 /** `as`: only the key with this name is accepted. */
@@ -81,21 +81,43 @@ function directGate(addr: string, sender: Handlers<SenderProtocol>, as: string |
   };
 }
 
-function sshGate(target: string, sender: Handlers<SenderProtocol>): Gate {
-  const ssh = spawn(
-    'ssh',
-    ['-T', '-o', 'ServerAliveInterval=10', '-o', 'ConnectTimeout=10', target, 'stellwerk', 'receive'],
-    { stdio: ['pipe', 'pipe', 'inherit'] },
+/** Runs `stellwerk receive` on the host. Returns its standard input and output; destroying the stream ends ssh. */
+export function sshStream(target: string, words: readonly string[] = [], identity?: string): Duplex {
+  const options = ['-T', '-o', 'ServerAliveInterval=10', '-o', 'ConnectTimeout=10'];
+  if (identity !== undefined) options.push('-i', identity);
+  // Ctrl-C reaches ssh as well, but the command may still need the connection. ssh leaves an ignored signal ignored.
+  const script = 'command -v ssh >/dev/null || exit 126; trap "" INT; exec ssh "$@"';
+  const ssh = spawn('/bin/sh', ['-c', script, 'sh', ...options, target, 'stellwerk', 'receive', ...words], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  const stream = new Duplex({
+    read: () => void ssh.stdout.resume(),
+    write: (chunk, _encoding, done) => void ssh.stdin.write(chunk, () => done()),
+    final: (done) => void ssh.stdin.end(() => done()),
+    destroy(error, done) {
+      ssh.kill();
+      ssh.stdin.destroy();
+      ssh.stdout.destroy();
+      done(error);
+    },
+  });
+  ssh.stdout.on('data', (chunk) => stream.push(chunk) || ssh.stdout.pause());
+  // The exit status explains more than a broken pipe.
+  ssh.stdin.on('error', () => {});
+  ssh.on('error', (error) => stream.destroy(error));
+  ssh.on('close', (code, signal) =>
+    stream.destroy(
+      code === 126
+        ? new PushFailure('usage', 'ssh cannot be started; install the package openssh-client')
+        : new Error(`ssh has ended with ${signal ?? `status ${code}`}`),
+    ),
   );
-  const channel = new Channel<GateProtocol, SenderProtocol>(
-    Duplex.from({ readable: ssh.stdout, writable: ssh.stdin }),
-    sender,
-    { mostBytes: mostNetworkBytes },
-  );
-  ssh.on('error', () =>
-    channel.close(new PushFailure('usage', 'ssh cannot be started; install the package openssh-client')),
-  );
-  void channel.closed.then(() => ssh.kill());
+  return stream;
+}
+
+/** A gate whose other end is `relay`. */
+export function streamGate(stream: Duplex, sender: Handlers<SenderProtocol>): Gate {
+  const channel = new Channel<GateProtocol, SenderProtocol>(stream, sender, { mostBytes: mostNetworkBytes });
   return {
     cluster: () => channel.call('cluster', {}),
     submit: (request) => channel.call('submit', request),
@@ -104,7 +126,7 @@ function sshGate(target: string, sender: Handlers<SenderProtocol>): Gate {
   };
 }
 
-/** The other end of `sshGate`: connects the stream to the agent at `addr` until the stream ends. */
+/** The other end of `streamGate`: connects the stream to the agent at `addr` until the stream ends. */
 export async function relay(stream: Duplex, addr: string, as: string | null): Promise<void> {
   const sender: Handlers<SenderProtocol> = {
     index: (request) => channel.call('index', request, { mostBytes: mostLocalBytes }),

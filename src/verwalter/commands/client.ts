@@ -1,5 +1,6 @@
 import { accessSync, constants } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
+import type { Socket } from 'node:net';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { hostOf, isLoopback } from '../../base/address.ts';
@@ -50,9 +51,11 @@ export function secretOf(file: string, name: string | undefined): string {
   return first.secret;
 }
 
+export const hostTokens = '/etc/verwalter/tokens';
+
 /** The first token file that this user can read, or null. */
 export function readableTokens(): string | null {
-  const files = [join(homedir(), '.config/stellwerk/tokens'), '/etc/verwalter/tokens'];
+  const files = [join(homedir(), '.config/stellwerk/tokens'), hostTokens];
   return files.find(isReadable) ?? null;
 }
 
@@ -95,8 +98,14 @@ export async function fetchLocally(url: string | URL, init: RequestInit = {}): P
   return fetch(url, { ...init, headers: { authorization: `Bearer ${secret}` } });
 }
 
-/** `spare`: sent only if the agent refuses a request without a token. */
-export function agentClient(url: string, secret: string | null, spare: string | null = null): AgentClient {
+/** `spare`: sent only if the agent refuses a request without a token. `tunnel` opens connections in place of TCP. */
+export function agentClient(
+  url: string,
+  secret: string | null,
+  spare: string | null = null,
+  tunnel?: () => Socket,
+): AgentClient {
+  const transport = tunnel === undefined ? { agent: false } : { createConnection: tunnel };
   const ask = async (...words: [method: 'GET' | 'POST', path: string, body: string | null, options: PostOptions]) => {
     const reply = await send(secret, ...words);
     return reply.status === 401 && spare !== null ? send(spare, ...words) : reply;
@@ -114,21 +123,25 @@ export function agentClient(url: string, secret: string | null, spare: string | 
       const timeoutMs = options.timeoutMs ?? defaultTimeoutMs;
       const fail = (error: Error): void => reject(new AgentUnreachable(`${url}: ${error.message}`));
       const headers = { ...own, ...(body === null ? {} : { 'content-type': 'application/json' }), ...options.headers };
-      const sent = request(new URL(path, url), { method, headers, agent: false }, (reply) => {
-        const chunks: Buffer[] = [];
-        let size = 0;
-        reply.on('data', (chunk: Buffer) => {
-          size += chunk.length;
-          if (size > mostBytes) sent.destroy(new Error(`the answer is larger than ${mostBytes / 1024 / 1024} MiB`));
-          chunks.push(chunk);
-        });
-        reply.on('error', fail);
-        reply.on('end', () => {
-          clearTimeout(timer);
-          const text = Buffer.concat(chunks).toString();
-          resolve({ status: reply.statusCode ?? 0, headers: reply.headers, value: bodyOf(text, reply) });
-        });
-      });
+      const sent = request(
+        new URL(path, tunnel === undefined ? url : 'http://localhost'),
+        { method, headers, ...transport },
+        (reply) => {
+          const chunks: Buffer[] = [];
+          let size = 0;
+          reply.on('data', (chunk: Buffer) => {
+            size += chunk.length;
+            if (size > mostBytes) sent.destroy(new Error(`the answer is larger than ${mostBytes / 1024 / 1024} MiB`));
+            chunks.push(chunk);
+          });
+          reply.on('error', fail);
+          reply.on('end', () => {
+            clearTimeout(timer);
+            const text = Buffer.concat(chunks).toString();
+            resolve({ status: reply.statusCode ?? 0, headers: reply.headers, value: bodyOf(text, reply) });
+          });
+        },
+      );
       const timer = setTimeout(() => sent.destroy(new Error(`no answer within ${timeoutMs / 1000} s`)), timeoutMs);
       sent.on('error', (error) => {
         clearTimeout(timer);

@@ -1,0 +1,63 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ActionAnswer, AppAction, AppView, HostsAction } from '../../deploy/api.ts';
+import { AgentUnreachable, type ClientReply, errorOf } from '../../verwalter/commands/client.ts';
+import { accepted } from '../operate/connection.ts';
+import type { Cluster } from './connection.ts';
+
+export type ActionResult = Exclude<ActionAnswer, { readonly error: string }>;
+
+/** Long enough for an election or the restart of an agent. */
+const usualPatienceMs = 45_000;
+const roundSeconds = 15;
+
+/**
+ * Sends an action of an app or of the role `hosts`, and repeats it while the leader changes or asks for it. Throws the
+ * scheduler's refusal, or AgentUnreachable if there is no leader.
+ */
+export async function sendAction(
+  cluster: Pick<Cluster, 'post' | 'user'>,
+  role: string,
+  action: AppAction | HostsAction,
+  patienceMs = usualPatienceMs,
+): Promise<ActionResult> {
+  const body = { button: { role, by: cluster.user, ...action } };
+  const endMs = performance.now() + patienceMs;
+  for (;;) {
+    // The leader remembers its answer to a key, so `retry` needs a new one.
+    const options = { timeoutMs: (roundSeconds + 10) * 1000, headers: { 'idempotency-key': randomUUID() } };
+    const reply = await patiently(
+      () => cluster.post(`/v1/wait_action?deadline=${roundSeconds}`, body, options),
+      endMs - performance.now(),
+    );
+    const answer = (reply.status === 204 ? null : accepted(reply)) as ActionAnswer | null;
+    if (typeof answer !== 'object' || answer === null)
+      throw new Error(
+        `the scheduler has ignored "${action.action}" for ${role}; does it use the module stellwerk/apps?`,
+      );
+    if (!('error' in answer)) return answer;
+    if (answer.retry !== true || performance.now() >= endMs) throw new Error(answer.error);
+    await sleep(100);
+  }
+}
+
+/** Repeats a request while no agent or no leader answers. */
+export async function patiently(send: () => Promise<ClientReply>, patienceMs = usualPatienceMs): Promise<ClientReply> {
+  const endMs = performance.now() + patienceMs;
+  for (let pauseMs = 100; ; pauseMs = Math.min(2 * pauseMs, 2_000)) {
+    try {
+      const reply = await send();
+      if (![502, 503, 504].includes(reply.status)) return reply;
+      throw new AgentUnreachable(errorOf(reply));
+    } catch (error) {
+      if (!(error instanceof AgentUnreachable) || performance.now() >= endMs) throw error;
+    }
+    await sleep(pauseMs);
+  }
+}
+
+/** Null: there is no such app. */
+export async function appView(cluster: Pick<Cluster, 'get'>, app: string): Promise<AppView | null> {
+  const reply = await patiently(() => cluster.get(`/v1/apps/${encodeURIComponent(app)}`));
+  return reply.status === 404 ? null : (accepted(reply) as AppView);
+}

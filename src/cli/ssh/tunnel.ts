@@ -1,0 +1,50 @@
+// One ssh login carries all connections of a command, each as a stream of HTTP/2.
+import { connect } from 'node:http2';
+import type { Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+
+/** `agent`: HTTP/1.1 including WebSockets. `upload`: the protocol of src/sync/push/gate.ts. */
+export type Service = 'agent' | 'upload';
+
+/** The default of 64 KiB per round trip would slow down uploads. */
+export const windowBytes = 4 * 1024 * 1024;
+export const sessionOptions = { settings: { initialWindowSize: windowBytes }, maxSessionMemory: 256 } as const;
+
+export interface Tunnel {
+  open(service: Service): Socket;
+  close(): void;
+}
+
+/** Resolves when `serveTunnel` has answered at the other end of the stream. */
+export function openTunnel(stream: Duplex): Promise<Tunnel> {
+  return new Promise((resolve, reject) => {
+    stream.on('error', reject);
+    const session = connect('http://localhost', { ...sessionOptions, createConnection: () => stream });
+    const close = (): void => {
+      session.destroy();
+      stream.destroy();
+    };
+    const open = (service: Service): Duplex =>
+      session.closed || session.destroyed
+        ? brokenStream()
+        : session.request({ ':method': 'CONNECT', ':authority': service });
+    session.on('error', reject);
+    session.on('close', () => {
+      reject(new Error('the connection has ended'));
+      close();
+    });
+    session.once('remoteSettings', () => {
+      session.setLocalWindowSize(2 * windowBytes);
+      resolve({
+        // HTTP clients accept any duplex stream, although their types ask for a socket.
+        open: (service) => open(service) as Socket,
+        close,
+      });
+    });
+  });
+}
+
+/** Fails on first use, as a socket does that cannot connect. */
+function brokenStream(): Duplex {
+  return new Duplex({ read() {}, write: (_chunk, _encoding, done) => done(new Error('ssh has ended')) });
+}
