@@ -369,6 +369,19 @@ describe('cleaning', () => {
 });
 
 describe('share configs', () => {
+  it('let grant-keys upload and grant rights to their own share only', async () => {
+    const node = new LocalPlacer('grant-keys: [host]');
+    const [host, anna] = [generateKey(), generateKey()];
+    node.write('sync/keys/host.key', host.line);
+    node.write('sync/configs/t.yaml', `directory: ${node.dir}/t\n`);
+    const grant = { cluster: 'one', name: 'anna', holder: keyText(anna.publicKey), paths: ['/'], time: node.nowMs };
+    node.grants = [signText(grantText(grant), host)];
+    for (const key of [host, anna]) {
+      expect(await node.admit(node.ticket('/s/a', {}, key))).toMatchObject({ kind: 'accepted' });
+      expect(await node.admit(node.ticket('/t/a', {}, key))).toEqual(refused(/may not upload/));
+    }
+  });
+
   it('may use all keys of ciruela, and key files with comments and CRLF', () => {
     const node = new LocalPlacer();
     node.write('sync/peers.txt', 'alpha\n');

@@ -28,6 +28,7 @@ const schema = record('share config', {
   'num-levels': optional(nullable(integer({ min: 0, max: 16 })), null),
   'append-only': optional(boolean, true),
   'upload-keys': optional(list(fileName), []),
+  'grant-keys': optional(list(fileName), []),
   // Accepted for configs of ciruela. No command downloads images.
   'download-keys': optional(list(fileName), []),
   'auto-clean': optional(boolean, false),
@@ -49,6 +50,7 @@ export interface Share extends ValueOf<typeof schema> {
   readonly owners: readonly NumberRange[];
   /** Maps the public keys that may upload to the names of their files. */
   readonly keys: ReadonlyMap<string, string>;
+  /** The public keys that may sign grants for this share. */
   readonly masterKeys: ReadonlySet<string>;
 }
 
@@ -101,8 +103,11 @@ function loadShare(name: string, { syncDir, lithosMaster }: Folders, problems: s
   const masterFile = join(syncDir, 'master.key');
   const masterKeys = new Set(existsSync(masterFile) ? readKeys(masterFile, problems) : []);
   const keys = new Map([...masterKeys].map((key) => [key, 'master']));
-  for (const each of value.uploadKeys) {
-    for (const key of readKeys(join(syncDir, 'keys', `${each}.key`), problems)) keys.set(key, each);
+  for (const each of new Set([...value.uploadKeys, ...value.grantKeys])) {
+    for (const key of readKeys(join(syncDir, 'keys', `${each}.key`), problems)) {
+      keys.set(key, each);
+      if (value.grantKeys.includes(each)) masterKeys.add(key);
+    }
   }
   const numLevels = sandbox?.imageDirLevels ?? value.numLevels ?? 1;
   const owners = value.owners ?? [{ first: 0, last: 0 }, ...(sandbox === null ? [] : idsOnDisk(sandbox))];
