@@ -1,20 +1,19 @@
 import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
 
 /** Hosts in network namespaces on one bridge. Host 0 is the uploader. This process reaches all of them. */
 export class Network {
-  readonly #name = `sy${process.pid}`;
+  readonly #slot = createBridge();
+  readonly #name = `sy${this.#slot}`;
   /** From the range for benchmarks (RFC 2544). */
-  readonly #prefix = `198.18.${process.pid % 256}`;
+  readonly #prefix = `198.18.${this.#slot}`;
   readonly #hosts: readonly number[];
 
-  constructor(nodes: number, mbit: number) {
+  /** Without `mbit`, the links have no limit. */
+  constructor(nodes: number, mbit?: number) {
     this.#hosts = Array.from({ length: nodes + 1 }, (_, host) => host);
     try {
-      run(
-        `ip link add ${this.#name} type bridge`,
-        `ip addr add ${this.#prefix}.254/24 dev ${this.#name}`,
-        `ip link set ${this.#name} up`,
-      );
+      run(`ip addr add ${this.#prefix}.254/24 dev ${this.#name}`, `ip link set ${this.#name} up`);
       for (const host of this.#hosts) {
         const name = this.#nameOf(host);
         run(
@@ -25,7 +24,7 @@ export class Network {
           `ip -n ${name} link set eth0 up`,
           `ip -n ${name} link set lo up`,
         );
-        this.limit(host, mbit);
+        if (mbit !== undefined) this.limit(host, mbit);
       }
     } catch (error) {
       this.remove();
@@ -72,6 +71,19 @@ export class Network {
     for (const host of this.#hosts)
       for (const kind of ['link', 'netns']) spawnSync('ip', [kind, 'del', this.#nameOf(host)]);
     spawnSync('ip', ['link', 'del', this.#name]);
+  }
+}
+
+/** Returns the number of the new bridge. Its name reserves the addresses with this number. */
+function createBridge(): number {
+  for (let tried = 0; ; tried++) {
+    const slot = (process.pid + tried) % 256;
+    try {
+      run(`ip link add sy${slot} type bridge`);
+      return slot;
+    } catch (error) {
+      if (tried === 255 || !existsSync(`/sys/class/net/sy${slot}`)) throw error;
+    }
   }
 }
 
