@@ -2,7 +2,8 @@ import { request } from 'node:http';
 import type { Socket } from 'node:net';
 import { parseShallowJson } from '../base/shallow-json.ts';
 import type { ConfigProblem } from '../config/problem.ts';
-import type { RestartAnswer, TreeStatus } from './status.ts';
+import type { CheckVerdicts, DoorTable } from './doors/api.ts';
+import type { RestartAnswer, TreeStatus, VolumeSizes } from './status.ts';
 
 export interface ReloadAnswer {
   /** Instances that were started, stopped or replaced. */
@@ -20,6 +21,14 @@ export interface TreeClient {
   restart(name: string, by: string): Promise<RestartAnswer>;
   /** Connects to a new session in `SANDBOX/PROCESS.N` (native/knot/session.hpp). The caller owns the connection. */
   exec(name: string, by: string): Promise<Socket>;
+  /** The table is in effect when this resolves. */
+  putDoors(table: DoorTable): Promise<void>;
+  /** The doors have followed the verdicts when this resolves. */
+  putChecks(verdicts: CheckVerdicts): Promise<void>;
+  /** Returns the last measurement, and starts another if that is a minute old. */
+  volumes(): Promise<VolumeSizes>;
+  /** Rejects while the sandbox has containers, and unless it has `allow-remove-volumes`. */
+  removeVolumes(sandbox: string): Promise<void>;
   /** Requests that all containers and the tree stop. Does not wait. */
   shutdown(): Promise<void>;
 }
@@ -32,7 +41,7 @@ const answerTimeoutMs = 5_000;
 
 /** A client for `tree.sock`. Calls reject with a readable message that names the socket. */
 export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): TreeClient {
-  const ask = (method: string, path: string): Promise<unknown> =>
+  const ask = (method: string, path: string, body?: unknown): Promise<unknown> =>
     new Promise((resolve, reject) => {
       // A new connection each time: the tree may just have closed an idle one.
       const asked = request({ socketPath, method, path, timeout: timeoutMs, agent: false }, (reply) => {
@@ -51,7 +60,7 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
       });
       asked.on('timeout', () => asked.destroy(new TreeBusy(`tree at ${socketPath}: no answer for ${timeoutMs} ms`)));
       asked.on('error', (error: NodeJS.ErrnoException) => reject(explain(socketPath, error)));
-      asked.end();
+      asked.end(JSON.stringify(body));
     });
   return {
     status: async () => (await ask('GET', '/v1/status')) as TreeStatus,
@@ -86,6 +95,10 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
         asked.on('error', (error: NodeJS.ErrnoException) => reject(explain(socketPath, error)));
         asked.end();
       }),
+    putDoors: async (table) => void (await ask('PUT', '/v1/doors', table)),
+    putChecks: async (verdicts) => void (await ask('PUT', '/v1/checks', verdicts)),
+    volumes: async () => (await ask('GET', '/v1/volumes')) as VolumeSizes,
+    removeVolumes: async (sandbox) => void (await ask('DELETE', `/v1/volumes/${sandbox}`)),
     shutdown: async () => {
       await ask('POST', '/v1/shutdown');
     },

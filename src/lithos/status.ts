@@ -1,4 +1,5 @@
 import type { ConfigProblem } from '../config/problem.ts';
+import type { DoorsStatus, InstanceNetwork } from './doors/api.ts';
 
 /** GET /v1/status of tree.sock: what a tree supervises. */
 export interface TreeStatus {
@@ -11,7 +12,15 @@ export interface TreeStatus {
   readonly problems: readonly ConfigProblem[];
   /** Listening sockets that the tree keeps open. */
   readonly sockets: readonly string[];
+  readonly doors?: DoorsStatus;
+  /** The valid sandbox patterns, such as `app@`. */
+  readonly patterns?: readonly string[];
+  /** Why processes cannot be started, by `SANDBOX/PROCESS`. They have no container unless they were valid before. */
+  readonly refused?: Readonly<Record<string, string>>;
 }
+
+/** GET /v1/volumes of tree.sock: bytes on disk by sandbox and volume. */
+export type VolumeSizes = Readonly<Record<string, Readonly<Record<string, number>>>>;
 
 /** POST /v1/restart/NAME of tree.sock. */
 export interface RestartAnswer {
@@ -21,8 +30,8 @@ export interface RestartAnswer {
   readonly withinMs: number;
 }
 
-/** `waiting` means that the next start is not due yet. */
-export type ContainerPhase = 'waiting' | 'starting' | 'running' | 'stopping';
+/** `waiting` means that the next start is not due yet. Only a Job becomes `ended`. */
+export type ContainerPhase = 'waiting' | 'starting' | 'running' | 'stopping' | 'ended';
 
 export interface ContainerStatus {
   /** `SANDBOX/PROCESS.N` */
@@ -57,6 +66,8 @@ export interface ContainerStatus {
   readonly allowsExec?: boolean;
   /** The folder of its cgroup (one of several on v1), or null. */
   readonly cgroup: string | null;
+  /** Present from the first start on if its sandbox has a `door-network`. */
+  readonly network?: InstanceNetwork;
 }
 
 export interface ContainerEnd {

@@ -5,6 +5,8 @@ import { checked, integer, matching, type Schema, scalar, type ValueOf } from '.
 
 /** Names of sandboxes and processes become names of folders and cgroups. */
 export const namePattern = /^[\w-]+$/;
+/** `NAME`, or `PATTERN@NAME`. */
+export const sandboxNamePattern = /^[\w-]+(?:@[\w-]+)?$/;
 export const configName = matching(namePattern, 'a name of letters, digits, _ and -');
 
 export const portRanges = list(rangeOf('a port', 1, 65_535));

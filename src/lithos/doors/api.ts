@@ -8,10 +8,14 @@ export const doorAddress = '10.82.0.1';
  */
 export const fallbackAddresses = ['10.82.0.2', '10.82.0.3'] as const;
 
+export const doorPorts = { first: 20_000, last: 24_999 } as const;
+
 /** PUT /v1/doors of tree.sock. It replaces the previous table and outlives the tree. */
 export interface DoorTable {
   /** Identifies the content. */
   readonly version: string;
+  /** The address by which the other hosts know this one. Absent: the routes decide. */
+  readonly address?: string;
   /** Addresses of the other hosts that are not dead. Only these may connect to doors. */
   readonly hosts: readonly string[];
   readonly doors: readonly Door[];

@@ -1,0 +1,46 @@
+import { join } from 'node:path';
+
+export interface AppSandbox {
+  /** Contains APP/IMAGE. */
+  readonly images: string;
+  /** Contains APP/VOLUME. Only root may write to it. */
+  readonly volumes: string;
+  readonly secretsKeyFile: string;
+  /** Default: 80 and 443. */
+  readonly routerPorts?: readonly number[];
+}
+
+/** The content of sandboxes/app@.yaml. */
+export function appSandboxText({ images, volumes, secretsKeyFile, routerPorts = [80, 443] }: AppSandbox): string {
+  return `# What apps may do. lithos derives the sandbox app@NAME from this file.
+image-dir: ${JSON.stringify(join(images, '@{name}'))}
+# stellwerk sync places and removes the images.
+modify-images: false
+auto-clean: false
+volumes-dir: ${JSON.stringify(join(volumes, '@{name}'))}
+allow-remove-volumes: true
+records-dir: ${JSON.stringify(join(volumes, '.lithos'))}
+
+# Each app gets one of these ranges of 65536 user and group ids.
+id-ranges: { first: 1073741824, count: 8192 }
+allow-users: [0-65535]
+allow-groups: [0-65535]
+default-user: 1000
+default-group: 1000
+pids-limit: 512
+require-memory-limit: true
+
+secrets-private-key: ${JSON.stringify(secretsKeyFile)}
+secrets-namespaces: ["@{name}"]
+allow-environ: true
+# Whoever may run programs in a container can read its secrets.
+allow-exec: true
+
+door-network:
+  # Apps may connect to these ports on all hosts of the cluster.
+  host-ports: [${routerPorts.join(', ')}]
+  # What an app may name in "reaches".
+  allow-networks: [10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16]
+  allow-sandboxes: [app@]
+`;
+}
