@@ -16,6 +16,8 @@ export interface UploadOptions {
   readonly scan: Scan | null;
   /** From resolveTargets. */
   readonly targets: readonly string[];
+  /** For a caller that already has a connection to the target. */
+  readonly openGate?: typeof openGate;
   readonly sign: Signer;
   readonly wait: Wait;
   /** The deadline. */
@@ -60,7 +62,7 @@ class Upload {
     const failures: string[] = [];
     for (let turn = 0; !signal.aborted; turn++) {
       const target = targets[turn % targets.length] ?? '';
-      this.#gate = openGate(target, this.#sender.handlers);
+      this.#gate = (this.#options.openGate ?? openGate)(target, this.#sender.handlers);
       signal.addEventListener('abort', close, { once: true });
       try {
         await this.#follow(this.#gate, await this.#submit(this.#gate, target));
