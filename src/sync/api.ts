@@ -38,6 +38,8 @@ export interface ShareView {
   /** Null, like `freeBytes`: the share is unusable, and `problems` says why. */
   readonly directory: string | null;
   readonly freeBytes: number | null;
+  /** `keep-free` of a usable share. */
+  readonly keepFreeBytes?: number;
   readonly problems: readonly string[];
   readonly images: readonly ImageView[];
 }

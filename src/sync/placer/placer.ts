@@ -184,6 +184,7 @@ export class Placer {
       name,
       directory: keeper.authority.share.directory,
       freeBytes: freeBytes(dirname(keeper.store.stateDir)),
+      keepFreeBytes: keeper.authority.share.keepFree,
       problems: [...problems, ...keeper.problems],
       images: keeper.images(),
     };

@@ -4,6 +4,7 @@ import { replaceFile } from '../../base/replace-file.ts';
 import { digestOf, hasExtendedAttributes, type Listing, listTree } from '../../native/sync.ts';
 import { closing, digestAt, openFolder, openIn } from '../image/files.ts';
 import { chunkBytes, type Entry, mostEntries, writeIndex } from '../image/index-text.ts';
+import type { Chunk } from '../image/layout.ts';
 import { type Listed, listedEntries } from '../image/listing.ts';
 import { mostIndexBytes } from '../trust/ticket.ts';
 
@@ -32,6 +33,8 @@ export interface ScanFacts {
 export interface Scan extends ScanFacts {
   readonly root: string;
   index(): Buffer;
+  /** For an image whose files are not all below `root`. */
+  read?(chunks: readonly Chunk[]): Buffer;
 }
 
 type Content = readonly [digests: readonly string[], hasAttributes: boolean];

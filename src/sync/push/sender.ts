@@ -54,7 +54,7 @@ export class Sender {
     this.#layout ??= layoutOf(readIndex(index()));
     const chunks = chunksOf(this.#layout, piece, only);
     try {
-      const bytes = closing(openFolder(root), (folder) => readChunks(folder, chunks));
+      const bytes = this.#content().read?.(chunks) ?? closing(openFolder(root), (folder) => readChunks(folder, chunks));
       if (verifiedParts(chunks, bytes) === null) throw new Error('a file has other content');
       return bytes;
     } catch (error) {

@@ -14,7 +14,8 @@ const hashName = 'sha512';
 const magic = 'SSHSIG';
 const start = `${magic}\0\0\0\x01`;
 
-function pack(...fields: readonly (string | Uint8Array)[]): Buffer {
+/** Strings with their lengths, as in the formats of OpenSSH. */
+export function pack(...fields: readonly (string | Uint8Array)[]): Buffer {
   return Buffer.concat(
     fields.flatMap((field) => {
       const length = Buffer.alloc(4);
