@@ -1,0 +1,40 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+
+/** What the template must know about the nginx and the kernel of this host. */
+export type NginxFeatures = {
+  readonly ipv6: boolean;
+  /** How HTTP/2 is enabled. */
+  readonly http2: 'directive' | 'listen' | 'none';
+  readonly keepalive_min_timeout: boolean;
+};
+
+const leastVersion = '1.20.0';
+
+/** Why this program cannot be the router; null if it can. */
+export function nginxProblem(program: string): string | null {
+  const build = buildOf(program);
+  if (!build.includes('nginx version')) return `${program} is missing or is not nginx (apt-get install nginx)`;
+  if (!isAtLeast(build, leastVersion)) return `${program} is too old: the router needs nginx ${leastVersion} or newer`;
+  return build.includes('--with-http_ssl_module') ? null : `${program} was built without http_ssl_module`;
+}
+
+export function nginxFeatures(program: string): NginxFeatures {
+  const build = buildOf(program);
+  const http2 = isAtLeast(build, '1.25.1') ? 'directive' : 'listen';
+  return {
+    ipv6: existsSync('/proc/net/if_inet6'),
+    http2: build.includes('--with-http_v2_module') ? http2 : 'none',
+    keepalive_min_timeout: isAtLeast(build, '1.27.4'),
+  };
+}
+
+function buildOf(program: string): string {
+  return spawnSync(program, ['-V'], { encoding: 'utf8', timeout: 10_000 }).stderr ?? '';
+}
+
+function isAtLeast(build: string, least: string): boolean {
+  const rank = (text: string): number =>
+    (/(\d+)\.(\d+)\.(\d+)/.exec(text) ?? []).slice(1).reduce((sum, part) => sum * 1000 + Number(part), 0);
+  return rank(build) >= rank(least);
+}
