@@ -47,7 +47,9 @@ export function drainRoutes({ records, peers, nowMs }: DrainOptions): readonly R
           return problem(404, `no node is called ${node}; there are ${all.map(({ hostname }) => hostname).join(', ')}`);
         }
         const { id, hostname } = found;
-        const value = undo === true ? null : { hostname, reason: reason ?? '', at: nowMs(), by: principal };
+        // Draining a drained node again keeps its reason.
+        const why = reason ?? drainedNodes(records)[hostname] ?? '';
+        const value = undo === true ? null : { hostname, reason: why, at: nowMs(), by: principal };
         const untold = await records.set(`${drainedKind}/${id}`, value);
         return json({ node: hostname, drained: value !== null, untold });
       },

@@ -1,5 +1,19 @@
-import { type HttpReply, problem } from '../http/route.ts';
+import { appOfSandbox } from '../deploy/names.ts';
+import { type HttpReply, problem, type Route } from '../http/route.ts';
+import { refusalFor } from '../http/token.ts';
 import type { Overview, OverviewNode } from './api.ts';
+
+/** Opens a route for the containers `*name` to tokens that are limited to the app of these containers. */
+export function forOwnApp(handle: Route['handle']): Pick<Route, 'byRole' | 'handle'> {
+  return {
+    byRole: true,
+    handle(request) {
+      const [sandbox = ''] = (request.params.name ?? '').split('/');
+      const refusal = refusalFor(request.grant, appOfSandbox(sandbox));
+      return refusal === null ? handle(request) : problem(403, refusal);
+    },
+  };
+}
 
 /**
  * Finds the node that runs `SANDBOX/PROCESS.N`. Returns an error reply unless there is exactly one. `host` is a host

@@ -3,7 +3,7 @@ import { type HttpReply, type HttpRequest, json, problem, type Route } from '../
 import type { RestartAnswer } from '../lithos/status.ts';
 import type { Peers } from '../verwalter/ports.ts';
 import type { Overview } from './api.ts';
-import { nodeWith } from './find-container.ts';
+import { forOwnApp, nodeWith } from './find-container.ts';
 import type { LeaderHttp } from './leader.ts';
 import { askReport } from './node-report.ts';
 import type { HostTree } from './tree.ts';
@@ -68,7 +68,7 @@ export function restartRoutes(options: RestartRoutesOptions): readonly Route[] {
       path: '/v1/restart/*name',
       access: 'act',
       summary: 'restarts the container SANDBOX/PROCESS.N, on ?host=HOST if several have one of this name',
-      handle: begin,
+      ...forOwnApp(begin),
     },
     {
       method: 'GET',
@@ -76,7 +76,7 @@ export function restartRoutes(options: RestartRoutesOptions): readonly Route[] {
       // Not `read`, because identical read requests share a response for up to 2 s.
       access: 'act',
       summary: 'the state of the container SANDBOX/PROCESS.N on ?host=HOST, to follow its restart',
-      handle: look,
+      ...forOwnApp(look),
     },
     peerRoute(options),
   ];

@@ -14,7 +14,7 @@ import {
   sessionMs,
   sessionText,
 } from './session.ts';
-import { digestOf, type Grant, type KeptToken, tokenRing } from './token.ts';
+import { digestOf, type Grant, type KeptToken, refusalFor, tokenRing } from './token.ts';
 
 /** Who may read without a token: all hosts, the users of this host, or nobody. */
 export const openReaders = ['anyone', 'local', 'nobody'] as const;
@@ -38,6 +38,8 @@ export interface Asked {
   readonly access: Access;
   /** The route itself checks for which roles of the scheduler the token is valid. */
   readonly byRole?: boolean;
+  /** For `act`: the role of the scheduler to which the request belongs. */
+  readonly schedulerRole?: string;
   /** Users of this host never need a token for it. */
   readonly localAlways?: boolean;
   readonly remoteAddress: string;
@@ -125,9 +127,7 @@ export function accessControl(options: AccessOptions): AccessControl {
     if (asked.access === 'admin' && role !== 'admin') return 'this needs an administrator’s token';
     if (asked.access !== 'act') return null;
     if (role === 'view') return 'this needs a token with the role act or admin';
-    return schedulerRoles === null || asked.byRole === true
-      ? null
-      : `this token may act on ${schedulerRoles.join(', ')} only`;
+    return asked.byRole === true ? null : refusalFor({ role, schedulerRoles }, asked.schedulerRole);
   };
 
   /** Compares a secret with the tokens. */

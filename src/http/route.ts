@@ -105,6 +105,11 @@ export interface Stream {
   readonly path: string;
   /** Default: read. */
   readonly access?: Exclude<Access, 'cluster' | 'open'>;
+  /**
+   * If the stream's subject is `PREFIX` + `ROLE[/…]`, it needs `act` for that role of the scheduler instead of `access`.
+   * The subject is the part of the path that "*" matches, or else the query parameter `name`.
+   */
+  readonly rolePrefix?: string;
   readonly summary: string;
   /** In order of preference. A client that offers only others is refused; one that offers none is accepted. */
   readonly subprotocols?: readonly string[];

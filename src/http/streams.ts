@@ -1,4 +1,5 @@
 import { STATUS_CODES } from 'node:http';
+import { unescape as percentDecoded } from 'node:querystring';
 import type { AccessControl, Asked } from './access.ts';
 import type { Audit } from './audit.ts';
 import type { HttpApp, ServerSocket } from './backend.ts';
@@ -55,8 +56,9 @@ export function serveStreams(app: HttpApp, streams: readonly Stream[], settings:
         const query = new URLSearchParams(req.getQuery() ?? '');
         const host = req.getHeader('host');
         const remoteAddress = app.remoteAddress(res);
+        const path = req.getUrl();
         const asked: Asked = {
-          access: stream.access ?? 'read',
+          ...demandOf(stream, path, query),
           host,
           origin: req.getHeader('origin'),
           changes: true,
@@ -74,7 +76,6 @@ export function serveStreams(app: HttpApp, streams: readonly Stream[], settings:
         const problem = settings.access.originProblem(asked, true);
         if (problem !== null) return refuse('403 Forbidden', problem);
         const decision = settings.access.decide(asked, Date.now());
-        const path = req.getUrl();
         if (decision.kind === 'refused') {
           const { principal, status, error } = decision;
           if (stream.access !== undefined)
@@ -177,6 +178,18 @@ export function serveStreams(app: HttpApp, streams: readonly Stream[], settings:
       for (const socket of [...open]) socket.end(1001, 'the agent stops');
     },
   };
+}
+
+/** See `rolePrefix` of Stream. A stream must use this too, so that it serves exactly what was granted. */
+export function subjectOf(pattern: string, path: string, query: URLSearchParams): string {
+  return pattern.endsWith('*') ? percentDecoded(path.slice(pattern.length - 1)) : (query.get('name') ?? '');
+}
+
+function demandOf(stream: Stream, path: string, query: URLSearchParams): Pick<Asked, 'access' | 'schedulerRole'> {
+  const { access = 'read', rolePrefix } = stream;
+  const [first = ''] = subjectOf(stream.path, path, query).split('/');
+  if (rolePrefix === undefined || !first.startsWith(rolePrefix)) return { access };
+  return { access: 'act', schedulerRole: first.slice(rolePrefix.length) };
 }
 
 function socketFace(socket: ServerSocket<Client>, isOpen: () => boolean): StreamSocket {

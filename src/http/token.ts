@@ -11,6 +11,15 @@ export interface Grant {
   readonly schedulerRoles: readonly string[] | null;
 }
 
+/**
+ * For routes with `byRole`: why a token may not act on this role of the scheduler, or null if it may. `role` is null
+ * for a request that belongs to no role.
+ */
+export function refusalFor(grant: Grant | undefined, role: string | null | undefined): string | null {
+  const allowed = grant?.schedulerRoles ?? null;
+  return allowed === null || allowed.includes(role ?? '') ? null : `this token may act on ${allowed.join(', ')} only`;
+}
+
 export interface Token extends Grant {
   /** Shown in logs as the sender. */
   readonly name: string;

@@ -1,7 +1,9 @@
+import { sandboxOf } from '../../deploy/names.ts';
 import type { Audit } from '../../http/audit.ts';
 import type { PeerConnector } from '../../http/peer-connector.ts';
 import type { PeerStream } from '../../http/peer-streams.ts';
 import type { Stream } from '../../http/route.ts';
+import { subjectOf } from '../../http/streams.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { Overview } from '../api.ts';
 import { runningContainer } from '../find-container.ts';
@@ -39,10 +41,11 @@ export function execStreams(options: ExecOptions): { readonly stream: Stream; re
     stream: {
       path: `${path}*`,
       access: 'admin',
+      rolePrefix: sandboxOf(''),
       summary: 'WebSocket: runs a program in the container SANDBOX/PROCESS[.N], on ?host=HOST if several have one',
       open(query, _send, socket) {
         const { principal, remoteAddress: address } = socket;
-        const name = decoded(socket.path.slice(path.length));
+        const name = subjectOf(`${path}*`, socket.path, query);
         return audited(audit, { name, principal, address }, socket, (request, outlet) =>
           found(options, request, query.get('host'), outlet),
         );
@@ -154,12 +157,4 @@ function audited(
     },
     leave: () => session.leave(),
   };
-}
-
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }

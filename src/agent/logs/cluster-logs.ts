@@ -1,3 +1,4 @@
+import { appOfSandbox } from '../../deploy/names.ts';
 import type { PeerClient } from '../../http/peer-http.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { type LogAnswer, type LogLine, type LogNote, mostLines } from './api.ts';
@@ -100,6 +101,8 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
     follow(question, reader) {
       const followed = new Map<string, Followed>();
       const startMs = Date.now();
+      // An instance of an app may start on any host. Asking all hosts in each round also keeps their lines in order.
+      const isApp = appOfSandbox(question.name.sandbox) !== null;
       let over = false;
       let waiting: HostAnswer[] = [];
       let sentMs = Date.now();
@@ -112,7 +115,10 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
           isAsked: false,
           isMissing,
           places: answer?.places ?? before?.places ?? null,
-          dueMs: Date.now() + (isMissing || Object.keys(answer.places).length === 0 ? idleMs : busyMs),
+          dueMs:
+            isApp && !isMissing
+              ? 0
+              : Date.now() + (isMissing || Object.keys(answer.places).length === 0 ? idleMs : busyMs),
         });
         // Report a missing host once, not on every poll.
         waiting.push(isMissing && before?.isMissing === true ? { ...answered, notes: [] } : { ...answered, notes });
@@ -149,7 +155,7 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
         if (error !== null) return reader.refuse(error);
         for (const answered of answers) note(answered);
         reader.send(merged(waiting.splice(0), question.lines));
-        timer = setInterval(round, busyMs);
+        timer = setInterval(round, isApp ? appMs : busyMs);
       });
       return () => {
         over = true;
@@ -170,6 +176,8 @@ interface Followed {
 /** Poll intervals: one for hosts with matching containers, one for hosts that have none or do not answer. */
 const busyMs = 500;
 const idleMs = 5_000;
+/** A line waits for at most two rounds. */
+const appMs = 300;
 /** Readers treat a longer silence as a lost connection. */
 const aliveMs = 3_000;
 

@@ -1,4 +1,4 @@
-import { constants } from 'node:fs';
+import { constants, lstatSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 
 /**
@@ -78,6 +78,9 @@ export async function lastLines(path: string, { lines: most, isTooOld, unfinishe
 
 /** Reads up to 1 MiB after a position, or from the beginning if `after` is null. */
 export async function nextLines(path: string, after: LogPlace | null): Promise<ReadLines> {
+  // Most logs of an app belong to instances that have ended.
+  const newest = lstatSync(path, { throwIfNoEntry: false });
+  if (after !== null && newest?.ino === after.inode && newest.size === after.offset) return { lines: [], place: after };
   const files: OpenLog[] = [];
   try {
     for (let number = 0; number < mostFiles; number++) {

@@ -1,13 +1,18 @@
 import { closest } from '../../config/suggest.ts';
+import { appOfSandbox, parseInstance } from '../../deploy/names.ts';
 
 /** Selects containers: SANDBOX, SANDBOX/PROCESS or SANDBOX/PROCESS.N. */
 export interface LogName {
   readonly sandbox: string;
   readonly process: string | null;
   readonly instance: number | null;
+  /** Of an app: only the instances of this release. */
+  readonly release?: number;
+  /** Of an app: the router's log instead of the containers. */
+  readonly requests?: true;
 }
 
-const pattern = /^(?<sandbox>[\w-]+)(?:\/(?<process>[\w-]+)(?:\.(?<instance>\d+))?)?$/;
+const pattern = /^(?<sandbox>[\w-]+(?:@[\w-]+)?)(?:\/(?<process>[\w-]+)(?:\.(?<instance>\d+))?)?$/;
 
 /** Returns null if the text is not a valid name. */
 export function parseLogName(text: string): LogName | null {
@@ -16,13 +21,22 @@ export function parseLogName(text: string): LogName | null {
   return { sandbox, process: process ?? null, instance: instance === undefined ? null : Number(instance) };
 }
 
-/** `instance` is SANDBOX/PROCESS.N. */
-export function isMeant({ sandbox, process, instance }: LogName, name: string): boolean {
-  const other = parseLogName(name);
-  return (
-    other?.sandbox === sandbox &&
-    (process === null || other.process === process) &&
-    (instance === null || other.instance === instance)
+/** The container `app@shop/web-r7-2.0` as users call it: web.2 of release 7. Null if it belongs to no app. */
+export function appInstanceOf(container: string): LogName | null {
+  const name = parseLogName(container);
+  if (name === null || appOfSandbox(name.sandbox) === null) return null;
+  const parts = parseInstance(name.process ?? '');
+  return parts && { sandbox: name.sandbox, process: parts.process, instance: parts.index, release: parts.release };
+}
+
+/** `name` is SANDBOX/PROCESS.N. */
+export function isMeant({ sandbox, process, instance, release }: LogName, name: string): boolean {
+  return [parseLogName(name), appInstanceOf(name)].some(
+    (other) =>
+      other?.sandbox === sandbox &&
+      (process === null || other.process === process) &&
+      (instance === null || other.instance === instance) &&
+      (release === undefined || other.release === release),
   );
 }
 

@@ -1,10 +1,14 @@
 import { existsSync } from 'node:fs';
+import type { HostSettings } from '../../deploy/host-settings.ts';
+import { appOfSandbox } from '../../deploy/names.ts';
+import { requestLogOf } from '../../deploy/router/layout.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
 import { instanceLogOf, sharedLogOf } from '../../lithos/instance-log.ts';
 import { instanceLogs } from '../../lithos/limit-logs.ts';
 import type { TreeStatus } from '../../lithos/status.ts';
 import { type LogPlace, lastLines, nextLines, type ReadLines } from './log-file.ts';
 import { isMeant, type LogName } from './name.ts';
+import { requestLines } from './requests.ts';
 
 /** One host's response to a log request. */
 export interface OwnAnswer {
@@ -37,13 +41,31 @@ export interface OwnQuestion {
 export type OwnLogs = (question: OwnQuestion) => Promise<OwnAnswer>;
 
 const shared = '';
+/**
+ * Each run of a job leaves a log, and the places of all would not fit into a request. So a log of an app loses its place
+ * after this time without a line. If it grows again, the lines of the same period are the new ones.
+ */
+const dormantMs = 10 * 60_000;
+/** Modification times come from a coarser clock than the times of lines. */
+const fileClockMs = 1_000;
 const timeLength = '2026-01-31T23:59:59.123Z'.length;
 
 /** Reads the logs of this host's containers as their knots write them. */
-export function ownLogs(masterFile: string, treeStatus: () => Promise<TreeStatus>): OwnLogs {
+export function ownLogs(
+  masterFile: string,
+  treeStatus: () => Promise<TreeStatus>,
+  settings: () => HostSettings | null = () => null,
+): OwnLogs {
   let folder: string | null = null;
   return async (question) => {
     const { name, after } = question;
+    const app = appOfSandbox(name.sandbox);
+    if (app !== null && name.requests) {
+      const host = settings();
+      return host === null
+        ? nothing
+        : { ...(await requestLines(requestLogOf(host, app), question)), notes: [], others: null };
+    }
     if (folder === null) {
       const loaded = loadMaster(masterFile);
       // A host without containers has none of this name.
@@ -51,9 +73,12 @@ export function ownLogs(masterFile: string, treeStatus: () => Promise<TreeStatus
       folder = loaded.master.stdioLogDir;
     }
     const stdioLogDir = folder;
-    const stored = instanceLogs(stdioLogDir, [name.sandbox]).map((log) => log.name);
+    const files = instanceLogs(stdioLogDir, [name.sandbox]);
+    const recently = Date.now() - dormantMs;
+    const dormant = new Set(files.filter((log) => app !== null && log.modifiedMs < recently).map((log) => log.name));
+    const stored = files.map((log) => log.name).filter((each) => after === null || each in after || !dormant.has(each));
     // Following a log polls often, so query the tree only for containers without a log of their own.
-    const needsTree = after === null || after[shared] !== undefined;
+    const needsTree = app === null && (after === null || after[shared] !== undefined);
     const running = needsTree
       ? await treeStatus().then(
           ({ containers }) => containers.map((each) => each.name),
@@ -61,7 +86,8 @@ export function ownLogs(masterFile: string, treeStatus: () => Promise<TreeStatus
         )
       : [];
     const meant = [...new Set([...stored, ...running])].filter((each) => isMeant(name, each)).sort();
-    if (meant.length === 0) {
+    // The instances of an app come and go, so it is no error that there are none.
+    if (meant.length === 0 && app === null) {
       const all = after === null ? [...instanceLogs(stdioLogDir).map((log) => log.name), ...running] : [];
       return { ...nothing, others: [...new Set(all)].sort() };
     }
@@ -80,8 +106,9 @@ export function ownLogs(masterFile: string, treeStatus: () => Promise<TreeStatus
     const read = async (instance: string, path: string): Promise<readonly [string, ReadLines]> => {
       try {
         const place = after?.[instance] ?? null;
-        if (after !== null) return [instance, await nextLines(path, place)];
-        const { lines, since, follow } = question;
+        if (after !== null && (place !== null || app === null)) return [instance, await nextLines(path, place)];
+        const { lines, follow } = question;
+        const since = after === null ? question.since : recently + fileClockMs;
         const isTooOld = (line: string): boolean => since !== null && (timeOf(line) ?? since) < since;
         return [instance, await lastLines(path, { lines, isTooOld, unfinished: !follow })];
       } catch (error) {
@@ -98,7 +125,10 @@ export function ownLogs(masterFile: string, treeStatus: () => Promise<TreeStatus
     return {
       lines: after === null ? lines.slice(Math.max(0, lines.length - question.lines)) : lines,
       places: Object.fromEntries(
-        answers.flatMap(([instance, { place }]) => (place === null ? [] : [[instance, place]])),
+        answers.flatMap(([instance, { place, lines: got }]) => {
+ const isOver = dormant.has(instance) && (after === null || got.length === 0);
+ return place === null || isOver ? [] : [[instance, place]];
+}),
       ),
       notes: after === null ? notes : [],
       others: null,

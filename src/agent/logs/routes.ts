@@ -1,7 +1,9 @@
+import { appOfSandbox, sandboxOf } from '../../deploy/names.ts';
 import { json, problem, type Route, type Stream } from '../../http/route.ts';
+import { forOwnApp } from '../find-container.ts';
 import { type LogAnswer, mostLines } from './api.ts';
 import { type ClusterLogs, type LogQuestion, peerLogsPath } from './cluster-logs.ts';
-import { parseLogName } from './name.ts';
+import { type LogName, parseLogName } from './name.ts';
 import type { OwnLogs, OwnQuestion } from './own-logs.ts';
 
 const usualLines = 100;
@@ -18,14 +20,14 @@ export function containerLogRoutes(logs: ClusterLogs, own: OwnLogs): readonly Ro
       method: 'GET',
       path: '/v1/logs/*name',
       access,
-      summary: `output of the containers SANDBOX[/PROCESS[.N]] of all hosts: the last ?lines=${usualLines}, since ?since=MS, of ?host=HOST`,
-      async handle({ params, query }) {
+      summary: `output of the containers SANDBOX[/PROCESS[.N]] of all hosts: the last ?lines=${usualLines}, since ?since=MS, of ?host=HOST; for app@APP also ?release=N and ?requests=1`,
+      ...forOwnApp(async ({ params, query }) => {
         if (query.has('follow')) return problem(400, 'to follow a log, open the WebSocket /v1/logs?name=NAME');
         const question = questionOf(params.name ?? '', query);
         if ('error' in question) return problem(400, question.error);
         const answer = await logs.last(question);
         return 'error' in answer ? problem(404, answer.error) : json(answer);
-      },
+      }),
     },
     {
       method: 'POST',
@@ -51,6 +53,7 @@ export function containerLogStream(logs: ClusterLogs): Stream {
   return {
     path: '/v1/logs',
     access,
+    rolePrefix: sandboxOf(''),
     summary: 'WebSocket ?name=SANDBOX[/PROCESS[.N]]: the same lines as GET /v1/logs/NAME, and then each new one',
     open(query, _send, socket) {
       const question = questionOf(query.get('name') ?? '', query);
@@ -100,7 +103,24 @@ function questionOf(text: string, query: URLSearchParams): LogQuestion | { reado
   if (!Number.isInteger(lines) || lines < 0 || lines > mostLines) return { error: `lines is 0 to ${mostLines}` };
   const since = query.get('since');
   if (since !== null && !/^\d{1,15}$/.test(since)) return { error: 'since is a time in milliseconds since 1970' };
-  return { text, name, lines, since: since === null ? null : Number(since), host: query.get('host') };
+  const release = query.get('release');
+  if (release !== null && !/^\d{1,9}$/.test(release)) return { error: 'release is a number' };
+  const filter = appFilter(release === null ? undefined : Number(release), query.has('requests'));
+  if (Object.keys(filter).length > 0 && appOfSandbox(name.sandbox) === null)
+    return { error: `${name.sandbox} is not an app, so it has no releases and no log of requests` };
+  if (filter.requests && (release !== null || name.instance !== null))
+    return { error: 'the router does not know which instance or release has answered a request' };
+  return {
+    text,
+    name: { ...name, ...filter },
+    lines,
+    since: since === null ? null : Number(since),
+    host: query.get('host'),
+  };
+}
+
+function appFilter(release: unknown, requests: unknown): Pick<LogName, 'release' | 'requests'> {
+  return { ...(typeof release === 'number' ? { release } : {}), ...(requests === true ? { requests } : {}) };
 }
 
 /** Returns null if the body is not a valid request. */
@@ -115,5 +135,11 @@ function ownQuestion(body: unknown): OwnQuestion | null {
   const places = Object.entries(after ?? {}).flatMap(([key, place]) =>
     isNumber(place?.inode) && isNumber(place.offset) ? [[key, { inode: place.inode, offset: place.offset }]] : [],
   );
-  return { name: parsed, lines, since, after: after ? Object.fromEntries(places) : null, follow: follow === true };
+  return {
+    name: { ...parsed, ...appFilter(name?.release, name?.requests) },
+    lines,
+    since,
+    after: after ? Object.fromEntries(places) : null,
+    follow: follow === true,
+  };
 }

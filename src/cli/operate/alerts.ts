@@ -2,8 +2,7 @@ import { Command } from 'commander';
 import type { AlertsAnswer } from '../../agent/alerts/api.ts';
 import type { Silence } from '../../agent/alerts/silence.ts';
 import { withNotes } from '../../base/command-notes.ts';
-import { errorOf } from '../../verwalter/commands/client.ts';
-import { attempt, type ConnectionOptions, connect, exits, withConnection } from './connection.ts';
+import { accepted, attempt, type ConnectionOptions, connect, exits, withConnection } from './connection.ts';
 import { duration } from './duration-option.ts';
 import { plain, timeText } from './status-text.ts';
 
@@ -62,16 +61,14 @@ async function askAlerts(options: ConnectionOptions): Promise<AlertsAnswer> {
   // Version 0.1.0 answers with its web page.
   if (reply.status === 200 && typeof reply.value === 'string')
     throw new Error(`the agent at ${options.to} is too old: it has no alerts`);
-  if (reply.status !== 200) throw new Error(errorOf(reply));
-  return reply.value as AlertsAnswer;
+  return accepted(reply) as AlertsAnswer;
 }
 
 async function silence(kind: string | undefined, options: SilenceOptions): Promise<number> {
   const { host, reason, undo } = options;
   const { alerts } = await askAlerts(options);
   const reply = await connect(options).post('/v1/silence', { kind, host, reason, undo, for: `${options.for}ms` });
-  if (reply.status !== 200) throw new Error(errorOf(reply));
-  const { silence: made, untold } = reply.value as {
+  const { silence: made, untold } = accepted(reply) as {
     readonly silence: Silence | null;
     readonly untold: readonly string[];
   };

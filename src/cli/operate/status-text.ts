@@ -70,7 +70,7 @@ export function timeText(ms: number): string {
   return Number.isNaN(new Date(ms).getTime()) ? 'an unknown time' : new Date(ms).toLocaleString('sv-SE');
 }
 
-function durationText(ms: number): string {
+export function durationText(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
   if (seconds < 120) return `${seconds} s`;
   const minutes = Math.round(seconds / 60);

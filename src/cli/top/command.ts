@@ -3,7 +3,7 @@ import { withNotes } from '../../base/command-notes.ts';
 import type { Range } from '../../cantal/top/answer.ts';
 import { type Resource, resources } from '../../cantal/top/record.ts';
 import type { TopAnswer } from '../../cantal/top/routes.ts';
-import { attempt, type ConnectionOptions, connect, exits, withConnection } from '../operate/connection.ts';
+import { accepted, attempt, type ConnectionOptions, connect, exits, withConnection } from '../operate/connection.ts';
 import { rangeOf } from './time.ts';
 
 interface TopOptions extends ConnectionOptions {
@@ -55,15 +55,13 @@ function count(text: string): number {
 }
 
 async function run({ at: range, by, lines, json, ...connection }: TopOptions): Promise<number> {
-  const { errorOf } = await import('../../verwalter/commands/client.ts');
   const query = new URLSearchParams({ by, limit: `${lines}` });
   if (range !== undefined) for (const [name, time] of Object.entries(range)) query.set(name, `${time}`);
   const reply = await connect(connection).get(`/v1/top?${query}`);
   // Version 0.1.0 answers with its web page.
   if (reply.status === 200 && typeof reply.value === 'string')
     throw new Error(`the agent at ${connection.to} is too old: it keeps no record of consumers`);
-  if (reply.status !== 200) throw new Error(errorOf(reply));
-  const answer = reply.value as TopAnswer;
+  const answer = accepted(reply) as TopAnswer;
   if (json) process.stdout.write(`${JSON.stringify(answer)}\n`);
   else {
     const { topText } = await import('./text.ts');

@@ -1,5 +1,6 @@
 import { formatBytes } from '../../base/quantities.ts';
 import type { TopAnswer, TopProcess } from '../../cantal/top/routes.ts';
+import { aligned } from '../columns.ts';
 import { plain } from '../operate/status-text.ts';
 
 const unknown = '-';
@@ -37,16 +38,7 @@ export function topText({ from, to, machine, processes }: TopAnswer, width: numb
     columns.map(({ title }) => title),
     ...processes.map((process) => columns.map(({ text }) => text(process))),
   ];
-  const widths = columns.map((_, index) => Math.max(...rows.map((row) => row[index]?.length ?? 0)));
-  const lines = rows.map((row) =>
-    row
-      .map((text, index) => {
-        const size = widths[index] ?? 0;
-        return columns[index]?.isLeft ? text.padEnd(size) : text.padStart(size);
-      })
-      .join('  ')
-      .trimEnd(),
-  );
+  const lines = aligned(rows, (index) => !columns[index]?.isLeft);
   return `${[head, '', ...lines].map((line) => cut(plain(line), width)).join('\n')}\n`;
 }
 

@@ -101,6 +101,13 @@ export function sshStream(target: string, words: readonly string[] = [], identit
       done(error);
     },
   });
+  // Until the login is complete, ssh may be prompting at the terminal.
+  const interrupt = (): void => {
+    stream.destroy();
+    if (process.listenerCount('SIGINT') === 0) process.kill(process.pid, 'SIGINT');
+  };
+  process.prependOnceListener('SIGINT', interrupt);
+  for (const event of ['data', 'close']) ssh.stdout.once(event, () => process.off('SIGINT', interrupt));
   ssh.stdout.on('data', (chunk) => stream.push(chunk) || ssh.stdout.pause());
   // The exit status explains more than a broken pipe.
   ssh.stdin.on('error', () => {});

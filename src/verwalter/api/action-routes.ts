@@ -12,7 +12,10 @@ const keyPattern = /^[\x21-\x7e]{1,255}$/;
 const maxActionNesting = 64;
 
 /** Routes that request actions from the scheduler. */
-export function actionRoutes(verwalter: Pick<Verwalter, 'act'>, others: OtherNodes | null): readonly Route[] {
+export function actionRoutes(
+  verwalter: Pick<Verwalter, 'act' | 'schedule'>,
+  others: OtherNodes | null,
+): readonly Route[] {
   const action = (path: string, summary: string, wait: boolean): Route => ({
     method: 'POST',
     path,
@@ -25,7 +28,7 @@ export function actionRoutes(verwalter: Pick<Verwalter, 'act'>, others: OtherNod
       if (isDeeper(body, maxActionNesting)) {
         return problem(400, `nested too deeply; an action has at most ${maxActionNesting} levels`);
       }
-      const refused = roleProblem(request);
+      const refused = roleProblem(request) ?? adminProblem(request, verwalter.schedule()?.data);
       if (refused !== null) return problem(403, refused);
       const deadlineMs = deadlineOf(request);
       if (typeof deadlineMs === 'string') return problem(400, deadlineMs);
@@ -63,6 +66,14 @@ export function deadlineOf({ query, deadline }: Pick<HttpRequest, 'query' | 'dea
   const ms = /^\d+(\.\d+)?$/.test(text) ? Number(text) * 1000 : Number.NaN;
   if (ms > 0 && ms <= longestDeadlineMs) return Math.ceil(ms);
   return `deadline: seconds, more than 0 and at most ${longestDeadlineMs / 1000}, not "${text}"`;
+}
+
+/** These roles of stellwerk/apps affect all apps. Other schedulers may use the same names for ordinary roles. */
+function adminProblem({ grant, body }: HttpRequest, schedule: unknown): string | null {
+  const role = isObject(body) && isObject(body.button) ? body.button.role : null;
+  if ((role !== 'hosts' && role !== 'router') || grant === undefined || grant.role === 'admin') return null;
+  const mayBeIncluded = !isObject(schedule) || (isObject(schedule.state) && 'stellwerk/apps' in schedule.state);
+  return mayBeIncluded ? `the role ${role} needs an administrator’s token` : null;
 }
 
 /** A token limited to certain roles may only send buttons of those roles. */

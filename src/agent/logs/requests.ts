@@ -1,0 +1,38 @@
+import { type LogLine, mostLines } from './api.ts';
+import { type LogPlace, lastLines, nextLines } from './log-file.ts';
+import type { LogName } from './name.ts';
+
+type Places = Readonly<Record<string, LogPlace>>;
+
+interface RequestQuestion {
+  readonly name: LogName;
+  readonly lines: number;
+  readonly since: number | null;
+  readonly after: Places | null;
+}
+
+type RequestLine = Omit<LogLine, 'host'>;
+
+/** Reads the router's log of one app. Its lines begin with the time in seconds and the process. */
+export async function requestLines(
+  path: string,
+  { name, lines: most, since, after }: RequestQuestion,
+): Promise<{ readonly lines: readonly RequestLine[]; readonly places: Places }> {
+  const isTooOld = (line: string): boolean => since !== null && Number.parseFloat(line) * 1000 < since;
+  const read =
+    after === null
+      ? await lastLines(path, { lines: name.process === null ? most : mostLines, isTooOld, unfinished: false })
+      : await nextLines(path, after.requests ?? null);
+  const lines = read.lines
+    .flatMap((line) => {
+      const [, seconds, process, text] = /^(\d+\.\d+) (\S+) (.*)$/.exec(line) ?? [];
+      if (text === undefined || (name.process !== null && process !== name.process)) return [];
+      return [{ time: Math.round(Number(seconds) * 1000), instance: `${name.sandbox}/${process}`, text }];
+    })
+    // Each worker of nginx has its own buffer.
+    .sort((a, b) => a.time - b.time);
+  return {
+    lines: after === null ? lines.slice(Math.max(0, lines.length - most)) : lines,
+    places: read.place === null ? {} : { requests: read.place },
+  };
+}

@@ -1,0 +1,194 @@
+import { groupBy } from '../../base/group-by.ts';
+import { formatBytes, formatDuration } from '../../base/quantities.ts';
+import type { AppView, CertificateView, JobView, ProcessUsage, ProcessView, UsageView } from '../../deploy/api.ts';
+import { aligned } from '../columns.ts';
+import { durationText, timeText } from '../operate/status-text.ts';
+
+export interface MeasuredApp extends AppView {
+  readonly usage: UsageView | null;
+}
+
+const mebibyte = 1024 * 1024;
+const dayMs = 86_400_000;
+
+/** What `stellwerk status` prints about an app. */
+export function appLines(app: MeasuredApp, now: number): readonly string[] {
+  const { name, release, since, paused, processes, usage, updates } = app;
+  const title =
+    release === null
+      ? `${name}: no release serves`
+      : `${name} r${release}, since ${durationText(now - (since ?? now))}`;
+  const expiry = Math.min(...app.certificates.flatMap(({ notAfter }) => notAfter ?? []));
+  const [update] = updates;
+  const step = update?.steps.at(-1);
+  const notes = [
+    app.removing && 'is being removed',
+    paused && `paused since ${clockText(paused.since, now)}${paused.message && `: ${paused.message}`}`,
+    update?.outcome === 'running' &&
+      `r${update.release} is being deployed${step ? `: ${step.name}, ${step.text}` : ''}`,
+    update?.failure && `r${update.release} was not deployed: ${update.failure.text}`,
+    ...app.certificates.filter(({ notAfter, problem }) => notAfter === null || problem !== null).map(certificateText),
+    ...app.warnings,
+  ].filter((note) => typeof note === 'string');
+  return [
+    [title, ...app.urls, ...(Number.isFinite(expiry) ? [`certificate until ${dateText(expiry)}`] : [])].join('   '),
+    ...table([
+      ...processes.map((each) => [
+        each.name,
+        countText(each),
+        placeText(each),
+        trafficText(usage?.processes[each.name]),
+      ]),
+      ...app.jobs.map((job) => [job.name, jobText(job, now)]),
+    ]),
+    ...notes.map((note) => `  ${note}`),
+    ...processes.flatMap((each) => shortfallLines(name, each, usage)),
+  ];
+}
+
+export function hasProblem({ processes, settled, warnings, release, removing }: AppView): boolean {
+  const lacks = ({ ready, wanted, unplaced, instances }: ProcessView): boolean =>
+    unplaced !== null ||
+    (ready < wanted && (settled || instances.some(({ state }) => ['failing', 'lost'].includes(state))));
+  return !removing && (warnings.length > 0 || (settled && release === null) || processes.some(lacks));
+}
+
+export function table(rows: readonly (readonly string[])[]): readonly string[] {
+  return aligned(rows, undefined, '   ').map((line) => `  ${line}`);
+}
+
+function countText({ ready, wanted, scaled }: ProcessView): string {
+  if (scaled === null) return `${ready} of ${wanted}`;
+  const manifest = scaled.manifest === null ? '' : `; stellwerk.yaml says ${scaled.manifest}`;
+  return `${ready} of ${wanted} (scale, by ${scaled.by}${manifest})`;
+}
+
+/** `web1 2, web2 1`, or `web2, volume data 2.1 GiB`. */
+export function placeText({ instances, volumes }: ProcessView): string {
+  const ready = instances.filter(({ state }) => state === 'ready');
+  const hosts = [...groupBy(ready, ({ host }) => host)].map(([host, { length }]) =>
+    ready.length === 1 ? host : `${host} ${length}`,
+  );
+  const stored = volumes.map(({ name, host, bytes }) => {
+    const where = host === null || hosts.includes(host) ? '' : ` on ${host}`;
+    return `volume ${name}${bytes === null ? '' : ` ${formatBytes(bytes)}`}${where}`;
+  });
+  return [...hosts.sort(), ...stored].join(', ');
+}
+
+/** Requests per second, share of errors and mean time. Unknown values are left out at the end. */
+function trafficCells(usage: ProcessUsage | undefined): readonly string[] {
+  const [rate = null, errors = null, ms = null] = [usage?.requestsPerSecond, usage?.errorsPerSecond, usage?.meanMs].map(
+    (values) => values?.at(-1),
+  );
+  if (rate === null) return [];
+  if (rate === 0 || errors === null) return [figure(rate)];
+  return [figure(rate), `${((100 * errors) / rate).toFixed(1)} %`, ...(ms === null ? [] : [`${figure(ms)} ms`])];
+}
+
+function trafficText(usage: ProcessUsage | undefined): string {
+  return trafficCells(usage)
+    .map((cell, index) => cell + ([' requests/s', ' errors'][index] ?? ''))
+    .join(', ');
+}
+
+function figure(value: number): string {
+  return value.toFixed(value > 0 && value < 10 ? 1 : 0);
+}
+
+function jobText({ running, last, next }: JobView, now: number): string {
+  const before =
+    last === null
+      ? 'has not run yet'
+      : `last ${clockText(last.start, now)}, ${formatDuration(last.end - last.start)}, ${last.ok ? 'done' : last.text}`;
+  return `${running ? 'runs now' : before}${next === null ? '' : `   next ${clockText(next, now)}`}`;
+}
+
+/** Local time, with the date if it is a day or more away. */
+function clockText(ms: number, now: number): string {
+  return timeText(ms).slice(Math.abs(ms - now) < dayMs ? 11 : 0, 16);
+}
+
+function dateText(ms: number): string {
+  return new Date(ms).toLocaleDateString('en-GB', { day: 'numeric', month: 'long', year: 'numeric' });
+}
+
+export function certificateText({ domain, source, notAfter, problem }: CertificateView): string {
+  const state =
+    notAfter === null
+      ? 'no certificate yet'
+      : `${source === 'own' ? 'own ' : ''}certificate until ${dateText(notAfter)}`;
+  return `${domain}: ${state}${problem === null ? '' : `; ${problem}`}`;
+}
+
+export function releaseLines({ releases }: AppView): readonly string[] {
+  return table(
+    releases.map(({ number, state, at, by, commit, note }) => [
+      `r${number}`,
+      state,
+      timeText(at).slice(0, 16),
+      by,
+      `${commit?.slice(0, 7) ?? ''} ${note ?? ''}`.trim(),
+    ]),
+  );
+}
+
+/** The instances that are not ready or have no place, each with the reason. */
+export function shortfallLines(app: string, process: ProcessView, usage: UsageView | null): readonly string[] {
+  const unready = process.instances.filter(({ state }) => ['starting', 'failing', 'lost'].includes(state));
+  return [
+    ...unready.map(
+      ({ name, host, state, detail }) => `  ${name} on ${host} is ${state}${detail === null ? '' : `: ${detail}`}`,
+    ),
+    ...unplacedLines(app, process, process.ready, usage?.processes[process.name]?.peakMemoryBytes ?? null),
+  ];
+}
+
+/** Why no host takes another instance. `peakBytes`: the most that one instance has used in the last hour. */
+export function unplacedLines(
+  app: string,
+  { name, wanted, memory, cpu, unplaced }: Pick<ProcessView, 'name' | 'wanted' | 'memory' | 'cpu' | 'unplaced'>,
+  placed: number,
+  peakBytes: number | null,
+): readonly string[] {
+  if (unplaced === null) return [];
+  const lines = [
+    `${app}/${name}: ${placed} of ${wanted}. No host has room for one more (${formatBytes(memory)}, ${cpu} cores):`,
+    ...table(Object.entries(unplaced).sort(([a], [b]) => a.localeCompare(b))),
+  ];
+  if (peakBytes === null || !Object.values(unplaced).some((reason) => /B free/.test(reason))) return lines;
+  // The value is also the limit, so leave a quarter for peaks between two measurements.
+  const enough = Math.max(32, 2 ** Math.ceil(Math.log2((1.25 * peakBytes) / mebibyte)));
+  if (enough * mebibyte >= memory) return lines;
+  return [
+    ...lines,
+    `  ${name} has not used more than ${formatBytes(peakBytes)} in the last hour: memory: ${enough}Mi would do.`,
+  ];
+}
+
+/** What `stellwerk top` prints. */
+export function topLines(apps: readonly MeasuredApp[]): readonly string[] {
+  if (apps.length === 0) return ['No app is deployed. For the processes of a host: cantal top'];
+  const rows = apps.flatMap(({ name: app, processes, usage }) =>
+    [...new Set([...processes.map(({ name }) => name), ...Object.keys(usage?.processes ?? {})])].map((name) => {
+      const process = processes.find((each) => each.name === name);
+      const { memoryBytes = null, cores = null } = usage?.processes[name] ?? {};
+      const [rate = '-', errors = '-', time = '-'] = trafficCells(usage?.processes[name]);
+      return [
+        `${app}/${name}`,
+        process === undefined ? '-' : `${process.ready} of ${process.wanted}`,
+        ...[rate, errors, time],
+        memoryBytes === null ? '-' : formatBytes(memoryBytes),
+        cores?.toFixed(2) ?? '-',
+      ];
+    }),
+  );
+  const missing = [...new Set(apps.flatMap(({ usage }) => usage?.missing ?? []))];
+  return [
+    ...aligned(
+      [['PROCESS', 'READY', 'REQUESTS/S', 'ERRORS', 'TIME', 'MEMORY', 'CORES'], ...rows],
+      (column) => column > 0,
+    ),
+    ...(missing.length === 0 ? [] : [`Not included, because they do not answer: ${missing.join(', ')}`]),
+  ];
+}
