@@ -54,6 +54,23 @@ describe('data between JavaScript and Lua', () => {
     expect(textOf(await run('return { schedule = input }', input))).toBe(canonicalJson({ actions: {}, ...input }));
   });
 
+  it.each([
+    [
+      'shortened lists',
+      'for i = 1, 16 do t[i] = i end for i = 12, 16 do t[i] = nil end local _ = #t t[15] = 0 for i = 1, 10 do t[i] = nil end',
+      '{"11":11,"15":0}',
+    ],
+    ['lists in the hash part', 't[3] = 3 t[2] = 2 t[1] = 1', '[1,2,3]'],
+    ['removed keys', 't.a = 1 t[print] = 2 t[-5] = false t.a = nil t[print] = nil', '{"-5":false}'],
+  ])('reads %s', async (_what, body, text) => {
+    expect(textOf(await run(`local t = {} ${body} return require('json').encode(t)`, {}))).toBe(text);
+  });
+
+  it('never loads a source file as bytecode', async () => {
+    const result = await runScheduler({ sources: { 'main.lua': '\x1bLuaT' }, seed: 1 });
+    expect(result).toMatchObject({ kind: 'load', message: expect.stringContaining('attempt to load a binary chunk') });
+  });
+
   it('handles extreme numbers', async () => {
     const list = [0, -0, 1, -1, 2 ** 53, -(2 ** 53), 2 ** 53 + 2, 1e300, 5e-324, 0.1, 123456789.125];
     expect(textOf(await run('return { schedule = { list = input.list } }', { list }))).toBe(

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
+import { defaultLimits, runScheduler } from '../../src/verwalter/scheduler/engine.ts';
 import { createVm, type LuaVm, leastMemoryBytes } from '../../src/verwalter/scheduler/lua-vm.ts';
 
 const newVm = (): LuaVm => createVm({ memoryBytes: leastMemoryBytes, onRefused: () => {} });
@@ -25,9 +25,9 @@ describe('the VM after a round', () => {
   ])('that %s equals a new one in every byte', async (_name, body, outcome, isReused) => {
     const before = newVm();
     before.release();
-    let nowMs = 0;
     const sources = { 'main.lua': `return { scheduler = function() ${body} end }` };
-    const run = await runScheduler({ sources, input: {}, seed: 1 }, undefined, () => nowMs++);
+    const limits = { ...defaultLimits, timeLimitMs: outcome === 'time' ? 200 : 60_000 };
+    const run = await runScheduler({ sources, input: {}, seed: 1 }, limits);
     expect(run.ok ? 'ok' : run.kind).toBe(outcome);
     const after = newVm();
     expect(after.api === before.api).toBe(isReused);

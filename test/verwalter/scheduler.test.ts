@@ -367,21 +367,18 @@ describe('a round of Lua', () => {
   });
 
   it('is aborted at the memory limit, and the next round succeeds', async () => {
-    const result = await run(
-      lua('local t = {}\nwhile true do t[#t + 1] = { #t } end'),
-      {},
-      { ...short, timeLimitMs: 20_000 },
-    );
+    const small = { ...short, timeLimitMs: 20_000 };
+    const result = await run(lua('local t = {}\nwhile true do t[#t + 1] = { #t } end'), {}, small);
     expect(result).toMatchObject({
       ok: false,
       kind: 'memory',
       message: expect.stringMatching(/^scheduler\/v1\/main.lua:\d: memory limit of 64 MiB/),
     });
-    expect(await run(lua('local s = "x" while true do s = s .. s end'), {}, short)).toMatchObject({
+    expect(await run(lua('local s = "x" while true do s = s .. s end'), {}, small)).toMatchObject({
       ok: false,
       kind: 'memory',
     });
-    expect(await run(lua('return ("x"):rep(2^40)'), {}, short)).toMatchObject({
+    expect(await run(lua('return ("x"):rep(2^40)'), {}, small)).toMatchObject({
       ok: false,
       kind: 'run',
       message: expect.stringContaining('64 MiB'),
@@ -427,6 +424,18 @@ describe('the scheduler’s thread', () => {
     const result = await runner.run({ sources: lua(body), input: {}, seed: 1 });
     expect(result).toMatchObject({ ok: false, kind: 'time', message: expect.stringContaining('library call') });
     expect(await runner.run({ sources: lua('return "{}"'), input: {}, seed: 1 })).toMatchObject({ ok: true });
+  });
+
+  it('sees repeated and changed parts of the input, also in a new thread', async () => {
+    const sources = lua('return input.runtime.n .. " " .. input.parents[1].n');
+    const [one, two] = [{ n: 1 }, { n: 2 }];
+    const seen = (runtime: object, parent: object) =>
+      runner.run({ sources, input: { runtime, parents: [parent] }, seed: 1 });
+    expect(await seen(one, one)).toMatchObject({ text: '1 1' });
+    expect(await seen(one, two)).toMatchObject({ text: '1 2' });
+    expect(await seen(two, two)).toMatchObject({ text: '2 2' });
+    await runner.stop();
+    expect(await seen(two, two)).toMatchObject({ text: '2 2' });
   });
 
   it('stops when idle and restarts for the next round', async () => {

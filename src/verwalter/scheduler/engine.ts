@@ -1,11 +1,14 @@
 import { isObject } from '../canonical.ts';
+import { bytecodeOf } from './bytecode.ts';
 import { librarySource } from './library.ts';
 import type { LuaState } from './lua-api.ts';
-import { type PushMarks, pushJson, type Reading, type ReadMarks, readJson } from './lua-data.ts';
+import { type PushMarks, pushJson } from './lua-data.ts';
+import { type Reading, type ReadMarks, readJson } from './lua-to-json.ts';
 import { createVm, type LuaVm, leastMemoryBytes, luaErrorMemory, luaType, readText } from './lua-vm.ts';
 import sandboxLua from './sandbox.lua';
 import sandboxModulesLua from './sandbox-modules.lua';
 import { encodingWarnings } from './sources.ts';
+import { withTimeLimit } from './time-limit.ts';
 
 /** Limits of one round. */
 export interface SchedulerLimits {
@@ -62,20 +65,43 @@ export type SchedulerRun =
       readonly durationMs: number;
     };
 
-/** VM instructions between two checks of the time limit. They take a few microseconds. */
+/** VM instructions between two looks at the clock. They take a few microseconds. */
 const instructionsPerHook = 1000;
+/** How long a round that has exceeded its time runs again, to find the line of an endless loop. */
+const searchMs = 250;
 /** A longer debug log loses its beginning. */
 const maxLogBytes = 1024 * 1024;
 
 /**
- * Runs the scheduler once in a fresh VM, so that no state survives a round. Blocks the thread for up to `timeLimitMs`,
- * or longer inside a single C function of Lua, so call it in a worker (runner.ts).
+ * Runs the scheduler once in a fresh VM, so that no state survives a round. Blocks the thread for up to `timeLimitMs`
+ * and half a second, so call it in a worker (runner.ts). `nowMs` only measures the durations.
  */
 export async function runScheduler(
   request: SchedulerRequest,
   limits: SchedulerLimits = defaultLimits,
   nowMs: () => number = () => performance.now(),
 ): Promise<SchedulerRun> {
+  const run = runOnce(request, limits, nowMs, false);
+  if (run.ok || run.kind !== 'time') return run;
+  // The interrupted VM knows only the line of its last call. A hook knows the exact line, but halves the speed of Lua.
+  const again = runOnce(request, limits, nowMs, true);
+  const isLocated = !again.ok && again.kind === 'time' && isAtOrAfter(again.message, run.message);
+  return isLocated ? { ...run, message: again.message } : run;
+}
+
+/** Compares the positions with which two messages begin. */
+function isAtOrAfter(message: string, other: string): boolean {
+  const [file, line] = message.split(':');
+  const [otherFile, otherLine] = other.split(':');
+  return file === otherFile && Number(line) >= Number(otherLine);
+}
+
+function runOnce(
+  request: SchedulerRequest,
+  limits: SchedulerLimits,
+  nowMs: () => number,
+  isSearch: boolean,
+): SchedulerRun {
   const started = nowMs();
   const log = tailLog();
   const failure = (
@@ -111,28 +137,32 @@ export async function runScheduler(
     const { api, state } = vm;
     const times = { vm: 0, input: 0, output: 0 };
     const warnings = encodingWarnings(request.sources);
-    if (!installSandbox(vm, request, log.note, warnings, times, nowMs)) return failure('run', textAt(vm, -1));
+    const onThread = (thread: LuaState): void => {
+      running = thread;
+    };
+    if (!installSandbox(vm, request, { limits, note: log.note, onThread, warnings, times, nowMs }))
+      return failure('run', textAt(vm, -1));
     times.vm = nowMs() - started;
 
     running = state;
-    const deadline = started + limits.timeLimitMs;
-    const look = (where: LuaState): void => {
-      running = where;
-      if (nowMs() <= deadline) return;
-      // Raises the error at every instruction from now on. Otherwise a loop around pcall would never end.
-      vm.hook(where, 1, look);
-      const message = `${vm.position(where)}time limit of ${limits.timeLimitMs} ms exceeded`;
-      overTime ??= message;
-      vm.raise(where, message);
-    };
-    vm.hook(state, instructionsPerHook, look);
+    const exceeded = (where: LuaState): string =>
+      `${vm.position(where) || 'scheduler/v1: '}time limit of ${limits.timeLimitMs} ms exceeded`;
+    if (isSearch) {
+      const deadline = performance.now() + searchMs;
+      vm.hook(state, instructionsPerHook, (where) => {
+        if (performance.now() <= deadline) return;
+        overTime = exceeded(where);
+        // Unlike an error of Lua, this passes through pcall.
+        throw new Error(overTime);
+      });
+    }
 
     api.lua_pushboolean(state, request.strict === true ? 1 : 0);
     api.lua_pushboolean(state, request.input === undefined ? 0 : 1);
     api.lua_pushinteger(state, BigInt(Math.trunc(request.seed)));
-    const status = api.lua_pcallk(state, 3, 3, 0, 0, 0);
-    // The round fails even if a pcall in the scheduler has caught the timeout.
-    if (overTime !== undefined) return failure('time', overTime);
+    const limitMs = isSearch ? 2 * searchMs : limits.timeLimitMs;
+    const status = withTimeLimit(limitMs, () => api.lua_pcallk(state, 3, 3, 0, 0, 0));
+    if (status === null) return failure('time', `${exceeded(running)}${isSearch ? ' within one library call' : ''}`);
     if (status === luaErrorMemory) return memoryFailure();
     if (status !== 0) return failure('run', textAt(vm, -1));
     const kind = textAt(vm, -3);
@@ -174,14 +204,21 @@ function textAt(vm: LuaVm, index: number): string {
   return vm.api.lua_type(vm.state, index) === luaType.string ? readText(vm, vm.text(vm.state, index)) : '';
 }
 
+interface SandboxHost {
+  readonly limits: SchedulerLimits;
+  readonly note: (text: string) => void;
+  /** Gets the coroutine in which the scheduler will run. */
+  readonly onThread: (thread: LuaState) => void;
+  readonly warnings: string[];
+  readonly times: { input: number; output: number };
+  readonly nowMs: () => number;
+}
+
 /** Loads the Lua side and leaves its function for the round on the stack. */
 function installSandbox(
   vm: LuaVm,
   request: SchedulerRequest,
-  note: (text: string) => void,
-  warnings: string[],
-  times: { input: number; output: number },
-  nowMs: () => number,
+  { limits, note, onThread, warnings, times, nowMs }: SandboxHost,
 ): boolean {
   const { api, state } = vm;
   let marks: ReadMarks = { null: 0, array: 0, object: 0, readArray: 0 };
@@ -203,6 +240,7 @@ function installSandbox(
     },
     (on) => {
       timed('input', () => pushInput(vm, on, request.input, { null: 1, readArray: 2 }));
+      onThread(api.lua_tothread(on, 3));
       return 1;
     },
     (on) => {
@@ -210,6 +248,7 @@ function installSandbox(
       const tolerant = api.lua_toboolean(on, 3) === 1;
       const reading: Reading = {
         name,
+        maxBytes: limits.memoryLimitBytes,
         notFinite(path) {
           if (!tolerant) vm.raise(on, `${path}: number is not finite`);
           warnings.push(`${path.replace(/^schedule\.?/, '')}: number is not finite; null is written instead`);
@@ -217,7 +256,7 @@ function installSandbox(
         fail: (message) => vm.raise(on, message),
       };
       api.lua_settop(on, 1);
-      timed('output', () => vm.pushText(on, readJson(vm, on, marks, reading)));
+      timed('output', () => vm.pushBytes(on, readJson(vm, on, marks, reading)));
       return 1;
     },
     (on) => {
@@ -237,15 +276,21 @@ function installSandbox(
       const path = readText(vm, vm.text(on, 1));
       const own = Object.hasOwn(request.sources, path) ? request.sources[path] : undefined;
       const source = own ?? librarySource(path);
-      if (source === undefined) api.lua_pushnil(on);
-      else vm.pushText(on, source);
-      vm.pushText(on, own === undefined ? path : `scheduler/v1/${path}`);
-      return 2;
+      if (source === undefined) return 0;
+      const name = own === undefined ? `@${path}` : `@scheduler/v1/${path}`;
+      const code = bytecodeOf(source, name);
+      // Lua reports the error when it loads the text.
+      if (code === null) vm.pushText(on, source);
+      else vm.pushBytes(on, code);
+      vm.pushText(on, name);
+      vm.pushText(on, code === null ? 't' : 'b');
+      return 3;
     },
   ];
-  if (!vm.load(sandboxLua, '=sandbox')) return false;
+  const load = (text: string, name: string): boolean => vm.load(bytecodeOf(text, name) ?? text, name);
+  if (!load(sandboxLua, '=sandbox')) return false;
   for (const run of hostFunctions) api.lua_pushcclosure(state, vm.cFunction(run), 0);
-  if (!vm.load(sandboxModulesLua, '=sandbox-modules')) return false;
+  if (!load(sandboxModulesLua, '=sandbox-modules')) return false;
   return api.lua_pcallk(state, hostFunctions.length + 1, 1, 0, 0, 0) === 0;
 }
 

@@ -16,14 +16,9 @@ export interface LuaApi {
   luaL_loadbufferx(state: LuaState, text: number, bytes: number, name: number, mode: number): number;
   lua_pcallk(state: LuaState, args: number, results: number, handler: number, context: number, k: number): number;
   lua_checkstack(state: LuaState, slots: number): number;
-  lua_gettop(state: LuaState): number;
   lua_settop(state: LuaState, index: number): void;
-  lua_rotate(state: LuaState, index: number, n: number): void;
   lua_type(state: LuaState, index: number): number;
-  lua_isinteger(state: LuaState, index: number): number;
   lua_toboolean(state: LuaState, index: number): number;
-  lua_tointegerx(state: LuaState, index: number, isInteger: number): bigint;
-  lua_tonumberx(state: LuaState, index: number, isNumber: number): number;
   lua_tolstring(state: LuaState, index: number, length: number): number;
   lua_topointer(state: LuaState, index: number): number;
   lua_pushnil(state: LuaState): void;
@@ -35,11 +30,9 @@ export interface LuaApi {
   lua_pushcclosure(state: LuaState, fn: number, upvalues: number): void;
   lua_createtable(state: LuaState, items: number, fields: number): void;
   lua_setmetatable(state: LuaState, index: number): number;
-  lua_getmetatable(state: LuaState, index: number): number;
-  lua_rawget(state: LuaState, index: number): number;
   lua_rawset(state: LuaState, index: number): void;
   lua_rawseti(state: LuaState, index: number, n: bigint): void;
-  lua_next(state: LuaState, index: number): number;
+  lua_tothread(state: LuaState, index: number): LuaState;
   lua_error(state: LuaState): never;
   lua_sethook(state: LuaState, hook: number, mask: number, count: number): void;
   lua_getstack(state: LuaState, level: number, activation: number): number;

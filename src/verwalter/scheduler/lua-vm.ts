@@ -5,7 +5,7 @@ import type { LuaApi, LuaState } from './lua-api.ts';
 import { instantiate, type LuaInstance, type VmLimits } from './lua-instance.ts';
 
 /** Types of lua.h. */
-export const luaType = { nil: 0, boolean: 1, number: 3, string: 4, table: 5 } as const;
+export const luaType = { string: 4 } as const;
 export const luaErrorMemory = 4;
 const maskCount = 8;
 
@@ -16,6 +16,7 @@ export interface LuaVm {
   bytes(): Buffer;
   /** Pushes a string. Invalid Unicode becomes U+FFFD. */
   pushText(state: LuaState, text: string): void;
+  pushBytes(state: LuaState, bytes: Uint8Array): void;
   /** The string at a stack index. The value must be a string, because Lua would convert a number in place. */
   text(state: LuaState, index: number): LuaText;
   /** Raises a Lua error. */
@@ -24,8 +25,8 @@ export interface LuaVm {
   cFunction(run: (state: LuaState) => number): number;
   /** Calls `look` each time the VM has run this many instructions. */
   hook(state: LuaState, instructions: number, look: (state: LuaState) => void): void;
-  /** Compiles a text chunk; leaves the function, or the error message, on the stack. */
-  load(text: string, name: string): boolean;
+  /** Loads a text or bytecode; leaves the function, or the error message, on the stack. */
+  load(chunk: string | Uint8Array, name: string): boolean;
   /** "file:line: " of the running Lua function; empty outside of one. Allocates nothing. */
   position(state: LuaState): string;
   /** Erases the VM, so that the next one can use its instance. This must be the last call. */
@@ -81,27 +82,15 @@ export function createVm(limits: VmLimits): LuaVm {
     return pointer;
   };
   const textMode = cString('t');
+  const binaryMode = cString('b');
   const whatLine = cString('Sl');
 
-  const withText = <T>(text: string, use: (pointer: number, bytes: number) => T): T => {
-    const { length } = text;
-    if (length <= 64) {
-      const buffer = memory();
-      let i = 0;
-      for (; i < length; i++) {
-        const code = text.charCodeAt(i);
-        if (code > 127) break;
-        buffer[scratch + i] = code;
-      }
-      if (i === length) return use(scratch, length);
-    }
-    if (length * 3 <= scratchBytes) return use(scratch, memory().write(text, scratch));
-    const bytes = Buffer.byteLength(text);
-    const pointer = api.malloc(bytes);
+  const withBytes = <T>(bytes: Uint8Array, use: (pointer: number, bytes: number) => T): T => {
+    const pointer = api.malloc(bytes.length);
     // Requests an impossible size, so that Lua raises its own out-of-memory error.
     if (pointer === 0) return use(0, 0x7fff_ffff);
-    memory().write(text, pointer);
-    const result = use(pointer, bytes);
+    memory().set(bytes, pointer);
+    const result = use(pointer, bytes.length);
     api.free(pointer);
     return result;
   };
@@ -114,7 +103,11 @@ export function createVm(limits: VmLimits): LuaVm {
     state,
     bytes: memory,
     pushText(on, text) {
-      withText(text, (pointer, bytes) => api.lua_pushlstring(on, pointer, bytes));
+      if (text.length * 3 > scratchBytes) vm.pushBytes(on, Buffer.from(text));
+      else api.lua_pushlstring(on, scratch, writeText(memory(), scratch, text));
+    },
+    pushBytes(on, bytes) {
+      withBytes(bytes, (pointer, length) => api.lua_pushlstring(on, pointer, length));
     },
     text(on, index) {
       const pointer = api.lua_tolstring(on, index, lengthAt);
@@ -130,10 +123,11 @@ export function createVm(limits: VmLimits): LuaVm {
       if (hookIndex === 0) hookIndex = functions.add('hook', (running) => look(running));
       api.lua_sethook(on, hookIndex, maskCount, instructions);
     },
-    load(text, name) {
+    load(chunk, name) {
+      const isText = typeof chunk === 'string';
       const chunkName = cString(name);
-      const status = withText(text, (pointer, bytes) =>
-        api.luaL_loadbufferx(state, pointer, bytes, chunkName, textMode),
+      const status = withBytes(isText ? Buffer.from(chunk) : chunk, (pointer, bytes) =>
+        api.luaL_loadbufferx(state, pointer, bytes, chunkName, isText ? textMode : binaryMode),
       );
       api.free(chunkName);
       return status === 0;
@@ -153,6 +147,18 @@ export function createVm(limits: VmLimits): LuaVm {
     },
   };
   return vm;
+}
+
+/** Returns the number of bytes. For short ASCII texts a loop is faster than a call into Node.js. */
+function writeText(memory: Buffer, at: number, text: string): number {
+  const { length } = text;
+  if (length > 64) return memory.write(text, at);
+  for (let i = 0; i < length; i++) {
+    const code = text.charCodeAt(i);
+    if (code > 127) return memory.write(text, at);
+    memory[at + i] = code;
+  }
+  return length;
 }
 
 /** Decodes a string in the VM's memory. Invalid UTF-8 becomes U+FFFD. */

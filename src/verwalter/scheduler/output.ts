@@ -26,14 +26,23 @@ export interface OutputCheck {
   readonly strict?: boolean;
 }
 
+/** Most rounds return the same text as the previous one. */
+let last: { readonly text: string; readonly rest: string; readonly output: CheckedOutput } | null = null;
+
 /**
  * Checks the JSON text that a scheduler returned. A schedule that no node can read is an error. A value that only some
  * nodes cannot render causes a warning with its path.
  */
-export function checkOutput(
+export function checkOutput(text: string, knownHosts: ReadonlySet<string>, options: OutputCheck = {}): CheckedOutput {
+  const rest = JSON.stringify([[...knownHosts], options]);
+  if (last?.text !== text || last.rest !== rest) last = { text, rest, output: check(text, knownHosts, options) };
+  return last.output;
+}
+
+function check(
   text: string,
   knownHosts: ReadonlySet<string>,
-  { warnings: earlier = [], strict = false }: OutputCheck = {},
+  { warnings: earlier = [], strict = false }: OutputCheck,
 ): CheckedOutput {
   let value: Json;
   try {

@@ -2,10 +2,11 @@ import { Worker } from 'node:worker_threads';
 import { failingProgram, threadProgram } from '../../native/thread-program.ts';
 import { defaultLimits, type SchedulerLimits, type SchedulerRequest, type SchedulerRun } from './engine.ts';
 import { readLua } from './lua-vm.ts';
+import { changeOf } from './repeated-input.ts';
 import type { WorkerAnswer, WorkerParts, WorkerQuestion } from './worker.ts';
 
 export interface SchedulerRunner {
-  /** Requests run one after another. */
+  /** Requests run one after another. Their input must not be modified afterwards. */
   run(request: SchedulerRequest): Promise<SchedulerRun>;
   stop(): Promise<void>;
 }
@@ -21,10 +22,8 @@ export interface RunnerOptions {
 /** A thread needs about 10 MiB, and followers use it only to check that the scheduler loads. */
 const defaultIdleMs = 30_000;
 
-/**
- * Lua's hook cannot interrupt a C function, such as a pattern match. The thread is terminated after this extra time.
- */
-const graceMs = 1000;
+/** The engine enforces the time limit. A thread that has not answered after this extra time is terminated. */
+const graceMs = 5000;
 
 let lua: Uint8Array<ArrayBuffer> | null = null;
 
@@ -45,6 +44,7 @@ export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
   let worker: Worker | undefined;
   let idle: NodeJS.Timeout | undefined;
   let last: Promise<unknown> = Promise.resolve();
+  let lastInput: unknown;
   let nextId = 1;
 
   const drop = async (): Promise<void> => {
@@ -64,6 +64,7 @@ export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
           workerData: parts,
           resourceLimits: { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 4 },
         });
+        lastInput = undefined;
         worker.unref();
         worker.setMaxListeners(0);
       }
@@ -92,12 +93,13 @@ export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
         fail('run', `the scheduler's thread ended with ${code}`);
       };
       const watchdog = setTimeout(() => {
-        // Only termination stops a thread inside a C function.
         void drop();
-        fail('time', `scheduler/v1: time limit of ${limits.timeLimitMs} ms exceeded within one library call`);
+        fail('time', `scheduler/v1: time limit of ${limits.timeLimitMs} ms exceeded`);
       }, limits.timeLimitMs + graceMs);
       current.on('message', onMessage).on('error', onError).on('exit', onExit);
-      current.postMessage({ id, request, limits } satisfies WorkerQuestion);
+      const { input, ...rest } = request;
+      current.postMessage({ id, request: rest, input: changeOf(lastInput, input), limits } satisfies WorkerQuestion);
+      lastInput = input;
     });
 
   return {

@@ -17,7 +17,7 @@ local debug_setmetatable = debug.setmetatable
 -- Frozen tables: the table itself stays empty, so that every write meets __newindex. -----------------------------------
 local function store_of(t)
   local meta = raw_getmetatable(t)
-  return raw_type(meta) == 'table' and raw_rawget(meta, '__frozen') or nil
+  return meta and raw_rawget(meta, '__frozen') or nil
 end
 local remember = '; what a round must remember goes into the schedule'
 --- Makes `t` read-only in place, recursively unless `shallow`. `what` and `hint` go into the error for a write.
@@ -102,8 +102,10 @@ local function sorted_keys(t)
   return keys
 end
 
+local function ended() return nil end
 --- Iterates over a snapshot of the keys, and skips those removed in the meantime.
 local function walk(t, keys)
+  if keys == none then return ended, t, nil end
   local i = 0
   return function()
     local key, value
@@ -119,7 +121,7 @@ end
 
 function pairs(t)
   local meta = raw_getmetatable(t)
-  if raw_type(meta) == 'table' then
+  if meta then
     local store = raw_rawget(meta, '__frozen')
     if store then return walk(store, sorted_keys(store)) end
     local own = raw_rawget(meta, '__pairs')
@@ -177,7 +179,7 @@ function tostring(value)
 end
 local tostring = tostring
 function string.format(pattern, ...)
-  if raw_type(pattern) == 'string' and find(gsub(pattern, '%%%%', ''), '%%[-+ #0-9.]*p') then
+  if raw_type(pattern) == 'string' and find(pattern, '%%[-+ #0-9.]*p') and find(gsub(pattern, '%%%%', ''), '%%[-+ #0-9.]*p') then
     raw_error("string.format: '%p' shows an address and is not available", 2)
   end
   local n, args = raw_select('#', ...), { ... }
@@ -311,12 +313,12 @@ function require(name)
   if ready ~= nil then return ready end
   if broken[path] then raw_error(broken[path], 0) end
   if loading[path] then raw_error("require '" .. name .. "': the module requires itself", 2) end
-  local source, chunk_name = host_source(path .. '.lua')
+  local source, chunk_name, mode = host_source(path .. '.lua')
   if source == nil and built_in[path] ~= nil then return built_in[path] end
   if source == nil then
     raw_error("require '" .. name .. "': there is no scheduler/v1/" .. path .. '.lua, and no module of that name comes with Stellwerk', 2)
   end
-  local chunk, message = raw_load(source, '@' .. chunk_name, 't')
+  local chunk, message = raw_load(source, chunk_name, mode)
   if not chunk then failed_module(path, message) end
   loading[path] = true
   local ok, result = raw_xpcall(chunk, handler, name)
@@ -337,9 +339,9 @@ for _, name in ipairs { 'json', 'func', 'version' } do freeze(ours[name], "modul
 -- A round ----------------------------------------------------------------------------------------------------------------
 local where = 'scheduler/v1/main.lua: '
 local function load_main()
-  local source = host_source('main.lua')
+  local source, chunk_name, mode = host_source('main.lua')
   if source == nil then raw_error('there is no scheduler/v1/main.lua', 0) end
-  local chunk, message = raw_load(source, '@scheduler/v1/main.lua', 't')
+  local chunk, message = raw_load(source, chunk_name, mode)
   if not chunk then raw_error(message, 0) end
   local main = chunk()
   if raw_type(main) ~= 'table' then raw_error(where .. 'must return a table with the function scheduler, returned ' .. raw_type(main), 0) end
@@ -419,8 +421,9 @@ return function(be_strict_at_once, with_input, seed)
   if main.strict and not strict then be_strict() end
   if strict then freeze(main, 'scheduler/v1/main.lua') end
   if not with_input then return nil end
-  local input = host_input(json.null, read_array)
+  local input
   local thread = coroutine_create(function() return raw_xpcall(call, handler, main, input) end)
+  input = host_input(json.null, read_array, thread)
   local alive, success, kind, text, more = coroutine_resume(thread)
   if not alive then
     local problem = handler(success)

@@ -1,6 +1,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { runScheduler, type SchedulerLimits, type SchedulerRequest, type SchedulerRun } from './engine.ts';
 import { useLua } from './lua-vm.ts';
+import { applyChange, type InputChange } from './repeated-input.ts';
 
 // The program of the thread that runs Lua, so that a scheduler cannot block the agent's event loop.
 
@@ -11,7 +12,8 @@ export interface WorkerParts {
 
 export interface WorkerQuestion {
   readonly id: number;
-  readonly request: SchedulerRequest;
+  readonly request: Omit<SchedulerRequest, 'input'>;
+  readonly input: InputChange;
   readonly limits: SchedulerLimits;
 }
 
@@ -21,7 +23,9 @@ export interface WorkerAnswer {
 }
 
 useLua((workerData as WorkerParts).lua);
-parentPort?.on('message', async ({ id, request, limits }: WorkerQuestion) => {
-  const run = await runScheduler(request, limits);
+let lastInput: unknown;
+parentPort?.on('message', async ({ id, request, input, limits }: WorkerQuestion) => {
+  lastInput = applyChange(lastInput, input);
+  const run = await runScheduler({ ...request, input: lastInput }, limits);
   parentPort?.postMessage({ id, run } satisfies WorkerAnswer);
 });
