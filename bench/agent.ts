@@ -11,7 +11,7 @@ import { buildReplay, packKeys, parseCorpus, type RecordedSeries, readCorpus } f
 import { cpuUsOf, type Memory, type Monitor, memoryOf, startNetdata, startNodeExporter } from './monitors.ts';
 import { Peers } from './peers.ts';
 import { type BenchRow, benchRow } from './row.ts';
-import { answers, WebSocketClient } from './running-agent.ts';
+import { answers, quickstartWords, WebSocketClient } from './running-agent.ts';
 
 const programs = 20;
 const countersEach = 500;
@@ -114,6 +114,7 @@ async function measureAs(role: Role): Promise<readonly BenchRow[]> {
       }
       if (page.messages < measuredMs / periodMs) throw new Error(`the page got ${page.messages} messages only`);
       if (carbonBytes === 0) throw new Error('carbon got nothing');
+      if (role === 'leader') await checkScheduling();
       return rows(own, status, peers).map((row) => ({ ...row, figure: `${role}: ${row.figure}` }));
     } finally {
       clearInterval(scrapes);
@@ -145,8 +146,13 @@ function rows(own: Cost, status: AgentStatus, peers: Peers<Cost>): readonly Benc
       const figure = `CPU per metric${cost === undefined ? '' : ` (${peer} has ${cost.metrics})`}`;
       const resident = { bench, figure: 'resident memory', value: own.memory.all, unit: 'MiB' };
       return [
-        peers.row({ bench, figure, value: perMetric(own), unit: 'µs/s' }, peer, perMetric),
-        peers.row(resident, peer, ({ memory }) => memory.all),
+        peers.row(
+          { bench, figure, value: perMetric(own), unit: 'µs/s' },
+          peer,
+          perMetric,
+          peer === 'netdata' ? { maxRatio: 0.25 } : undefined,
+        ),
+        peers.row(resident, peer, ({ memory }) => memory.all, peer === 'netdata' ? { maxValue: 70 } : undefined),
       ];
     }),
   ];
@@ -209,7 +215,7 @@ function agentWords(folder: string, carbonPort: number, role: Role): readonly st
   );
   return [
     ...[join(packageRoot(), 'bin/stellwerk.js'), 'agent', '--port', String(agentPort), '--carbon-dir', carbon],
-    ...['--config-dir', join(packageRoot(), 'examples/quickstart'), '--storage-dir', join(folder, 'storage')],
+    ...[...quickstartWords(folder), '--storage-dir', join(folder, 'storage')],
     ...['--log-dir', join(folder, 'log'), ...(role === 'leader' ? [] : ['--never-leader'])],
   ];
 }
@@ -220,6 +226,13 @@ async function text(url: string): Promise<string> {
 
 interface AgentStatus {
   readonly health: { readonly series: number; readonly historyBytes: number; readonly historySamples: number };
+}
+
+async function checkScheduling(): Promise<void> {
+  const { schedule_id, errors, failed_roles } = JSON.parse(await text(`http://127.0.0.1:${agentPort}/v1/status`));
+  if (schedule_id === null || Object.keys(errors).length + failed_roles.length > 0) {
+    throw new Error(`the leader does not schedule and render: ${JSON.stringify({ errors, failed_roles })}`);
+  }
 }
 
 async function agentStatus(): Promise<AgentStatus> {

@@ -1,4 +1,10 @@
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { packageRoot } from '../src/native/load.ts';
+import { isMachineBusy } from './busy.ts';
 import { answer, endMeasurement, measureIsolated } from './isolated.ts';
+import { messageOf } from './programs.ts';
+import { comparison, newRun, type Run, readRun, storeRun } from './results.ts';
 import { type BenchRow, lineOf } from './row.ts';
 
 interface Entry {
@@ -52,7 +58,7 @@ const benches: Readonly<Record<string, Entry>> = {
     load: () => import('./replay.ts'),
   },
   scheduler: {
-    about: 'a round of the scheduler for 1 000 nodes beside the same Lua under lua5.4',
+    about: 'a round of the scheduler for 1 000 and for 20 nodes beside the same Lua under lua5.4',
     load: () => import('./scheduler.ts'),
   },
   remote: {
@@ -95,15 +101,59 @@ const [first] = words;
 const own = process.send !== undefined && first !== undefined ? benches[first] : undefined;
 if (own !== undefined) await answer(async () => (await own.load()).measure());
 
-const names = words.filter((word) => !word.startsWith('--'));
-const options = words.filter((word) => word.startsWith('--'));
-const unknown = [...names.filter((name) => !(name in benches)), ...options.filter((option) => option !== '--json')];
-if (unknown.length > 0) {
-  const list = Object.entries(benches).map(([name, { about }]) => `  ${name.padEnd(12)}${about}`);
-  process.stderr.write(
-    `bench: unknown ${unknown.join(', ')}\nusage: npm run bench -- [NAME …] [--json]\n${list.join('\n')}\n`,
-  );
-  process.exit(2);
+const usage = `usage: npm run bench -- [NAME …] [--json] [--compare FILE]   measure, and compare with a stored run
+       npm run bench -- --compare FILE --compare FILE        compare two stored runs
+${Object.entries(benches)
+  .map(([name, { about }]) => `  ${name.padEnd(14)}${about}\n`)
+  .join('')}`;
+
+interface Choice {
+  readonly names: readonly string[];
+  readonly asJson: boolean;
+  readonly help: boolean;
+  readonly stored: readonly Run[];
+}
+
+function readChoice(): Choice {
+  try {
+    const { values, positionals: names } = parseArgs({
+      args: words,
+      allowPositionals: true,
+      options: { json: { type: 'boolean' }, help: { type: 'boolean' }, compare: { type: 'string', multiple: true } },
+    });
+    const { json = false, help = false, compare = [] } = values;
+    const unknown = names.filter((name) => !Object.hasOwn(benches, name));
+    if (unknown.length > 0) throw new Error(`unknown ${unknown.join(', ')}`);
+    if (compare.length > (names.length > 0 || json ? 1 : 2)) throw new Error('--compare is given too often');
+    // npm changes to the folder of the package.
+    const stored = compare.map((file) => readRun(resolve(process.env.INIT_CWD ?? '', file)));
+    return { names, asJson: json, help, stored };
+  } catch (error) {
+    process.stderr.write(`bench: ${messageOf(error)}\n${usage}`);
+    process.exit(2);
+  }
+}
+
+async function measureAll({ names, asJson }: Choice): Promise<Run> {
+  const rows: BenchRow[] = [];
+  const run = { ...newRun(packageRoot(), new Date()), rows };
+  let file = '';
+  for (const [name, { flags = [] }] of Object.entries(benches)) {
+    if (names.length > 0 && !names.includes(name)) continue;
+    const wasBusy = await isMachineBusy();
+    const measured = await measureIsolated(process.argv[1] ?? '', name, flags);
+    const busy = wasBusy || (await isMachineBusy());
+    for (const row of measured) {
+      rows.push({ ...row, busy });
+      if (!asJson) process.stdout.write(`${lineOf({ ...row, busy })}\n`);
+    }
+    // After each benchmark, so that an interrupted run keeps its results.
+    file = storeRun(join(packageRoot(), 'bench', 'results'), run);
+  }
+  if (asJson) process.stdout.write(`${JSON.stringify(rows, null, 2)}\n`);
+  process.stderr.write(`bench: stored in ${file}\n`);
+  process.exitCode = rows.some(({ failure }) => failure !== null) ? 1 : 0;
+  return run;
 }
 
 for (const [signal, code] of [['SIGINT', 130] as const, ['SIGTERM', 143] as const]) {
@@ -112,14 +162,11 @@ for (const [signal, code] of [['SIGINT', 130] as const, ['SIGTERM', 143] as cons
     process.exit(code);
   });
 }
-const asJson = options.includes('--json');
-const rows: BenchRow[] = [];
-for (const [name, { flags = [] }] of Object.entries(benches)) {
-  if (names.length > 0 && !names.includes(name)) continue;
-  for (const row of await measureIsolated(process.argv[1] ?? '', name, flags)) {
-    rows.push(row);
-    if (!asJson) process.stdout.write(`${lineOf(row)}\n`);
-  }
+const choice = readChoice();
+if (choice.help) process.stdout.write(usage);
+else {
+  const [before, second] = choice.stored;
+  const after = second ?? (await measureAll(choice));
+  const out = choice.asJson ? process.stderr : process.stdout;
+  if (before !== undefined) out.write(`${comparison(before, after).join('\n')}\n`);
 }
-if (asJson) process.stdout.write(`${JSON.stringify(rows, null, 2)}\n`);
-process.exitCode = rows.some(({ failure }) => failure !== null) ? 1 : 0;

@@ -30,6 +30,7 @@ export async function nativeLua(
       `local function plain(t) return t or {} end
       package.loaded.json = { array = plain, object = plain, null = {} }
       package.loaded.func = {}
+      package.loaded['stellwerk/json'], package.loaded['stellwerk/func'] = package.loaded.json, package.loaded.func
       log = { info = print, warn = print, debug = print }
       for path, text in pairs(dofile 'library.lua') do
         package.preload[path:gsub('%.lua$', '')] = load(text, '@' .. path)

@@ -15,6 +15,8 @@ export interface BenchRow {
   readonly met: boolean | null;
   /** Why the value, or that of the peer, could not be measured. */
   readonly failure: string | null;
+  /** Other programs used the processors just before or after the benchmark. */
+  readonly busy?: boolean;
 }
 
 export interface OwnFigure {
@@ -27,6 +29,7 @@ export interface OwnFigure {
 /** The limits for a result: a multiple of the comparable program's value, an absolute value, or both. */
 export interface Aim {
   readonly maxRatio?: number;
+  readonly minRatio?: number;
   readonly maxValue?: number;
 }
 
@@ -59,29 +62,31 @@ export function failedRow(bench: string, figure: string, failure: string): Bench
 export function lineOf(row: BenchRow): string {
   const { value, unit, peer, peerValue, failure } = row;
   if (value === null) return `${row.bench}: ${row.figure}: NOT measured: ${failure}`;
-  const own = `${row.bench}: ${row.figure}: ${number(value)} ${unit}`;
+  const own = `${row.bench}: ${row.figure}: ${numberText(value)} ${unit}`;
   const other =
-    failure === null ? (peerValue === null ? '' : `${number(peerValue)} ${unit}`) : `NOT measured: ${failure}`;
+    failure === null ? (peerValue === null ? '' : `${numberText(peerValue)} ${unit}`) : `NOT measured: ${failure}`;
   const ratio = row.ratio === null ? '' : `  | ${row.ratio.toFixed(2)} ×`;
   const aim = row.met === null ? '' : `  | aim ${row.aim}: ${row.met ? 'met' : 'NOT met'}`;
-  return own + (peer === null || other === '' ? '' : `  | ${peer}: ${other}`) + ratio + aim;
+  const busy = row.busy ? '  | busy machine' : '';
+  return own + (peer === null || other === '' ? '' : `  | ${peer}: ${other}`) + ratio + aim + busy;
 }
 
-function number(value: number): string {
+export function numberText(value: number): string {
   return value >= 100 ? value.toFixed(0) : value >= 10 ? value.toFixed(1) : value.toFixed(3);
 }
 
 function wordAim(aim: Aim, unit: string): string {
   const parts: string[] = [];
   if (aim.maxRatio !== undefined) parts.push(`≤ ${aim.maxRatio} × peer`);
+  if (aim.minRatio !== undefined) parts.push(`≥ ${aim.minRatio} × peer`);
   if (aim.maxValue !== undefined) parts.push(`≤ ${aim.maxValue} ${unit}`);
   return parts.join(', ');
 }
 
-function meets({ maxRatio, maxValue }: Aim, value: number, ratio: number | null): boolean | null {
+function meets({ maxRatio, minRatio, maxValue }: Aim, value: number, ratio: number | null): boolean | null {
   if (maxValue !== undefined && value > maxValue) return false;
-  if (maxRatio === undefined) return true;
-  return ratio === null ? null : ratio <= maxRatio;
+  if (maxRatio === undefined && minRatio === undefined) return true;
+  return ratio === null ? null : ratio <= (maxRatio ?? ratio) && ratio >= (minRatio ?? ratio);
 }
 
 export function median(values: readonly number[]): number {

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { packageRoot } from '../src/native/load.ts';
@@ -15,6 +15,16 @@ export function exporter(path: string, counters: number): ChildProcess {
   });
 }
 
+/** The quickstart's scheduler and templates for this one node. No tree runs, so roles are rendered but not applied. */
+export function quickstartWords(folder: string): readonly string[] {
+  const config = join(folder, 'config');
+  for (const part of ['scheduler', 'templates', 'runtime']) {
+    cpSync(join(packageRoot(), 'examples/quickstart', part), join(config, part), { recursive: true });
+  }
+  writeFileSync(join(config, 'runtime/quickstart/nodes.yaml'), 'nodes:\n  bench: { ip: 127.0.0.1, web_port: 28400 }\n');
+  return ['--config-dir', config, '--hostname', 'bench', '--dry-run', '--lithos-master', join(folder, 'master.yaml')];
+}
+
 /** Reads its receivers from FOLDER/carbon. */
 export function agent(folder: string, port: number): ChildProcess {
   const dirs = ['storage', 'log', 'carbon'].map((name) => join(folder, name));
@@ -22,7 +32,7 @@ export function agent(folder: string, port: number): ChildProcess {
   const [storage = '', log = '', carbon = ''] = dirs;
   const words = [
     ...[join(packageRoot(), 'bin/stellwerk.js'), 'agent', '--port', String(port), '--carbon-dir', carbon],
-    ...['--config-dir', join(packageRoot(), 'examples/quickstart'), '--storage-dir', storage, '--log-dir', log],
+    ...[...quickstartWords(folder), '--storage-dir', storage, '--log-dir', log],
   ];
   return spawn(process.execPath, words, { stdio: 'ignore' });
 }

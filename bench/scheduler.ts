@@ -1,23 +1,31 @@
-import { canonicalJson, type Json, type JsonObject } from '../src/verwalter/canonical.ts';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { packageRoot } from '../src/native/load.ts';
+import type { Json, JsonObject } from '../src/verwalter/canonical.ts';
 import type { Member } from '../src/verwalter/ports.ts';
-import { schedulerInput } from '../src/verwalter/round/input.ts';
-import {
-  defaultLimits,
-  runScheduler,
-  type SchedulerRequest,
-  type SchedulerRun,
-} from '../src/verwalter/scheduler/engine.ts';
-import { checkOutput } from '../src/verwalter/scheduler/output.ts';
-import { startRunner } from '../src/verwalter/scheduler/runner.ts';
+import { type InputParts, schedulerInput } from '../src/verwalter/round/input.ts';
+import { runInput } from '../src/verwalter/round/round.ts';
+import { defaultLimits, runScheduler } from '../src/verwalter/scheduler/engine.ts';
+import { type SchedulerRunner, startRunner } from '../src/verwalter/scheduler/runner.ts';
 import { nativeLua, nativeName } from './native-lua.ts';
 import { itself, Peers } from './peers.ts';
-import { type BenchRow, benchRow, median } from './row.ts';
+import { type BenchRow, benchRow, median, type OwnFigure } from './row.ts';
 import mainLua from './scheduler.lua';
 
-const nodeCount = 1000;
-const roleCount = 50;
-const instanceCount = 10_000;
-const rounds = 7;
+interface Size {
+  readonly nodeCount: number;
+  readonly roleCount: number;
+  readonly instanceCount: number;
+  /** Between two runs of the peer. */
+  readonly rounds: number;
+}
+
+const large: Size = { nodeCount: 1000, roleCount: 50, instanceCount: 10_000, rounds: 3 };
+const small: Size = { nodeCount: 20, roleCount: 8, instanceCount: 200, rounds: 50 };
+/** A busy machine must not end the benchmark. */
+const limits = { ...defaultLimits, timeLimitMs: 60_000 };
+const turns = 3;
+const sources = { 'main.lua': mainLua };
 const now = 1_800_000_000_000;
 
 /** Processor time of this process, comparable with os.clock() in Lua. Other load on the machine does not affect it. */
@@ -33,76 +41,63 @@ function hostOf(index: number): string {
   return `node${String(index).padStart(4, '0')}`;
 }
 
-const members = Array.from(
-  { length: nodeCount - 1 },
-  (_, index): Member => ({
-    id: hex(index + 1),
-    addr: `10.0.${(index + 1) >> 8}.${(index + 1) & 255}:8379`,
-    hostname: hostOf(index + 1),
-    name: `${hostOf(index + 1)}.example.org`,
-    knownSince: now - 86_400_000,
-    lastReportDirect: now - 300 - index,
-    liveness: 'alive',
-    schedule: { timestamp: now - 5000, hash: 'a'.repeat(64), origin: hex(0) },
-    errors: 0,
-  }),
-);
+type Cluster = Pick<InputParts, 'members' | 'runtime' | 'metrics'>;
 
-const runtime: JsonObject = {
-  nodes: Object.fromEntries(
-    Array.from({ length: nodeCount }, (_, index): [string, Json] => [
-      hostOf(index),
-      { cpu: 8000, memory: 32_768, labels: { zone: `z${index % 3}`, disk: index % 2 === 0 ? 'ssd' : 'hdd' } },
-    ]),
-  ),
-  roles: Object.fromEntries(
-    Array.from({ length: roleCount }, (_, index): [string, Json] => [
-      `role${String(index).padStart(2, '0')}`,
-      {
-        count: instanceCount / roleCount,
-        cpu: 100 + ((index * 37) % 300),
-        memory: 256 + ((index * 91) % 1024),
-        image: `app-v1.${index}`,
-        labels: index % 5 === 0 ? { disk: 'ssd' } : {},
-        max_per_node: 4,
-      },
-    ]),
-  ),
-};
+function clusterOf({ nodeCount, roleCount, instanceCount }: Size): Cluster {
+  const members = Array.from(
+    { length: nodeCount - 1 },
+    (_, index): Member => ({
+      id: hex(index + 1),
+      addr: `10.0.${(index + 1) >> 8}.${(index + 1) & 255}:8379`,
+      hostname: hostOf(index + 1),
+      name: `${hostOf(index + 1)}.example.org`,
+      knownSince: now - 86_400_000,
+      lastReportDirect: now - 300 - index,
+      liveness: 'alive',
+      schedule: { timestamp: now - 5000, hash: 'a'.repeat(64), origin: hex(0) },
+      errors: 0,
+    }),
+  );
 
-/** Two rules per node with six samples each, as cantal answers them. */
-const metrics: JsonObject = Object.fromEntries(
-  Array.from({ length: nodeCount }, (_, index): [string, Json] => {
-    const series = (base: number): Json => [
-      'SingleSeries',
-      {},
-      ['Float', [0, 1, 2, 3, 4, 5].map((age) => base + ((index * 7 + age) % 13) / 7)],
-      [0, 1, 2, 3, 4, 5].map((age) => now - age * 2000),
-    ];
-    return [hex(index), { errors: series(0), requests: series(100) }];
-  }),
-);
+  const runtime: JsonObject = {
+    nodes: Object.fromEntries(
+      Array.from({ length: nodeCount }, (_, index): [string, Json] => [
+        hostOf(index),
+        { cpu: 8000, memory: 32_768, labels: { zone: `z${index % 3}`, disk: index % 2 === 0 ? 'ssd' : 'hdd' } },
+      ]),
+    ),
+    roles: Object.fromEntries(
+      Array.from({ length: roleCount }, (_, index): [string, Json] => [
+        `role${String(index).padStart(2, '0')}`,
+        {
+          count: instanceCount / roleCount,
+          cpu: 100 + ((index * 37) % 300),
+          memory: 256 + ((index * 91) % 1024),
+          image: `app-v1.${index}`,
+          labels: index % 5 === 0 ? { disk: 'ssd' } : {},
+          max_per_node: 4,
+        },
+      ]),
+    ),
+  };
 
-interface Lap {
-  readonly assemble: number;
-  readonly engine: number;
-  readonly run: Extract<SchedulerRun, { ok: true }>;
-  readonly check: number;
-  readonly diff: number;
-  readonly total: number;
-  readonly data: JsonObject;
-  readonly input: JsonObject;
+  /** Two rules per node with six samples each, as cantal answers them. */
+  const metrics: JsonObject = Object.fromEntries(
+    Array.from({ length: nodeCount }, (_, index): [string, Json] => {
+      const series = (base: number): Json => [
+        'SingleSeries',
+        {},
+        ['Float', [0, 1, 2, 3, 4, 5].map((age) => base + ((index * 7 + age) % 13) / 7)],
+        [0, 1, 2, 3, 4, 5].map((age) => now - age * 2000),
+      ];
+      return [hex(index), { errors: series(0), requests: series(100) }];
+    }),
+  );
+  return { members, runtime, metrics };
 }
 
-const hosts = new Set(Array.from({ length: nodeCount }, (_, index) => hostOf(index)));
-
-/**
- * The leader's work in a round, in a single thread. The product runs the scheduler in a worker, which is measured
- * separately.
- */
-async function lap(last: JsonObject, lastText: string): Promise<Lap> {
-  const started = cpuMs();
-  const input = schedulerInput({
+function inputOf({ members, runtime, metrics }: Cluster, last: JsonObject): JsonObject {
+  return schedulerInput({
     nowMs: now,
     self: { id: hex(0), addr: '10.0.0.0:8379', hostname: hostOf(0), name: hostOf(0) },
     epoch: 7,
@@ -117,134 +112,100 @@ async function lap(last: JsonObject, lastText: string): Promise<Lap> {
     metricsMissing: [],
     previous: { hash: 'a'.repeat(64), timestamp: now - 5000, durationMs: 300 },
   });
-  const assembled = cpuMs();
-  const run = await runScheduler(requestOf(input), defaultLimits, cpuMs);
-  if (!run.ok) throw new Error(`${run.message}${run.traceback}`);
-  const ran = cpuMs();
-  const output = checkOutput(run.text ?? '', hosts);
-  if (!output.ok) throw new Error(output.error);
-  if (output.warnings.length > 0) throw new Error(output.warnings[0]);
-  const checked = cpuMs();
-  const changed = canonicalJson(output.data) !== lastText;
-  const ended = cpuMs();
-  if (changed && lastText !== '') throw new Error('a round that changes nothing gave another schedule');
-  return {
-    assemble: assembled - started,
-    engine: ran - assembled,
-    run,
-    check: checked - ran,
-    diff: ended - checked,
-    total: ended - started,
-    data: output.data,
-    input,
-  };
 }
 
-function requestOf(input: JsonObject): SchedulerRequest {
-  return { sources: { 'main.lua': mainLua }, input, seed: 1 };
+interface Lap {
+  readonly ms: number;
+  readonly data: JsonObject;
+  readonly hash: string;
 }
 
-/**
- * A leader's round for 1000 nodes with 10 000 instances of 50 roles. The first round places everything; in the
- * following ones nothing changes. Debian's lua5.4 runs the same main.lua and modules with the same tables, without a
- * sandbox.
- */
-export async function measure(): Promise<readonly BenchRow[]> {
-  const first = await lap({}, '');
-  const text = canonicalJson(first.data);
-  const laps: Lap[] = [];
-  await lap(first.data, text);
-  for (let round = 0; round < rounds; round++) laps.push(await lap(first.data, text));
-  const of = (value: (lap: Lap) => number): number => median(laps.map(value));
-  const placing: number[] = [];
-  for (let round = 0; round < rounds; round++) placing.push((await lap({}, '')).total);
-  const thread = await throughWorker(laps.map(({ input }) => requestOf(input)));
-  const transport = Math.max(0, thread - of(({ engine }) => engine));
-  const lua = of(({ run }) => run.times.lua);
+/** A round as the leader performs it, from assembling the input to the checked schedule. Counts all threads. */
+async function lap(runner: SchedulerRunner, cluster: Cluster, last: JsonObject): Promise<Lap> {
+  const started = cpuMs();
+  const input = inputOf(cluster, last);
+  const { outcome } = await runInput({ runner, sources, input, strictScheduler: false, strictSchedule: true });
+  if (!outcome.ok) throw new Error(outcome.error);
+  return { ms: cpuMs() - started, data: outcome.data, hash: outcome.hash };
+}
+
+function row(figure: string, value: number, unit = 'ms'): OwnFigure {
+  return { bench: 'scheduler', figure, value, unit };
+}
+
+/** Rounds that change nothing, in turns with the peer. */
+async function atRest(runner: SchedulerRunner, size: Size, first: Lap): Promise<{ own: OwnFigure; peers: Peers }> {
+  const cluster = clusterOf(size);
   const peers = new Peers();
-  const input = { now, parents: [first.data], runtime, metrics, actions: {}, ...peersAsInput() };
-  await peers.measure(nativeName, () => nativeLua([input], rounds));
-  const row = (figure: string, value: number) => ({ bench: 'scheduler', figure, value, unit: 'ms' });
-  const what = `${nodeCount} nodes, ${instanceCount} instances, ${roleCount} roles`;
-  const mib = Math.max(first.run.memoryBytes, ...laps.map(({ run }) => run.memoryBytes)) / 1024 / 1024;
-  return [
-    benchRow(row(`CPU time of a round that changes nothing, ${what}`, of(({ total }) => total) + transport), {
-      maxValue: 1000,
-    }),
-    benchRow(row('CPU time of a round that places everything', median(placing) + transport), { maxValue: 1000 }),
-    benchRow(row('CPU time of the same as the first round of a process, compiling included', first.total), {
-      maxValue: 1000,
-    }),
-    benchRow({ bench: 'scheduler', figure: 'memory of the VM', value: mib, unit: 'MiB' }, { maxValue: 256 }),
-    peers.row(row('of a round: main.lua itself', lua), nativeName, itself),
-    benchRow(
-      row(
-        'of a round: input assembled, with its seed',
-        of(({ assemble }) => assemble),
-      ),
-    ),
-    benchRow(
-      row(
-        'of a round: a VM made',
-        of(({ run }) => run.times.vm),
-      ),
-    ),
-    benchRow(
-      {
-        ...row(
-          'of a round: input into Lua',
-          of(({ run }) => run.times.input),
-        ),
-        peer: 'main.lua',
-        peerValue: lua,
-      },
-      { maxRatio: 1 },
-    ),
-    benchRow(
-      row(
-        'of a round: output out of Lua',
-        of(({ run }) => run.times.output),
-      ),
-    ),
-    benchRow(
-      row(
-        'of a round: output checked and hashed',
-        of(({ check }) => check),
-      ),
-    ),
-    benchRow(row('of a round: to the thread of Lua and back', transport)),
-    benchRow(
-      row(
-        'of a round: compared with the last',
-        of(({ diff }) => diff),
-      ),
-    ),
-  ];
+  const times: number[] = [];
+  // Turn 0 warms up.
+  for (let turn = 0; turn <= turns; turn++) {
+    for (let round = 0; round < size.rounds; round++) {
+      const { ms, hash } = await lap(runner, cluster, first.data);
+      if (hash !== first.hash) throw new Error('a round that changes nothing gave another schedule');
+      if (turn > 0) times.push(ms);
+    }
+    if (turn > 0) await peers.measure(nativeName, () => nativeLua([inputOf(cluster, first.data)], size.rounds));
+  }
+  const what = `${size.nodeCount} nodes, ${size.instanceCount} instances, ${size.roleCount} roles`;
+  return { own: row(`CPU time of a round that changes nothing, ${what}`, median(times)), peers };
 }
 
-/** Median time of the same rounds in the product's worker. */
-async function throughWorker(requests: readonly SchedulerRequest[]): Promise<number> {
-  const runner = startRunner();
+/** Each round has another number of instances, so that nothing of the last one can be reused. */
+async function placingMs(runner: SchedulerRunner): Promise<number> {
   const times: number[] = [];
-  try {
-    for (const request of requests) {
-      const from = cpuMs();
-      const run = await runner.run(request);
-      if (!run.ok) throw new Error(run.message);
-      times.push(cpuMs() - from);
-    }
-  } finally {
-    await runner.stop();
+  for (let round = 1; round <= large.rounds; round++) {
+    const cluster = clusterOf({ ...large, instanceCount: large.instanceCount + round * large.roleCount });
+    times.push((await lap(runner, cluster, {})).ms);
   }
   return median(times);
 }
 
-function peersAsInput(): JsonObject {
-  return {
-    current_id: hex(0),
-    current_host: hostOf(0),
-    peers: Object.fromEntries(
-      members.map(({ id, hostname, lastReportDirect }) => [id, { hostname, last_report_direct: lastReportDirect }]),
-    ),
-  };
+async function partsOf(input: JsonObject): Promise<readonly BenchRow[]> {
+  const runs = [];
+  for (let round = 0; round < 5; round++) {
+    const run = await runScheduler({ sources, input, seed: 1 }, limits, cpuMs);
+    if (!run.ok) throw new Error(run.message);
+    runs.push(run);
+  }
+  const times = runs.map((run) => run.times);
+  const parts = [
+    ['vm', 'a VM made'],
+    ['input', 'input into Lua'],
+    ['lua', 'main.lua itself'],
+    ['output', 'output out of Lua'],
+  ] as const;
+  return [
+    ...parts.map(([part, name]) => benchRow(row(`of it: ${name}`, median(times.map((each) => each[part]))))),
+    benchRow(row('memory of the VM', Math.max(...runs.map((run) => run.memoryBytes)) / 2 ** 20, 'MiB'), {
+      maxValue: 256,
+    }),
+  ];
+}
+
+/** Debian's lua5.4 runs the same main.lua and modules with the same tables, without a sandbox. */
+export async function measure(): Promise<readonly BenchRow[]> {
+  const runner = startRunner({
+    workerUrl: pathToFileURL(join(packageRoot(), 'dist', 'scheduler-worker.cjs')),
+    limits,
+  });
+  try {
+    const first = await lap(runner, clusterOf(large), {});
+    const many = await atRest(runner, large, first);
+    const placing = await placingMs(runner);
+    const few = await atRest(runner, small, await lap(runner, clusterOf(small), {}));
+    const more = few.own.value - median(few.peers.values(nativeName));
+    return [
+      many.peers.row(many.own, nativeName, itself, { maxRatio: 3, maxValue: 1000 }),
+      ...(await partsOf(inputOf(clusterOf(large), first.data))),
+      benchRow(row('CPU time of a round that places everything', placing), { maxValue: 1000 }),
+      benchRow(row('CPU time of the same as the first round of a process, compiling included', first.ms), {
+        maxValue: 1000,
+      }),
+      few.peers.row(few.own, nativeName, itself),
+      ...(Number.isNaN(more) ? [] : [benchRow(row('of it: more than the peer', more), { maxValue: 3 })]),
+    ];
+  } finally {
+    await runner.stop();
+  }
 }

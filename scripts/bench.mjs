@@ -1,4 +1,4 @@
-// npm run bench -- [NAME …] [--json]
+// npm run bench -- [NAME …] [--json] [--compare FILE]
 import { join } from 'node:path';
 import { buildAll, buildTools } from './build.mjs';
 import { root, run } from './run.mjs';
