@@ -1,5 +1,5 @@
 import { type Access, type AccessControl, type Asked, type Decision, retryAfter } from './access.ts';
-import type { Audit } from './audit.ts';
+import { type Audit, type AuditEntry, buttonOf } from './audit.ts';
 import { type Body, isCbor, parseBody } from './body.ts';
 import { type Proof, proofHeaders, proveReply } from './cluster-auth.ts';
 import { fileAnswer, heldBytes } from './file-answer.ts';
@@ -88,13 +88,15 @@ export function answerer({ access, router, files, audit }: Parts) {
     const startMs = performance.now();
     let route: Route | null = null;
     let principal: string | null = null;
+    let button: Pick<AuditEntry, 'command'> = {};
     const note = (status: number, error: string | null, action: string | null = null): void => {
       const changes = route === null ? mayHaveBody(incoming) && status === 403 : route.method === 'POST';
-      if (!changes || route?.access === 'read') return;
+      const isForbidden = status === 403 && principal !== null;
+      if (!(changes || isForbidden) || route?.access === 'read') return;
       // Does not log successful requests of peers, but logs attempts to pose as one.
       if (route?.access === 'cluster' && status < 400) return;
       const tookMs = Math.round(performance.now() - startMs);
-      audit({ principal, address: incoming.remoteAddress, method, path, status, error, action, tookMs });
+      audit({ principal, address: incoming.remoteAddress, method, path, status, error, action, tookMs, ...button });
     };
     const refuse = (status: number, error: string, headers: Answer['headers'] = []): Answer => {
       note(status, error);
@@ -149,6 +151,7 @@ export function answerer({ access, router, files, audit }: Parts) {
     const parsed = route.method === 'POST' ? parseBody(body.bytes, type, takesForm) : noBody;
     if (parsed.kind === 'refused') return refuse(parsed.status, parsed.error);
     const query = new URLSearchParams(incoming.queryText);
+    if (byRole && parsed.kind === 'value') button = buttonOf(parsed.value);
     if (parsed.kind === 'form') for (const [name, value] of parsed.fields) query.append(name, value);
     const { idempotencyKey, deadline } = incoming;
     const gzip = encodingsAccepted(incoming.acceptEncoding).has('gzip');
