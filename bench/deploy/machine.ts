@@ -1,0 +1,99 @@
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+/** Reaps orphans, and exits when its input ends. So no process outlives a test that was killed. */
+const init = "$SIG{CHLD} = 'IGNORE'; $| = 1; print qq(up\\n); 1 while <STDIN>";
+
+/** Processes in their own pid and mount namespaces. They can all be ended at once, as by a power failure. */
+export class Machine {
+  readonly #unshare: ChildProcess;
+  readonly #init: number;
+
+  private constructor(unshare: ChildProcess) {
+    const [pid] = childrenOf(unshare.pid);
+    if (pid === undefined) throw new Error('unshare(1) cannot create a pid namespace');
+    this.#unshare = unshare;
+    this.#init = pid;
+  }
+
+  /** `within`: the words that run a program in its network namespace. */
+  static async boot([program = '', ...within]: readonly string[]): Promise<Machine> {
+    const words = [
+      ...within,
+      'unshare',
+      '--mount',
+      '--pid',
+      '--fork',
+      '--kill-child',
+      '--mount-proc',
+      'perl',
+      '-e',
+      init,
+    ];
+    const unshare = spawn(program, words, { stdio: ['pipe', 'pipe', 'inherit'] });
+    await once(unshare.stdout, 'readable');
+    return new Machine(unshare);
+  }
+
+  /** Returns nsenter(1), which is the parent of the program. */
+  spawn(words: readonly string[], { cwd = '/', ...options }: SpawnOptions): ChildProcess {
+    const enter = ['--target', String(this.#init), '--pid', '--mount', '--net', '--', 'env', `--chdir=${cwd}`];
+    return spawn('nsenter', [...enter, ...words], options);
+  }
+
+  /** Translates a pid of the machine into one that this process can use. */
+  outerPid(pid: number): number {
+    const depth = pidsOf(this.#init).length - 1;
+    const namespace = readlinkSync(`/proc/${this.#init}/ns/pid`);
+    const isInside = (outer: number): boolean => {
+      const level = pidsOf(outer).length - 1;
+      if (level > depth) return isInside(Number(statusOf(outer, 'PPid')));
+      return level === depth && readlinkSync(`/proc/${outer}/ns/pid`) === namespace;
+    };
+    const found = readdirSync('/proc')
+      .map(Number)
+      .find((outer) => pidsOf(outer)[depth] === pid && isInside(outer));
+    if (found === undefined) throw new Error(`the machine has no process ${pid}`);
+    return found;
+  }
+
+  /** Resolves when all its processes have ended. */
+  async halt(): Promise<void> {
+    this.#unshare.stdin?.end();
+    if (isRunning(this.#unshare)) await once(this.#unshare, 'exit');
+  }
+}
+
+/** Signals the program of `Machine.spawn`, and waits for its end. */
+export async function endProgram(parent: ChildProcess, signal: NodeJS.Signals): Promise<void> {
+  while (isRunning(parent)) {
+    const [pid] = childrenOf(parent.pid);
+    if (pid === undefined) await sleep(5);
+    else await Promise.all([once(parent, 'exit'), process.kill(pid, signal)]);
+  }
+}
+
+export function isRunning({ exitCode, signalCode }: ChildProcess): boolean {
+  return exitCode === null && signalCode === null;
+}
+
+export function childrenOf(pid: number | undefined): readonly number[] {
+  return readdirSync('/proc')
+    .map(Number)
+    .filter((each) => statusOf(each, 'PPid') === String(pid));
+}
+
+/** The pid of a process in each of its namespaces, outermost first. */
+function pidsOf(pid: number): readonly number[] {
+  return statusOf(pid, 'NSpid')?.split('\t').map(Number) ?? [];
+}
+
+function statusOf(pid: number, field: string): string | undefined {
+  try {
+    return new RegExp(`^${field}:\t(.*)$`, 'm').exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
+  } catch {
+    return undefined;
+  }
+}

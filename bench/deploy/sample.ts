@@ -1,0 +1,75 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { findProgram } from '../../src/deploy/setup/find-program.ts';
+import { packageRoot } from '../../src/native/load.ts';
+
+/**
+ * The behaviour of /bin/server. A variable with the name in capitals overrides a setting.
+ *
+ * It answers with its version, and with the headers X-Version and X-Instance. `?ms=N` delays the answer, and `?id=X`
+ * first logs `METHOD X`. After an Upgrade it echoes all bytes. While the container has a file /tmp/down, it answers 500.
+ * Special paths: /health, /environ, /headers, and /connect?to=TARGET, which answers `connected` or the error.
+ */
+export interface SampleSettings {
+  readonly version?: string;
+  /** Milliseconds before it listens or exits. */
+  readonly delay?: number;
+  /** It exits with this code instead of listening. */
+  readonly exit?: number;
+  /** Default: PORT, or 8080. Empty: it never listens. */
+  readonly ports?: readonly number[];
+  readonly address?: string;
+  /** Of all paths but the special ones. */
+  readonly status?: number;
+  /** `IP:PORT`, or `DB` for DB_HOST and DB_PORT. While it cannot connect there, it answers 500, also for /health. */
+  readonly needs?: string;
+  /** It logs no ids. */
+  readonly quiet?: true;
+}
+
+export interface SampleOptions extends SampleSettings {
+  /** The text of stellwerk.yaml. Default: the file stays as it is. */
+  readonly manifest?: string;
+}
+
+const applets = 'sh cat date echo env false id ls mkdir nc rm sleep stty test touch true wget'.split(' ');
+
+/** Returns the path of the static program. It is compiled once for each version of its source. */
+export function sampleServer(): string {
+  const source = join(packageRoot(), 'bench', 'deploy', 'sample-server.cc');
+  const digest = createHash('sha256').update(readFileSync(source)).digest('hex').slice(0, 12);
+  const program = join(packageRoot(), 'build', 'tools', `sample-server-${digest}`);
+  if (existsSync(program)) return program;
+  mkdirSync(dirname(program), { recursive: true });
+  const temporary = `${program}.${process.pid}`;
+  execFileSync('g++', ['-std=c++20', '-O1', '-static', '-s', '-pthread', '-o', temporary, source]);
+  renameSync(temporary, program);
+  return program;
+}
+
+/** Writes a project that is a lithos image with the process `web`, or replaces its settings. Returns `folder`. */
+export function writeSample(folder: string, { manifest, ...settings }: SampleOptions = {}): string {
+  if (!existsSync(join(folder, 'bin'))) writeImage(folder);
+  const lines = Object.entries({ version: 'v1', ...settings }).map(([key, value]) => `${key.toUpperCase()}=${value}\n`);
+  writeFileSync(join(folder, 'settings'), lines.join(''));
+  if (manifest !== undefined) writeFileSync(join(folder, 'stellwerk.yaml'), manifest);
+  return folder;
+}
+
+function writeImage(folder: string): void {
+  for (const name of ['bin', 'config', 'dev', 'etc', 'proc', 'sys', 'tmp'])
+    mkdirSync(join(folder, name), { recursive: true });
+  cpSync(sampleServer(), join(folder, 'bin', 'server'));
+  writeFileSync(
+    join(folder, 'config', 'web.yaml'),
+    'executable: /bin/server\nenviron: { PATH: /bin }\nvolumes: { /tmp: !Tmpfs { size: 1Mi } }\n',
+  );
+  const busybox = findProgram('busybox');
+  if (busybox === null) return;
+  cpSync(busybox, join(folder, 'bin', 'busybox'), { dereference: true });
+  for (const name of applets) symlinkSync('busybox', join(folder, 'bin', name));
+  const libraries = spawnSync('ldd', [busybox], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
+  for (const library of libraries) cpSync(library, join(folder, library), { dereference: true });
+}

@@ -1,0 +1,67 @@
+import { existsSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { join } from 'node:path';
+import { readTextFile } from '../../base/text-file.ts';
+import { isObject } from '../../verwalter/canonical.ts';
+import { ensureText } from './files.ts';
+
+/** The options of `stellwerk setup` that later runs keep. Joining hosts inherit all but `router`. */
+export type Choices = {
+  readonly router: boolean;
+  readonly http: number;
+  readonly https: number;
+  readonly trustedProxy: readonly string[];
+  /** A URL, or `off`. */
+  readonly acme: string;
+  /** Certificates in PEM. Empty: the usual roots. */
+  readonly acmeRoots: string;
+  readonly sshUser: string;
+};
+
+/** The values go into files that root writes, and they may come from another host. */
+export const isChoice: Readonly<Record<keyof Choices, (value: unknown) => boolean>> = {
+  router: (value) => typeof value === 'boolean',
+  http: isPort,
+  https: isPort,
+  trustedProxy: (value) => Array.isArray(value) && value.every(isNetwork),
+  acme: (value) =>
+    value === 'off' || (typeof value === 'string' && value.startsWith('https://') && URL.canParse(value)),
+  acmeRoots: (value) => typeof value === 'string',
+  sshUser: (value) => typeof value === 'string' && /^[a-z][a-z0-9_-]{0,30}$/.test(value),
+};
+
+function isPort(value: unknown): boolean {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= 65_535;
+}
+
+function isNetwork(value: unknown): boolean {
+  const [, ip = '', bits = '0'] = (typeof value === 'string' && /^([\da-f.:]+)(?:\/(\d+))?$/i.exec(value)) || [];
+  return isIP(ip) !== 0 && Number(bits) <= (isIP(ip) === 4 ? 32 : 128);
+}
+
+/** Leaves out unknown keys and invalid values. */
+export function choicesIn(value: unknown): Partial<Choices> {
+  if (!isObject(value)) return {};
+  return Object.fromEntries(
+    Object.entries(isChoice).flatMap(([name, isValid]) => (isValid(value[name]) ? [[name, value[name]]] : [])),
+  );
+}
+
+/** Null: this host is not set up for apps. */
+export function readChoices(configDir: string): Partial<Choices> | null {
+  const file = fileOf(configDir);
+  try {
+    return existsSync(file) ? choicesIn(JSON.parse(readTextFile(file))) : null;
+  } catch (error) {
+    throw new Error(`${file}: ${(error as Error).message}; remove it and run "stellwerk setup" with all options`);
+  }
+}
+
+/** Returns whether they changed. */
+export function writeChoices(configDir: string, choices: Choices): boolean {
+  return ensureText(fileOf(configDir), `${JSON.stringify(choices, null, 2)}\n`);
+}
+
+function fileOf(configDir: string): string {
+  return join(configDir, 'setup.json');
+}
