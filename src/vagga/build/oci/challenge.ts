@@ -22,7 +22,7 @@ export function parseChallenge(header: string): Challenge | null {
   return { scheme: scheme.toLowerCase(), parameters };
 }
 
-/** The URL of an anonymous token for a Bearer challenge; null if the challenge has no usable realm. */
+/** The URL of a token for a Bearer challenge; null if the challenge has no usable realm. */
 export function tokenAddress({ scheme, parameters }: Challenge, repository: string): string | null {
   const realm = parameters.get('realm');
   if (scheme !== 'bearer' || realm === undefined || !/^https?:\/\//.test(realm) || !URL.canParse(realm)) return null;

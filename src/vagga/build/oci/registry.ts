@@ -3,10 +3,11 @@ import type { ImageReference } from '../../../oci/reference.ts';
 import { sha256 } from '../../../oci/source.ts';
 import type { HttpClient } from '../http.ts';
 import { parseChallenge, tokenAddress } from './challenge.ts';
+import { findLogin, type Login } from './credentials.ts';
 
 type RegistryReference = Extract<ImageReference, { readonly kind: 'registry' }>;
 
-/** A repository of a registry, read anonymously (OCI distribution-spec, "Pull"). */
+/** A repository of a registry (OCI distribution-spec, "Pull"). */
 export interface Repository {
   /** Fetches the index or manifest for a tag or `sha256:…`, with its sha256. */
   manifest(reference: string): Promise<{ readonly digest: string; readonly bytes: Buffer }>;
@@ -24,19 +25,21 @@ const mostManifestBytes = 4 * 1024 ** 2;
 
 export function openRepository({ scheme, host, repository }: RegistryReference, client: HttpClient): Repository {
   const base = `${scheme}://${host}/v2/${repository}`;
-  let token: string | null = null;
+  let authorization: string | null = null;
+  let login: Login | null = null;
   const get = async (path: string, accept: string): Promise<Response> => {
     const url = `${base}/${path}`;
     const ask = (): Promise<Response> =>
-      client.get(url, { accept, ...(token === null ? {} : { authorization: `Bearer ${token}` }) });
+      client.get(url, { accept, ...(authorization === null ? {} : { authorization }) });
     let answer = await ask();
     if (answer.status === 401) {
       await answer.body?.cancel();
-      token = await anonymousToken(client, url, answer.headers.get('www-authenticate'), repository);
+      login ??= findLogin(host, repository, process.env);
+      authorization = await authorize(client, url, answer.headers.get('www-authenticate'), repository, login);
       answer = await ask();
     }
     if (answer.ok) return answer;
-    throw new Error(`${url}: ${await complaint(answer)}`);
+    throw new Error(`${url}: ${await complaint(answer)}${loginHint(answer.status, login)}`);
   };
   return {
     async manifest(reference) {
@@ -52,17 +55,29 @@ export function openRepository({ scheme, host, repository }: RegistryReference, 
   };
 }
 
-async function anonymousToken(
+function loginHint(status: number, login: Login | null): string {
+  if (status !== 401 && status !== 403) return '';
+  return login === null
+    ? '; for a private image, use docker login or podman login, or set REGISTRY_AUTH_FILE'
+    : `; the login from ${login.origin} was not accepted`;
+}
+
+/** Answers a challenge with the value of the Authorization header. */
+async function authorize(
   client: HttpClient,
   url: string,
   header: string | null,
   repository: string,
+  login: Login | null,
 ): Promise<string> {
   const challenge = header === null ? null : parseChallenge(header);
   const address = challenge === null ? null : tokenAddress(challenge, repository);
-  if (address === null) throw new Error(`${url}: the registry requires a login; only public images are supported`);
-  const answer = await client.get(address);
-  if (!answer.ok) throw new Error(`${address}: no anonymous token: ${await complaint(answer)}`);
+  if (challenge?.scheme === 'basic' && login !== null) return login.header;
+  if (address === null) throw new Error(`${url}: the registry requires a login${loginHint(401, login)}`);
+  if (login !== null && url.startsWith('https:') && !address.startsWith('https:'))
+    throw new Error(`${url}: the registry asks for the password without encryption, at ${address}`);
+  const answer = await client.get(address, login === null ? {} : { authorization: login.header });
+  if (!answer.ok) throw new Error(`${address}: no token: ${await complaint(answer)}${loginHint(answer.status, login)}`);
   const text = (await limited(answer, mostManifestBytes, address)).toString('utf8');
   let fields: { readonly token?: unknown; readonly access_token?: unknown };
   try {
@@ -73,7 +88,7 @@ async function anonymousToken(
   const token = fields.token ?? fields.access_token;
   // The token must be safe to use in a header.
   if (typeof token !== 'string' || !/^[\x21-\x7e]+$/.test(token)) throw new Error(`${address}: no token in the answer`);
-  return token;
+  return `Bearer ${token}`;
 }
 
 /** The status, and the first error in the response body if there is one. */
