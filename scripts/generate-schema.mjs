@@ -1,4 +1,4 @@
-// Generates TypeScript from schema/*.fbs, and JSON Schemas for editors from the schemas in src/vagga. The results are
+// Generates TypeScript from schema/*.fbs, and JSON Schemas for editors from the schemas in src/. The results are
 // committed, so that builds and tests do not need the FlatBuffers compiler, and editors can refer to the schemas.
 // `--check` writes nothing and exits with 1 if the committed files are outdated.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -29,14 +29,21 @@ for (const [schema, target] of Object.entries(targets)) {
   process.stdout.write(`${files.size} files in ${relative(root, target)}\n`);
 }
 
-const editorSchemas = { 'vagga.schema.json': 'vaggaJsonSchema', 'vagga-settings.schema.json': 'settingsJsonSchema' };
-const described = await describing('src/vagga/schema/json-schemas.ts');
+const editorSchemas = {
+  'vagga.schema.json': 'vaggaJsonSchema',
+  'vagga-settings.schema.json': 'settingsJsonSchema',
+  'stellwerk.schema.json': 'manifestJsonSchema',
+};
+const described = {
+  ...(await describing('src/vagga/schema/json-schemas.ts')),
+  ...(await describing('src/deploy/project/manifest/json-schema.ts')),
+};
 for (const [name, made] of Object.entries(editorSchemas)) {
   const file = join(root, 'schema', name);
   const text = `${JSON.stringify(described[made](), null, 2)}\n`;
   if (process.argv.includes('--check')) {
     const same = existsSync(file) && readFileSync(file, 'utf8') === text;
-    if (!same) fail(`schema/${name} is not what src/vagga says; run: npm run generate`);
+    if (!same) fail(`schema/${name} is not what the source says; run: npm run generate`);
     continue;
   }
   writeFileSync(file, text);
@@ -45,7 +52,7 @@ for (const [name, made] of Object.entries(editorSchemas)) {
 
 /** Returns the exports of a module in src/, bundled with its imports. */
 async function describing(module) {
-  const outfile = join(root, 'build', `generate-${process.pid}.mjs`);
+  const outfile = join(root, 'build', `generate-${process.pid}-${basename(module)}.mjs`);
   await esbuild({
     absWorkingDir: root,
     entryPoints: [module],

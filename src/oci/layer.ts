@@ -35,6 +35,7 @@ export interface LayerContext {
   readonly folders: Folders;
   /** Called with the number of unpacked bytes. Throws if the limit is exceeded. */
   readonly count: (bytes: number) => void;
+  readonly onWritten?: (path: string, header: Header) => void;
 }
 
 const whiteout = '.wh.';
@@ -64,6 +65,7 @@ export async function applyLayer(tar: Readable, context: LayerContext): Promise<
     const path = placeIn(context.root, parts, true);
     if (path === null) throw new Refusal(`${header.name}: no place for it`);
     await put(context, header, path, Readable.from(entry));
+    context.onWritten?.(path, header);
     written.add(path);
     for (
       let each = dirname(path);

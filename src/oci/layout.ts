@@ -21,6 +21,9 @@ export interface ImageConfig {
   readonly Env?: readonly string[] | null;
   readonly WorkingDir?: string;
   readonly User?: string;
+  /** Only the keys count: `5432/tcp`, `/data`. */
+  readonly ExposedPorts?: Fields | null;
+  readonly Volumes?: Fields | null;
 }
 
 export interface Image {

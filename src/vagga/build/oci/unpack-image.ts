@@ -1,25 +1,58 @@
 import { chmodSync, lstatSync, mkdirSync } from 'node:fs';
 import { recordedFolders } from '../../../oci/folders.ts';
-import type { Losses } from '../../../oci/layer.ts';
-import { findImage, type ImageConfig } from '../../../oci/layout.ts';
+import type { LayerContext, Losses } from '../../../oci/layer.ts';
+import { findImage, type Image, type ImageConfig } from '../../../oci/layout.ts';
 import { placeIn } from '../../../oci/place.ts';
 import { machinePlatform, type Platform, parsePlatform, platformName } from '../../../oci/platform.ts';
 import { unpackLayer } from '../../../oci/unpack.ts';
 import type { SourcePlaces } from '../download.ts';
 import { systemFolders } from '../finish.ts';
-import { openImage } from './open-image.ts';
+import { type OpenImage, openImage } from './open-image.ts';
 
 /**
  * Unpacks the layers of an image onto a root and returns the image's configuration. Preserves the owners that the
  * container maps. Must run as root of the container's user namespace. Errors include the name of the image.
  */
-export async function unpackImage(
+export function unpackImage(
   places: SourcePlaces,
   root: string,
   image: string,
   platform: string | null,
   tell: (message: string) => void,
 ): Promise<ImageConfig> {
+  return withImage(places, image, platform, async (opened, found) => {
+    const losses: Losses = { owners: 0, devices: 0, attributes: 0 };
+    const folders = recordedFolders(root);
+    const context = { root, isRoot: true, losses, folders, count: () => {} };
+    await unpackLayers(opened, found, context, (text) => tell(`Image ${image}: ${text}`));
+    keepSystemFolders(root);
+    folders.settle();
+    chmodSync(root, 0o755);
+    for (const message of lossMessages(losses)) tell(`WARNING: image ${image}: ${message}`);
+    return found.config;
+  });
+}
+
+export async function unpackLayers(
+  opened: OpenImage,
+  { layers }: Image,
+  context: LayerContext,
+  tell: (message: string) => void,
+): Promise<void> {
+  for (const [index, layer] of layers.entries()) {
+    tell(`layer ${index + 1} of ${layers.length}${layer.size === null ? '' : `, ${(layer.size / 1e6).toFixed(1)} MB`}`);
+    await opened.bring(layer);
+    await unpackLayer(opened.source, layer, context, () => {});
+  }
+}
+
+/** Opens the image for a platform while `use` runs. Errors include the name of the image. */
+export async function withImage<T>(
+  places: SourcePlaces,
+  image: string,
+  platform: string | null,
+  use: (opened: OpenImage, found: Image) => Promise<T>,
+): Promise<T> {
   const opened = await openImage(places, image);
   try {
     const { tag, digest } = opened.reference;
@@ -28,19 +61,7 @@ export async function unpackImage(
     const byTag = opened.reference.kind === 'registry' ? null : tag;
     const found = await findImage(opened.source, { platform: wanted, tag: byTag, digest });
     refuseOther(found.platform, wanted);
-    const losses: Losses = { owners: 0, devices: 0, attributes: 0 };
-    const folders = recordedFolders(root);
-    for (const [index, layer] of found.layers.entries()) {
-      const size = layer.size === null ? '' : `, ${(layer.size / 1e6).toFixed(1)} MB`;
-      tell(`Image ${image}: layer ${index + 1} of ${found.layers.length}${size}`);
-      await opened.bring(layer);
-      await unpackLayer(opened.source, layer, { root, isRoot: true, losses, folders, count: () => {} }, () => {});
-    }
-    keepSystemFolders(root);
-    folders.settle();
-    chmodSync(root, 0o755);
-    for (const message of lossMessages(losses)) tell(`WARNING: image ${image}: ${message}`);
-    return found.config;
+    return await use(opened, found);
   } catch (error) {
     const { message } = error as Error;
     throw new Error(message.includes(image) ? message : `image ${image}: ${message}`);

@@ -1,0 +1,183 @@
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { AppView, PlanAnswer, PlanRequest, SecretsView } from '../../deploy/api.ts';
+import { buildProject, packRelease } from '../../deploy/project/build.ts';
+import { BuildCache } from '../../deploy/project/cache.ts';
+import { lastCommit } from '../../deploy/project/git.ts';
+import { type Project, projectAt, projectIn } from '../../deploy/project/locate.ts';
+import { Settings } from '../../deploy/project/settings.ts';
+import { nothingToDeploy } from '../../deploy/project/sources/sources.ts';
+import type { Release } from '../../deploy/release.ts';
+import { parseReference } from '../../oci/reference.ts';
+import { appView, patiently } from '../apps/requests.ts';
+import { accepted, exits, UsageError } from '../operate/connection.ts';
+import { buildText, historyText } from './changes.ts';
+import { decisionLines, settingsLines } from './plan-text.ts';
+import { send, signerOf } from './send.ts';
+import { inSession, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
+
+export interface DeployOptions extends ReleaseOptions {
+  readonly plan: boolean;
+  readonly release?: number;
+  readonly image?: string;
+}
+
+export function deploy(named: string | undefined, options: DeployOptions): Promise<void> {
+  return inSession('deploy', options, async (connect) => {
+    const found = projectIn(process.cwd());
+    if (options.release !== undefined) {
+      const app = named ?? found?.name;
+      if (app === undefined) throw new UsageError('name the app, or run this command in its project folder');
+      return deployStored(await connect(app, found?.cluster ?? []), options.release, options.plan);
+    }
+    const project = options.image === undefined ? found : withImage(found ?? projectAt(process.cwd()), options.image);
+    if (project === null) throw nothingToDeploy(process.cwd());
+    const session = await connect(named ?? project.name, project.cluster);
+    const { keys, originOf } = project.manifest;
+    const settings = new Settings();
+    settings.pick(
+      'name',
+      [
+        [named, 'command line'],
+        [keys.name, originOf('name')],
+        [project.name, 'name of the folder'],
+      ],
+      '',
+    );
+    settings.pick<unknown>(
+      'cluster',
+      [
+        [options.to, '--to'],
+        [keys.cluster, originOf('cluster')],
+      ],
+      session.cluster.targets(),
+    );
+    return deployProject(session, project, settings, options.plan);
+  });
+}
+
+function withImage(project: Project, given: string): Project {
+  const image = existsSync(given) || /^\.|\.t(?:ar|gz)(?:\.\w+)?$/.test(given) ? resolve(given) : given;
+  const reference = parseReference(image);
+  if ('problem' in reference) throw new UsageError(`--image: ${reference.problem}`);
+  const { manifest } = project;
+  const [first, ...others] = manifest.processes;
+  if (first === undefined || (first.name !== 'web' && others.length > 0))
+    throw new UsageError('--image needs a process web, or a single process; set image in stellwerk.yaml instead');
+  const processes = [{ ...first, keys: { ...first.keys, image, command: null } }, ...others];
+  const originOf = (path: string): string => (path === first.pathOf('image') ? '--image' : manifest.originOf(path));
+  return { ...project, manifest: { ...manifest, processes, originOf } };
+}
+
+async function deployStored(session: Session, number: number, isPlan: boolean): Promise<number> {
+  const { app, report } = session;
+  const release = await storedRelease(session, number);
+  if (isPlan)
+    return printPlan(session, new Settings(), { ...(await planOf(session, { release, bytes: 0 })), release: number });
+  report.print({ kind: 'release', app, release: number }, [`${app} r${number}   made by ${release.by}`]);
+  return start(session, release, number);
+}
+
+async function deployProject(session: Session, project: Project, settings: Settings, isPlan: boolean): Promise<number> {
+  const { app, cluster, report } = session;
+  // A missing key or secret is reported before a long build.
+  const sign = isPlan ? null : signerOf(session);
+  // Makes the nodes start their placers during the build.
+  if (!isPlan) cluster.get('/v1/sync/ticket').catch(() => {});
+  const secrets = chooseSecrets(session, project, await secretsOf(session), settings);
+  if (secrets.refusal !== null && !isPlan) throw new Error(secrets.refusal);
+
+  const startMs = performance.now();
+  const cache = new BuildCache(process.env);
+  const tell = (text: string): void => report.progress('build', text);
+  const built = await buildProject({ project, cache, tell, warn: (text) => report.warn(text) }, settings);
+  const release: Release = {
+    ...built.content,
+    app,
+    by: cluster.user,
+    ...lastCommit(project.folder),
+    secrets: secrets.sealed,
+  };
+  const packed = packRelease(release);
+  const buildMs = performance.now() - startMs;
+
+  const view = await appView(cluster, app);
+  const serving = view?.releases.find(({ number }) => number === view.release);
+  // The old release only improves estimates and texts.
+  const old = serving && (await storedRelease(session, serving.number).catch(() => undefined));
+  const present = [old, ...Object.values({ ...old?.processes, ...old?.jobs })].map((each) => each?.image);
+  const bytes = built.images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
+  const plan = await planOf(session, { release, bytes });
+  if (sign === null) return printPlan(session, settings, { ...plan, refusal: secrets.refusal ?? plan.refusal });
+  if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
+  if (view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running')
+    return unchanged(session, view);
+
+  const header = `${app} r${plan.release}   ${historyText(project.folder, release.commit, serving)}`;
+  report.print({ kind: 'release', app, release: plan.release }, [header]);
+  report.step('build', buildText(cache, built, old?.image), buildMs);
+  await send(session, sign, packed, built.images);
+  const code = await start(session, release, packed.id);
+  cache.removeUnused();
+  return code;
+}
+
+function unchanged({ app, report }: Session, { release, urls, processes }: AppView): number {
+  const lacking = processes.filter(({ ready, wanted }) => ready < wanted);
+  report.print({ kind: 'result', app, release, outcome: 'unchanged', urls }, [
+    `Nothing has changed since ${app} r${release}${urls.length > 0 ? `: ${urls.join(', ')}` : '.'}`,
+    ...lacking.map(
+      ({ name, ready, wanted }) => `${name}: only ${ready} of ${wanted} ready. See:  stellwerk status ${app}`,
+    ),
+  ]);
+  return lacking.length === 0 ? exits.fine : exits.partly;
+}
+
+function chooseSecrets(
+  { app, report }: Session,
+  { manifest }: Project,
+  { secrets }: SecretsView,
+  settings: Settings,
+): { readonly sealed: Release['secrets']; readonly refusal: string | null } {
+  const set = Object.keys(secrets).sort();
+  const origin = manifest.originOf('secrets');
+  const names = settings.pick(
+    'secrets',
+    [
+      [manifest.keys.secrets, origin],
+      [set, 'stellwerk secret'],
+    ],
+    [],
+  );
+  const unused = set.filter((name) => !names.includes(name));
+  if (unused.length > 0)
+    report.warn(`Not listed in secrets (${origin}), and therefore left out: ${unused.join(', ')}.`);
+  const missing = names
+    .filter((name) => !set.includes(name))
+    .map((name) => `the secret ${name} (${origin}) is not set. Set it:  stellwerk secret ${app} ${name}`);
+  return {
+    sealed: Object.fromEntries(
+      set.filter((name) => names.includes(name)).map((name) => [name, secrets[name]?.sealed ?? '']),
+    ),
+    refusal: missing.join('\n') || null,
+  };
+}
+
+async function planOf({ app, cluster, report }: Session, request: PlanRequest): Promise<PlanAnswer> {
+  const plan = accepted(
+    await patiently(() => cluster.post(`/v1/apps/${app}/plan`, request, { timeoutMs: 30_000 })),
+  ) as PlanAnswer;
+  for (const warning of plan.warnings) report.warn(warning);
+  return plan;
+}
+
+function printPlan({ app, report }: Session, { all }: Settings, plan: PlanAnswer): number {
+  const lines = [
+    ...settingsLines(all),
+    ...(all.length > 0 ? [''] : []),
+    ...decisionLines(app, plan),
+    'Nothing was sent.',
+  ];
+  report.print({ kind: 'plan', app, settings: all, ...plan }, lines);
+  return plan.refusal === null ? exits.fine : exits.notFine;
+}

@@ -1,0 +1,66 @@
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { replaceFile } from '../../base/replace-file.ts';
+import { digestOf } from '../../native/sync.ts';
+import { lockFile } from '../../vagga/store/lock.ts';
+
+const keepMs = 14 * 86_400_000;
+const valueFile = 'value.json';
+
+/** Results of earlier builds. Each key has a folder with a JSON value, and the files that the value refers to. */
+export class BuildCache {
+  readonly #top: string;
+
+  constructor(env: NodeJS.ProcessEnv) {
+    this.#top = join(env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'stellwerk', 'deploy-1');
+  }
+
+  folderOf(key: string): string {
+    const folder = join(this.#top, digestOf(Buffer.from(key)).slice(0, 32));
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    utimesSync(folder, new Date(), new Date());
+    return folder;
+  }
+
+  read<T>(key: string): T | null {
+    const file = join(this.folderOf(key), valueFile);
+    try {
+      return JSON.parse(readFileSync(file, 'utf8')) as T;
+    } catch {
+      return null;
+    }
+  }
+
+  write(key: string, value: unknown): void {
+    const file = join(this.folderOf(key), valueFile);
+    replaceFile(file, JSON.stringify(value), { mode: 0o600, temporary: `${file}.${process.pid}`, durable: false });
+  }
+
+  /** Computes a value once, also if several commands need it at the same time. `make` gets an empty folder. */
+  async once<T>(key: string, tell: (text: string) => void, make: (folder: string) => Promise<T>): Promise<T> {
+    const lock = await lockFile(join(this.folderOf(key), 'lock'), true, tell);
+    if (lock.kind === 'failed') throw new Error(lock.problem);
+    try {
+      const known = this.read<T>(key);
+      if (known !== null) return known;
+      const files = join(this.folderOf(key), 'files');
+      rmSync(files, { recursive: true, force: true });
+      mkdirSync(files);
+      const value = await make(files);
+      this.write(key, value);
+      return value;
+    } finally {
+      if (lock.kind === 'locked') lock.release();
+    }
+  }
+
+  removeUnused(): void {
+    for (const name of readdirSync(this.#top)) {
+      const folder = join(this.#top, name);
+      if (Date.now() - (statSync(folder, { throwIfNoEntry: false })?.mtimeMs ?? 0) < keepMs) continue;
+      // The value goes first, so that it never refers to missing files.
+      for (const path of [join(folder, valueFile), folder]) rmSync(path, { recursive: true, force: true });
+    }
+  }
+}

@@ -1,0 +1,51 @@
+import type { Declared } from '../manifest/manifest.ts';
+import type { BuildContext, Source } from '../sources/source.ts';
+import { isHidden, projectFiles } from './project-files.ts';
+import { type Items, Tree } from './tree.ts';
+
+export interface Draft {
+  readonly source: Source;
+  readonly tree: Tree;
+  /** What it contains of the project. */
+  readonly files: Items;
+}
+
+/** The images of a release while they are composed. */
+export class Drafts {
+  readonly #context: BuildContext;
+  readonly #drafts = new Map<string, Draft>();
+
+  constructor(context: BuildContext) {
+    this.#context = context;
+  }
+
+  get all(): readonly Draft[] {
+    return [...this.#drafts.values()];
+  }
+
+  /** Programs with the same root share an image. One that is `apart` gets its own, which changes only with it. */
+  of(source: Source, apart: Declared | null): Draft {
+    const key = `${source.title} ${apart?.name}`;
+    const draft = this.#drafts.get(key) ?? this.#compose(source, apart);
+    this.#drafts.set(key, draft);
+    return draft;
+  }
+
+  #compose(source: Source, apart: Declared | null): Draft {
+    const { kind, root } = source;
+    const given = apart === null ? this.#context.project.manifest.keys.files : apart.keys.files;
+    const patterns = given ?? (kind === 'vagga' || kind === 'static' ? null : []);
+    const found = projectFiles(this.#context, patterns, apart?.pathOf('files') ?? 'files');
+    const isListed = patterns?.some((pattern) => !pattern.startsWith('!'));
+    // The router publishes every file of a static site.
+    const files = kind === 'static' && !isListed ? found.filter(([path]) => !isHidden(path)) : found;
+    const tree = new Tree(root);
+    if (files.length > 0) tree.addBelow('/work', files);
+    if (kind !== 'static') {
+      for (const path of ['/dev', '/proc', '/sys']) tree.makeFolder(path);
+      for (const path of ['/etc/hosts', '/etc/resolv.conf'])
+        if (tree.items.get(path)?.kind !== 'file') tree.write(path, '');
+    }
+    return { source, tree, files: kind === 'lithos' ? root : files };
+  }
+}

@@ -1,0 +1,55 @@
+import { openSync, readSync } from 'node:fs';
+import { digestOf } from '../../../native/sync.ts';
+import { closing } from '../../../sync/image/files.ts';
+import { type Entry, mostEntries, writeIndex } from '../../../sync/image/index-text.ts';
+import { type Chunk, sizeOf } from '../../../sync/image/layout.ts';
+import type { Scan } from '../../../sync/push/scan.ts';
+import type { FileItem, Item, Tree } from './tree.ts';
+
+export interface PackedImage {
+  /** The last name of its path in the cluster. */
+  readonly id: string;
+  readonly scan: Scan;
+}
+
+const idLength = 20;
+
+/** Computes the index of a tree for an upload. `title` names the image in messages. */
+export function pack({ items }: Tree, title: string): PackedImage {
+  if (items.size > mostEntries) throw new Error(`${title} has more than ${mostEntries} files and folders`);
+  const entries = [...items.keys()].sort().map((path) => entryOf(path, items.get(path) as Item));
+  const files = entries.filter((entry) => entry.kind === 'file');
+  const index = writeIndex(entries);
+  const id = digestOf(index);
+  const readChunk = ({ size, places: [{ file, offset }] }: Chunk): Buffer => {
+    const { content } = items.get(file.path) as FileItem;
+    if (typeof content !== 'string') return content.subarray(offset, offset + size);
+    const bytes = Buffer.allocUnsafe(size);
+    const fd = openSync(Buffer.from(content, 'latin1'), 'r');
+    return closing(fd, () => bytes.subarray(0, readSync(fd, bytes, 0, size, offset)));
+  };
+  const scan: Scan = {
+    ...{ id, root: title, bytes: sizeOf(files), files: files.length, indexBytes: index.length },
+    ...{ special: 0, setId: 0, withAttributes: 0, private: 0 },
+    index: () => index,
+    read: (chunks) => Buffer.concat(chunks.map(readChunk)),
+  };
+  return { id: id.slice(0, idLength), scan };
+}
+
+/** Each host maps the users of an app to other ids, so files belong to root and all users may read them. */
+function entryOf(path: string, item: Item): Entry {
+  if (item.kind === 'link') return { kind: 'link', path, uid: 0, gid: 0, target: item.target };
+  if (item.kind === 'folder') return { kind: 'folder', path, uid: 0, gid: 0, mode: 0o755, mtime: 0 };
+  const { size, digests, isExecutable } = item;
+  const mtime = item.mtime ?? timeOfContent(digests);
+  return { kind: 'file', path, uid: 0, gid: 0, mode: isExecutable ? 0o755 : 0o644, mtime, size, digests };
+}
+
+/**
+ * A time between 2001 and 2010. The real time would give each checkout another image, and a constant one would give
+ * changed files of equal size the same ETag.
+ */
+function timeOfContent(digests: readonly string[]): number {
+  return 1e9 + digests.reduce((sum, digest) => (sum * 31 + Number.parseInt(digest.slice(0, 7), 16)) % 2 ** 28, 0);
+}

@@ -1,0 +1,94 @@
+import { readFileSync } from 'node:fs';
+import { posix } from 'node:path';
+import { digestOf } from '../../../native/sync.ts';
+import { chunkBytes } from '../../../sync/image/index-text.ts';
+
+export interface FileItem {
+  readonly kind: 'file';
+  readonly isExecutable: boolean;
+  /** Null: derived from the content. */
+  readonly mtime: number | null;
+  readonly size: number;
+  readonly digests: readonly string[];
+  /** A path on this machine, or the bytes. */
+  readonly content: string | Buffer;
+}
+
+export type Item = FileItem | { readonly kind: 'folder' } | { readonly kind: 'link'; readonly target: string };
+
+/** By absolute path. As in the index of an image, each character of a path or link target is one byte. */
+export type Items = readonly (readonly [path: string, item: Item])[];
+
+export function toBytes(text: string): string {
+  return Buffer.from(text).toString('latin1');
+}
+
+export function fromBytes(bytes: string): string {
+  return Buffer.from(bytes, 'latin1').toString();
+}
+
+/** The limit of Linux (path_resolution(7)). */
+const mostLinks = 40;
+
+/** The content of an image. Files stay where they are, so composing an image copies nothing. */
+export class Tree {
+  readonly items: Map<string, Item>;
+
+  constructor(items: Items = []) {
+    this.items = new Map(items).set('/', { kind: 'folder' });
+  }
+
+  /** Follows symbolic links as in the container. The result need not exist. */
+  resolve(path: string): string {
+    const todo = toBytes(path).split('/');
+    let [at, links] = ['/', 0];
+    for (let name = todo.shift(); name !== undefined; name = todo.shift()) {
+      const next = posix.join(at, name);
+      const item = this.items.get(next);
+      if (item?.kind === 'link' && ++links <= mostLinks) {
+        todo.unshift(...item.target.split('/'));
+        if (item.target.startsWith('/')) at = '/';
+      } else at = next;
+    }
+    return fromBytes(at);
+  }
+
+  find(path: string): Item | undefined {
+    return this.items.get(toBytes(this.resolve(path)));
+  }
+
+  read(path: string): Buffer | null {
+    const item = this.find(path);
+    if (item?.kind !== 'file') return null;
+    return typeof item.content === 'string' ? readFileSync(Buffer.from(item.content, 'latin1')) : item.content;
+  }
+
+  /** Creates missing folders, and returns the path without links. */
+  makeFolder(path: string): string {
+    const real = this.resolve(path);
+    this.#put(toBytes(real), { kind: 'folder' });
+    return real;
+  }
+
+  addBelow(folder: string, items: Items): void {
+    const top = toBytes(this.makeFolder(folder));
+    for (const [path, item] of items) this.#put(top === '/' ? path : top + path, item);
+  }
+
+  write(path: string, text: string): void {
+    const content = Buffer.from(text);
+    const digests = Array.from({ length: Math.ceil(content.length / chunkBytes) }, (_, index) =>
+      digestOf(content.subarray(index * chunkBytes, (index + 1) * chunkBytes)),
+    );
+    const item: Item = { kind: 'file', isExecutable: false, mtime: null, size: content.length, digests, content };
+    this.addBelow(posix.dirname(path), [[toBytes(`/${posix.basename(path)}`), item]]);
+  }
+
+  #put(path: string, item: Item): void {
+    const old = this.items.get(path);
+    if (old === undefined) this.#put(posix.dirname(path), { kind: 'folder' });
+    else if ((old.kind === 'folder') !== (item.kind === 'folder'))
+      throw new Error(`${fromBytes(path)} is a ${old.kind} in the image, but must become a ${item.kind}`);
+    this.items.set(path, item);
+  }
+}

@@ -1,0 +1,264 @@
+// Combines the manifest, a config of the user and the source of a program, in this order of precedence.
+import { join } from 'node:path';
+import { readRegularFile } from '../../config/load.ts';
+import { isBelow } from '../../config/paths.ts';
+import { readContainer, type Volume } from '../../lithos/config/container.ts';
+import type { Run } from '../../vagga/config/common.ts';
+import { defaultPath } from '../../vagga/run/environment.ts';
+import type { Program, ReleaseProcess } from '../release.ts';
+import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-line.ts';
+import { configText, type OwnConfig, readOwnConfig } from './container-config.ts';
+import { Tree } from './image/tree.ts';
+import { type Declared, errorOf, routesOf } from './manifest/manifest.ts';
+import { routeText } from './manifest/values.ts';
+import { type Candidate, durationText, type Settings, sizeText } from './settings.ts';
+import { type BuildContext, type Ids, nobody, type Source } from './sources/source.ts';
+
+export interface ProgramInput extends BuildContext {
+  readonly declared: Declared;
+  readonly source: Source;
+  /** Receives the container config and the mount points. */
+  readonly tree: Tree;
+  readonly settings: Settings;
+}
+
+/** The id of the image is known only after all configs are in it. */
+export type Unpacked<T extends Program> = Omit<T, 'image'>;
+
+interface Input extends ProgramInput {
+  readonly own: OwnConfig;
+  given<T>(key: string, value: T | null | undefined): Candidate<T>;
+}
+
+const defaults = {
+  memory: 512 * 1024 ** 2,
+  cpu: 0.1,
+  port: 8080,
+  /** Each connection takes one, so the 1 024 of lithos are too few for a server. */
+  openFiles: 16_384,
+  /** Workers and databases need time to finish after SIGTERM. */
+  killTimeoutMs: 10_000,
+  watchMs: 10_000,
+  readyWithinMs: 60_000,
+  drainMs: 30_000,
+};
+
+export function addProcess(program: ProgramInput): Unpacked<ReleaseProcess> {
+  const input = inputOf(program);
+  const { declared, source, settings, own, given, project } = input;
+  const { keys } = declared;
+  // The exposed port says nothing about another program, or about one that is told another port.
+  const isChanged = keys.run || [keys, project.manifest.keys, own].some(({ environ }) => environ?.has('PORT'));
+  const exposed = isChanged || own.executable ? null : source.port;
+  const ports = [given('port', keys.port), [exposed, source.origin] as const];
+  const container = addContainer(input, keys.port ?? exposed ?? 'find', null);
+  const port = settings.pick<ReleaseProcess['port']>('port', ports, 'find', (it) => (it === 'find' ? null : it));
+  const routes = settings.pick('http', [given('http', keys.http)], routesOf(declared), (all) =>
+    all.length === 0 ? 'none' : all.map(routeText),
+  );
+  const usualCheck = routes.length > 0 ? '/' : port === 'find' ? 'auto' : port === 'none' ? 'none' : 'tcp';
+  const check = settings.pick('check', [given('check', keys.check)], usualCheck, (it) => (it === 'auto' ? null : it));
+  const volumes = [...settings.pick('volumes', [given('volumes', keys.volumes)], new Map()).values()];
+  const instances = settings.pick('instances', [given('instances', keys.instances)], volumes.length > 0 ? 1 : null);
+  const time = (key: string, value: number | null | undefined, fallback: number): number =>
+    settings.below('update').pick(key, [given(`update.${key}`, value)], fallback, durationText);
+  const usualOrder = volumes.length > 0 ? 'stop-first' : 'start-first';
+  const update: ReleaseProcess['update'] = {
+    watchMs: time('watch', keys.update?.watch, defaults.watchMs),
+    readyWithinMs: time('ready-within', keys.update?.readyWithin, defaults.readyWithinMs),
+    drainMs: time('drain', keys.update?.drain, defaults.drainMs),
+    order: settings.below('update').pick('order', [given('update.order', keys.update?.order)], usualOrder),
+  };
+  checkData(input);
+  return { ...container, ...(instances === null ? {} : { instances }), port, check, volumes, update };
+}
+
+export function addJob(program: ProgramInput): Unpacked<Program> {
+  return addContainer(inputOf(program), 'none', null);
+}
+
+/** Null: the image has no program that can wait. */
+export function addShell(program: ProgramInput): Unpacked<Program> | null {
+  const input = inputOf(program);
+  const place = placeOf(input, environOf(input, 'none'));
+  const run = waitingPrograms.find((each) => 'words' in commandLineOf(each, place));
+  return run === undefined ? null : addContainer(input, 'none', run);
+}
+
+function inputOf(program: ProgramInput): Input {
+  const { declared, source, project } = program;
+  const file = declared.keys.config ?? source.config;
+  const read = (path: string): Uint8Array | string =>
+    path.startsWith('/')
+      ? (new Tree(source.root).read(path) ?? 'not in the image')
+      : readRegularFile(join(project.folder, path));
+  const bytes = file === undefined ? new Uint8Array() : read(file);
+  if (typeof bytes === 'string') throw project.manifest.errorAt(declared.pathOf('config'), `${file}: ${bytes}`);
+  return {
+    ...program,
+    own: readOwnConfig(file?.replace(/^\//, '') ?? '', bytes),
+    given: (key, value) => [value, project.manifest.originOf(declared.pathOf(key))],
+  };
+}
+
+function addContainer(input: Input, port: ReleaseProcess['port'], run: Run | null): Unpacked<Program> {
+  const { declared, source, tree, settings, own, given } = input;
+  const { keys } = declared;
+  if (keys.image) settings.pick('image', [given('image', keys.image)], '');
+  if (source.command) settings.pick('command', [given('command', keys.command), [source.command, 'vagga.yaml']], '');
+  if (own.file) settings.pick('config', [given('config', keys.config), [source.config, source.origin]], '');
+  if (keys.files) settings.pick('files', [given('files', keys.files)], []);
+  const environ = environOf(input, port);
+  const place = placeOf(input, environ);
+  const [executable, ...args] = wordsOf(input, run, place);
+  const memories = [given('memory', keys.memory), [own.memoryLimit, own.file] as const];
+  const memory = settings.pick('memory', memories, defaults.memory, sizeText);
+  const cpuLimit = settings.pick('cpu-limit', [given('cpu-limit', keys.cpuLimit), [own.cpuLimit, own.file]], null);
+  const cpu = settings.pick('cpu', [given('cpu', keys.cpu)], Math.min(defaults.cpu, cpuLimit ?? defaults.cpu));
+  const [uid, gid] = source.user ?? nobody;
+  const user: Ids = [own.userId ?? uid, own.groupId ?? gid];
+  // Keys with a leading underscore are ignored, so the printed plan is a valid manifest.
+  settings.pick(
+    '_user',
+    [
+      [own.userId, own.file],
+      [source.user?.[0], source.origin],
+    ],
+    uid,
+  );
+  settings.pick(
+    '_work-dir',
+    [
+      [own.workdir, own.file],
+      [source.workdir, source.origin],
+    ],
+    place.workdir,
+  );
+  tree.makeFolder(place.workdir);
+  const config = `/config/${declared.name}.yaml`;
+  const values = {
+    executable,
+    arguments: args,
+    environ: Object.fromEntries(environ),
+    workdir: place.workdir,
+    'user-id': user[0],
+    'group-id': user[1],
+    'memory-limit': memory,
+    'cpu-limit': cpuLimit,
+    'cpu-shares': (keys.cpu ? null : own.cpuShares) ?? Math.min(262_144, Math.round(cpu * 1024)),
+    'fileno-limit': own.filenoLimit ?? defaults.openFiles,
+    'kill-timeout': (own.killTimeout ?? defaults.killTimeoutMs) / 1000,
+  };
+  const text = configText(own, values, volumesOf(input, user, memory));
+  const { problems } = readContainer(own.file || config, Buffer.from(text));
+  if (problems.length > 0) throw errorOf(problems.map((problem) => ({ ...problem, line: 0 })));
+  tree.write(config, text);
+  const reaches = settings.pick('reaches', [given('reaches', keys.reaches)], []);
+  const labels = settings.below('place').pick('labels', [given('place.labels', keys.place?.labels)], new Map());
+  return { config, memory, cpu, reaches, labels: Object.fromEntries(labels) };
+}
+
+function environOf(input: Input, port: ReleaseProcess['port']): ReadonlyMap<string, string> {
+  const { declared, source, own, settings, given, project } = input;
+  const { manifest } = project;
+  const all = new Map<string, readonly [value: string, origin: string]>();
+  all.set('PATH', [defaultPath, 'default']).set('HOME', ['/tmp', 'default']);
+  if (port === 'find') all.set('PORT', [`${defaults.port}`, 'default']);
+  for (const [name, value] of source.environ ?? []) all.set(name, [value, source.origin]);
+  for (const [name, value] of own.environ) all.set(name, [value, own.file]);
+  if (typeof port === 'number') all.set('PORT', [`${port}`, 'the value of port']);
+  for (const [name, value] of manifest.keys.environ ?? []) all.set(name, [value, manifest.originOf(`environ.${name}`)]);
+  for (const [name, value] of declared.keys.environ ?? []) all.set(name, [value, given(`environ.${name}`, value)[1]]);
+  for (const [name, [value, origin]] of all) {
+    refuseSubstitution(input, `environ.${name}`, value);
+    settings.below('environ').note(name, value, origin);
+  }
+  return new Map([...all].map(([name, [value]]) => [name, value] as const).sort());
+}
+
+function placeOf({ tree, own, source }: Input, environ: ReadonlyMap<string, string>): ProgramPlace {
+  const hasFiles = source.kind === 'oci' && tree.find('/work')?.kind === 'folder';
+  return {
+    tree,
+    workdir: own.workdir ?? source.workdir ?? (hasFiles ? '/work' : '/'),
+    path: environ.get('PATH'),
+    shell: source.shell,
+    foreign: [...own.volumes].filter(([, { tag }]) => tag === 'Readonly').map(([path]) => path),
+  };
+}
+
+function wordsOf(input: Input, fixed: Run | null, place: ProgramPlace): readonly string[] {
+  const { declared, source, own, settings, given, project } = input;
+  const executable = own.executable?.replace(/^(?!\/)/, './');
+  const ofConfig: Run | null =
+    executable === undefined ? null : { kind: 'words', words: [executable, ...own.arguments] };
+  const candidates: Candidate<Run>[] = [
+    given('run', fixed ?? declared.keys.run),
+    [ofConfig, own.file],
+    [source.run, source.origin],
+  ];
+  const run = settings.pick<Run | null>('run', candidates, null, runText);
+  const line =
+    run === null ? { problem: `names no program for ${declared.name}; set run or config` } : commandLineOf(run, place);
+  if ('problem' in line) {
+    const origin = declared.keys.run ? '' : `${ofConfig === null ? source.origin : own.file}: `;
+    throw project.manifest.errorAt(declared.pathOf('run'), origin + line.problem);
+  }
+  const words = [...line.words, ...(run === source.run ? own.arguments : [])];
+  for (const word of words) refuseSubstitution(input, 'run', word);
+  return words;
+}
+
+export function runText(run: Run | null): string | readonly string[] | null {
+  return run === null ? null : run.kind === 'words' ? run.words : run.script;
+}
+
+function refuseSubstitution({ project, declared }: Input, key: string, text: string): void {
+  const [variable] = /@\{(?!\s*lithos:)[^}]*\}/.exec(text) ?? [];
+  if (variable === undefined) return;
+  throw project.manifest.errorAt(
+    declared.pathOf(key),
+    `lithos reads ${variable} as a variable; move the text to a file or a secret`,
+  );
+}
+
+function volumesOf(
+  { declared, source, tree, own }: Input,
+  [user, group]: Ids,
+  memory: number,
+): ReadonlyMap<string, Volume> {
+  const volumes = new Map<string, Volume>();
+  for (const [path, volume] of own.volumes) {
+    if (volume.tag !== 'Persistent') volumes.set(tree.find(path) ? tree.resolve(path) : tree.makeFolder(path), volume);
+  }
+  for (const [path, name] of declared.keys.volumes ?? []) {
+    const value = { path: `/volumes/${name}`, mkdir: true, mode: 0o700, user, group };
+    volumes.set(tree.makeFolder(path), { tag: 'Persistent', value });
+  }
+  for (const path of ['/tmp', '/var/tmp', ...(source.data ?? []), ...(source.scratch ?? [])]) {
+    const real = tree.resolve(path);
+    // A new file system has no mount points in it.
+    if ([...volumes.keys(), '/dev'].some((other) => overlap(real, other)) || tree.find(real)?.kind === 'file') continue;
+    volumes.set(tree.makeFolder(real), { tag: 'Tmpfs', value: { size: memory, mode: 0o1777 } });
+  }
+  return volumes;
+}
+
+function overlap(a: string, b: string): boolean {
+  return isBelow(a, b) || isBelow(b, a);
+}
+
+/** Looks for data that has no volume. */
+function checkData({ declared, source, tree, own, project, warn }: Input): void {
+  const mounted = [...(declared.keys.volumes?.keys() ?? [])].map((path) => tree.resolve(path));
+  const isLost = (path: string): boolean => !mounted.some((other) => overlap(tree.resolve(path), other));
+  for (const [path, { tag }] of own.volumes) {
+    if (tag !== 'Persistent' || !isLost(path)) continue;
+    throw project.manifest.errorAt(
+      declared.pathOf('volumes'),
+      `${own.file} has a persistent volume; add volumes: {${path}: NAME}`,
+    );
+  }
+  for (const path of source.data?.filter(isLost) ?? [])
+    warn(`${declared.name} loses the content of ${path} at each restart. To keep it, add volumes: {${path}: NAME}.`);
+}

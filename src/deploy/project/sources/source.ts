@@ -1,0 +1,41 @@
+import type { Run } from '../../../vagga/config/common.ts';
+import type { BuildCache } from '../cache.ts';
+import type { Items } from '../image/tree.ts';
+import type { Project } from '../locate.ts';
+
+export interface BuildContext {
+  readonly project: Project;
+  readonly cache: BuildCache;
+  /** Reports the progress of a long step. */
+  tell(text: string): void;
+  /** Takes a complete sentence. */
+  warn(text: string): void;
+}
+
+export type Ids = readonly [uid: number, gid: number];
+
+export const nobody: Ids = [65_534, 65_534];
+
+/** A root file system, and what its origin says about the program in it. */
+export interface Source {
+  readonly kind: 'vagga' | 'oci' | 'lithos' | 'static';
+  /** Identifies the root: `container app of vagga.yaml`. */
+  readonly title: string;
+  /** Names the origin of the values below. */
+  readonly origin: string;
+  readonly root: Items;
+  readonly command?: string;
+  readonly run?: Run;
+  /** `default-shell` of vagga. */
+  readonly shell?: readonly string[];
+  readonly environ?: ReadonlyMap<string, string>;
+  readonly workdir?: string;
+  readonly user?: Ids;
+  readonly port?: number;
+  /** Path of a container config in the root. */
+  readonly config?: string;
+  /** Folders that the program expects to be writable. */
+  readonly scratch?: readonly string[];
+  /** Folders whose content the program expects to last. */
+  readonly data?: readonly string[];
+}

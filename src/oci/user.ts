@@ -1,0 +1,24 @@
+import { Refusal } from './refusal.ts';
+
+/**
+ * Resolves `USER[:GROUP]` of an image's config with the image's own passwd(5) and group(5). Null: no user is named.
+ * `read` returns an empty text for a missing file.
+ */
+export function userIds(
+  user: string,
+  read: (file: string) => string,
+): { readonly uid: number; readonly gid: number | null } | null {
+  const rowOf = (file: string, word: string): readonly string[] | undefined =>
+    read(file)
+      .split('\n')
+      .map((line) => line.split(':'))
+      .find(([own, , id]) => own === word || id === word);
+  const [name = '', group] = user.split(':');
+  if (name === '') return null;
+  const row = rowOf('/etc/passwd', name);
+  const uid = /^\d+$/.test(name) ? name : row?.[2];
+  if (uid === undefined) throw new Refusal(`its user ${name} is not in its /etc/passwd`);
+  const gid = group === undefined ? row?.[3] : /^\d+$/.test(group) ? group : rowOf('/etc/group', group)?.[2];
+  if (group !== undefined && gid === undefined) throw new Refusal(`its group ${group} is not in its /etc/group`);
+  return { uid: Number(uid), gid: gid === undefined ? null : Number(gid) };
+}
