@@ -30,6 +30,28 @@ export function allOf(command: Command): readonly Command[] {
 
 async function definition(name: CommandName): Promise<Command> {
   switch (name) {
+    case 'deploy':
+      return (await import('./deploy/command.ts')).deployCommand();
+    case 'secret':
+      return (await import('./deploy/command.ts')).secretCommand();
+    case 'rollback':
+      return (await import('./apps/commands.ts')).rollbackCommand();
+    case 'scale':
+      return (await import('./apps/commands.ts')).scaleCommand();
+    case 'run':
+      return (await import('./operate/exec-command.ts')).runCommand();
+    case 'top':
+      return (await import('./apps/commands.ts')).topCommand();
+    case 'pause':
+      return (await import('./apps/commands.ts')).pauseCommand();
+    case 'resume':
+      return (await import('./apps/commands.ts')).resumeCommand();
+    case 'move':
+      return (await import('./apps/commands.ts')).moveCommand();
+    case 'remove':
+      return (await import('./apps/commands.ts')).removeCommand();
+    case 'certificate':
+      return (await import('./apps/commands.ts')).certificateCommand();
     case 'vagga':
       return (await import('../vagga/built-ins/definition.ts')).vaggaDefinition();
     case 'lithos':

@@ -1,4 +1,4 @@
-import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -86,6 +86,23 @@ describe('the logs of a host', () => {
   const container = (name: string) => ({ name }) as never;
   const question = { lines: 100, since: null, after: null, follow: false };
   const named = (name: string) => parseLogName(name) ?? { sandbox: '', process: null, instance: null };
+
+  it('of an app need no place for an old log, and repeat nothing if it grows again', async () => {
+    const [master, log] = [join(dir, 'master.yaml'), join(dir, 'app@shop/web-r7-2.0.log')];
+    writeFileSync(master, `stdio-log-dir: ${dir}\n`);
+    mkdirSync(join(dir, 'app@shop'));
+    writeFileSync(log, '2020-01-01T00:00:00.000Z old\n');
+    utimesSync(log, new Date('2020-01-01'), new Date('2020-01-01'));
+    const logs = ownLogs(master, () => Promise.reject(new Error('no tree')));
+    const asked = { ...question, name: { ...named('app@shop/web.2'), release: 7 }, follow: true };
+    const first = await logs(asked);
+    expect([first.lines.length, first.places]).toEqual([1, {}]);
+    appendFileSync(log, `${new Date().toISOString()} new\n`);
+    const second = await logs({ ...asked, after: first.places });
+    expect(second.lines).toMatchObject([{ text: 'new' }]);
+    expect((await logs({ ...asked, after: second.places })).lines).toEqual([]);
+    expect(await logs({ ...asked, name: { ...asked.name, release: 8 } })).toMatchObject({ lines: [], others: null });
+  });
 
   it('tell the instance of each line, and where lines of version 0.1.0 are', async () => {
     const master = join(dir, 'master.yaml');

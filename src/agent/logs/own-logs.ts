@@ -126,9 +126,9 @@ export function ownLogs(
       lines: after === null ? lines.slice(Math.max(0, lines.length - question.lines)) : lines,
       places: Object.fromEntries(
         answers.flatMap(([instance, { place, lines: got }]) => {
- const isOver = dormant.has(instance) && (after === null || got.length === 0);
- return place === null || isOver ? [] : [[instance, place]];
-}),
+          const isOver = dormant.has(instance) && (after === null || got.length === 0);
+          return place === null || isOver ? [] : [[instance, place]];
+        }),
       ),
       notes: after === null ? notes : [],
       others: null,

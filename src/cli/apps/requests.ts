@@ -1,6 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ActionAnswer, AppAction, AppView, HostsAction } from '../../deploy/api.ts';
+import type { Overview } from '../../agent/api.ts';
+import { workOn } from '../../base/at-once.ts';
+import { suggestion } from '../../config/suggest.ts';
+import type { ActionAnswer, AppAction, AppsView, AppView, HostsAction, UsageView } from '../../deploy/api.ts';
 import { AgentUnreachable, type ClientReply, errorOf } from '../../verwalter/commands/client.ts';
 import { accepted } from '../operate/connection.ts';
 import type { Cluster } from './connection.ts';
@@ -60,4 +63,46 @@ export async function patiently(send: () => Promise<ClientReply>, patienceMs = u
 export async function appView(cluster: Pick<Cluster, 'get'>, app: string): Promise<AppView | null> {
   const reply = await patiently(() => cluster.get(`/v1/apps/${encodeURIComponent(app)}`));
   return reply.status === 404 ? null : (accepted(reply) as AppView);
+}
+
+export async function overviewOf(cluster: Pick<Cluster, 'get'>): Promise<Overview> {
+  return accepted(await patiently(() => cluster.get('/v1/overview'))) as Overview;
+}
+
+export async function allApps(cluster: Pick<Cluster, 'get'>): Promise<readonly AppView[]> {
+  const reply = await patiently(() => cluster.get('/v1/apps'));
+  // Older agents do not know the path.
+  return reply.status === 404 ? [] : ((accepted(reply) as Partial<AppsView>).apps ?? []);
+}
+
+export function appNamed(apps: readonly AppView[], name: string): AppView {
+  const found = apps.find((app) => app.name === name);
+  if (found !== undefined) return found;
+  const names = apps.map((app) => app.name);
+  throw new Error(
+    `there is no app "${name}"${names.length === 0 ? '; deploy one with: stellwerk deploy' : suggestion(name, names)}`,
+  );
+}
+
+/** Means over the last `seconds`. Null: the agent has no measurements. */
+export async function usageOf(cluster: Pick<Cluster, 'get'>, app: string, seconds: number): Promise<UsageView | null> {
+  const { status, value } = await cluster.get(`/v1/apps/${app}/usage?seconds=${seconds}&points=1`);
+  return status === 200 ? (value as UsageView) : null;
+}
+
+export interface MeasuredApp extends AppView {
+  readonly usage: UsageView | null;
+}
+
+/** `only` is null for all apps. */
+export async function measuredApps(
+  cluster: Pick<Cluster, 'get'>,
+  only: string | null,
+  seconds: number,
+): Promise<readonly MeasuredApp[]> {
+  const all = await allApps(cluster);
+  const apps = only === null ? all : [appNamed(all, only)];
+  const usage = new Map<string, UsageView | null>();
+  await workOn(apps, 4, async ({ name }) => void usage.set(name, await usageOf(cluster, name, seconds)));
+  return apps.map((app) => ({ ...app, usage: usage.get(app.name) ?? null }));
 }

@@ -3,10 +3,7 @@ import { formatBytes, formatDuration } from '../../base/quantities.ts';
 import type { AppView, CertificateView, JobView, ProcessUsage, ProcessView, UsageView } from '../../deploy/api.ts';
 import { aligned } from '../columns.ts';
 import { durationText, timeText } from '../operate/status-text.ts';
-
-export interface MeasuredApp extends AppView {
-  readonly usage: UsageView | null;
-}
+import type { MeasuredApp } from './requests.ts';
 
 const mebibyte = 1024 * 1024;
 const dayMs = 86_400_000;

@@ -1,5 +1,7 @@
 import { join, resolve } from 'node:path';
 import type { Overview } from '../../agent/api.ts';
+import type { AppsView } from '../../deploy/api.ts';
+import { appOfSandbox } from '../../deploy/names.ts';
 import type { Asked } from './complete.ts';
 
 /** The user is waiting for the list, so a slow agent is ignored. */
@@ -18,20 +20,47 @@ export async function namesOnHost(asked: Asked): Promise<readonly string[]> {
     if (name === 'role') return (await scheduled(url)).roles;
     if (name === 'node') return (await scheduled(url)).nodes;
   }
-  if (path === 'stellwerk logs' && name === 'name') return containers(options.get('--to'));
+  if (/^stellwerk (logs|restart|exec|move)$/.test(path) && name === 'name')
+    return (await running(options.get('--to'))).containers;
+  if (path.startsWith('stellwerk ') && name === 'app') return (await running(options.get('--to'))).apps;
+  if (/^stellwerk (drain|undrain|move|exec|restart)$/.test(path) && ['node', 'host', '--host'].includes(name))
+    return (await running(options.get('--to'))).hosts;
   return [];
 }
 
-/** SANDBOX, SANDBOX/PROCESS and SANDBOX/PROCESS.N of all hosts. */
-async function containers(agent = '127.0.0.1'): Promise<readonly string[]> {
+/** `containers`: NAME, NAME/PROCESS and NAME/PROCESS.N of all apps and sandboxes. */
+async function running(
+  agent = '127.0.0.1',
+): Promise<Readonly<Record<'containers' | 'apps' | 'hosts', readonly string[]>>> {
+  const none = { containers: [], apps: [], hosts: [] };
+  // A login takes too long, and may ask for a passphrase.
+  if (agent.startsWith('ssh://')) return none;
   try {
     const { agentUrl } = await import('../../verwalter/commands/client.ts');
-    const reply = await fetch(`${agentUrl(agent)}/v1/overview`, { signal: AbortSignal.timeout(agentTimeoutMs) });
-    const { nodes } = (await reply.json()) as Pick<Overview, 'nodes'>;
-    const names = nodes.flatMap((node) => node.containers.map((container) => container.name));
-    return [...new Set(names.flatMap((name) => [name.replace(/\/.*$/, ''), name.replace(/\.\d+$/, ''), name]))].sort();
+    const ask = async (path: string): Promise<unknown> =>
+      (await fetch(agentUrl(agent) + path, { signal: AbortSignal.timeout(agentTimeoutMs) })).json();
+    const [{ nodes }, { apps = [] }] = (await Promise.all([
+      ask('/v1/overview'),
+      ask('/v1/apps').catch(() => ({})),
+    ])) as [Overview, Partial<AppsView>];
+    const names = [
+      ...nodes
+        .flatMap(({ containers }) => containers.map(({ name }) => name))
+        .filter((name) => appOfSandbox(name) === null),
+      ...apps.flatMap((app) => [
+        app.name,
+        ...app.processes.flatMap((each) => [each, ...each.instances]).map(({ name }) => `${app.name}/${name}`),
+      ]),
+    ];
+    return {
+      containers: [
+        ...new Set(names.flatMap((name) => [name.replace(/\/.*$/, ''), name.replace(/\.\d+$/, ''), name])),
+      ].sort(),
+      apps: apps.map(({ name }) => name),
+      hosts: nodes.map(({ hostname }) => hostname),
+    };
   } catch {
-    return [];
+    return none;
   }
 }
 

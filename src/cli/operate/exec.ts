@@ -1,47 +1,38 @@
 import { WebSocket } from 'ws';
 import { type FromClient, type TerminalSize, type ToClient, windowBytes } from '../../agent/exec/messages.ts';
-import { agentUrl } from '../../verwalter/commands/client.ts';
-import { type ConnectionOptions, secretFor } from './connection.ts';
+import type { Cluster } from '../apps/connection.ts';
 
-export interface ExecOptions extends ConnectionOptions {
-  readonly host?: string;
-  readonly terminal?: boolean;
+export interface Execution {
+  /** SANDBOX/PROCESS[.N] */
+  readonly container: string;
+  readonly host: string | undefined;
+  readonly argv: readonly string[];
+  readonly terminal: boolean;
+  readonly complain: (text: string) => void;
 }
 
-const notStarted = 124;
+export const notStarted = 124;
 const connectionLost = 255;
 /** Small enough for a message in base64. */
 const blockBytes = 8 * 1024;
 const [sigint, sigterm] = [2, 15];
-const connectMs = 15_000;
 
 /** Runs a program in a container, connected to this process's standard streams. Returns the exit code. */
-export async function exec(name: string, argv: readonly string[], options: ExecOptions): Promise<number> {
-  let socket: WebSocket;
-  try {
-    const secret = secretFor(options);
-    const query = options.host === undefined ? '' : `?${new URLSearchParams({ host: options.host })}`;
-    const path = name.split('/').map(encodeURIComponent).join('/');
-    socket = new WebSocket(`${agentUrl(options.to).replace(/^http/, 'ws')}/v1/exec/${path}${query}`, {
-      headers: secret === null ? {} : { authorization: `Bearer ${secret}` },
-      handshakeTimeout: connectMs,
-      perMessageDeflate: false,
-    });
-  } catch (error) {
-    complain((error as Error).message);
-    return notStarted;
-  }
-  const terminal = options.terminal === true;
+export async function exec(cluster: Cluster, execution: Execution): Promise<number> {
+  const { container, host, terminal } = execution;
+  const query = host === undefined ? '' : `?${new URLSearchParams({ host })}`;
+  const path = container.split('/').map(encodeURIComponent).join('/');
+  const socket = await (await cluster.link()).socket(`/v1/exec/${path}${query}`);
   const restore = terminal && process.stdin.isTTY ? rawMode() : () => {};
   try {
-    return await converse(socket, argv, terminal);
+    return await converse(socket, execution);
   } finally {
     restore();
     socket.terminate();
   }
 }
 
-function converse(socket: WebSocket, argv: readonly string[], terminal: boolean): Promise<number> {
+function converse(socket: WebSocket, { argv, terminal, complain }: Execution): Promise<number> {
   const send = (message: FromClient): void => {
     if (socket.readyState === WebSocket.OPEN) socket.send(JSON.stringify(message));
   };
@@ -152,8 +143,4 @@ function errorIn(text: string): string {
   } catch {
     return text;
   }
-}
-
-function complain(text: string): void {
-  process.stderr.write(`stellwerk exec: ${text}\n`);
 }

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { WebSocket } from 'ws';
+import type { WebSocket } from 'ws';
 import type { LogAnswer, LogLine } from '../../agent/logs/api.ts';
 import { AgentUnreachable } from '../../verwalter/commands/client.ts';
+import type { Cluster } from '../apps/connection.ts';
 
 export interface FollowOptions {
-  readonly url: string;
-  readonly secret: string | null;
+  readonly cluster: Cluster;
   /** Null: the first connection. Otherwise, the time of the last line that was received. */
   readonly queryOf: (since: number | null) => URLSearchParams;
   readonly print: (answer: LogAnswer) => void;
@@ -21,50 +21,56 @@ const silentMs = 15_000;
  * Follows the logs until the process ends. Connects again if the agent restarts. Rejects if the first connection fails or
  * the agent refuses the request.
  */
-export async function followLogs({ url, secret, queryOf, print, warn }: FollowOptions): Promise<never> {
+export async function followLogs({ cluster, queryOf, print, warn }: FollowOptions): Promise<never> {
   const printed = printedLines();
   let wasOpen = false;
   for (;;) {
     const since = printed.since();
-    const target = `${url.replace(/^http/, 'ws')}/v1/logs?${queryOf(since)}`;
+    const link = await cluster.link().catch((error: unknown) => {
+      if (error instanceof AgentUnreachable) return sleep(againMs, null);
+      throw error;
+    });
+    if (link === null) continue;
     let isOpen = false;
-    const reason = await receive(target, secret, (answer) => {
+    const reason = await receive(await link.socket(`/v1/logs?${queryOf(since)}`), (answer) => {
       // Lines from containers started by version 0.1.0 may lack a timestamp, so duplicates cannot be detected.
       const isRepeated = wasOpen && !isOpen;
       isOpen = true;
       const lines = answer.lines.filter((line) => (line.time === null ? !isRepeated : printed.isNew(line)));
       print({ ...answer, lines });
     });
-    if (!isOpen && !wasOpen) throw new AgentUnreachable(`${url}: ${reason}`);
-    if (isOpen) warn(`${url}: ${reason}; connecting again`);
+    if (!isOpen && !wasOpen) throw new AgentUnreachable(`${link.target}: ${reason}`);
+    if (isOpen) warn(`${link.target}: ${reason}; connecting again`);
     wasOpen = true;
-    printed.again();
+    cluster.close();
+    // After a connection without lines, the next one repeats the same ones.
+    if (isOpen) printed.again();
     await sleep(againMs);
   }
 }
 
 /** Resolves with the reason when the connection ends; rejects if the agent refuses the request. */
-function receive(target: string, secret: string | null, take: (answer: LogAnswer) => void): Promise<string> {
+function receive(socket: WebSocket, take: (answer: LogAnswer) => void): Promise<string> {
   return new Promise((resolve, reject) => {
-    const socket = new WebSocket(target, {
-      followRedirects: false,
-      headers: secret === null ? {} : { authorization: `Bearer ${secret}` },
-    });
     const silence = setTimeout(() => socket.terminate(), silentMs);
     const end = (reason: string): void => {
       clearTimeout(silence);
       resolve(reason);
     };
+    const refuse = (text: string): void => {
+      reject(new Error(text));
+      socket.terminate();
+    };
     socket.on('message', (data) => {
       silence.refresh();
       const message = JSON.parse(String(data)) as LogAnswer | { readonly error: string };
-      if ('error' in message) reject(new Error(message.error));
+      if ('error' in message) refuse(message.error);
       else take(message);
     });
     socket.on('unexpected-response', (_, reply) => {
       const chunks: Buffer[] = [];
       reply.on('data', (chunk: Buffer) => chunks.push(chunk));
-      reply.on('end', () => reject(new Error(refusalOf(Buffer.concat(chunks).toString(), reply.statusCode ?? 0))));
+      reply.on('end', () => refuse(refusalOf(Buffer.concat(chunks).toString(), reply.statusCode ?? 0)));
     });
     socket.on('error', (error) => end(error.message));
     socket.on('close', () => end('the connection has ended'));

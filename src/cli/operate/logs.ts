@@ -1,29 +1,46 @@
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { type LogAnswer, type LogLine, mostLines } from '../../agent/logs/api.ts';
+import { appInstanceOf } from '../../agent/logs/name.ts';
 import { withNotes } from '../../base/command-notes.ts';
-import { attempt, type ConnectionOptions, connect, exits, secretFor, withConnection } from './connection.ts';
+import { appOfSandbox, sandboxOf } from '../../deploy/names.ts';
+import { releaseNumber } from '../apps/arguments.ts';
+import { type Cluster, withCluster } from '../apps/connection.ts';
+import { allApps } from '../apps/requests.ts';
+import { type AppOptions, onCluster } from '../apps/session.ts';
+import { accepted, exits } from './connection.ts';
 import { duration } from './duration-option.ts';
 
-interface LogsOptions extends ConnectionOptions {
+interface LogsOptions extends AppOptions {
   readonly follow: boolean;
   readonly lines: number;
   /** ms */
   readonly since?: number;
-  readonly json: boolean;
+  readonly release?: number;
+  readonly requests: boolean;
 }
 
 export function logsCommand(): Command {
   const command = new Command('stellwerk logs')
     .description('Print the output of containers on all hosts, with host and instance in front of each line')
-    .argument('<name>', 'SANDBOX, SANDBOX/PROCESS or SANDBOX/PROCESS.N')
+    .argument('[name]', 'APP[/PROCESS[.N]] or SANDBOX[/PROCESS[.N]] (default: the app of the project folder)')
     .option('-f, --follow', 'continue with new lines until interrupted', false)
     .option('-n, --lines <number>', `number of lines to begin with, at most ${mostLines}`, count, 100)
     .option('--since <duration>', 'only lines newer than this, such as 10m or 2h', duration)
+    .option('--release <rN>', 'only the instances of this release of the app, also ended ones', releaseNumber)
+    .addOption(
+      new Option('--requests', 'the requests that the routers have logged for the app')
+        .default(false)
+        .conflicts('release'),
+    )
     .option('--json', 'print each line as a JSON object: time in ms since 1970, host, instance, text', false)
-    .action((name: string, options: LogsOptions) =>
-      attempt('logs', () => (options.follow ? follow(name, options) : last(name, options))),
+    .action((named: string | undefined, options: LogsOptions) =>
+      onCluster('logs', options, async ({ cluster, appOr }) => {
+        const name = await appOr(named);
+        const isApp = (await allApps(cluster)).some((app) => app.name === name.split('/')[0]);
+        return (options.follow ? follow : last)(cluster, isApp ? sandboxOf(name) : name, options);
+      }),
     );
-  return withNotes(withConnection(command), {
+  return withNotes(withCluster(command), {
     text: ['Programs may print secrets. Therefore this needs a token with the role act or admin, on every host.'],
     exitStatus: [
       ['0', 'success'],
@@ -32,7 +49,8 @@ export function logsCommand(): Command {
       ['3', 'no agent answered'],
     ],
     examples: [
-      ['stellwerk logs shop -f', 'Follow all containers of the sandbox "shop".'],
+      ['stellwerk logs shop -f', 'Follow all containers of the app or sandbox "shop".'],
+      ['stellwerk logs shop --release r8', 'Find out why release 8 has failed.'],
       ['stellwerk logs shop/web.0 --since 1h', 'Print what the instance has written within an hour.'],
     ],
   });
@@ -44,32 +62,31 @@ function count(text: string): number {
   throw new InvalidArgumentError(`Expected a number up to ${mostLines}.`);
 }
 
-async function last(name: string, options: LogsOptions): Promise<number> {
-  const { errorOf } = await import('../../verwalter/commands/client.ts');
-  const since = options.since === undefined ? null : Date.now() - options.since;
+async function last(cluster: Cluster, name: string, options: LogsOptions): Promise<number> {
   const path = name.split('/').map(encodeURIComponent).join('/');
-  const reply = await connect(options).get(`/v1/logs/${path}?${queryOf(options.lines, since)}`);
-  if (reply.status !== 200) throw new Error(errorOf(reply));
-  print(reply.value as LogAnswer, options.json);
+  const answer = accepted(await cluster.get(`/v1/logs/${path}?${queryOf(options, null)}`)) as LogAnswer;
+  print(answer, options.json);
+  // The agent accepts any process and release of an app, because it may have ended or be about to start.
+  if (answer.lines.length === 0 && appOfSandbox(name) !== null)
+    process.stderr.write('stellwerk logs: no line matches\n');
   return exits.fine;
 }
 
-function queryOf(lines: number, since: number | null): URLSearchParams {
-  return new URLSearchParams({ lines: `${lines}`, ...(since === null ? {} : { since: `${since}` }) });
+/** `resumeAt`: the time at which an interrupted stream continues. */
+function queryOf({ lines, since, release, requests }: LogsOptions, resumeAt: number | null): URLSearchParams {
+  const query = new URLSearchParams({ lines: `${resumeAt === null ? lines : mostLines}` });
+  const from = resumeAt ?? (since === undefined ? null : Date.now() - since);
+  if (from !== null) query.set('since', `${from}`);
+  if (release !== undefined) query.set('release', `${release}`);
+  if (requests) query.set('requests', '1');
+  return query;
 }
 
-async function follow(name: string, options: LogsOptions): Promise<number> {
+async function follow(cluster: Cluster, name: string, options: LogsOptions): Promise<number> {
   const { followLogs } = await import('./follow-logs.ts');
-  const { agentUrl } = await import('../../verwalter/commands/client.ts');
   await followLogs({
-    url: agentUrl(options.to),
-    secret: secretFor(options),
-    queryOf(since) {
-      const query = queryOf(options.lines, options.since === undefined ? null : Date.now() - options.since);
-      if (since !== null) for (const [key, value] of queryOf(mostLines, since)) query.set(key, value);
-      query.set('name', name);
-      return query;
-    },
+    cluster,
+    queryOf: (since) => new URLSearchParams([...queryOf(options, since), ['name', name]]),
     print: (answer) => print(answer, options.json),
     warn: (text) => void process.stderr.write(`stellwerk logs: ${text}\n`),
   });
@@ -84,7 +101,14 @@ function print({ lines, notes }: LogAnswer, json: boolean): void {
 }
 
 function lineOf({ host, instance, text }: LogLine, isTerminal: boolean): string {
-  return `${host}${instance === null ? '' : ` ${instance}`}: ${isTerminal ? harmless(text) : text}`;
+  return `${host}${instance === null ? '' : ` ${shortName(instance)}`}: ${isTerminal ? harmless(text) : text}`;
+}
+
+/** `web.2` for an instance of an app, and `web` for its requests. */
+function shortName(instance: string): string {
+  const name = appInstanceOf(instance);
+  if (name !== null) return `${name.process}.${name.instance}`;
+  return appOfSandbox(instance)?.split('/')[1] ?? instance;
 }
 
 /** Removes terminal control sequences, except colours. */

@@ -1,12 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Overview } from '../../agent/api.ts';
 import { isMeant, parseLogName } from '../../agent/logs/name.ts';
 import type { RestartBegun } from '../../agent/restart-routes.ts';
 import { type AgentClient, errorOf } from '../../verwalter/commands/client.ts';
-import { type ConnectionOptions, connect, exits } from './connection.ts';
+import { overviewOf } from '../apps/requests.ts';
+import type { Session } from '../apps/session.ts';
+import { exits } from './connection.ts';
 import { restartProgress, type Seen, type Watched } from './restart-progress.ts';
 
-export interface RestartOptions extends ConnectionOptions {
+export interface RestartOptions {
   readonly host?: string;
   readonly allAtOnce: boolean;
 }
@@ -14,29 +15,32 @@ export interface RestartOptions extends ConnectionOptions {
 interface Target {
   readonly name: string;
   readonly host: string;
+  readonly print: Session['print'];
 }
 
 const lookMs = 250;
 /** An agent that restarts, or a lost packet, must not end the command. */
 const mostUnanswered = 20;
 
-/** Restarts containers and returns the exit code. */
-export async function restart(name: string, options: RestartOptions): Promise<number> {
+/** Restarts containers, except `jobs`, which must run only once. Returns the exit code. */
+export async function restart(
+  { cluster: client, print }: Session,
+  name: string,
+  options: RestartOptions,
+  jobs: readonly string[] = [],
+): Promise<number> {
   const pattern = parseLogName(name);
   if (pattern === null) {
     process.stderr.write(`stellwerk restart: ${name}: expected SANDBOX, SANDBOX/PROCESS or SANDBOX/PROCESS.N\n`);
     return exits.usage;
   }
-  const client = connect(options);
-  const reply = await client.get('/v1/overview');
-  if (reply.status !== 200) throw new Error(errorOf(reply));
-  const { nodes } = reply.value as Overview;
+  const { nodes } = await overviewOf(client);
   const asked = nodes.filter(({ id, hostname }) => [undefined, id, hostname].includes(options.host));
   if (asked.length === 0) throw new Error(`there is no host ${options.host}`);
   const found = asked.flatMap(({ hostname: host, reachable, containers }) =>
     containers
-      .filter((each) => isMeant(pattern, each.name))
-      .map((each) => ({ name: each.name, host, reachable, each })),
+      .filter((each) => isMeant(pattern, each.name) && !jobs.includes(each.name))
+      .map((each) => ({ name: each.name, host, reachable, each, print })),
   );
   if (found.length === 0) throw new Error(`no container matches ${name} on ${options.host ?? 'any host'}`);
   const targets = found
@@ -95,6 +99,6 @@ async function restartOne(client: AgentClient, target: Target): Promise<boolean>
   }
 }
 
-function say({ name, host }: Target, text: string): void {
-  process.stdout.write(`${name} on ${host}: ${text}\n`);
+function say({ name, host, print }: Target, text: string): void {
+  print({ container: name, host }, `${name} on ${host}: ${text}`);
 }

@@ -1,14 +1,16 @@
 import type { Overview } from '../../agent/api.ts';
 import type { Problem } from '../../agent/problems/problem.ts';
 import { groupBy } from '../../base/group-by.ts';
+import { appOfSandbox } from '../../deploy/names.ts';
 
 /** What `stellwerk status` prints: a summary of the cluster, then its problems. */
-export function clusterText(overview: Overview): string {
+export function clusterText(overview: Overview, troubledApps: readonly string[] = []): string {
+  const none = troubledApps.length === 0 ? 'no problems' : `apps with problems: ${troubledApps.join(', ')}`;
   const { problems, now } = overview;
   return [
     ...summary(overview),
     '',
-    ...(problems.length === 0 ? ['no problems'] : [`${problems.length} problem${problems.length === 1 ? '' : 's'}:`]),
+    ...(problems.length === 0 ? [none] : [`${problems.length} problem${problems.length === 1 ? '' : 's'}:`]),
     ...problems.flatMap((problem) => ['', ...problemLines(problem, now)]),
     '',
   ].join('\n');
@@ -21,7 +23,7 @@ function summary({ clusterName, nodes, version, leaderId }: Overview): readonly 
   const running = [
     ...groupBy(
       nodes.flatMap(({ containers }) => containers),
-      ({ sandbox, process }) => `${sandbox}/${process}`,
+      ({ sandbox, process }) => appOfSandbox(sandbox) ?? `${sandbox}/${process}`,
     ),
   ]
     .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -45,7 +47,7 @@ function nodeText({ hostname, liveness, reachable }: Overview['nodes'][number]):
 
 const indent = ' '.repeat(10);
 
-function problemLines(
+export function problemLines(
   { severity, message, host, since, output, advice, silencedUntil }: Problem,
   now: number,
 ): readonly string[] {
@@ -63,6 +65,13 @@ function problemLines(
 /** A terminal would obey control characters. */
 export function plain(line: string): string {
   return line.replace(/\p{Cc}/gu, ' ');
+}
+
+export function plainText(lines: readonly string[]): string {
+  return lines
+    .flatMap((line) => line.split('\n'))
+    .map((line) => `${plain(line)}\n`)
+    .join('');
 }
 
 /** Local time without fractions: 2026-11-30 17:05:09. */

@@ -1,26 +1,36 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import type { Overview } from '../../agent/api.ts';
 import { withNotes } from '../../base/command-notes.ts';
-import { AgentUnreachable, errorOf } from '../../verwalter/commands/client.ts';
-import { attempt, type ConnectionOptions, connect, exits, withConnection } from './connection.ts';
-import { clusterText } from './status-text.ts';
+import type { Cluster } from '../apps/connection.ts';
+import { type MeasuredApp, measuredApps } from '../apps/requests.ts';
+import { type AppOptions, onCluster, withAppOptions } from '../apps/session.ts';
+import { appLines, hasProblem, releaseLines } from '../apps/status-text.ts';
+import { watch } from '../apps/watch.ts';
+import { accepted, exits } from './connection.ts';
+import { clusterText, plainText, problemLines } from './status-text.ts';
 
-interface StatusOptions extends ConnectionOptions {
-  readonly json: boolean;
+interface StatusOptions extends AppOptions {
   readonly watch: boolean;
+  readonly all: boolean;
 }
 
-const watchMs = 2_000;
-const clearScreen = '\x1b[H\x1b[2J';
-
 export function statusCommand(): Command {
-  const command = withConnection(
+  const command = withAppOptions(
     new Command('stellwerk status')
-      .description('Print the nodes, the leader and what runs, and all problems of the cluster, most serious first')
-      .option('--json', 'print JSON: the summary, and the problems as GET /v1/problems has them', false)
+      .description('Print all problems of the cluster, most serious first, and what runs where')
+      .argument('[app]', 'only this app, with its releases (default: that of the project folder, otherwise all)')
+      .option('--all', 'the whole cluster, also in a project folder', false)
       .option('--watch', 'print it again every 2 s', false),
-  ).action((options: StatusOptions) => attempt('status', () => (options.watch ? watch(options) : print(options, ''))));
+  ).action((named: string | undefined, options: StatusOptions) =>
+    onCluster('status', options, async ({ cluster, ownApp }) => {
+      const app = named ?? (options.all ? null : await ownApp());
+      const look = () => statusOf(cluster, app, options.json);
+      if (options.watch) return watch(async () => (await look()).text, options.json);
+      const { text, isFine } = await look();
+      process.stdout.write(text);
+      return isFine ? exits.fine : exits.notFine;
+    }),
+  );
   return withNotes(command, {
     exitStatus: [
       ['0', 'there are no problems'],
@@ -32,33 +42,34 @@ export function statusCommand(): Command {
   });
 }
 
-async function print(options: StatusOptions, before: string): Promise<number> {
-  const reply = await connect(options).get('/v1/overview');
-  if (reply.status !== 200) throw new Error(`${options.to}: ${errorOf(reply)}`);
-  const overview = reply.value as Overview;
+async function statusOf(
+  cluster: Cluster,
+  app: string | null,
+  json: boolean,
+): Promise<{ readonly text: string; readonly isFine: boolean }> {
+  const overview = accepted(await cluster.get('/v1/overview')) as Overview;
   // Version 0.1.0 does not list problems.
   if (!Array.isArray(overview.problems))
     throw new Error(
-      `the agent at ${options.to} has version ${overview.version}, which lists no problems; ask another node with --to`,
+      `the agent at ${cluster.targets()[0]} has version ${overview.version}, which lists no problems; ask another node with --to`,
     );
-  const text = options.json ? `${JSON.stringify(summaryOf(overview), null, 2)}\n` : clusterText(overview);
-  process.stdout.write(before + text);
-  return overview.problems.length === 0 ? exits.fine : exits.notFine;
+  const apps = await measuredApps(cluster, app, 60);
+  return {
+    text: json ? `${JSON.stringify({ ...summaryOf(overview), apps })}\n` : textOf(overview, apps, app === null),
+    isFine: overview.problems.length === 0 && !apps.some(hasProblem),
+  };
 }
 
-/** Runs until the user presses Ctrl-C. */
-async function watch(options: StatusOptions): Promise<number> {
-  const before = options.json || !process.stdout.isTTY ? '' : clearScreen;
-  for (;;) {
-    try {
-      await print(options, before);
-    } catch (error) {
-      // It may be restarting.
-      if (!(error instanceof AgentUnreachable)) throw error;
-      process.stdout.write(`${before}${error.message}\n`);
-    }
-    await sleep(watchMs);
+function textOf(overview: Overview, apps: readonly MeasuredApp[], isWhole: boolean): string {
+  const { now, problems } = overview;
+  if (isWhole) {
+    const troubled = apps.filter(hasProblem).map(({ name }) => name);
+    return clusterText(overview, troubled) + plainText(apps.flatMap((app) => ['', ...appLines(app, now)]));
   }
+  return plainText([
+    ...problems.flatMap((problem) => [...problemLines(problem, now), '']),
+    ...apps.flatMap((app) => [...appLines(app, now), '', 'releases', ...releaseLines(app)]),
+  ]);
 }
 
 function summaryOf({ now, clusterName, version, leaderId, nodes, problems }: Overview) {

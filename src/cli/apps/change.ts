@@ -1,0 +1,196 @@
+// Commands that send an action and wait for its effect.
+import { suggestion } from '../../config/suggest.ts';
+import type { AppView, InstanceView, ProcessView } from '../../deploy/api.ts';
+import { exits } from '../operate/connection.ts';
+import { plainText } from '../operate/status-text.ts';
+import { allApps, appNamed, appView, overviewOf, sendAction, usageOf } from './requests.ts';
+import type { Session, WaitOptions } from './session.ts';
+import { placeText, shortfallLines } from './status-text.ts';
+import { poll } from './watch.ts';
+
+export async function scale(
+  session: Session,
+  app: string,
+  counts: ReadonlyMap<string, number>,
+  { deadline }: WaitOptions,
+): Promise<number> {
+  const before = appNamed(await allApps(session.cluster), app);
+  for (const name of counts.keys()) processNamed(before, name);
+  const names: string[] = [];
+  let revision = 0;
+  for (const [name, instances] of counts) {
+    try {
+      ({ revision } = await sendAction(session.cluster, app, { action: 'scale', process: name, instances }));
+      names.push(name);
+    } catch (error) {
+      if (names.length === 0) throw error;
+      process.stderr.write(`stellwerk scale: ${name} is unchanged: ${(error as Error).message}\n`);
+    }
+  }
+  const code = await settle(session, { app, revision, names, deadline });
+  return names.length < counts.size ? exits.partly : code;
+}
+
+export async function restart(
+  session: Session,
+  before: AppView,
+  process: string | undefined,
+  { deadline }: WaitOptions,
+): Promise<number> {
+  const processes = process === undefined ? before.processes : [processNamed(before, process)];
+  const app = before.name;
+  if (processes.length === 0) throw new Error(`${app} has no processes`);
+  const old = processes.flatMap(({ instances }) => instances);
+  const { revision } = await sendAction(session.cluster, app, {
+    action: 'restart',
+    ...(process === undefined ? {} : { process }),
+  });
+  const isOld = ({ container, since }: InstanceView): boolean =>
+    old.some((each) => each.container === container && each.since === since);
+  return settle(session, { app, revision, names: processes.map(({ name }) => name), deadline, isOld });
+}
+
+export async function move(
+  session: Session,
+  app: string,
+  { process, host }: { readonly process: string; readonly host: string },
+  { deadline, force }: WaitOptions & { readonly force: boolean },
+): Promise<number> {
+  const { cluster, print } = session;
+  const [volume] = processNamed(appNamed(await allApps(cluster), app), process).volumes;
+  const home = (await overviewOf(cluster)).nodes.find(({ hostname }) => hostname === volume?.host);
+  if (!force && home !== undefined && home.hostname !== host && home.liveness !== 'dead')
+    throw new Error(
+      `${home.hostname} is alive and has the volume "${volume?.name}". On ${host}, ${process} would start without this data; if you want that, add --force`,
+    );
+  const { revision, note } = await sendAction(cluster, app, { action: 'move', process, host });
+  if (note !== undefined) print({ app }, note);
+  return settle(session, { app, revision, names: [process], deadline, isOld: (instance) => instance.host !== host });
+}
+
+const renderMs = 15_000;
+
+/** `message` is null to resume. */
+export async function setPause({ cluster, print }: Session, app: string, message: string | null): Promise<number> {
+  const paused = message !== null;
+  const { revision } = await sendAction(cluster, app, paused ? { action: 'pause', message } : { action: 'resume' });
+  const lateHosts = async (): Promise<readonly string[]> => {
+    const hasArrived = ((await appView(cluster, app))?.revision ?? 0) >= revision;
+    const { nodes, schedule } = await overviewOf(cluster);
+    return nodes
+      .filter(({ liveness }) => liveness !== 'dead')
+      .filter((node) => !hasArrived || node.renderedHash !== schedule?.hash || node.failedRoles.includes('router'))
+      .map(({ hostname }) => hostname);
+  };
+  const late = await poll(renderMs, lateHosts, (hosts) => hosts.length === 0);
+  print(
+    { app, paused, late },
+    paused
+      ? `${app} is paused: requests get status 503. To end it:  stellwerk resume ${app}`
+      : `${app} gets requests again.`,
+    ...(late.length === 0 ? [] : [`Not applied yet on ${late.join(', ')}. See:  stellwerk status --all`]),
+  );
+  return late.length === 0 ? exits.fine : exits.partly;
+}
+
+export async function remove(
+  { cluster, print }: Session,
+  app: string,
+  { volumes, deadline }: WaitOptions & { readonly volumes: boolean },
+): Promise<number> {
+  const before = await appView(cluster, app);
+  await sendAction(cluster, app, { action: 'remove', volumes });
+  const look = (): Promise<AppView | null> => appView(cluster, app);
+  // A removed app reappears while its volumes are deleted.
+  if (before === null && volumes) await poll(3_000, look, (view) => view !== null);
+  const left = await poll(deadline, look, (view) => view === null);
+  if (left !== null) {
+    const instances = [...left.processes.flatMap((each) => each.instances), ...left.runs];
+    print(
+      { app, removed: false },
+      `${app} is still being removed.`,
+      ...instances.map(({ name, host, state }) => `  ${name} on ${host} is ${state}`),
+      ...left.warnings,
+    );
+    return exits.partly;
+  }
+  const kept = volumes
+    ? []
+    : (before?.processes.flatMap((each) => each.volumes) ?? []).filter(({ host }) => host !== null);
+  print(
+    { app, removed: true, kept },
+    `${app} is removed${volumes ? ', with its volumes' : ''}.`,
+    ...kept.map(({ name, host }) => `  The volume "${name}" stays on ${host}.`),
+    ...(kept.length === 0 ? [] : [`To delete the data:  stellwerk remove ${app} --volumes`]),
+  );
+  return exits.fine;
+}
+
+export function processNamed({ name: app, processes }: AppView, name: string): ProcessView {
+  const found = processes.find((each) => each.name === name);
+  if (found !== undefined) return found;
+  throw new Error(
+    `${app} has no process "${name}"${suggestion(
+      name,
+      processes.map((each) => each.name),
+    )}`,
+  );
+}
+
+interface Change {
+  readonly app: string;
+  readonly revision: number;
+  /** Of the processes. */
+  readonly names: readonly string[];
+  readonly deadline: number;
+  /** Whether the change replaces the instance. */
+  readonly isOld?: (instance: InstanceView) => boolean;
+}
+
+/** Waits until the processes are complete or cannot get further, and prints their state. */
+async function settle(
+  { cluster, print }: Session,
+  { app, revision, names, deadline, isOld = () => false }: Change,
+): Promise<number> {
+  const oldOf = ({ instances }: ProcessView): readonly InstanceView[] =>
+    instances.filter((each) => isOld(each) && !['leaving', 'draining', 'lost'].includes(each.state));
+  const isComplete = (each: ProcessView): boolean => each.ready === each.wanted && oldOf(each).length === 0;
+  const isStuck = ({ unplaced, instances }: ProcessView, { settled }: AppView): boolean =>
+    unplaced !== null && settled && instances.every(({ state }) => state !== 'starting');
+  const chosen = ({ processes }: AppView): readonly ProcessView[] =>
+    processes.filter(({ name }) => names.includes(name));
+  const told = new Set<string>();
+  const look = async (): Promise<AppView> => {
+    const view = await appView(cluster, app);
+    if (view === null || view.removing) throw new Error(`${app} has been removed`);
+    for (const line of chosen(view).flatMap((each) => shortfallLines(app, { ...each, unplaced: null }, null))) {
+      if (!told.has(line)) process.stderr.write(plainText([line]));
+      told.add(line);
+    }
+    return view;
+  };
+  const view = await poll(
+    deadline,
+    look,
+    (now) => now.revision >= revision && chosen(now).every((each) => isComplete(each) || isStuck(each, now)),
+  );
+  if (view.revision < revision) {
+    print(
+      { app, done: false },
+      `The leader has accepted it, but ${cluster.targets()[0]} does not have the new schedule yet.`,
+    );
+    return exits.partly;
+  }
+  const isDone = chosen(view).every(isComplete);
+  const usage = isDone ? null : await usageOf(cluster, app, 60);
+  for (const each of chosen(view)) {
+    const { name, ready, wanted, unplaced } = each;
+    print(
+      { app, process: name, done: isComplete(each), ready, wanted, unplaced },
+      ...(unplaced === null ? [`${app}/${name}: ${ready} of ${wanted} ready   ${placeText(each)}`.trimEnd()] : []),
+      ...shortfallLines(app, each, usage),
+      ...oldOf(each).map((old) => `  ${old.name} on ${old.host} runs until its successor is ready`),
+    );
+  }
+  return isDone ? exits.fine : exits.partly;
+}

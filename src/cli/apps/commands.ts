@@ -1,0 +1,198 @@
+import { Command } from 'commander';
+import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
+import { attempt, exits } from '../operate/connection.ts';
+import { plainText } from '../operate/status-text.ts';
+import { countsOf, releaseNumber, releasePattern } from './arguments.ts';
+import { installCertificate, listCertificates, removeCertificate } from './certificate.ts';
+import { move, remove, scale, setPause } from './change.ts';
+import { measuredApps } from './requests.ts';
+import { type AppOptions, inSession, onCluster, type WaitOptions, withAppOptions, withWaiting } from './session.ts';
+import { topLines } from './status-text.ts';
+import { watch } from './watch.ts';
+
+function forApp(name: string, description: string): Command {
+  return new Command(`stellwerk ${name}`)
+    .description(description)
+    .argument('[app]', 'name of the app (default: that of the project folder)');
+}
+
+function exitStatus(done: string, partly?: string): NonNullable<CommandNotes['exitStatus']> {
+  return [
+    ['0', done],
+    ['1', 'not done'],
+    ['2', 'wrong arguments, or a mistake in stellwerk.yaml'],
+    ['3', 'no agent answered, or there is no leader'],
+    ...(partly === undefined ? [] : [['4', partly] as const]),
+  ];
+}
+
+export function scaleCommand(): Command {
+  const command = withWaiting(forApp('scale', 'Change the number of instances, and wait until they are ready'))
+    .argument('[PROCESS=N...]', 'the new numbers')
+    .action((first: string | undefined, rest: readonly string[], options: WaitOptions) =>
+      attempt('scale', async () => {
+        const [named, words] = first?.includes('=') ? [undefined, [first, ...rest]] : [first, rest];
+        const counts = countsOf(words);
+        return inSession(options, async (session) => scale(session, await session.appOr(named), counts, options));
+      }),
+    );
+  return withNotes(command, {
+    text: ['The number holds until a release changes "instances" in stellwerk.yaml.'],
+    exitStatus: exitStatus(
+      'all instances are ready',
+      'some have no place or are not ready; the scheduler keeps trying',
+    ),
+    examples: [['stellwerk scale shop web=6 worker=0', 'Run six instances of web, and stop the workers.']],
+  });
+}
+
+export function rollbackCommand(): Command {
+  const command = withAppOptions(
+    forApp('rollback', 'Return to an earlier release, without prepare and without watching it'),
+  )
+    .argument(
+      '[rN]',
+      'a release that "stellwerk status APP" lists (default: the one that served before)',
+      releaseNumber,
+    )
+    .action((first: string | undefined, second: number | undefined, options: AppOptions) =>
+      onCluster('rollback', options, async ({ cluster, appOr, ownApp }) => {
+        const isRelease =
+          second === undefined && first !== undefined && releasePattern.test(first) && (await ownApp()) !== null;
+        const [named, to] = isRelease ? [undefined, releaseNumber(first)] : [first, second];
+        const { rollOut } = await import('../deploy/follow.ts');
+        const { Report } = await import('../deploy/report.ts');
+        const action = { action: 'rollback', ...(to === undefined ? {} : { to }) } as const;
+        return rollOut({
+          client: cluster,
+          app: await appOr(named),
+          action,
+          report: new Report(options.json),
+          wait: true,
+        });
+      }),
+    );
+  return withNotes(command, {
+    text: ['Secrets return with the release. Volumes and the changes made by "prepare" stay as they are.'],
+    exitStatus: exitStatus('the release serves', 'it serves in part; the output says why'),
+    examples: [['stellwerk rollback shop r7', 'Let release 7 serve again.']],
+  });
+}
+
+export function topCommand(): Command {
+  const command = withAppOptions(
+    forApp('top', 'Print requests, errors, response time, memory and CPU by process, every 2 s')
+      .option('--all', 'all apps, also in a project folder', false)
+      .option('--once', 'print it once; the default if the output is not a terminal', false),
+  ).action((named: string | undefined, options: AppOptions & { readonly once: boolean; readonly all: boolean }) =>
+    onCluster('top', options, async ({ cluster, ownApp }) => {
+      const only = named ?? (options.all ? null : await ownApp());
+      const text = async (): Promise<string> => {
+        const apps = await measuredApps(cluster, only, 10);
+        if (!options.json) return plainText(topLines(apps));
+        return apps.map(({ name, usage }) => `${JSON.stringify({ app: name, usage })}\n`).join('');
+      };
+      if (process.stdout.isTTY && !options.once) return watch(text, options.json);
+      process.stdout.write(await text());
+      return exits.fine;
+    }),
+  );
+  return withNotes(command, {
+    text: ['The figures cover all hosts and the last 10 s. For the processes of one host, use "cantal top".'],
+    exitStatus: exitStatus('success'),
+  });
+}
+
+const lateRouters = 'some hosts have not applied it yet';
+
+export function pauseCommand(): Command {
+  const command = withAppOptions(
+    forApp('pause', 'Answer all requests with a maintenance page and status 503; processes and jobs continue').option(
+      '--message <text>',
+      'text for the page',
+    ),
+  ).action((named: string | undefined, options: AppOptions & { readonly message?: string }) =>
+    onCluster('pause', options, async (session) =>
+      setPause(session, await session.appOr(named), options.message ?? ''),
+    ),
+  );
+  return withNotes(command, {
+    exitStatus: exitStatus('the app is paused', lateRouters),
+    examples: [['stellwerk pause shop --message "Back at 14:00"', 'Show this text until "stellwerk resume shop".']],
+  });
+}
+
+export function resumeCommand(): Command {
+  const command = withAppOptions(forApp('resume', 'Pass requests to a paused app again')).action(
+    (named: string | undefined, options: AppOptions) =>
+      onCluster('resume', options, async (session) => setPause(session, await session.appOr(named), null)),
+  );
+  return withNotes(command, { exitStatus: exitStatus('the app gets requests', lateRouters) });
+}
+
+export function removeCommand(): Command {
+  const command = withWaiting(
+    new Command('stellwerk remove')
+      .description('Stop an app, forget its releases, and free its domains and doors')
+      .argument('<app>', 'name of the app; required also in its project folder')
+      .option('--volumes', 'also delete the data in its volumes; this cannot be undone', false),
+  ).action((app: string, options: WaitOptions & { readonly volumes: boolean }) =>
+    onCluster('remove', options, (session) => remove(session, app, options)),
+  );
+  return withNotes(command, {
+    text: ['Without --volumes, the next app with this name gets the volumes. --volumes also works after the removal.'],
+    exitStatus: exitStatus('the app is removed', 'the removal continues after the deadline'),
+  });
+}
+
+export function moveCommand(): Command {
+  const command = withWaiting(
+    new Command('stellwerk move')
+      .description('Start a process with volumes on another host; no data is copied')
+      .argument('<name>', 'APP/PROCESS; in a project folder, PROCESS')
+      .argument('<host>', 'its new host')
+      .option('--force', 'even if the host with the data is alive', false),
+  ).action((name: string, host: string, options: WaitOptions & { readonly force: boolean }) =>
+    onCluster('move', options, async (session) => {
+      const slash = name.indexOf('/');
+      const app = await session.appOr(slash === -1 ? undefined : name.slice(0, slash));
+      return move(session, app, { process: name.slice(slash + 1), host }, options);
+    }),
+  );
+  return withNotes(command, {
+    text: [
+      'Use it if the host of a volume is lost for good. The volume is empty unless the new host already has its folder. The data on the old host is not deleted.',
+    ],
+    exitStatus: exitStatus('the process is ready on the new host', 'it is assigned to the new host, but not ready'),
+    examples: [['stellwerk move wiki/db web3', 'Start the database on web3, in order to restore its backup there.']],
+  });
+}
+
+export function certificateCommand(): Command {
+  const command = withAppOptions(
+    new Command('stellwerk certificate')
+      .description('Install your own certificate on all hosts; without files, list the certificates')
+      .argument('[domain]', 'such as shop.example.com or *.example.com')
+      .argument('[cert-file]', 'the certificate and its chain, in PEM')
+      .argument('[key-file]', 'its private key, in PEM and without a passphrase')
+      .option('--remove', 'remove your own certificate of the domain', false),
+  ).action(() => {
+    const [domain, certificate, key] = command.args;
+    const options = command.opts<AppOptions & { readonly remove: boolean }>();
+    if (options.remove && command.args.length !== 1) command.error('error: --remove takes a domain and no files');
+    if (command.args.length === 2) command.error('error: the file with the private key is missing');
+    return onCluster('certificate', options, (session) => {
+      if (domain !== undefined && options.remove) return removeCertificate(session, domain);
+      if (domain === undefined || certificate === undefined || key === undefined)
+        return listCertificates(session, domain);
+      return installCertificate(session, domain, certificate, key);
+    });
+  });
+  return withNotes(command, {
+    text: [
+      'Changes need the role admin. HOST:PORT is not encrypted, so send a key through ssh:// or on a host itself.',
+    ],
+    exitStatus: exitStatus('done'),
+    examples: [['stellwerk certificate shop.example.com chain.pem key.pem', 'Install or replace a certificate.']],
+  });
+}

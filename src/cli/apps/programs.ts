@@ -1,0 +1,74 @@
+// Finds or starts the container in which `exec` and `run` execute a program.
+import { constants } from 'node:os';
+import type { AppView, InstanceView } from '../../deploy/api.ts';
+import type { ContainerStatus } from '../../lithos/status.ts';
+import { accepted } from '../operate/connection.ts';
+import { type Execution, exec } from '../operate/exec.ts';
+import type { Cluster } from './connection.ts';
+import { appView, patiently, sendAction } from './requests.ts';
+import { poll } from './watch.ts';
+
+/** `part` is PROCESS or PROCESS.N; without it, `web` or the first process. Ready instances come first. */
+export function instanceOf(app: AppView, part: string | undefined, host: string | undefined): InstanceView {
+  const wanted = part ?? (app.processes.find(({ name }) => name === 'web') ?? app.processes[0])?.name ?? 'web';
+  const all = [...app.processes.flatMap(({ instances }) => instances), ...app.runs].filter(
+    ({ state }) => state !== 'lost',
+  );
+  const matching = all.filter((each) => `${each.name}.`.startsWith(`${wanted}.`) && each.host === (host ?? each.host));
+  const found = matching.find(({ state }) => state === 'ready') ?? matching[0];
+  if (found !== undefined) return found;
+  const others = all.map((each) => `${each.name} on ${each.host}`).join(', ');
+  throw new Error(
+    `${app.name}/${wanted} does not run on ${host ?? 'any host'}; ${others === '' ? 'use stellwerk run' : `there are: ${others}`}`,
+  );
+}
+
+const startMs = 90_000;
+/** The scheduler ends the container after two minutes without a renewal. */
+const renewMs = 30_000;
+
+/** Runs a program in a new container of the app. Returns its exit code. */
+export async function runOnce(
+  cluster: Cluster,
+  app: string,
+  release: number | undefined,
+  program: Omit<Execution, 'container' | 'host'>,
+): Promise<number> {
+  const {
+    container = '',
+    host = '',
+    revision,
+  } = await sendAction(cluster, app, { action: 'run', ...(release === undefined ? {} : { release }) });
+  let interrupted: number | null = null;
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+    process.once(signal, () => {
+      interrupted = 128 + constants.signals[signal];
+    });
+  }
+  const lease = (action: 'keep-run' | 'end-run', patienceMs: number): Promise<unknown> =>
+    sendAction(cluster, app, { action, container }, patienceMs).catch((error: Error) =>
+      program.complain(`${action}: ${error.message}`),
+    );
+  const renewal = setInterval(() => void lease('keep-run', renewMs), renewMs);
+  /** Null if the container runs. */
+  const obstacle = async (): Promise<string | null> => {
+    const reply = await patiently(() => cluster.get(`/v1/restart/${container}?${new URLSearchParams({ host })}`));
+    if ((accepted(reply) as { readonly container: ContainerStatus | null }).container?.phase === 'running') return null;
+    const view = await appView(cluster, app);
+    const run = view?.runs.find((each) => each.container === container);
+    const isOver = (view?.revision ?? revision) >= revision && run?.state !== 'starting' && run?.state !== 'ready';
+    if (isOver)
+      throw new Error(`the container on ${host} has not started: ${run?.detail ?? `see stellwerk logs ${app}/run`}`);
+    return run?.detail ?? 'the host has not applied the schedule';
+  };
+  try {
+    const reason = await poll(startMs, obstacle, (found) => found === null || interrupted !== null);
+    if (interrupted !== null) return interrupted;
+    if (reason !== null)
+      throw new Error(`the container on ${host} has not started within ${startMs / 1000} s: ${reason}`);
+    return await exec(cluster, { ...program, container, host });
+  } finally {
+    clearInterval(renewal);
+    await lease('end-run', 3_000);
+  }
+}

@@ -1,0 +1,147 @@
+import { once } from 'node:events';
+import { Duplex, PassThrough } from 'node:stream';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { WebSocket } from 'ws';
+import { connectCluster } from '../../src/cli/apps/connection.ts';
+import { appView, sendAction } from '../../src/cli/apps/requests.ts';
+import { UsageError } from '../../src/cli/operate/connection.ts';
+import { serveTunnel } from '../../src/cli/ssh/serve.ts';
+import { openTunnel } from '../../src/cli/ssh/tunnel.ts';
+import { type HttpReply, type HttpRequest, json, problem, type Route, type Stream } from '../../src/http/route.ts';
+import { startHttp } from '../../src/http/server.ts';
+import { readTokens } from '../../src/http/token.ts';
+import { actionRoutes } from '../../src/verwalter/api/action-routes.ts';
+import { AgentUnreachable, agentClient } from '../../src/verwalter/commands/client.ts';
+
+// The user's own tokens must not be sent.
+vi.stubEnv('HOME', '/nonexistent');
+
+const tokens = readTokens('anna act:shop anna\nbert act bert\nvera view vera\nroot admin root', 'tokens');
+const echo: Stream = {
+  path: '/v1/exec/*',
+  access: 'admin',
+  rolePrefix: 'app@',
+  summary: '',
+  open: (_query, _send, socket) => ({ receive: (text) => socket.post(`${socket.principal} ${text}`), leave() {} }),
+};
+
+async function server(...routes: readonly Route[]) {
+  const http = await startHttp({ host: '127.0.0.1', port: 0, routes, streams: [echo], tokens });
+  onTestFinished(() => http.stop());
+  return { addr: `127.0.0.1:${http.port}`, close: () => http.stop() };
+}
+
+function route(method: Route['method'], path: string, handle: Route['handle']): Route {
+  return { method, path, access: 'open', summary: '', handle };
+}
+
+describe('the tunnel of stellwerk receive', () => {
+  async function login(secret: string, ...routes: readonly Route[]) {
+    const [up, down] = [new PassThrough(), new PassThrough()];
+    const { addr } = await server(...routes);
+    void serveTunnel(Duplex.from({ readable: up, writable: down }), { addr, name: secret, secret });
+    const tunnel = await openTunnel(Duplex.from({ readable: down, writable: up }));
+    onTestFinished(tunnel.close);
+    const createConnection = () => tunnel.open('agent');
+    const enter = async (name: string): Promise<string> => {
+      const socket = new WebSocket(`ws://localhost/v1/exec/${name}`, { createConnection });
+      socket.on('open', () => socket.send('hello'));
+      return once(socket, 'message')
+        .then(([data]) => String(data), String)
+        .finally(() => socket.terminate());
+    };
+    return { tunnel, enter, client: agentClient('ssh://test', 'root', null, createConnection) };
+  }
+
+  it('sends each request as the person of the login, whatever token the client has', async () => {
+    const large = route('POST', '/v1/large', ({ body }) => json(String(body).repeat(1e6)));
+    const { client, tunnel } = await login('anna', large);
+    const [session, reply] = await Promise.all([client.get('/v1/session'), client.post('/v1/large', 'abcde')]);
+    expect(session.value).toEqual({ name: 'anna', role: 'act', scheduler_roles: ['shop'] });
+    expect(String(reply.value).length).toBe(5e6);
+    tunnel.close();
+    await expect(client.get('/v1/session')).rejects.toThrow(AgentUnreachable);
+  });
+
+  it('carries more requests than it may have open at once', async () => {
+    const { client } = await login('anna');
+    for (let count = 0; count < 100; count++) expect((await client.get('/v1/session')).status).toBe(200);
+  });
+
+  it.each([
+    [
+      'anna',
+      ['app@shop/web', 'app%40shop%2Fweb'],
+      ['app@blog/web', 'app@shop2/web', 'shop/web', 'app@/shop', 'app@blog/web?name=app@shop'],
+    ],
+    ['bert', ['app@blog/web'], ['shop/web']],
+    ['vera', [], ['app@shop/web']],
+  ])('opens WebSockets with the rights of %s', async (name, allowed, refused) => {
+    const { enter } = await login(name);
+    for (const each of allowed) expect(await enter(each)).toBe(`${name} hello`);
+    for (const each of refused) expect(await enter(each)).toContain('403');
+  });
+});
+
+describe('the connection to a cluster', () => {
+  it('uses the first host that answers, and the next when that one stops', async () => {
+    const hosts = await Promise.all(
+      [0, 1, 2].map((revision) => server(route('GET', '/v1/apps/shop', () => json({ revision })))),
+    );
+    await hosts[0]?.close();
+    const cluster = await connectCluster(
+      {},
+      hosts.map(({ addr }) => addr),
+    );
+    expect(await appView(cluster, 'shop')).toEqual({ revision: 1 });
+    await hosts[1]?.close();
+    expect(await appView(cluster, 'shop')).toEqual({ revision: 2 });
+    await hosts[2]?.close();
+    await expect(connectCluster({}, cluster.targets())).rejects.toThrow(/^no host answered(\n.*ECONNREFUSED.*){3}$/);
+  });
+
+  it.each(['ssh://-V', 'ftp://x', 'a b'])('refuses the target %s', async (to) => {
+    await expect(connectCluster({ to }, [])).rejects.toThrow(UsageError);
+  });
+});
+
+describe('an action', () => {
+  async function send(replies: HttpReply[], patienceMs?: number) {
+    const seen: HttpRequest[] = [];
+    const { addr } = await server(
+      route('POST', '/v1/wait_action', (request) => replies[seen.push(request) - 1] ?? problem(500, 'too many')),
+    );
+    const cluster = { ...agentClient(`http://${addr}`, null), user: 'anna' };
+    return { answer: await sendAction(cluster, 'shop', { action: 'resume' }, patienceMs), seen };
+  }
+
+  it('keeps its key over a change of leader, and gets a new one after `retry`', async () => {
+    const { answer, seen } = await send([
+      problem(503, 'no leader'),
+      json({ error: 'later', retry: true }),
+      json({ revision: 3 }),
+    ]);
+    expect(answer).toEqual({ revision: 3 });
+    expect(seen[2]?.body).toEqual({ button: { role: 'shop', action: 'resume', by: 'anna' } });
+    expect(seen.map(({ idempotencyKey }) => idempotencyKey === seen[0]?.idempotencyKey)).toEqual([true, true, false]);
+  });
+
+  it('fails with the reason', async () => {
+    await expect(send([json({ error: 'no such app' })])).rejects.toThrow('no such app');
+    await expect(send([problem(503, 'no leader')], 0)).rejects.toThrow(AgentUnreachable);
+    await expect(send([json(null)])).rejects.toThrow('stellwerk/apps');
+  });
+
+  it.each([
+    ['bert', { 'stellwerk/apps': {} }, 403],
+    ['root', { 'stellwerk/apps': {} }, 200],
+    ['bert', {}, 200],
+  ])('of %s for the role hosts, with the state %j, gets %d', async (secret, state, status) => {
+    const routes = actionRoutes(
+      { act: async () => ({ status: 200, value: {} }), schedule: () => ({ data: { state } }) as never },
+      null,
+    );
+    const client = agentClient(`http://${(await server(...routes)).addr}`, secret);
+    expect((await client.post('/v1/action', { button: { role: 'hosts' } })).status).toBe(status);
+  });
+});
