@@ -97,7 +97,7 @@ export function innerCommands(command: RenderCommand): readonly RenderCommand[] 
   return command.kind === 'Condition' || command.kind === 'Atomic' ? command.commands : [];
 }
 
-/** Placeholders that a command may use in addition to `files.NAME`. A schedule cannot choose any of them. */
+/** Placeholders that a command may use besides `files.NAME` and `machine.PATH`. A schedule cannot choose them. */
 export const commandNames = ['role', 'node', 'config_dir'] as const;
 /** Available only to commands inside `!Atomic`. */
 export const stagingName = 'staging';
@@ -105,8 +105,22 @@ const placeholder = /\{\{\s*([^{}]*?)\s*\}\}/g;
 
 /** Returns the first unknown placeholder in a text, or null. */
 export function unknownName(text: string, known: ReadonlySet<string>): string | null {
-  for (const [, name = ''] of text.matchAll(placeholder)) if (!known.has(name)) return name;
+  for (const [, name = ''] of text.matchAll(placeholder)) if (!known.has(name) && !isOfMachine(name)) return name;
   return null;
+}
+
+function isOfMachine(name: string): boolean {
+  return name.startsWith('machine.');
+}
+
+/** The placeholders `machine.PATH` in these commands. */
+export function machineNames(commands: readonly RenderCommand[]): readonly string[] {
+  return commands.flatMap((command) => [
+    ...textsOf(command)
+      .flatMap((text) => [...text.matchAll(placeholder)].map(([, name = '']) => name))
+      .filter(isOfMachine),
+    ...machineNames(innerCommands(command)),
+  ]);
 }
 
 /** Plain text substitution; names were checked when the file was read. */

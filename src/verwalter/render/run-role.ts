@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { contentHash } from './content-hash.ts';
 import { startJournal } from './file-journal.ts';
 import { TemplateError } from './handlebars.ts';
-import { expand } from './render-command.ts';
+import { valueAt } from './redact.ts';
+import { expand, machineNames } from './render-command.ts';
 import type { RenderFile } from './render-yaml.ts';
 import type { RoleJob, RoleTools } from './role-job.ts';
 import { absolute, type Failure, type Run, runList, switchBack } from './run-command.ts';
@@ -40,6 +41,13 @@ interface RenderedFile {
 function renderAll(job: RoleJob, tools: RoleTools, folder: string): readonly RenderedFile[] {
   return job.tree.renderFiles.map((render, index) => {
     const names: Record<string, string> = { role: job.role, node: job.node, config_dir: tools.configDir };
+    for (const name of machineNames(render.commands)) {
+      const value = valueAt(job.variables, name);
+      if (typeof value !== 'string' && typeof value !== 'number') {
+        throw new TemplateError(`${render.file}: {{ ${name} }}: machine/ has no such text or number`);
+      }
+      names[name] = String(value);
+    }
     for (const [name, template] of Object.entries(render.templates)) {
       const file = join(folder, `${index}-${name}`);
       writeFileSync(file, job.tree.templates.render(template, job.variables, render.style, tools.log), { mode: 0o600 });
