@@ -164,6 +164,7 @@ export function answerer({ access, router, files, audit }: Parts) {
       body: parsed.kind === 'value' ? parsed.value : undefined,
       accept: incoming.accept,
       remoteAddress: incoming.remoteAddress,
+      encrypted: incoming.encrypted,
       principal: decision.principal,
       grant: ('grant' in decision ? decision.grant : null) ?? undefined,
       idempotencyKey: idempotencyKey || undefined,

@@ -20,6 +20,8 @@ export interface HttpRequest {
   /** The Accept header; empty if missing. */
   readonly accept: string;
   readonly remoteAddress: string;
+  /** It came over the TLS of the agents. */
+  readonly encrypted?: boolean;
   /** The sender: "loopback", "anyone", "cluster", "token", or the name of a token. */
   readonly principal: string;
   /** What the token allows; absent: there was no token. */

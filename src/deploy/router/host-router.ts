@@ -9,7 +9,7 @@ import { type NginxFeatures, nginxFeatures } from './nginx.ts';
 import { writePauses } from './pause.ts';
 import { type RequestLogs, requestLogs } from './request-logs.ts';
 import { locationsOf, type Routing } from './routing.ts';
-import { linkStaticFiles, unlinkOthers } from './static-files.ts';
+import { linkStaticFiles, type MissingImage, unlinkOthers } from './static-files.ts';
 
 export interface Wanted extends Pick<RouterRole, 'paused' | 'files'> {
   readonly routing: Routing;
@@ -42,14 +42,14 @@ export function hostRouter(
   const loop = repeater(step, (problem) => options.log(`router: ${problem}`));
   let wanted: Wanted | null = null;
   let written: Wanted | null = null;
-  let missingImages: readonly string[] = [];
+  let missingImages: readonly MissingImage[] = [];
   let answered: string | null = null;
   let cleaned: string | null = null;
   let probedAtMs = 0;
   let changedAtMs = 0;
 
   function writeFiles(): void {
-    if (wanted === null || (wanted === written && !missingImages.some((path) => existsSync(path)))) return;
+    if (wanted === null || (wanted === written && !missingImages.some(({ folder }) => existsSync(folder)))) return;
     const locations = locationsOf(wanted.routing);
     for (const name of routerFolders) mkdirSync(routerPath(settings, name), { recursive: true, mode: 0o700 });
     logs.follow(locations);
@@ -67,7 +67,7 @@ export function hostRouter(
   }
 
   function isServing(): boolean {
-    return wanted === written && hasSites() && missingImages.length === 0;
+    return wanted === written && hasSites() && !missingImages.some(({ isCurrent }) => isCurrent);
   }
 
   async function step(): Promise<number | null> {
@@ -111,7 +111,7 @@ export function hostRouter(
     problem() {
       if (loop.problem() !== null) return `The router cannot be updated: ${loop.problem()}.`;
       if (isServing() || !isLate()) return null;
-      if (hasSites()) return `The router waits for the static files in ${missingImages.join(', ')}.`;
+      if (hasSites()) return `The router waits for ${missingImages.map(({ folder }) => folder).join(', ')}.`;
       const see = `See the role router and "stellwerk logs ${routerSandbox}".`;
       if (answered !== null) return `The router still uses an earlier configuration. ${see}`;
       return `The router does not answer. Does another program use port ${router.http} or ${router.https}? ${see}`;

@@ -1,4 +1,4 @@
-// A location with static files has two links: ID.0 to the newest files, and ID.1 to those of the release before.
+// A location with static files has the links ID.0, ID.1 and ID.2 to the folders that nginx tries in this order.
 import { existsSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { resolveInView } from '../../config/view.ts';
@@ -10,15 +10,23 @@ import type { Location } from './routing.ts';
 type Files = RouterRole['files'][string][number];
 
 const imagePattern = /^\w[\w.-]*$/;
+/** The first link is set last, because nginx begins to serve when it exists. */
+const linkNumbers = [2, 1, 0];
 
-/** Returns the folders of images that have not arrived. Until they do, the previous files are served. */
+export interface MissingImage {
+  readonly folder: string;
+  /** It has the files of the release that serves. */
+  readonly isCurrent: boolean;
+}
+
+/** Returns the images that have not arrived. Until they do, the previous files are served. */
 export function linkStaticFiles(
   settings: HostSettings,
   locations: readonly Location[],
   files: RouterRole['files'],
-): readonly string[] {
+): readonly MissingImage[] {
   const folder = routerPath(settings, 'files');
-  const missing = new Set<string>();
+  const missing: MissingImage[] = [];
   const ids = new Set<string>();
   for (const location of locations) {
     const { id, app, door } = location;
@@ -29,21 +37,21 @@ export function linkStaticFiles(
     const targets = releases.flatMap((release: Files, index) => {
       const root = join(settings.images, app, release.image);
       if (existsSync(root)) return [targetOf(root, location, release)];
-      if (index === 0) missing.add(root);
+      missing.push({ folder: root, isCurrent: index === 0 });
       return [];
     });
-    const [newest, before = inContainer.empty] = targets;
-    if (newest === undefined) continue;
-    link(join(folder, `${id}.1`), before);
-    link(join(folder, `${id}.0`), newest);
+    if (targets.length === 0) continue;
+    for (const number of linkNumbers) link(join(folder, `${id}.${number}`), targets[number] ?? inContainer.empty);
   }
-  return [...missing];
+  return missing;
 }
 
 /** Call this when nginx no longer has other locations. */
 export function unlinkOthers(settings: HostSettings, locations: readonly Location[]): void {
   const folder = routerPath(settings, 'files');
-  const used = new Set(locations.flatMap(({ id, door }) => (door === null ? [`${id}.0`, `${id}.1`] : [])));
+  const used = new Set(
+    locations.flatMap(({ id, door }) => (door === null ? linkNumbers.map((n) => `${id}.${n}`) : [])),
+  );
   for (const name of readdirSync(folder)) if (!used.has(name)) rmSync(join(folder, name), { force: true });
 }
 
