@@ -9,8 +9,26 @@
 namespace stellwerk {
 namespace {
 
-// False if the entry is not { group, name, kind, value }, or if the value does not fit the kind.
-bool reportOne(Scan& scan, const Napi::Object& entry) {
+// False if `given` is neither undefined nor an object of strings.
+bool readLabels(const Napi::Value& given, std::map<std::string, std::string>& labels) {
+  if (!given.IsObject()) {
+    return given.IsUndefined();
+  }
+  const auto object = given.As<Napi::Object>();
+  const Napi::Array keys = object.GetPropertyNames();
+  for (std::uint32_t i = 0; i < keys.Length(); ++i) {
+    const Napi::Value key = keys.Get(i);
+    const Napi::Value value = object.Get(key);
+    if (!key.IsString() || !value.IsString()) {
+      return false;
+    }
+    labels[key.As<Napi::String>().Utf8Value()] = value.As<Napi::String>().Utf8Value();
+  }
+  return true;
+}
+
+// False if the entry is not { group, name, labels, kind, value }, or if the value does not fit the kind.
+bool readMetric(std::map<Reported::Name, Reported::Value>& values, const Napi::Object& entry) {
   const Napi::Value group = entry.Get("group");
   const Napi::Value name = entry.Get("name");
   const Napi::Value kind = entry.Get("kind");
@@ -23,10 +41,13 @@ bool reportOne(Scan& scan, const Napi::Object& entry) {
       (!isFloat && !(number >= (code == 0 ? 0 : -kMostWhole) && number <= kMostWhole))) {
     return false;
   }
-  scan.reported().set({group.As<Napi::String>().Utf8Value(), name.As<Napi::String>().Utf8Value()},
-                      {static_cast<Kind>(static_cast<int>(code)),
-                       isFloat ? std::bit_cast<std::uint64_t>(number)
-                               : static_cast<std::uint64_t>(static_cast<std::int64_t>(number))});
+  Reported::Name full{group.As<Napi::String>().Utf8Value(), name.As<Napi::String>().Utf8Value(), {}};
+  if (!readLabels(entry.Get("labels"), full.labels)) {
+    return false;
+  }
+  values[std::move(full)] = {static_cast<Kind>(static_cast<int>(code)),
+                             isFloat ? std::bit_cast<std::uint64_t>(number)
+                                     : static_cast<std::uint64_t>(static_cast<std::int64_t>(number))};
   return true;
 }
 
@@ -39,13 +60,15 @@ Napi::Value reportNumbers(const Napi::CallbackInfo& info, Scan& scan) {
     return env.Undefined();
   }
   const auto metrics = info[0].As<Napi::Array>();
+  std::map<Reported::Name, Reported::Value> values;
   for (std::uint32_t i = 0; i < metrics.Length(); ++i) {
     const Napi::Value entry = metrics.Get(i);
-    if (!reportOne(scan, entry.IsObject() ? entry.As<Napi::Object>() : Napi::Object::New(env))) {
+    if (!readMetric(values, entry.IsObject() ? entry.As<Napi::Object>() : Napi::Object::New(env))) {
       failScanner(env, "report: entry " + std::to_string(i) + ": expected a group, a name, a kind and a number");
       return env.Undefined();
     }
   }
+  scan.reported().set(std::move(values));
   return env.Undefined();
 }
 

@@ -17,26 +17,28 @@ void OwnMetrics::put(ScanContext& context, const Health& before, const Reported&
   set(context, "scan.missed", Kind::Counter, before.missedScans);
   set(context, "series.refused", Kind::Counter, before.refusedSeries);
   for (const auto& [reason, rejection] : context.notes.rejected()) {
-    set(context, "values.rejected", Kind::Counter, rejection.count, reason);
+    set(context, {"cantal", "values.rejected", {{"reason", std::string(reason)}}}, {Kind::Counter, rejection.count});
   }
   for (const auto& [name, value] : reported.all()) {
-    set(context, name.metric, value.kind, value.word, {}, name.group);
+    set(context, name, value);
   }
+  std::erase_if(series_, [&context](const auto& entry) { return !context.series.live(entry.second.ref); });
 }
 
-void OwnMetrics::set(ScanContext& context, const std::string& metric, Kind kind, std::uint64_t word, std::string_view reason,
-                     std::string_view group) {
-  auto [entry, isNew] =
-      series_.try_emplace(metric + '\0' + std::string(reason) + '\0' + std::string(group), Own{kind, {}});
-  Own& own = entry->second;
-  if (!context.series.live(own.ref) || own.kind != kind) {
-    std::vector<Label> labels{{"group", group}, {"metric", metric}};
-    if (!reason.empty()) {
-      labels.emplace_back("reason", reason);
-    }
-    own = {kind, context.series.intern(labels, kind)};
+void OwnMetrics::set(ScanContext& context, const std::string& metric, Kind kind, std::uint64_t word) {
+  set(context, {"cantal", metric, {}}, {kind, word});
+}
+
+void OwnMetrics::set(ScanContext& context, const Reported::Name& name, Reported::Value value) {
+  Own& own = series_.try_emplace(name, Own{value.kind, {}}).first->second;
+  if (!context.series.live(own.ref) || own.kind != value.kind) {
+    auto all = name.labels;
+    all["group"] = name.group;
+    all["metric"] = name.metric;
+    std::vector<Label> labels(all.begin(), all.end());
+    own = {value.kind, context.series.intern(labels, value.kind)};
   }
-  context.series.set(own.ref, word);
+  context.series.set(own.ref, value.word);
 }
 
 } // namespace stellwerk

@@ -11,7 +11,8 @@
 
 namespace stellwerk {
 
-// Metrics that the program around the scanner reports. They stay until it reports new values.
+// Metrics that the program around the scanner reports. Those without labels stay until it reports new values.
+// Those with labels describe things that come and go, so they end with the first report that omits them.
 class Reported {
 public:
   struct Value {
@@ -21,13 +22,16 @@ public:
   struct Name {
     std::string group;
     std::string metric;
+    std::map<std::string, std::string> labels;
     auto operator<=>(const Name&) const = default;
   };
 
   // Any thread may call this.
-  void set(Name name, Value value) {
+  void set(std::map<Name, Value> values) {
     std::lock_guard lock(mutex_);
-    values_[std::move(name)] = value;
+    std::erase_if(values_, [](const auto& entry) { return !entry.first.labels.empty(); });
+    values.merge(values_);
+    values_ = std::move(values);
   }
   std::map<Name, Value> all() const {
     std::lock_guard lock(mutex_);
@@ -49,10 +53,10 @@ private:
     Kind kind;
     SeriesRef ref;
   };
-  void set(ScanContext& context, const std::string& metric, Kind kind, std::uint64_t word, std::string_view reason = {},
-           std::string_view group = "cantal");
+  void set(ScanContext& context, const std::string& metric, Kind kind, std::uint64_t word);
+  void set(ScanContext& context, const Reported::Name& name, Reported::Value value);
 
-  std::map<std::string, Own> series_; // by metric, reason and group
+  std::map<Reported::Name, Own> series_;
 };
 
 } // namespace stellwerk

@@ -60,8 +60,10 @@ export function exportOwn(
   const path = environment.CANTAL_PATH;
   if (path === undefined || path === '') return null;
   delete environment.CANTAL_PATH;
+  // The files have a fixed set of series, and those with labels come and go.
+  const fixed = metrics.filter(({ labels }) => labels === undefined);
   const exported = new Map(
-    metrics.map((metric) => {
+    fixed.map((metric) => {
       const { group = 'cantal', name, kind } = metric;
       return [keyOf(metric), metricOf(kind)({ metric: name, group })] as const;
     }),

@@ -155,6 +155,8 @@ export interface OwnMetric {
   /** Default: cantal. */
   readonly group?: string;
   readonly name: string;
+  /** A series with labels ends with the first report that omits it. */
+  readonly labels?: Readonly<Record<string, string>>;
   readonly kind: 'counter' | 'integer' | 'float';
   readonly value: number;
 }
@@ -366,7 +368,7 @@ export function typedScanner(native: NativeScanner): Scanner {
   return Object.assign(native, {
     report: (metrics: readonly OwnMetric[]) =>
       native.reportNumbers(
-        metrics.map(({ group = 'cantal', name, kind, value }) => ({ group, name, kind: SeriesKind[kind], value })),
+        metrics.map(({ group = 'cantal', kind, ...rest }) => ({ ...rest, group, kind: SeriesKind[kind] })),
       ),
   });
 }

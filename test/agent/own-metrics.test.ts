@@ -58,6 +58,20 @@ describe('the agent’s own numbers', () => {
     expect(() => scanner.report([{ name: 'x', kind: 'counter', value: -1 }])).toThrow('entry 0');
   });
 
+  it('can have labels, and then end with the first report that omits them', () => {
+    const scanner = createScanner({ procRoot: dir, sysRoot: dir });
+    for (const apps of [['blog', 'shop'], ['shop']]) {
+      scanner.report(apps.map((app) => ({ group: 'http', name: 'n', labels: { app }, kind: 'counter', value: 7 })));
+      scanner.scanOnce();
+    }
+    const keys = scanner.keysSince(0).filter(({ labels }) => labels.group === 'http');
+    const samples = (id: number): number => scanner.history(id, 10)?.values.filter((value) => value === 7).length ?? 0;
+    expect(keys.map(({ id, labels }) => [labels, samples(id)])).toEqual([
+      [{ group: 'http', metric: 'n', app: 'blog' }, 1],
+      [{ group: 'http', metric: 'n', app: 'shop' }, 2],
+    ]);
+  });
+
   it('are exported as any program’s where the environment has CANTAL_PATH, which children do not inherit', () => {
     const environment = { CANTAL_PATH: join(dir, 'agent'), OTHER: 'x' };
     const own = exportOwn(environment, agentMetrics(numbers), (line) => expect.unreachable(line));

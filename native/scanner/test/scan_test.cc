@@ -244,9 +244,9 @@ TEST(Scan, ForgetsDeadProcessesAfterTheirHourAndUsesTheirIdsAgain) {
 
 TEST(Scan, TellsOfItselfAndOfTheProgramAroundIt) {
   Host host;
-  host.scan->reported().set({"cantal", "websocket.clients"}, {Kind::Integer, 3});
-  host.scan->reported().set({"cantal", "carbon.dropped"}, {Kind::Counter, 7});
-  host.scan->reported().set({"global", "errors_occured"}, {Kind::Counter, 2});
+  host.scan->reported().set({{{"cantal", "websocket.clients", {}}, {Kind::Integer, 3}}});
+  host.scan->reported().set({{{"cantal", "carbon.dropped", {}}, {Kind::Counter, 7}}});
+  host.scan->reported().set({{{"global", "errors_occured", {}}, {Kind::Counter, 2}}});
   host.at(1000, 0);
   host.scan->missed();
   host.scan->notes().reject("bad-meta", "refused", true);
