@@ -23,6 +23,7 @@ import { startVerwalter } from '../verwalter/shell.ts';
 import type { AgentOptions } from './agent-options.ts';
 import { startAlerting } from './alerts/start.ts';
 import type { NodeReport } from './api.ts';
+import { type Apps, startApps } from './apps/start.ts';
 import { startCantalPart } from './cantal-part.ts';
 import { commonOptionsOf } from './common-options.ts';
 import { exitCodes, type Running, runDaemon, type Stops } from './daemon.ts';
@@ -135,6 +136,8 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     maxShrink: options.maxShrink / 100,
     drained: () => drainedNodes(records),
     images: () => sync.summary.ready,
+    hosts: () => apps.hosts(),
+    machine: (role) => apps.machine(role),
     recordKeep: options.recordKeep,
     strictSchedule: options.strictSchedule,
     strictScheduler: options.strictScheduler,
@@ -151,6 +154,10 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
 
   const audit = openAuditLog({ dir: options.logDir, keep: options.logKeep, nowMs: Date.now });
   const tree = treeOf(options.lithosMaster);
+  const apps: Apps = startApps(
+    { ...options, verwalter, cluster, sync, records, remote, http, tree, keys: identity.keys },
+    ends,
+  );
   const { problems, routes: alertRoutes } = startAlerting(
     {
       id,
@@ -160,6 +167,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       verwalter,
       treeStatus: tree.status,
       sync: () => sync.summary,
+      apps: apps.facts,
       clusterName,
       storageDir,
       intervalMs: options.interval,
@@ -233,6 +241,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       ...backupRoutes(snapshots),
       ...logRoutes({ logDir: options.logDir, logDirs: currentLogDirs(join(options.configDir, 'sandbox')) }),
       ...scheduling,
+      ...apps.routes(scheduling),
       passedOnRoute(scheduling),
       renderPeerRoute(() => verwalter.forceRender()),
       records.route,
@@ -275,12 +284,12 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     streams: [liveStream(overview), containerLogStream(logs), graphql.stream, exec.stream, syncStream(sync)],
     peerStreams: [exec.peerStream],
     onChange(listener) {
-      const subscriptions = [verwalter.onChange(listener), sync.onChange(listener)];
+      const subscriptions = [verwalter.onChange(listener), sync.onChange(listener), records.onChange(listener)];
       return () => {
         for (const end of subscriptions) end();
       };
     },
-    metrics: () => [...schedulingMetrics(), ...syncMetrics(sync.summary, Date.now())],
+    metrics: () => [...schedulingMetrics(), ...syncMetrics(sync.summary, Date.now()), ...apps.metrics()],
     people: peopleOf(records, identity.keys),
     frontends: { folder: join(options.configDir, 'frontend'), defaultName: options.defaultFrontend },
     audit(entry) {

@@ -1,8 +1,4 @@
-/** One series of one host, as cantal returns it: newest first; null = missing. */
-export interface Points {
-  readonly timestamps: readonly number[];
-  readonly values: readonly (number | null)[];
-}
+import type { Points } from '../deploy/usage/answer-series.ts';
 
 /** The scan period: hosts scan at different moments, so their samples meet on a grid of this width. */
 export const gridMs = 2_000;

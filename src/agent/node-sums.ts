@@ -1,5 +1,6 @@
 import type { ByHost } from '../cantal/remote/by-host.ts';
-import { gridMs, type Points } from './grid.ts';
+import { type Keyed, type Points, seriesOf } from '../deploy/usage/answer-series.ts';
+import { gridMs } from './grid.ts';
 
 /** Which series of the nodes are added up. */
 export interface Wanted {
@@ -61,24 +62,4 @@ export function nodeSums(id: string, { byMetric }: Wanted, byHost: ByHost['byHos
     for (const each of seriesOf(answer[`${id} of hosts`])) add(`host ${host}`, each);
   }
   return [...best.values()];
-}
-
-interface Keyed {
-  readonly key: Readonly<Record<string, string>>;
-  readonly points: Points;
-}
-
-/** The series in a dataset from a peer. Returns none if the dataset has an unexpected shape. */
-function seriesOf(dataset: unknown): readonly Keyed[] {
-  if (!Array.isArray(dataset)) return [];
-  const [name, ...rest] = dataset as readonly unknown[];
-  const all = name === 'SingleSeries' ? [rest] : name === 'MultiSeries' && Array.isArray(rest[0]) ? rest[0] : [];
-  return all.flatMap((each: unknown): readonly Keyed[] => {
-    if (!Array.isArray(each)) return [];
-    const [key, chunk, timestamps] = each as readonly unknown[];
-    const values = Array.isArray(chunk) ? chunk[1] : null;
-    if (typeof key !== 'object' || key === null || !Array.isArray(values) || !Array.isArray(timestamps)) return [];
-    const known = values.map((value: unknown) => (value === null || value === undefined ? null : Number(value)));
-    return [{ key: key as Keyed['key'], points: { timestamps: timestamps.map(Number), values: known } }];
-  });
 }

@@ -8,11 +8,17 @@ import type { TreeStatus } from '../lithos/status.ts';
 /** The tree of this host, as far as an agent uses it. */
 export type HostTree = Pick<TreeClient, 'status' | 'restart' | 'exec'>;
 
+export interface TreeAccess extends HostTree {
+  /** Never returns an earlier status. Throws if the master config cannot be used. */
+  client(): TreeClient;
+}
+
 /** lithos is not set up on this host. */
 export class NoMaster extends Error {}
 
 /** Shorter than the timeout for reports, so that a hanging tree does not make the whole node unreachable. */
 const answerTimeoutMs = 700;
+const patientTimeoutMs = 5_000;
 /** How long the last answer of a busy tree remains valid. */
 const recentMs = 10_000;
 
@@ -20,19 +26,21 @@ const recentMs = 10_000;
  * Asks the tree of this host. The master config is read until it can be used, so that an agent may start before lithos
  * is set up.
  */
-export function treeOf(masterFile: string): HostTree {
-  let client: TreeClient | null = null;
+export function treeOf(masterFile: string): TreeAccess {
+  let path: string | null = null;
   let last: { readonly status: TreeStatus; readonly atMs: number } | null = null;
-  const connected = (): TreeClient => {
-    if (client === null) {
+  const socket = (): string => {
+    if (path === null) {
       if (!existsSync(masterFile)) throw new NoMaster(`${masterFile} does not exist`);
       const loaded = loadMaster(masterFile);
       if (loaded.kind === 'refused') throw new Error(loaded.problems.map(formatProblem).join('; '));
-      client = treeClient(join(loaded.master.runtimeDir, 'tree.sock'), answerTimeoutMs);
+      path = join(loaded.master.runtimeDir, 'tree.sock');
     }
-    return client;
+    return path;
   };
+  const connected = (): TreeClient => treeClient(socket(), answerTimeoutMs);
   return {
+    client: () => treeClient(socket(), patientTimeoutMs),
     async status() {
       try {
         const status = await connected().status();

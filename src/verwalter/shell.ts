@@ -17,6 +17,7 @@ import { performRound, type RoundSummary } from './round/round.ts';
 import { tickDelayMs } from './round/tick-delay.ts';
 import { maxScheduleBytes } from './schedule/schedule.ts';
 import { loadSchedule, saveSchedule } from './schedule/storage.ts';
+import { includedScheduler } from './scheduler/library.ts';
 import { startRunner } from './scheduler/runner.ts';
 import { openTimeTravel, type TimeTravel } from './time-travel/time-travel.ts';
 import type { ErrorKind, Verwalter, VerwalterOptions, VerwalterStatus } from './verwalter.ts';
@@ -104,7 +105,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
     logKeep: options.logKeep ?? defaultLogKeep,
     ...(options.dryRun === undefined ? {} : { dryRun: options.dryRun }),
     ...(options.useSudo === undefined ? {} : { useSudo: options.useSudo }),
-    machine: () => configuration.machine(),
+    machine: (role) => ({ ...configuration.machine(), ...options.machine?.(role) }),
     rolesOf: (...asked) => queriesOf.renderRoles(...asked),
     onChange() {
       setError('query', renderer.status().rolesProblem);
@@ -173,7 +174,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
         void runRound(effect);
         return;
       case 'may-lead':
-        if (!effect.allowed && configuration.sources() !== null) {
+        if (!effect.allowed && state.errors.scheduler !== null) {
           log('no round has gone well for five minutes: this node leads no longer, and lets others try for a minute');
         }
         peers.mayLead(effect.allowed);
@@ -241,6 +242,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
         runtime: configuration.runtime(),
         drained: options.drained?.() ?? {},
         images: options.images?.(),
+        hostFacts: options.hosts?.(),
         lastKnown: state.lastKnown,
         lastRound,
         strictScheduler: options.strictScheduler ?? false,
@@ -357,6 +359,20 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
     renderLog: (role) => renderer.log(role),
     renderLogNames: () => renderer.logNames(),
     forceRender: () => renderer.force(),
+    recheckRender: () => renderer.recheck(),
+    metadata: () => ({ runtime: configuration.runtime(), machine: configuration.machine() }),
+    rereadMetadata: () => configuration.rereadMetadata(),
+    schedulerKind() {
+      const main = configuration.sources()?.files['main.lua'];
+      if (main === undefined) return null;
+      return main === includedScheduler ? 'included' : 'own';
+    },
+    hurry: () => dispatch({ kind: 'ready' }),
+    standAside() {
+      if (state.sitsOutUntilMs !== null) return;
+      log('this node has only the included scheduler, so it lets a node with a scheduler file lead');
+      dispatch({ kind: 'stand-aside' });
+    },
     onChange(listener) {
       listeners.add(listener);
       return () => listeners.delete(listener);

@@ -43,6 +43,10 @@ export interface VerwalterOptions {
   readonly drained?: () => Readonly<Record<string, string>>;
   /** Paths of the images that sync has placed, by hostname. */
   readonly images?: () => Readonly<Record<string, readonly string[]>>;
+  /** `input.hosts` */
+  readonly hosts?: () => JsonObject;
+  /** Additional fields of `machine` for the templates of a role. */
+  readonly machine?: (role: string) => JsonObject;
   /** The bundled scheduler/worker.ts. By default it is next to the program's bundle. */
   readonly workerUrl?: URL;
   /** One line for the operator. */
@@ -114,6 +118,16 @@ export interface Verwalter {
   renderLog(role: string): readonly string[];
   renderLogNames(): readonly string[];
   forceRender(): void;
+  /** Renders the roles whose `machine` has changed. */
+  recheckRender(): void;
+  metadata(): { readonly runtime: JsonObject; readonly machine: JsonObject };
+  rereadMetadata(): void;
+  /** Null: no scheduler has loaded. */
+  schedulerKind(): 'included' | 'own' | null;
+  /** Starts a round with the reason `ready`, if this node leads. */
+  hurry(): void;
+  /** Steps down for a minute, in favour of a node with its own scheduler. */
+  standAside(): void;
   /** Called after each change of schedule, leadership, render or errors. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
   stop(): Promise<void>;

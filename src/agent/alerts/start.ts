@@ -14,7 +14,8 @@ import { requestOf } from './payload.ts';
 import { alertRoutes } from './routes.ts';
 import { activeSilences } from './silence.ts';
 
-export interface AlertingOptions extends Pick<WatchOptions, 'id' | 'hostname' | 'verwalter' | 'treeStatus' | 'sync'> {
+export interface AlertingOptions
+  extends Pick<WatchOptions, 'id' | 'hostname' | 'verwalter' | 'treeStatus' | 'sync' | 'apps'> {
   readonly part: CantalPart;
   readonly records: RecordStore;
   readonly clusterName: string | null;

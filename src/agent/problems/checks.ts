@@ -1,3 +1,4 @@
+import { appFindings } from './apps.ts';
 import { clockFindings, goneFindings, leaderFindings, noteFindings, twinFindings, versionFindings } from './cluster.ts';
 import type { ClusterFacts, NodeFacts } from './facts.ts';
 import type { Finding } from './problem.ts';
@@ -21,6 +22,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   receiverFindings,
   alertFindings,
   syncFindings,
+  appFindings,
 ];
 
 /** Checks of the cluster, which every node runs. */

@@ -1,6 +1,7 @@
 import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
+import type { AppsState } from '../../deploy/state.ts';
 import type { ContainerStatus } from '../../lithos/status.ts';
 import type { SyncView } from '../../sync/api.ts';
 import type { Member } from '../../verwalter/ports.ts';
@@ -16,6 +17,7 @@ export interface NodeFacts {
   readonly receivers: readonly SinkStatus[];
   /** Absent: the agent only monitors. */
   readonly sync?: SyncView | undefined;
+  readonly apps?: AppsFacts | undefined;
   readonly alerts: {
     readonly results: readonly RuleResult[];
     readonly mistakes: readonly ConfigProblem[];
@@ -87,4 +89,11 @@ export interface ElectionFacts {
   readonly neverLead: boolean;
   readonly last_stable_timestamp: number | null;
   readonly twins: readonly { readonly id: string; readonly addr: string }[];
+}
+
+export interface AppsFacts {
+  readonly host: readonly string[];
+  readonly router: readonly string[];
+  /** Null unless this node leads. */
+  readonly state: AppsState | null;
 }

@@ -11,7 +11,7 @@ import type { NodeAlerts } from '../alerts/decide.ts';
 import { type Silence, silencedUntil } from '../alerts/silence.ts';
 import { NoMaster } from '../tree.ts';
 import { clusterFindings, nodeFindings } from './checks.ts';
-import type { TreeFacts } from './facts.ts';
+import type { AppsFacts, TreeFacts } from './facts.ts';
 import { type Memory, remember } from './memory.ts';
 import { type Finding, type Problem, readProblems, sortProblems } from './problem.ts';
 import { type AskedNode, reportFindings } from './reports.ts';
@@ -29,6 +29,7 @@ export interface WatchOptions {
   readonly receivers: () => readonly SinkStatus[];
   readonly treeStatus: (() => Promise<TreeStatus>) | null;
   readonly sync?: () => SyncView;
+  readonly apps?: () => AppsFacts;
   readonly rules: Pick<RuleRunner, 'config' | 'results'>;
   readonly alertFailures: () => ReadonlyMap<string, string>;
   readonly silences: () => readonly Silence[];
@@ -73,6 +74,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
       spaces: readSpaces(cantal.moment()),
       receivers: options.receivers(),
       sync: options.sync?.(),
+      apps: options.apps?.(),
       alerts: { results: rules.results(), mistakes: rules.config().problems, failures: options.alertFailures() },
     });
 

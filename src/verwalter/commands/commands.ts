@@ -61,6 +61,19 @@ export function verwalterCommand(): Command {
       process.exitCode = problems.length === 0 ? 0 : 1;
     });
   command
+    .command('defaults')
+    .description('copy the included scheduler and templates to a configuration folder, for editing')
+    .argument('<dir>', 'configuration folder')
+    .action(async (dir: string) => {
+      const { writeDefaults } = await import('../configuration/defaults.ts');
+      try {
+        process.stdout.write(`${writeDefaults(dir).join('\n')}\n`);
+      } catch (error) {
+        process.stderr.write(`verwalter defaults: ${(error as Error).message}\n`);
+        process.exitCode = 1;
+      }
+    });
+  command
     .command('schedule')
     .description('run the scheduler once and print the schedule')
     .requiredOption('--input <file>', 'input as JSON, as from /v1/scheduler_input; - reads standard input')

@@ -1,10 +1,10 @@
-import { join } from 'node:path';
 import { readTextFile } from '../../base/text-file.ts';
 import { version } from '../../base/version.ts';
 import { isObject, type Json, type JsonObject, parseJson } from '../canonical.ts';
 import { planRoles, templateVariables } from '../render/plan.ts';
 import { readTemplateTree, type TemplateTree } from '../render/template-tree.ts';
 import { readSchedule, type Schedule } from '../schedule/schedule.ts';
+import { templateFolder } from './template-folders.ts';
 import { problemText } from './yaml-text.ts';
 
 /** Finds render errors by trying every template of every role on every node of a schedule. */
@@ -25,7 +25,7 @@ export function scheduleProblems(configDir: string, file: string): readonly stri
     for (const plan of planRoles(schedule.data, host, [])) {
       const found = 'error' in plan ? [`role ${plan.role}: ${plan.error}`] : [];
       if (!('error' in plan)) {
-        const tree = treeOf(trees, join(configDir, 'templates', plan.template));
+        const tree = treeOf(trees, templateFolder(configDir, plan.template));
         if (typeof tree === 'string') found.push(`role ${plan.role}: ${tree}`);
         else {
           const context = { hostname: host, schedule, deploymentId: 'check', version, machine: {}, previous: null };

@@ -11,6 +11,7 @@ export interface Configuration {
   sources(): SchedulerSources | null;
   runtime(): Metadata['data'];
   machine(): Metadata['data'];
+  rereadMetadata(): void;
   stop(): void;
 }
 
@@ -69,8 +70,8 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
     setError('runtime', problemsOf(read));
     setError('machine', problemsOf(machine));
     const moved = JSON.stringify(read.data) !== JSON.stringify(runtime.data);
-    runtime = read;
     if (!moved) return;
+    runtime = read;
     options.onChange('runtime');
     // A rejected scheduler may work with the new metadata.
     if (sources !== null && triedSources !== sources.hash) triedSources = '';
@@ -91,6 +92,7 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
     sources: () => sources,
     runtime: () => runtime.data,
     machine: () => machine.data,
+    rereadMetadata: loadMetadata,
     stop() {
       stopped = true;
       stopWatching();

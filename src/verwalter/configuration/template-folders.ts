@@ -1,5 +1,6 @@
-import { readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { packageRoot } from '../../native/load.ts';
 
 /** Lists the folders that contain a render file. These are the valid values of a schedule's `template`. */
 export function templateFolders(root: string): string[] {
@@ -19,4 +20,14 @@ export function templateFolders(root: string): string[] {
   };
   walk(root);
   return found;
+}
+
+export function includedTemplates(): string {
+  return join(packageRoot(), 'templates');
+}
+
+/** The folder of a schedule's `template`. A folder in the configuration overrides an included one. */
+export function templateFolder(configDir: string, template: string): string {
+  const own = join(configDir, 'templates', template);
+  return template.startsWith('stellwerk/') && !existsSync(own) ? join(includedTemplates(), template) : own;
 }

@@ -3,6 +3,7 @@ import { type Schedule, stampOf } from '../schedule/schedule.ts';
 import { heldBack, heldText } from './guard.ts';
 import {
   afterFailureMs,
+  betweenReadyRoundsMs,
   betweenRoundsMs,
   debounceMs,
   type Effect,
@@ -60,11 +61,14 @@ export function newRuntime(state: State): State {
   return state.phase.kind === 'leading' ? { ...state, phase: { ...state.phase, newRuntime: true } } : state;
 }
 
-/** Schedules an early round. Triggers are debounced and limited to one round per second. */
+/** Schedules an early round. Except for `ready`, triggers are debounced and limited to one round per second. */
 export function hurry(state: State, reason: RoundReason, env: Env): State {
   const { phase } = state;
   if (phase.kind !== 'leading') return state;
-  const soon = Math.max(env.nowMs + debounceMs, phase.lastStartMs + betweenRoundsMs);
+  const soon =
+    reason === 'ready' && phase.failures === 0
+      ? Math.max(env.nowMs, phase.lastStartMs + betweenReadyRoundsMs)
+      : Math.max(env.nowMs + debounceMs, phase.lastStartMs + betweenRoundsMs);
   if (soon >= phase.dueMs) return state;
   return { ...state, phase: { ...phase, dueMs: soon, reason } };
 }

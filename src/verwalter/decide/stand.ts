@@ -18,6 +18,10 @@ export function standing(before: State, after: State): readonly Effect[] {
 export function giveWay(state: State, phase: Leading, env: Env): State {
   if (env.nowMs - phase.wellMs < noSuccessMs) return state;
   if (!state.members.some(({ liveness }) => liveness !== 'dead')) return state;
+  return sitOut(state, env);
+}
+
+export function sitOut(state: State, env: Env): State {
   return { ...state, sitsOutUntilMs: env.nowMs + sitOutMs };
 }
 

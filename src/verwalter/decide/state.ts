@@ -30,6 +30,8 @@ export const sitOutMs = 60_000;
 /** Changes come in bursts, so wait for the rest of a burst. */
 export const debounceMs = 200;
 export const betweenRoundsMs = 1000;
+/** An update of an app takes several rounds, and a user waits for it. */
+export const betweenReadyRoundsMs = 200;
 export const afterFailureMs = 1000;
 /** The longest time that a new leader waits for all peers to announce their schedules. */
 export const gracefulMs = 15_000;
@@ -43,7 +45,7 @@ export const tellFirstMs = 1500;
 export const storeSize = 8;
 export const poisonAfter = 3;
 
-export type RoundReason = 'timer' | 'action' | 'runtime' | 'scheduler' | 'peers';
+export type RoundReason = 'timer' | 'action' | 'runtime' | 'scheduler' | 'peers' | 'ready';
 
 export interface QueuedAction {
   readonly id: number;
@@ -157,6 +159,10 @@ export interface State {
 export type Event =
   | { readonly kind: 'tick' }
   | { readonly kind: 'cluster'; readonly leadership: Leadership; readonly members: readonly Member[] }
+  /** The facts of a host have changed, or an update of an app can proceed for another reason. */
+  | { readonly kind: 'ready' }
+  /** Another node should lead. */
+  | { readonly kind: 'stand-aside' }
   | { readonly kind: 'changed'; readonly reason: 'runtime' | 'scheduler' }
   | { readonly kind: 'action'; readonly ticket: number; readonly value: Json }
   | { readonly kind: 'action-expired'; readonly id: number }

@@ -14,7 +14,7 @@ import {
   roundFailed,
   startLeading,
 } from './lead.ts';
-import { giveWay, schedulerLoaded, standAgain, standing } from './stand.ts';
+import { giveWay, schedulerLoaded, sitOut, standAgain, standing } from './stand.ts';
 import type { Effect, Env, Event, State, Step } from './state.ts';
 
 /** Maps an event to the next state and its effects. Pure: it uses no clock, disk or network. */
@@ -41,6 +41,10 @@ function take(state: State, event: Event, env: Env): Step {
       return clusterChanged(state, event.leadership, event.members, env);
     case 'changed':
       return nothing(hurry(event.reason === 'runtime' ? newRuntime(state) : schedulerLoaded(state), event.reason, env));
+    case 'ready':
+      return nothing(hurry(state, 'ready', env));
+    case 'stand-aside':
+      return nothing(sitOut(state, env));
     case 'action':
       return queueAction(state, event.ticket, event.value, env);
     case 'action-expired':

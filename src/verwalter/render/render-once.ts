@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { isObject, type Json, type JsonObject, parseJson } from '../canonical.ts';
+import { templateFolder } from '../configuration/template-folders.ts';
 import { openIndexedLog, type RoleLog } from '../log/indexed-log.ts';
 import { defaultLogKeep } from '../log/retention.ts';
 import { readSchedule, type Schedule } from '../schedule/schedule.ts';
@@ -143,7 +144,7 @@ function renderNode(options: RenderOnceOptions, { version, print, complain }: Su
   for (const plan of planRoles(schedule.data, node, [])) {
     try {
       if ('error' in plan) throw new Refusal(4, plan.error);
-      const tree = treeOf(join(configDir, 'templates', plan.template));
+      const tree = treeOf(templateFolder(configDir, plan.template));
       const context = { hostname: node, schedule, deploymentId: dryDeployment, version, machine: {}, previous: null };
       const variables = templateVariables(plan, context);
       const say = (said: string) => complain(`${plan.role}: ${said}`);
@@ -209,7 +210,7 @@ async function renderRole(
   if (!roleNamePattern.test(role)) throw new Refusal(3, `role: ${role} is not a role name`);
   const template = text('template');
   if (!isTemplatePath(template)) throw new Refusal(4, `template: ${template} is not a path below templates/`);
-  const tree = treeOf(join(options.configDir, 'templates', template));
+  const tree = treeOf(templateFolder(options.configDir, template));
   const all: JsonObject = { removed: false, previous: null, machine: {}, full_schedule: schedule ?? {}, ...variables };
   const node = typeof all.node === 'string' ? all.node : 'localhost';
   if (options.dryRun) {

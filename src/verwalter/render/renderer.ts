@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JsonObject } from '../canonical.ts';
+import { templateFolder } from '../configuration/template-folders.ts';
 import { type DeploymentLog, openIndexedLog, type RoleLog } from '../log/indexed-log.ts';
 import type { LogKeep } from '../log/retention.ts';
 import type { Schedule } from '../schedule/schedule.ts';
@@ -25,7 +26,7 @@ export interface RendererOptions {
   readonly storageDir: string;
   readonly logDir: string;
   readonly lithosSwitch: readonly [string, ...string[]];
-  readonly machine: () => JsonObject;
+  readonly machine: (role: string) => JsonObject;
   readonly logKeep: LogKeep;
   /** Render templates and log the commands, but write, run and persist nothing. */
   readonly dryRun?: boolean;
@@ -132,9 +133,9 @@ export function startRenderer(options: RendererOptions): Renderer {
   };
 
   const look = (plan: PlannedRole, schedule: Schedule): void => {
-    const machine = options.machine();
+    const machine = options.machine(plan.role);
     try {
-      tree = readTemplateTree(join(options.configDir, 'templates', plan.template));
+      tree = readTemplateTree(templateFolder(options.configDir, plan.template));
       sandboxes.set(plan.role, sandboxesIn(tree, { role: plan.role, node: options.hostname }));
       const content = tree.usesFullSchedule ? `${tree.hash} ${schedule.hash}` : tree.hash;
       dispatch({ kind: 'looked', fingerprint: fingerprintOf(plan, content, machine), error: null });
@@ -323,7 +324,7 @@ async function renderPlan(
 ): Promise<RenderResult> {
   const { role } = plan;
   const { hostname, version, configDir, storageDir, lithosSwitch } = options;
-  const context = { hostname, schedule, deploymentId: id, version, machine: options.machine(), previous };
+  const context = { hostname, schedule, deploymentId: id, version, machine: options.machine(role), previous };
   const variables = templateVariables(plan, context);
   const redact = redactor(plan.variables, sandbox.redact);
   const log = (line: string): void => logs.note(role, redact(line));

@@ -43,7 +43,7 @@ export interface Run {
   readonly deadline: number;
 }
 
-const sandboxPattern = /^[\w-]+$/;
+const sandboxPattern = /^[\w-]+(?:@[\w-]+)?$/;
 
 export async function runList(list: readonly RenderCommand[], run: Run): Promise<Failure | null> {
   for (const command of list) {

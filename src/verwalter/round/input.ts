@@ -17,6 +17,8 @@ export interface InputParts {
   readonly drained?: Readonly<Record<string, string>>;
   /** Paths of the placed images, by hostname. Absent: no share is configured. */
   readonly images?: Readonly<Record<string, readonly string[]>> | undefined;
+  /** Capacity, labels and instances, by hostname. */
+  readonly hosts?: JsonObject | undefined;
   readonly metrics: JsonObject;
   readonly metricsCollectedAtMs: number | null;
   readonly metricsMissing: readonly string[];
@@ -53,6 +55,7 @@ export function schedulerInput(parts: InputParts): JsonObject {
   const { drained = {}, images = {} } = parts;
   if (Object.keys(drained).length > 0) input.drained = drained;
   if (Object.keys(images).length > 0) input.images = images;
+  if (parts.hosts !== undefined) input.hosts = parts.hosts;
   // Uses the known hashes of the parents, because their data is most of the input.
   input.seed = seedOf({ ...input, parents: parts.parents.map((parent) => parent.hash) });
   return input;

@@ -44,6 +44,7 @@ export interface RoundParts {
   readonly runtime: JsonObject;
   readonly drained: Readonly<Record<string, string>>;
   readonly images?: Readonly<Record<string, readonly string[]>> | undefined;
+  readonly hostFacts?: JsonObject | undefined;
   readonly lastKnown: Schedule | null;
   readonly lastRound: RoundSummary | null;
   readonly strictScheduler: boolean;
@@ -66,6 +67,7 @@ export async function performRound(parts: RoundParts): Promise<RoundResult> {
     runtime: parts.runtime,
     drained: parts.drained,
     images: parts.images,
+    hosts: parts.hostFacts,
     metrics: metrics.metrics,
     metricsCollectedAtMs: metrics.collectedAtMs,
     metricsMissing: metrics.missing,

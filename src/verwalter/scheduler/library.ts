@@ -1,9 +1,27 @@
 import { hashText } from '../canonical.ts';
 import api from './lib/api.lua';
+import actions from './lib/apps/actions.lua';
+import doors from './lib/apps/doors.lua';
+import instances from './lib/apps/instances.lua';
+import jobs from './lib/apps/jobs.lua';
+import place from './lib/apps/place.lua';
+import plan from './lib/apps/plan.lua';
+import releases from './lib/apps/releases.lua';
+import replace from './lib/apps/replace.lua';
+import roles from './lib/apps/roles.lua';
+import round from './lib/apps/round.lua';
+import router from './lib/apps/router.lua';
+import shape from './lib/apps/shape.lua';
+import update from './lib/apps/update.lua';
+import verdict from './lib/apps/verdict.lua';
+import wanted from './lib/apps/wanted.lua';
+import apps from './lib/apps.lua';
+import cron from './lib/cron.lua';
 import daily from './lib/daily.lua';
 import explain from './lib/explain.lua';
 import health from './lib/health.lua';
 import hold from './lib/hold.lua';
+import included from './lib/included.lua';
 import metrics from './lib/metrics.lua';
 import nodes from './lib/nodes.lua';
 import pack from './lib/pack.lua';
@@ -13,12 +31,49 @@ import spread from './lib/spread.lua';
 import threshold from './lib/threshold.lua';
 import toolbox from './lib/toolbox.lua';
 
-const modules = { api, daily, explain, health, hold, metrics, nodes, pack, ramp, rollout, spread, threshold, toolbox };
+const appSteps = {
+  actions,
+  doors,
+  instances,
+  jobs,
+  place,
+  plan,
+  releases,
+  replace,
+  roles,
+  round,
+  router,
+  shape,
+  update,
+  verdict,
+  wanted,
+};
+const modules = {
+  api,
+  apps,
+  cron,
+  daily,
+  explain,
+  health,
+  hold,
+  metrics,
+  nodes,
+  pack,
+  ramp,
+  rollout,
+  spread,
+  threshold,
+  toolbox,
+};
 
 /** The built-in modules for `require "stellwerk/NAME"`: path → text. A scheduler's own files take precedence. */
-export const library: Readonly<Record<string, string>> = Object.fromEntries(
-  Object.entries(modules).map(([name, text]) => [`stellwerk/${name}.lua`, text]),
-);
+export const library: Readonly<Record<string, string>> = Object.fromEntries([
+  ...Object.entries(modules).map(([name, text]) => [`stellwerk/${name}.lua`, text]),
+  ...Object.entries(appSteps).map(([name, text]) => [`stellwerk/apps/${name}.lua`, text]),
+]);
+
+/** The main.lua of a configuration without one. */
+export const includedScheduler: string = included;
 
 export function librarySource(path: string): string | undefined {
   return Object.hasOwn(library, path) ? library[path] : undefined;

@@ -1,8 +1,8 @@
-import { readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../base/text-file.ts';
 import { hashText } from '../canonical.ts';
-import { libraryHash } from './library.ts';
+import { includedScheduler, libraryHash } from './library.ts';
 
 export interface SchedulerSources {
   /** Path within scheduler/v1, as `a/b.lua` → text. */
@@ -19,13 +19,21 @@ const wasmTwins: ReadonlyMap<string, string> = new Map([
   ['query.wasm', 'scheduler/v1/query.lua, which returns { init, render_roles, query }'],
 ]);
 
-/** Reads all sources in `<configDir>/scheduler/v1`. Errors name the file. */
+/** Reads all sources in `<configDir>/scheduler/v1`, or returns the included scheduler. Errors name the file. */
 export function readSources(configDir: string): SchedulerSources {
-  return readTree(join(configDir, 'scheduler', 'v1'));
+  const root = join(configDir, 'scheduler', 'v1');
+  const files = existsSync(root) || !existsSync(configDir) ? readFiles(root) : {};
+  // Copies of our modules need no main.lua. Other files without one are a mistake.
+  const hasOwn = Object.keys(files).some((path) => !path.startsWith('stellwerk/'));
+  return withMain(root, hasOwn ? files : { 'main.lua': includedScheduler, ...files });
 }
 
 /** Reads all sources in the folder of a main.lua. Errors name the file. */
 export function readTree(root: string): SchedulerSources {
+  return withMain(root, readFiles(root));
+}
+
+function readFiles(root: string): SchedulerSources['files'] {
   const files: Record<string, string> = {};
   const walk = (folder: string, prefix: string): void => {
     for (const name of readdirSync(folder).sort()) {
@@ -44,6 +52,10 @@ export function readTree(root: string): SchedulerSources {
     }
   };
   walk(root, '');
+  return files;
+}
+
+function withMain(root: string, files: SchedulerSources['files']): SchedulerSources {
   if (files['main.lua'] === undefined) throw new Error(`${join(root, 'main.lua')}: there is no such file`);
   return sourcesOf(files);
 }

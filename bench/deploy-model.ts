@@ -1,0 +1,129 @@
+import type { AppFacts, InstanceFacts, RequestCounts } from '../src/deploy/host/facts.ts';
+import type { Release, ReleaseProcess } from '../src/deploy/release.ts';
+import { type AppsState, appsOf, appsStateOf } from '../src/deploy/state.ts';
+import type { JsonObject } from '../src/verwalter/canonical.ts';
+import { runInput } from '../src/verwalter/round/round.ts';
+import { runScheduler } from '../src/verwalter/scheduler/engine.ts';
+import { includedScheduler } from '../src/verwalter/scheduler/library.ts';
+
+export function processOf(image: string, more: Partial<ReleaseProcess> = {}): ReleaseProcess {
+  const update = { watchMs: 10_000, readyWithinMs: 60_000, drainMs: 30_000, order: 'start-first' } as const;
+  return { image, config: '/config/web.yaml', memory: 2 ** 29, cpu: 0.1, reaches: [], labels: {}, port: 'find', check: '/', volumes: [], update, ...more };
+}
+
+export function releaseOf(image: string, more: Partial<Release> = {}): Release {
+  const app = more.app ?? 'shop';
+  return {
+    format: 1,
+    app,
+    by: 'anna',
+    image,
+    processes: { web: processOf(image, { instances: 3 }) },
+    jobs: {},
+    secrets: {},
+    routes: [{ domain: `${app}.test`, path: '/', process: 'web' }],
+    redirects: [],
+    static: {},
+    limits: { bodyBytes: 2 ** 20, timeMs: 60_000 },
+    tls: 'off',
+    ...more,
+  };
+}
+
+export interface ModelHost {
+  memory: number;
+  labels: Record<string, string>;
+  isDead: boolean;
+  /** It applies no schedule. */
+  isStuck: boolean;
+  drained?: string | undefined;
+  more: Partial<AppFacts>;
+  serial: number;
+  /** The image of each `APP/LITHOS-PROCESS`. */
+  running: Map<string, string>;
+}
+
+type Nodes = Record<string, { roles: Record<string, { processes?: Record<string, { image: string }> }> }>;
+
+/** The included scheduler with simulated hosts and time, for its benchmark and its tests. */
+export class ModelCluster {
+  readonly hosts = new Map<string, ModelHost>();
+  readonly images = new Set<string>();
+  releases: Record<string, Record<string, { release: Release }>> = {};
+  sources: Readonly<Record<string, string>> = { 'main.lua': includedScheduler };
+  parents: readonly JsonObject[] = [];
+  leader = 'h1';
+  /** 2027-01-15, 08:00 UTC. */
+  nowMs = 1_800_000_000_000;
+  /** What a host reports about an instance. */
+  behave: (image: string, name: string) => InstanceFacts = () => ({ ready: true, port: 3000 });
+  /** Of each router during a watch. */
+  requests: Omit<RequestCounts, 'since'> | null = { requests: 0, errors: 0, requests_before: 0, errors_before: 0 };
+
+  constructor(count: number, memory = 2 ** 34) {
+    for (let index = 1; index <= count; index++) {
+      this.hosts.set(`h${index}`, { memory, labels: {}, isDead: false, isStuck: false, more: {}, serial: 0, running: new Map() });
+    }
+  }
+
+  get state(): AppsState {
+    return appsStateOf(this.parents[0]) ?? { apps: {}, hosts: {}, serial: 0 };
+  }
+
+  /** Returns the button that deploys it. */
+  upload(release: Release): JsonObject {
+    const { app, image, processes } = release;
+    this.releases[app] = { ...this.releases[app], [image]: { release } };
+    for (const each of [release, ...Object.values(processes)]) this.images.add(`/apps/${app}/${each.image}`);
+    return { role: app, action: 'deploy', release: image };
+  }
+
+  input(buttons: readonly object[]): JsonObject {
+    const byHost = (value: (host: ModelHost, name: string) => unknown) => Object.fromEntries([...this.hosts].map(([name, host]) => [name, value(host, name)]));
+    const input = {
+      now: this.nowMs,
+      current_host: this.leader,
+      parents: this.parents,
+      actions: Object.fromEntries(buttons.map((button, index) => [index + 1, { button }])),
+      runtime: { releases: this.releases },
+      peers: byHost(({ isDead }, hostname) => (hostname === this.leader ? undefined : { hostname, liveness: isDead ? 'dead' : 'alive' })),
+      drained: byHost(({ drained }) => drained),
+      images: byHost(() => [...this.images]),
+      hosts: byHost((host, name) => ({ cpu: 4, memory: host.memory, labels: host.labels, apps: this.#factsOf(host, name) })),
+    };
+    return JSON.parse(JSON.stringify(input));
+  }
+
+  /** Runs a round one second after the last one, lets the hosts apply it, and returns the answers. */
+  async round(...buttons: readonly object[]): Promise<readonly unknown[]> {
+    this.nowMs += 1_000;
+    const { outcome, log } = await runInput({ runner: { run: runScheduler }, sources: this.sources, input: this.input(buttons), strictScheduler: true, strictSchedule: true });
+    if (!outcome.ok) throw new Error(`${outcome.error}\n${log}`);
+    this.parents = [outcome.data];
+    for (const [name, host] of this.hosts) {
+      if (host.isDead || host.isStuck) continue;
+      const roles = Object.entries((outcome.data.nodes as Nodes)[name]?.roles ?? {});
+      host.running = new Map(roles.flatMap(([app, { processes = {} }]) => Object.entries(processes).map(([process, { image }]) => [`${app}/${process}`, image])));
+      host.serial = this.state.serial;
+    }
+    return buttons.map((_, index) => outcome.answers[index + 1]);
+  }
+
+  #factsOf({ serial, running, more }: ModelHost, name: string): AppFacts {
+    const apps = appsOf(this.state);
+    const { requests } = this;
+    return {
+      address: `10.0.0.${name.slice(1)}`,
+      router: 80,
+      problem: undefined,
+      applied: { doors: serial, roles: serial, routes: serial },
+      instances: Object.fromEntries([...running].map(([instance, image]) => [instance, this.behave(image, instance)])),
+      requests: Object.fromEntries(apps.flatMap(({ name: app, updates: [update] }) => (requests && update?.phase === 'watch' ? [[`${app}/web`, { since: update.entered, ...requests }]] : []))),
+      disk: 2 ** 34,
+      refused_images: {},
+      wiped: Object.fromEntries(apps.filter(({ wipe }) => wipe).map((app) => [app.name, app.revision])),
+      sandboxes: {},
+      ...more,
+    };
+  }
+}

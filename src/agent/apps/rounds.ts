@@ -1,0 +1,51 @@
+import { appsStateOf } from '../../deploy/state.ts';
+import type { Sync } from '../../sync/shell.ts';
+import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
+import type { Member } from '../../verwalter/ports.ts';
+import type { Verwalter } from '../../verwalter/verwalter.ts';
+
+const longestTimerMs = 3_600_000;
+
+/** Starts a round as soon as an update of an app can proceed. Returns a function that stops this. */
+export function hurryRounds(verwalter: Verwalter, sync: Pick<Sync, 'onChange' | 'summary'>): () => void {
+  let images = sync.summary.ready;
+  let actionId = 0;
+  let timer: NodeJS.Timeout | undefined;
+  function look(): void {
+    clearTimeout(timer);
+    const state = appsStateOf(verwalter.schedule()?.data);
+    if (state === null || verwalter.status().phase !== 'leading') return;
+    const newestId = verwalter.pendingActions().at(-1)?.id ?? actionId;
+    const hasNewImages = images !== sync.summary.ready;
+    const isDue = hasNewImages || newestId !== actionId;
+    images = sync.summary.ready;
+    actionId = newestId;
+    // The watcher of the folder would notice a new release only after the action that names it.
+    if (hasNewImages) verwalter.rereadMetadata();
+    if (isDue) verwalter.hurry();
+    const waitMs = (state.wake ?? 0) - Date.now();
+    if (waitMs > 0) timer = setTimeout(() => verwalter.hurry(), Math.min(waitMs, longestTimerMs)).unref();
+  }
+  const subscriptions = [verwalter, sync].map((source) => source.onChange(() => queueMicrotask(look)));
+  return () => {
+    clearTimeout(timer);
+    for (const end of subscriptions) end();
+  };
+}
+
+/**
+ * Whether a leader with the included scheduler should let another host lead. In version 0.1.0 only hosts with a
+ * scheduler file could lead, and clusters may rely on that. Hosts of that version report no facts.
+ */
+export function hasBetterLeader(
+  members: readonly Member[],
+  hosts: Readonly<Record<string, JsonObject>>,
+  schedule: JsonObject | undefined,
+): boolean {
+  const roles = Object.values(isObject(schedule?.roles) ? schedule.roles : {});
+  const hasOtherRoles = roles.some((role) => !isObject(role) || !String(role.template).startsWith('stellwerk/'));
+  return members.some(
+    ({ liveness, hostname, schedule: held }) =>
+      liveness === 'alive' && (hosts[hostname]?.own_scheduler ?? (hasOtherRoles && held !== null)) === true,
+  );
+}

@@ -1,0 +1,112 @@
+import type { Remote } from '../../cantal/remote/remote.ts';
+import type { AppsView, AppView } from '../../deploy/api.ts';
+import { type HostNotes, refusalWarnings } from '../../deploy/host/notes.ts';
+import type { HostSettings } from '../../deploy/host-settings.ts';
+import { sandboxOf } from '../../deploy/names.ts';
+import { type AppState, type AppsState, appsOf, specOf } from '../../deploy/state.ts';
+import { parsePeriod } from '../../deploy/usage/period.ts';
+import { measureUsage } from '../../deploy/usage/usage.ts';
+import { type AppDetails, appView } from '../../deploy/view.ts';
+import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import type { DoorTable } from '../../lithos/doors/api.ts';
+import { isObject, type Json, type JsonObject } from '../../verwalter/canonical.ts';
+
+export interface AppRoutesOptions {
+  readonly state: () => AppsState | null;
+  readonly settings: () => HostSettings | null;
+  readonly runtime: () => JsonObject;
+  readonly doors: () => DoorTable | null;
+  readonly notes: (state: AppsState) => Promise<ReadonlyMap<string, HostNotes>>;
+  readonly certificates: AppDetails['certificates'];
+  readonly remote: Remote;
+  /** The routes of verwalter. */
+  readonly scheduling: readonly Route[];
+}
+
+export function appRoutes(options: AppRoutesOptions): readonly Route[] {
+  async function viewOf(state: AppsState, app: AppState): Promise<AppView> {
+    const notes = await options.notes(state);
+    return appView(state, app, {
+      certificates: options.certificates,
+      httpsPort: options.settings()?.router?.https ?? 443,
+      volumeBytes: (host, volume) => notes.get(host)?.volumes[sandboxOf(app.name)]?.[volume] ?? null,
+      warnings: refusalWarnings(state, app.name, notes.values()),
+    });
+  }
+
+  function ofApp(
+    path: string,
+    summary: string,
+    handle: (app: AppState, request: HttpRequest, state: AppsState) => Promise<HttpReply>,
+  ): Route {
+    return reading(`/v1/apps/:app${path}`, summary, (request) => {
+      const state = options.state();
+      const app = appsOf(state).find(({ name }) => name === request.params.app);
+      return state && app ? handle(app, request, state) : problem(404, `there is no app ${request.params.app}`);
+    });
+  }
+
+  return [
+    reading('/v1/apps', 'all apps with their releases, instances and jobs', async () => {
+      const state = options.state();
+      const apps = state === null ? [] : await Promise.all(appsOf(state).map((app) => viewOf(state, app)));
+      return json({ domain: state?.domain ?? null, apps } satisfies AppsView);
+    }),
+    ofApp('', 'one app', async (app, _, state) => json(await viewOf(state, app))),
+    ofApp('/releases/:number', 'the settings of a release', async (app, { params }) => {
+      const number = Number(params.number);
+      const id = app.releases.find((release) => release.number === number)?.id ?? '';
+      const release = specOf(app, number) ?? valueAt(options.runtime(), ['releases', app.name, id, 'release']);
+      return release ? json(release) : problem(404, `${app.name} has no release r${params.number}`);
+    }),
+    ofApp('/usage', 'requests, errors, memory and CPU by process; ?seconds=60&points=1', async (app, { query }) => {
+      const period = parsePeriod(query);
+      if ('error' in period) return problem(400, period.error);
+      return json(
+        await measureUsage(
+          options.remote,
+          { app: app.name, processes: Object.keys(app.processes), ...period },
+          Date.now(),
+        ),
+      );
+    }),
+    planRoute(options.scheduling),
+    reading('/v1/doors', 'the doors of this host, and the other hosts to which they lead', () =>
+      json(options.doors() ?? { hosts: [], doors: [] }),
+    ),
+  ];
+}
+
+function reading(path: string, summary: string, handle: Route['handle']): Route {
+  return { method: 'GET', path, access: 'read', summary, handle };
+}
+
+function valueAt(root: Json, keys: readonly string[]): Json | undefined {
+  return keys.reduce<Json | undefined>((value, key) => (isObject(value) ? value[key] : undefined), root);
+}
+
+/** A plan is an action that changes nothing, so that the cluster's actual scheduler answers it. */
+function planRoute(scheduling: readonly Route[]): Route {
+  const path = '/v1/wait_action';
+  const action = scheduling.find((route) => route.path === path) as Route;
+  return {
+    method: 'POST',
+    path: '/v1/apps/:app/plan',
+    access: 'act',
+    byRole: true,
+    summary: '{release, bytes} → whether and where the release would run',
+    async handle(request) {
+      const { release, bytes = 0 } = isObject(request.body) ? request.body : {};
+      if (!isObject(release) || typeof bytes !== 'number')
+        return problem(400, 'the body is {"release": …, "bytes": N}');
+      const button = { role: request.params.app, action: 'plan', release, bytes };
+      const reply = await action.handle({ ...request, path, body: { button } });
+      if (reply.status >= 300) return reply;
+      const { error = null, ...answer } = 'json' in reply && isObject(reply.json) ? reply.json : {};
+      const unsupported =
+        'The scheduler of this cluster does not run apps. Add the module stellwerk/apps to it: see docs/deploy.md.';
+      const refusal = error ?? ('processes' in answer ? null : unsupported);
+      return json({ refusal, release: 1, urls: [], processes: [], warnings: [], ...answer });
+    },
+  };
+}

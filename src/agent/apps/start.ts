@@ -1,0 +1,164 @@
+import { availableParallelism, totalmem } from 'node:os';
+import { repeat } from '../../base/repeat.ts';
+import type { Remote } from '../../cantal/remote/remote.ts';
+import type { Cluster } from '../../cluster/shell.ts';
+import { AppHost } from '../../deploy/host/app-host.ts';
+import { FactExchange } from '../../deploy/host/exchange.ts';
+import type { HostFacts } from '../../deploy/host/facts.ts';
+import { clusterNotes, refusedOf } from '../../deploy/host/notes.ts';
+import { hostSettingsOf } from '../../deploy/host-settings.ts';
+import { startRouter } from '../../deploy/router/start.ts';
+import type { RouterRole } from '../../deploy/sites.ts';
+import { appsStateOf } from '../../deploy/state.ts';
+import type { PeerClient } from '../../http/peer-http.ts';
+import type { Route } from '../../http/route.ts';
+import type { OwnMetric } from '../../native/scanner.ts';
+import type { Sync } from '../../sync/shell.ts';
+import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
+import { rolesOfNode } from '../../verwalter/render/variables.ts';
+import type { Verwalter } from '../../verwalter/verwalter.ts';
+import type { Stops } from '../daemon.ts';
+import type { AppsFacts } from '../problems/facts.ts';
+import type { RecordStore } from '../records/store.ts';
+import type { TreeAccess } from '../tree.ts';
+import { hasBetterLeader, hurryRounds } from './rounds.ts';
+import { appRoutes } from './routes.ts';
+import { secretRoutes } from './secrets.ts';
+
+export interface AppsOptions {
+  readonly verwalter: Verwalter;
+  readonly cluster: Cluster;
+  readonly sync: Sync;
+  readonly records: RecordStore;
+  readonly remote: Remote;
+  readonly http: PeerClient;
+  readonly tree: TreeAccess;
+  readonly keys: readonly Uint8Array[];
+  readonly neverLeader: boolean;
+  readonly dryRun: boolean;
+}
+
+export interface Apps {
+  /** `input.hosts` of the scheduler. */
+  hosts(): JsonObject;
+  /** Additional fields of `machine` for the templates of a role. */
+  machine(role: string): JsonObject;
+  routes(scheduling: readonly Route[]): readonly Route[];
+  metrics(): readonly OwnMetric[];
+  facts(): AppsFacts;
+}
+
+const idleMs = 10_000;
+
+/** Connects deployed apps with the scheduler, the tree, sync and the router. */
+export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
+  const { verwalter, cluster: peers, sync, records, http, tree } = options;
+  const settings = () => (options.dryRun ? null : hostSettingsOf(verwalter.metadata().machine));
+  const state = () => appsStateOf(verwalter.schedule()?.data);
+  const router = startRouter({
+    settings,
+    role: routerRole(verwalter, peers.self.hostname),
+    onChange: verwalter.onChange,
+    treeStatus: tree.status,
+    keys: options.keys,
+    records,
+    peers,
+    http,
+    log: warn,
+    rerender: verwalter.recheckRender,
+  });
+  const exchange = new FactExchange({ peers, http, onChange: () => state() && verwalter.hurry() });
+  const host = new AppHost({
+    peers,
+    verwalter,
+    router,
+    tree: tree.client,
+    sync: () => sync.summary,
+    onChange: () => loop.wake(),
+  });
+  const notes = clusterNotes({
+    peers,
+    http,
+    own: async () => ({ volumes: await tree.client().volumes(), refused: refusedOf(host.status) }),
+  });
+
+  const loop = repeat(async () => {
+    const current = settings();
+    const pass = current && (await host.pass(current, Date.now()));
+    const scheduler = verwalter.schedulerKind();
+    exchange.publish({
+      ...capacityOf(verwalter.metadata().machine),
+      own_scheduler: scheduler === 'own' && !options.neverLeader,
+      apps: pass?.facts,
+    });
+    if (
+      scheduler === 'included' &&
+      verwalter.status().phase === 'leading' &&
+      hasBetterLeader(peers.members(), exchange.all(), verwalter.schedule()?.data)
+    ) {
+      verwalter.standAside();
+    }
+    return pass?.pauseMs ?? idleMs;
+  }, warn);
+  stops.push(
+    () => router.stop(),
+    () => host.stop(),
+    loop.stop,
+    verwalter.onChange(loop.wake),
+    peers.onChange(loop.wake),
+    hurryRounds(verwalter, sync),
+  );
+
+  return {
+    hosts: () => exchange.all(),
+    machine: (role) => (role === 'router' && settings() !== null ? { router: router.machine() } : {}),
+    routes: (scheduling) => [
+      ...appRoutes({
+        state,
+        settings,
+        runtime: () => verwalter.metadata().runtime,
+        doors: () => host.table,
+        notes: notes.byHost,
+        certificates: router.certificates,
+        remote: options.remote,
+        scheduling,
+      }),
+      ...secretRoutes(records, () => settings()?.secrets_key ?? null, Date.now),
+      ...router.routes,
+      exchange.route,
+      notes.route,
+    ],
+    metrics: () => [...router.metrics(), ...host.metrics()],
+    facts: () => ({
+      host: host.problems,
+      router: router.problems(),
+      state: peers.leadership().role === 'leader' ? state() : null,
+    }),
+  };
+}
+
+/** machine/capacity.yaml can correct the size of a host that also runs other things. */
+function capacityOf({ capacity, labels }: JsonObject): Pick<HostFacts, 'cpu' | 'memory' | 'labels'> {
+  const { cpu, memory } = isObject(capacity) ? capacity : {};
+  return {
+    cpu: typeof cpu === 'number' ? cpu : availableParallelism(),
+    memory: typeof memory === 'number' ? memory : totalmem(),
+    labels: Object.fromEntries(
+      Object.entries(isObject(labels) ? labels : {}).map(([name, value]) => [name, String(value)]),
+    ),
+  };
+}
+
+/** Returns the same object while the schedule is unchanged. A leader without a router needs it to order certificates. */
+function routerRole(verwalter: Verwalter, hostname: string): () => RouterRole | null {
+  let last: { readonly hash?: string; readonly role: RouterRole | null } = { role: null };
+  return () => {
+    const schedule = verwalter.schedule();
+    if (schedule === null || schedule.hash === last.hash) return last.role;
+    const { data, hash } = schedule;
+    const role =
+      appsStateOf(data) && isObject(data.roles) && (rolesOfNode(data, hostname).get('router') ?? data.roles.router);
+    last = { hash, role: isObject(role) && isObject(role.sites) ? (role as unknown as RouterRole) : null };
+    return last.role;
+  };
+}

@@ -1,0 +1,66 @@
+import { type AppState, appsOf } from '../../deploy/state.ts';
+import { appWarnings, reasonsText } from '../../deploy/view.ts';
+import type { NodeFacts } from './facts.ts';
+import type { Finding } from './problem.ts';
+
+const afterMs = 10_000;
+
+/** What keeps this host from running apps. The leader also reports the problems of the apps themselves. */
+export function appFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {
+  if (apps === undefined) return [];
+  return [
+    ...apps.host.map(
+      (text): Finding => ({
+        kind: 'app-host',
+        severity: 'error',
+        subject: text,
+        message: `Apps have a problem on this host: ${text}`,
+        afterMs,
+        advice: 'Run stellwerk doctor there.',
+      }),
+    ),
+    ...apps.router.map(
+      (text): Finding => ({
+        kind: 'router',
+        severity: 'warning',
+        subject: text,
+        message: text,
+        afterMs,
+        advice: 'See docs/deploy-routing.md.',
+      }),
+    ),
+    ...appsOf(apps.state).flatMap(ofApp),
+  ];
+}
+
+function ofApp(app: AppState): readonly Finding[] {
+  const common = {
+    host: null,
+    role: app.name,
+    advice: `See stellwerk status ${app.name} and stellwerk logs ${app.name}`,
+  };
+  const warnings = appWarnings(app).map(
+    ({ kind, subject, text }): Finding => ({
+      ...common,
+      kind,
+      severity: kind === 'job-failing' ? 'warning' : 'error',
+      subject,
+      message: text,
+    }),
+  );
+  // An update has its own time limits, and reports its own failure.
+  if (app.updates[0]?.outcome === 'running') return warnings;
+  const lacking = Object.entries(app.processes).flatMap(([name, { wanted, unplaced }]): readonly Finding[] => {
+    const subject = `${app.name}/${name}`;
+    const instances = Object.values(app.instances).filter(({ process, leaving }) => process === name && !leaving);
+    const ready = instances.filter((instance) => instance.ready && !instance.failing).length;
+    if (ready >= wanted || warnings.some((warning) => warning.subject === subject)) return [];
+    const reasons =
+      unplaced ?? Object.fromEntries(instances.flatMap(({ host, detail }) => (detail ? [[host, detail]] : [])));
+    const message = `${subject} has ${ready} of ${wanted} instances ready. ${reasonsText(reasons)}`.trimEnd();
+    return [
+      { ...common, kind: 'app-degraded', severity: ready === 0 ? 'error' : 'warning', subject, message, afterMs },
+    ];
+  });
+  return [...warnings, ...lacking];
+}

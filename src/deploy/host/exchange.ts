@@ -1,0 +1,97 @@
+import type { PeerClient } from '../../http/peer-http.ts';
+import { json, problem, type Route } from '../../http/route.ts';
+import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
+import type { Peers } from '../../verwalter/ports.ts';
+import type { HostFacts } from './facts.ts';
+
+export interface ExchangeOptions {
+  readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
+  readonly http: Pick<PeerClient, 'postJson'>;
+  /** The facts of a host with apps have changed. */
+  readonly onChange: () => void;
+}
+
+const path = '/v1/peer/host';
+const timeoutMs = 2_000;
+const retryMs = 1_000;
+/** Repairs the leader's copy if a request that had timed out has overtaken a later one. */
+const repeatMs = 60_000;
+
+/** Each host sends its facts to the leader when they or the leadership change. The leader keeps them in memory. */
+export class FactExchange {
+  readonly #options: ExchangeOptions;
+  readonly #received = new Map<string, { readonly epoch: number; readonly text: string; readonly facts: JsonObject }>();
+  #own: HostFacts | null = null;
+  #sent = { key: '', untilMs: 0 };
+  #isSending = false;
+
+  readonly route: Route = {
+    method: 'POST',
+    path,
+    access: 'cluster',
+    mostBodyBytes: 1024 * 1024,
+    summary: 'capacity, labels and instances of another host, for the scheduler',
+    handle: ({ body }) => {
+      const { id, epoch, facts } = isObject(body) ? body : {};
+      if (typeof id !== 'string' || typeof epoch !== 'number' || !isObject(facts))
+        return problem(400, 'the body is {id, epoch, facts}');
+      if (!this.#options.peers.members().some((member) => member.id === id))
+        return problem(409, `${id} is not a member`);
+      this.#take(id, epoch, JSON.stringify(facts));
+      return json({});
+    },
+  };
+
+  constructor(options: ExchangeOptions) {
+    this.#options = options;
+  }
+
+  /** By hostname. Omits dead hosts and facts from an earlier leadership. */
+  all(): Readonly<Record<string, JsonObject>> {
+    const { peers } = this.#options;
+    const { epoch } = peers.leadership();
+    const alive = [peers.self, ...peers.members().filter(({ liveness }) => liveness !== 'dead')];
+    return Object.fromEntries(
+      alive.flatMap(({ id, hostname }) => {
+        const found = this.#received.get(id);
+        return found?.epoch === epoch ? [[hostname, found.facts]] : [];
+      }),
+    );
+  }
+
+  publish(facts: HostFacts): void {
+    this.#own = facts;
+    void this.#send();
+  }
+
+  #take(id: string, epoch: number, text: string): void {
+    const before = this.#received.get(id);
+    if (before?.epoch === epoch && before.text === text) return;
+    const facts: JsonObject = JSON.parse(text);
+    this.#received.set(id, { epoch, text, facts });
+    if (facts.apps !== undefined) this.#options.onChange();
+  }
+
+  async #send(): Promise<void> {
+    const { peers, http } = this.#options;
+    const leadership = peers.leadership();
+    const { epoch } = leadership;
+    const facts = this.#own;
+    const text = JSON.stringify(facts);
+    if (leadership.role === 'leader') this.#take(peers.self.id, epoch, text);
+    if (leadership.role !== 'follower' || this.#isSending) return;
+    const key = `${epoch} ${leadership.leaderId} ${text}`;
+    if (key === this.#sent.key && performance.now() < this.#sent.untilMs) return;
+    const addr = peers.members().find(({ id }) => id === leadership.leaderId)?.addr;
+    if (addr === undefined) return;
+    this.#isSending = true;
+    const pauseMs = await http.postJson(addr, path, { id: peers.self.id, epoch, facts }, timeoutMs, 4096).then(
+      () => repeatMs,
+      // A leader of version 0.1.0 does not have the route.
+      (error: { readonly status?: number }) => (error.status === 404 ? repeatMs : retryMs),
+    );
+    this.#isSending = false;
+    this.#sent = { key, untilMs: performance.now() + pauseMs };
+    if (this.#own !== facts) await this.#send();
+  }
+}

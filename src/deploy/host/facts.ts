@@ -1,0 +1,59 @@
+// `input.hosts[HOSTNAME]` of the scheduler. Absent fields are nil in Lua.
+
+type Table<T> = Readonly<Record<string, T>>;
+
+export interface HostFacts {
+  readonly cpu: number;
+  readonly memory: number;
+  readonly labels: Table<string>;
+  /** It may lead, and has a scheduler other than the included one. */
+  readonly own_scheduler: boolean;
+  /** Absent: the host is not set up for apps. */
+  readonly apps?: AppFacts | undefined;
+}
+
+export interface AppFacts {
+  readonly address: string;
+  /** The HTTP port of its router. */
+  readonly router: number | undefined;
+  /** Why it cannot start apps. */
+  readonly problem: string | undefined;
+  /** The newest serial of the state that is in effect in the tree's doors, its process configs and the router. */
+  readonly applied: { readonly doors: number; readonly roles: number; readonly routes: number };
+  /** By `APP/LITHOS-PROCESS`. Absent while the tree does not answer. */
+  readonly instances: Table<InstanceFacts> | undefined;
+  /** By `APP/PROCESS`, while an update watches the app. */
+  readonly requests: Table<RequestCounts>;
+  /** Bytes that new images may use. */
+  readonly disk: number | undefined;
+  /** Why an image `APP/ID` does not arrive. */
+  readonly refused_images: Table<string>;
+  /** The revision of each app for which its volumes were deleted. */
+  readonly wiped: Table<number>;
+  /** Sandboxes that are not apps. */
+  readonly sandboxes: Table<true>;
+}
+
+export interface InstanceFacts {
+  /** It gets requests, or has no port and runs. */
+  readonly ready?: true | undefined;
+  readonly port?: number | undefined;
+  /** What is wrong, as the rest of a sentence about the instance. */
+  readonly detail?: string | undefined;
+  /** It was ready, and has failed three checks in a row. */
+  readonly failing?: true | undefined;
+  /** Waiting does not help. */
+  readonly fatal?: true | undefined;
+  readonly ends?: number;
+  readonly last_end?: string;
+  /** Of a job that has ended. */
+  readonly result?: { readonly ok: boolean; readonly text: string };
+}
+
+export interface RequestCounts {
+  readonly since: number;
+  readonly requests: number;
+  readonly errors: number;
+  readonly requests_before: number;
+  readonly errors_before: number;
+}

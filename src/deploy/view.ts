@@ -1,0 +1,176 @@
+// Derives the answers of /v1/apps from the scheduler's state.
+import type { AppView, CertificateView, InstanceView, ProcessView, ReleaseView } from './api.ts';
+import {
+  type AppState,
+  type AppsState,
+  containerName,
+  domainOf,
+  type InstanceState,
+  type KeptRelease,
+  specOf,
+} from './state.ts';
+
+/** What the state does not contain, because it changes too often. */
+export interface AppDetails {
+  readonly certificates: (domains: readonly string[]) => readonly CertificateView[];
+  readonly httpsPort: number;
+  readonly volumeBytes: (host: string, volume: string) => number | null;
+  readonly warnings: readonly string[];
+}
+
+export function appView(state: AppsState, app: AppState, details: AppDetails): AppView {
+  const spec = specOf(app, app.release);
+  const routes = (spec?.routes ?? []).map((route) => ({ domain: domainOf(state, app.name, route), path: route.path }));
+  const certificates =
+    spec?.tls === 'off'
+      ? []
+      : details.certificates([...routes.flatMap(({ domain }) => domain ?? []), ...(spec?.redirects ?? [])]);
+  const [host, { router: httpPort = 80 } = {}] = Object.entries(state.hosts).find(([, { router }]) => router) ?? [];
+  const urls = (host === undefined ? [] : routes).map(({ domain, path }) => {
+    const isSecure = certificates.some((each) => each.domain === domain && each.notAfter !== null);
+    const [scheme, port, usual] = isSecure ? ['https', details.httpsPort, 443] : ['http', httpPort, 80];
+    return `${scheme}://${domain ?? host}${port === usual ? '' : `:${port}`}${path === '/' ? '' : path}`;
+  });
+  const runs = instanceViews(app, ({ kind }) => kind !== undefined);
+  return {
+    name: app.name,
+    revision: app.revision,
+    release: app.release ?? null,
+    since: app.since ?? null,
+    settled: isSettled(app),
+    removing: app.removing ?? false,
+    paused: app.paused ?? null,
+    urls,
+    certificates,
+    processes: processViews(app, details),
+    jobs: Object.entries(app.jobs).map(([name, { timer, last }]) => ({
+      name,
+      at: timer.at,
+      next: timer.next ?? null,
+      running: Object.values(app.instances).some(({ process, leaving }) => process === name && !leaving),
+      last: last ?? null,
+    })),
+    runs,
+    releases: app.releases.map((release) => releaseView(app, release)),
+    updates: app.updates.map(({ id, release, outcome, steps, failure = null, successor = null }) => ({
+      id,
+      release,
+      outcome,
+      steps,
+      failure,
+      successor,
+    })),
+    warnings: [...appWarnings(app).map(({ text }) => text), ...details.warnings],
+  };
+}
+
+function isSettled(app: AppState): boolean {
+  if (app.removing || app.updates[0]?.outcome === 'running' || Object.values(app.processes).some(({ busy }) => busy))
+    return false;
+  return !Object.values(app.instances).some(
+    (instance) => !instance.kind && ['starting', 'leaving'].includes(stateOf(instance)),
+  );
+}
+
+function stateOf({ lost, leaving, ready, failing }: InstanceState): InstanceView['state'] {
+  if (lost) return 'lost';
+  if (leaving) return ready ? 'leaving' : 'draining';
+  if (failing) return 'failing';
+  return ready ? 'ready' : 'starting';
+}
+
+function instanceViews(app: AppState, belongs: (instance: InstanceState) => boolean): readonly InstanceView[] {
+  return Object.entries(app.instances)
+    .filter(([, instance]) => belongs(instance))
+    .sort(([, a], [, b]) => a.index - b.index)
+    .map(([name, instance]) => {
+      const { process, index, host, release, detail = null, reason, port = null, since } = instance;
+      return {
+        name: `${process}.${index}`,
+        container: containerName(app.name, name),
+        host,
+        release,
+        state: stateOf(instance),
+        detail,
+        reason,
+        port,
+        since,
+      };
+    });
+}
+
+function processViews(app: AppState, { volumeBytes }: AppDetails): readonly ProcessView[] {
+  return Object.entries(app.processes).map(([name, { release, wanted, unplaced = null }]) => {
+    const { memory = 0, cpu = 0, volumes = [] } = specOf(app, release)?.processes[name] ?? {};
+    const instances = instanceViews(app, ({ process, kind }) => process === name && !kind);
+    const scaled = app.scaled[name];
+    return {
+      name,
+      wanted,
+      ready: instances.filter(({ state }) => state === 'ready').length,
+      scaled: scaled === undefined ? null : { by: scaled.by, manifest: scaled.manifest ?? null },
+      door: app.doors[name] ?? null,
+      memory,
+      cpu,
+      volumes: volumes.map((volume) => {
+        const host = app.volumes[volume] ?? null;
+        return { name: volume, host, bytes: host === null ? null : volumeBytes(host, volume) };
+      }),
+      instances,
+      unplaced,
+    };
+  });
+}
+
+function releaseView(app: AppState, release: KeptRelease): ReleaseView {
+  const { number, id, by, at, commit = null, note = null } = release;
+  return { number, id, by, at, commit, note, state: releaseState(app, release) };
+}
+
+function releaseState(
+  { release, updates: [update] }: AppState,
+  { number, served, outcome }: KeptRelease,
+): ReleaseView['state'] {
+  if (number === release) return 'serving';
+  if (update?.outcome === 'running' && update.release === number) return 'deploying';
+  if (served) return 'served';
+  return outcome === 'superseded' ? outcome : 'failed';
+}
+
+export interface AppWarning {
+  readonly kind: 'volume-lost' | 'job-failing';
+  /** `APP/PROCESS` or `APP/JOB` */
+  readonly subject: string;
+  readonly text: string;
+}
+
+export function appWarnings(app: AppState): readonly AppWarning[] {
+  const lost = Object.values(app.instances).flatMap(({ lost, process, release, host }): readonly AppWarning[] => {
+    const volume = specOf(app, release)?.processes[process]?.volumes[0];
+    if (!lost || volume === undefined) return [];
+    const subject = `${app.name}/${process}`;
+    const advice = `If that host does not return, restore the volume on another one and run: stellwerk move ${subject} HOST`;
+    return [
+      {
+        kind: 'volume-lost',
+        subject,
+        text: `${subject} waits for ${host}, which is lost and has its volume "${volume}". ${advice}`,
+      },
+    ];
+  });
+  const jobs = Object.entries(app.jobs).flatMap(([name, { failures = 0, last, unplaced }]): readonly AppWarning[] => {
+    if (failures < 2 && unplaced === undefined) return [];
+    const subject = `${app.name}/${name}`;
+    const what = unplaced
+      ? `is due, but no host can take it (${reasonsText(unplaced)})`
+      : `has failed ${failures} times in a row. The last run ${last?.text}`;
+    return [{ kind: 'job-failing', subject, text: `The job ${subject} ${what}.` }];
+  });
+  return [...lost, ...jobs];
+}
+
+export function reasonsText(byHost: Readonly<Record<string, string>>): string {
+  return Object.entries(byHost)
+    .map(([host, reason]) => `${host}: ${reason}`)
+    .join('; ');
+}

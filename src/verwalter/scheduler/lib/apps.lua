@@ -1,0 +1,31 @@
+--- Schedules the apps of `stellwerk deploy`. Each step in apps/ changes only the `round` that it gets.
+local actions = require 'stellwerk/apps/actions'
+local doors = require 'stellwerk/apps/doors'
+local instances = require 'stellwerk/apps/instances'
+local jobs = require 'stellwerk/apps/jobs'
+local releases = require 'stellwerk/apps/releases'
+local replace = require 'stellwerk/apps/replace'
+local roles = require 'stellwerk/apps/roles'
+local rounds = require 'stellwerk/apps/round'
+local update = require 'stellwerk/apps/update'
+local apps = {}
+
+--- Returns `{ schedule, actions }`. Buttons of other roles are ignored.
+function apps.schedule(input)
+  local round = rounds.begin(input)
+  for _, app in pairs(round.apps) do instances.observe(round, app) end
+  local answers = actions.apply(round)
+  for _, app in pairs(round.apps) do
+    if not app.removed then
+      jobs.step(round, app)
+      repeat replace.step(round, app) until not update.step(round, app)
+      releases.prune(round, app)
+    end
+  end
+  doors.assign(round)
+  return { schedule = roles.schedule(round), actions = answers }
+end
+
+apps.others = roles.others
+
+return apps

@@ -1,0 +1,239 @@
+--- Applies the buttons of apps and of the role `hosts`. A handler returns its answer; an `error` has changed nothing.
+local func = require 'stellwerk/func'
+local instances = require 'stellwerk/apps/instances'
+local jobs = require 'stellwerk/apps/jobs'
+local json = require 'stellwerk/json'
+local place = require 'stellwerk/apps/place'
+local plan = require 'stellwerk/apps/plan'
+local releases = require 'stellwerk/apps/releases'
+local shape = require 'stellwerk/apps/shape'
+local toolbox = require 'stellwerk/toolbox'
+local updates = require 'stellwerk/apps/update'
+local actions = {}
+
+local run_lease_ms, longest_text = 120000, 1000
+
+local function refusal(text, ...) return { error = text:format(...) } end
+local function not_yet(text, ...) return { error = text:format(...), retry = true } end
+local function text_of(value, default) return type(value) == 'string' and #value <= longest_text and value or default end
+
+local function new_app(name)
+  local app = { name = name, removed = true, changed = 0, revision = 0, numbered = 0, runs = 0, releases = json.array {}, updates = json.array {} }
+  for _, key in ipairs { 'specs', 'instances', 'processes', 'jobs', 'doors', 'scaled', 'volumes' } do app[key] = {} end
+  return app
+end
+
+local function kept_release(round, app, number)
+  local release = releases.find(app, number)
+  local spec = release and (releases.spec(app, number) or releases.file(round, app.name, release.id))
+  if spec then return spec end
+  local kept = func.map(func.filter(app.releases, function(each) return each.served end), function(each) return 'r' .. each.number end)
+  return nil, refusal('%s has no release r%s. It has: %s.', app.name, tostring(number), kept[1] and table.concat(kept, ', ') or 'none')
+end
+
+local function process_of(app, name)
+  local processes = app.release and releases.spec(app, app.release).processes or {}
+  if processes[name or ''] then return processes[name] end
+  return nil, refusal('%s has no process %s. It has: %s.', app.name, tostring(name), next(processes) and table.concat(func.keys(processes), ', ') or 'none')
+end
+
+local function admit(round, app, spec)
+  local problem = plan.of(round, app, spec, 0).refusal
+  if problem then return { error = problem } end
+  for _, image in ipairs(releases.images(spec)) do
+    if #func.filter(round.host_list, function(host) return round:has_image(host, app, image) end) == 0 then
+      return not_yet('No host has the image /apps/%s/%s.', app.name, image)
+    end
+  end
+  return nil
+end
+
+--- The answer for a release that serves or is being deployed, so that a command can repeat its action.
+local function repeated(app, wish)
+  local last = app.updates[1]
+  local release = last and not last.failure and not app.removing and releases.find(app, last.release)
+  return release and (release.id == wish or release.number == wish) and { release = last.release, update = last.id } or nil
+end
+
+local of_app = {}
+
+function of_app.deploy(round, app, button)
+  local wish = button.release
+  if repeated(app, wish) then return repeated(app, wish) end
+  local serving = releases.find(app, app.release)
+  if serving and serving.id == wish then wish = serving.number end
+  local spec, refused
+  if type(wish) == 'string' then
+    spec, refused = releases.file(round, app.name, wish), not_yet('The leader does not have /releases/%s/%s.', app.name, wish)
+  else
+    spec, refused = kept_release(round, app, wish)
+  end
+  if spec then refused = admit(round, app, spec) end
+  if refused then return refused end
+  local number = type(wish) == 'string' and releases.add(round, app, wish, spec).number or wish
+  app.removed = nil
+  return { release = number, update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), number ~= app.release).id }
+end
+
+function of_app.rollback(round, app, button)
+  local update = releases.update(app)
+  -- While a rollback runs, another one without a number is a repetition.
+  local number = button.to or update and (update.careful and update.from or not update.careful and update.release) or app.previous
+  if not number then return refusal('%s has no earlier release that has served.', app.name) end
+  if repeated(app, number) then return repeated(app, number) end
+  local spec, refused = kept_release(round, app, number)
+  refused = refused or admit(round, app, spec)
+  if refused then return refused end
+  if not releases.find(app, number).served then return refusal('r%d has never served. To try it again: stellwerk deploy --release r%d', number, number) end
+  local prepared = func.filter(app.releases, function(each) return each.prepare and each.number > number end)[1]
+  return {
+    release = number,
+    update = updates.begin(round, app, number, spec, text_of(button.by, 'unknown'), false).id,
+    note = prepared and ('The changes that prepare of r%d has made are not undone.'):format(prepared.number),
+  }
+end
+
+function of_app.scale(_, app, button)
+  local process, refused = process_of(app, button.process)
+  if refused then return refused end
+  local count = button.instances
+  if math.type(count) ~= 'integer' or count < 0 or count > shape.most_instances then
+    return refusal('instances must be a whole number from 0 to %d.', shape.most_instances)
+  end
+  if count > 1 and #process.volumes > 0 then return refusal('%s has a volume, so it can have only one instance.', button.process) end
+  app.scaled[button.process] = count ~= process.instances and { count = count, by = text_of(button.by, 'unknown'), manifest = process.instances } or nil
+  return {}
+end
+
+function of_app.restart(_, app, button)
+  local _, refused = process_of(app, button.process)
+  if button.process and refused then return refused end
+  for _, instance in pairs(app.instances) do
+    if not instance.kind and instance.process == (button.process or instance.process) then instance.replace = true end
+  end
+  return {}
+end
+
+function of_app.pause(round, app, button)
+  local message = text_of(button.message or '')
+  if not message then return refusal('message must be a text of at most %d bytes.', longest_text) end
+  app.paused = { message = message, since = round.now }
+  return {}
+end
+
+function of_app.resume(_, app)
+  app.paused = nil
+  return {}
+end
+
+function of_app.remove(round, app, button)
+  for volume, name in pairs(button.volumes and app.volumes or {}) do
+    if round.hosts[name] and not round.hosts[name].alive then
+      return refusal('The volume "%s" is on %s, which is lost. Wait for that host, or run stellwerk forget %s.', volume, name, name)
+    end
+  end
+  for volume, name in pairs(button.volumes and app.volumes or {}) do app.volumes[volume] = round.hosts[name] and name end
+  updates.cancel(round, app, nil)
+  app.removed, app.release, app.previous, app.since, app.paused, app.old_files = nil, nil, nil, nil, nil, nil
+  app.removing, app.wipe, app.scaled = true, button.volumes == true or nil, {}
+  return {}
+end
+
+function of_app.move(round, app, button)
+  local process, refused = process_of(app, button.process)
+  if refused then return refused end
+  local host, home = round.hosts[button.host or ''], place.home(app, process)
+  if not home then return refusal('%s has no volume. To move it, drain its host.', button.process) end
+  if not host then return refusal('There is no host %s.', tostring(button.host)) end
+  if host.name == home then return {} end
+  local obstacle = place.obstacle({ name = app.name, volumes = {} }, process, host)
+  if obstacle then return refusal('%s cannot take it: %s.', host.name, obstacle) end
+  for _, volume in ipairs(process.volumes) do app.volumes[volume] = host.name end
+  return { note = ('The data on %s is neither copied nor deleted.'):format(home) }
+end
+
+function of_app.run(round, app, button)
+  local number = button.release or app.release
+  if not number then return refusal('No release of %s serves. Name one with --release.', app.name) end
+  local spec, refused = kept_release(round, app, number)
+  if refused then return refused end
+  if not spec.shell then return refusal('The image of r%d cannot run programs.', number) end
+  app.specs['r' .. number] = releases.spec(app, number) or func.copy(spec)
+  local instance, reasons, lacks_image = jobs.start(round, app, 'run', 'run', number)
+  if not instance then return { error = place.text(spec.shell, reasons), retry = lacks_image } end
+  instance.expires = round.now + run_lease_ms
+  return { container = instances.container(app, instance), host = instance.host }
+end
+
+local function lease(ms)
+  return function(round, app, button)
+    for _, instance in pairs(app.instances) do
+      if instance.kind == 'run' and instances.container(app, instance) == button.container then
+        instance.expires = round.now + ms
+        return {}
+      end
+    end
+    return refusal('%s has ended.', tostring(button.container))
+  end
+end
+of_app['keep-run'], of_app['end-run'] = lease(run_lease_ms), lease(0)
+
+local function on_hosts(round, button)
+  if button.action == 'domain' then
+    if not shape.is_domain(button.name) then return refusal('%s is not a domain name in lower case.', tostring(button.name)) end
+    round.state.domain = button.name
+  elseif button.action == 'stop-rest' then
+    local host = round.hosts[button.host or '']
+    if not host or not host.drained then return not_yet('%s is not drained.', tostring(button.host)) end
+    host.stopped = true
+    if round.state.hosts[host.name] then round.state.hosts[host.name].stopped = true end
+  else
+    return nil
+  end
+  return { revision = 0 }
+end
+
+local function name_problem(round, name)
+  if #name > 32 or not name:find '^[%l%d][%l%d-]*$' or name == 'router' then return name .. ' cannot be the name of an app.' end
+  for _, host in ipairs(round.host_list) do
+    if host.facts and host.facts.sandboxes[name] then return ('%s is a sandbox on %s. Set another name in stellwerk.yaml.'):format(name, host.name) end
+  end
+  return nil
+end
+
+local function on_app(round, name, button)
+  local app, action = round.apps[name] or new_app(name), button.action
+  if app.removed then
+    local parent = (round.input.parents or {})[1]
+    if parent and (parent.roles or {})[name] then
+      return action == 'plan' and button.release and refusal('%s is a role of the scheduler. Set another name in stellwerk.yaml.', name) or nil
+    end
+    if action == 'plan' or action == 'deploy' then
+      local problem = name_problem(round, name)
+      if problem then return { error = problem } end
+    elseif action ~= 'remove' or not round.apps[name] then
+      return of_app[action or ''] and refusal('There is no app %s.', name)
+    end
+  end
+  if action == 'plan' then return plan.of(round, app, button.release, tonumber(button.bytes or 0) or 0) end
+  if not of_app[action or ''] then return refusal('An app has no action %s.', tostring(action)) end
+  local answer = of_app[action](round, app, button)
+  if not answer.error then
+    round.apps[name], app.revision, app.changed = app, app.revision + 1, math.max(round.now, app.changed + 1)
+    answer.revision = app.revision
+  end
+  return answer
+end
+
+--- Returns the answers by the id of the action.
+function actions.apply(round)
+  local answers = {}
+  for role, pressed in pairs((toolbox.split_actions(round.input.actions))) do
+    for _, each in ipairs(pressed) do
+      if role == 'hosts' then answers[each.id] = on_hosts(round, each.button) else answers[each.id] = on_app(round, role, each.button) end
+    end
+  end
+  return answers
+end
+
+return actions

@@ -1,0 +1,76 @@
+--- Runs programs once: scheduled jobs, `prepare`, and the containers of `stellwerk run`.
+local cron = require 'stellwerk/cron'
+local instances = require 'stellwerk/apps/instances'
+local place = require 'stellwerk/apps/place'
+local releases = require 'stellwerk/apps/releases'
+local jobs = {}
+
+--- A program on a lost host may still run, so the next start waits this long for the host.
+local lost_ms = 60000
+
+--- Returns the new instance, or nil and the results of place.choose. A job stays `pending` until all hosts know it.
+-- Otherwise the leader could start it and fail, and the next leader would start it again.
+function jobs.start(round, app, kind, name, release)
+  local instance = { kind = kind, process = name, release = release }
+  local host, reason, lacks_image = place.choose(round, app, instances.program(app, instance), { { host = round.input.current_host } })
+  if not host then return nil, reason, lacks_image end
+  instance.reason, instance.pending = reason, kind ~= 'run' and round:mark() or nil
+  instance.on_leader = host.name == round.input.current_host or nil
+  return instances.start(round, app, host, instance)
+end
+
+function jobs.running(app, name)
+  for _, instance in pairs(app.instances) do
+    if instance.kind and instance.process == name and not instance.result then return instance end
+  end
+  return nil
+end
+
+local function result_of(round, app, instance)
+  if instance.lost then
+    return round:reached(instance.lost + lost_ms) and { ok = false, text = 'has no result, because its host was lost' } or nil
+  end
+  if round:host(instance.host).stopped then return { ok = false, text = 'was stopped by a drain' } end
+  local facts = instances.facts(round, app, instance) or {}
+  if facts.fatal then return { ok = false, text = facts.detail } end
+  return facts.result and { ok = facts.result.ok, text = facts.result.text }
+end
+
+local function follow(round, app, instance)
+  local job = instance.kind == 'job' and app.jobs[instance.process]
+  if instance.pending and instance.lost and not instance.on_leader then
+    -- It has not started, so another host takes it.
+    app.instances[instances.name(instance)] = nil
+    if job then job.timer.next = instance.since end
+    return
+  end
+  if instance.pending and instances.is_applied(round, instance.pending) then instance.pending = nil end
+  local result = result_of(round, app, instance)
+  instance.result = result
+  if result or app.removing or instance.expires and round:reached(instance.expires) then instances.retire(round, app, instance) end
+  if result and job then
+    job.last = { start = instance.since, ['end'] = round.now, ok = result.ok, text = result.text }
+    job.failures = not result.ok and (job.failures or 0) + 1 or nil
+  end
+end
+
+function jobs.step(round, app)
+  for _, instance in pairs(app.instances) do
+    if instance.kind and not instance.leaving then follow(round, app, instance) end
+  end
+  local before = app.jobs
+  app.jobs = {}
+  for name, program in pairs(app.release and releases.spec(app, app.release).jobs or {}) do
+    local job = before[name] or {}
+    local timer, is_due = cron.step(job.timer, program.at, round.now)
+    job.unplaced = nil
+    if is_due and not jobs.running(app, name) then
+      local started, reasons = jobs.start(round, app, 'job', name, app.release)
+      if started then timer = cron.step(nil, program.at, round.now) else job.unplaced = reasons end
+    end
+    if timer.next then round:reached(timer.next) end
+    job.timer, app.jobs[name] = timer, job
+  end
+end
+
+return jobs

@@ -1,0 +1,93 @@
+--- Decides whether the cluster accepts a release, and predicts its placement. It changes no state.
+local doors = require 'stellwerk/apps/doors'
+local func = require 'stellwerk/func'
+local instances = require 'stellwerk/apps/instances'
+local json = require 'stellwerk/json'
+local place = require 'stellwerk/apps/place'
+local releases = require 'stellwerk/apps/releases'
+local router = require 'stellwerk/apps/router'
+local shape = require 'stellwerk/apps/shape'
+local wanted = require 'stellwerk/apps/wanted'
+local plan = {}
+
+--- All releases in use are part of the schedule, which has a size limit.
+local most_bytes = 256 << 10
+
+local function door_problem(round, spec)
+  local count = #func.keys(spec.processes)
+  for _, app in pairs(round.apps) do count = count + #func.keys(app.doors) end
+  return count > doors.count and ('A cluster has at most %d processes with a port.'):format(doors.count) or nil
+end
+
+local function disk_problem(round, bytes, warnings)
+  local has_room = false
+  for _, host in ipairs(round.host_list) do
+    local free = host.facts and host.facts.disk
+    if free and free < bytes then
+      warnings[#warnings + 1] = ('%s is left out: it has %s for images, and the release needs %s.'):format(host.name, place.size(free), place.size(bytes))
+    elseif host.facts then
+      has_room = true
+    end
+  end
+  return not has_room and 'No host has room for the image.\n' .. table.concat(warnings, '\n') or nil
+end
+
+--- A single instance can be replaced without a pause only if there is room for a second one.
+local function pause_problem(round, app, spec)
+  local old = releases.spec(app, app.release)
+  for name, process in pairs(old and spec.processes or {}) do
+    local running = func.filter(func.values(app.instances), function(each) return each.process == name end)
+    if #running == 1 and running[1].ready and wanted.count(round, app, spec, name) > 0 and not wanted.stops_first(process) then
+      local host, reasons = place.choose(round, app, process, {}, true)
+      if not host and not releases.alike(old, spec, name) then
+        return ('%s/%s: %s\nIf it may pause, set update: {order: stop-first}.'):format(app.name, name, place.text(process, reasons))
+      end
+    end
+  end
+  return nil
+end
+
+--- Places the release as if the app's instances had ended.
+local function predict(round, app, spec, processes)
+  local free, problem = func.map(round.host_list, function(host) return { host.free_memory, host.free_cpu } end), nil
+  local old = releases.spec(app, app.release)
+  for _, instance in pairs(app.instances) do place.reserve(round:host(instance.host), instances.program(app, instance), -1) end
+  for name, process in pairs(spec.processes) do
+    local placed, entry = {}, { name = name, memory = process.memory, cpu = process.cpu, hosts = {}, unplaced = json.null }
+    entry.wanted, processes[#processes + 1] = wanted.count(round, app, spec, name), entry
+    while #placed < entry.wanted do
+      local host, reasons = place.choose(round, app, process, placed, true)
+      if not host then entry.unplaced = reasons break end
+      place.reserve(host, process, 1)
+      placed[#placed + 1], entry.hosts[host.name] = { host = host.name }, (entry.hosts[host.name] or 0) + 1
+    end
+    if #placed == 0 and entry.wanted > 0 and not (old and releases.alike(old, spec, name)) then
+      problem = problem or ('%s/%s: %s'):format(app.name, name, place.text(process, entry.unplaced))
+    end
+  end
+  for index, host in ipairs(round.host_list) do host.free_memory, host.free_cpu = table.unpack(free[index]) end
+  return problem
+end
+
+--- Returns `{ [refusal], release, urls, processes, warnings }`. `bytes` is the size of the new images.
+function plan.of(round, app, spec, bytes)
+  local result = { release = app.numbered + 1, urls = json.array {}, processes = json.array {}, warnings = json.array {} }
+  local invalid = shape.problem(spec)
+  if invalid then
+    result.refusal = ('The release is invalid at "%s".'):format(invalid)
+  elseif #json.encode(spec) > most_bytes then
+    result.refusal = ('The settings and secrets of a release may have at most %d KiB.'):format(most_bytes >> 10)
+  elseif round.host_count == 0 then
+    result.refusal = 'No host is set up for apps. Run stellwerk setup on each host.'
+  elseif app.removing then
+    result.refusal = app.name .. ' is being removed. Try again when that is complete.'
+  else
+    result.urls = json.array(router.urls(round, app, spec))
+    local no_place = predict(round, app, spec, result.processes)
+    result.refusal = router.conflict(round, app, spec) or door_problem(round, spec) or no_place or pause_problem(round, app, spec)
+      or disk_problem(round, bytes, result.warnings)
+  end
+  return result
+end
+
+return plan

@@ -1,0 +1,93 @@
+--- Numbers the releases of an app and decides which of them to keep. The state has a copy of each release in use, so
+-- that a new leader needs no file to keep the app running.
+local func = require 'stellwerk/func'
+local json = require 'stellwerk/json'
+local releases = {}
+
+local kept_served, kept_failed = 5, 3
+
+function releases.spec(app, number) return number and app.specs['r' .. number] end
+
+function releases.find(app, number)
+  for _, release in ipairs(app.releases) do
+    if release.number == number then return release end
+  end
+  return nil
+end
+
+--- The update that is under way, or nil.
+function releases.update(app)
+  local last = app.updates[1]
+  return last and last.outcome == 'running' and last or nil
+end
+
+--- The file of a release, if sync has placed it on the leader.
+function releases.file(round, name, id)
+  local found = round.input.runtime
+  for _, key in ipairs { 'releases', name, id, 'release' } do found = type(found) == 'table' and found[key] or nil end
+  return found
+end
+
+function releases.images(spec)
+  local set = { [spec.image] = true }
+  for _, programs in ipairs { spec.processes, spec.jobs, { prepare = spec.prepare, shell = spec.shell } } do
+    for _, program in pairs(programs) do set[program.image] = true end
+  end
+  return func.keys(set)
+end
+
+function releases.add(round, app, id, spec)
+  app.numbered = app.numbered + 1
+  table.insert(app.releases, 1, {
+    number = app.numbered,
+    id = id,
+    by = spec.by,
+    at = round.now,
+    commit = spec.commit,
+    note = spec.note,
+    images = table.concat(releases.images(spec), ' '),
+    prepare = spec.prepare and true,
+  })
+  return app.releases[1]
+end
+
+local function identity(spec, name)
+  local process, doors = spec.processes[name], {}
+  if not process then return nil end
+  -- A database does not restart to learn the address of a new process.
+  if #process.volumes == 0 then
+    for other, each in pairs(spec.processes) do doors[other] = each.port ~= 'none' or nil end
+  end
+  return json.encode { process.image, process.config, process.port, process.check, process.reaches, process.labels, spec.secrets, doors }
+end
+
+--- Whether an instance of the process in one release can stand for one in the other.
+function releases.alike(a, b, name) return a == b or identity(a, name) == identity(b, name) end
+
+--- Forgets the releases that neither run nor serve as a way back, and completes a removal.
+function releases.prune(round, app)
+  local used, update = { [app.release or 0] = true }, releases.update(app)
+  if update then used[update.release], used[update.from or 0] = true, true end
+  if app.old_files and app.old_files.expires <= round.now then app.old_files = nil end
+  for _, instance in pairs(app.instances) do used[instance.release] = true end
+  local kept, specs, left = json.array {}, {}, { [true] = kept_served, [false] = kept_failed }
+  for _, release in ipairs(app.releases) do
+    local number, served = release.number, release.served ~= nil
+    left[served] = left[served] - 1
+    if used[number] then specs['r' .. number] = releases.spec(app, number) end
+    if used[number] or left[served] >= 0 or number == app.previous then kept[#kept + 1] = release end
+  end
+  app.releases, app.specs = kept, specs
+
+  if not app.removing or next(app.instances) then return end
+  for volume, host in pairs(app.wipe and app.volumes or {}) do
+    local facts = round:host(host).facts
+    if facts and facts.wiped[app.name] == app.revision then app.volumes[volume] = nil end
+  end
+  if app.wipe and next(app.volumes) then return end
+  -- The record stays. It locates the volumes, and keeps an old schedule from restoring the app.
+  app.removed, app.removing, app.wipe, app.releases, app.updates = true, nil, nil, json.array {}, json.array {}
+  round:note(app, 'removed')
+end
+
+return releases

@@ -1,0 +1,171 @@
+--- Starts and retires instances until each process matches its goal. Updates, scaling, restarts, drains and lost hosts
+-- follow one rule: an outdated instance leaves only when a ready one has taken its place.
+local func = require 'stellwerk/func'
+local instances = require 'stellwerk/apps/instances'
+local place = require 'stellwerk/apps/place'
+local releases = require 'stellwerk/apps/releases'
+local wanted = require 'stellwerk/apps/wanted'
+local replace = {}
+
+--- An instance that fails its check for this long, while others pass, is replaced.
+local failing_ms = 60000
+--- A new instance waits this long for a tree that does not work.
+local stuck_ms = 15000
+
+local function count_of(list, field)
+  local count = 0
+  for index = 1, #list do count = count + (list[index][field] and 1 or 0) end
+  return count
+end
+
+local function matches(app, instance, goal) return goal and releases.alike(releases.spec(app, instance.release), goal.spec, goal.name) end
+
+local function must_move(round, app, instance, goal)
+  local host, home = round:host(instance.host), place.home(app, goal.program)
+  if home then return home ~= host.name end
+  local is_stuck = not instance.was_ready and host.facts and host.facts.problem and round:reached(instance.since + stuck_ms)
+  return instance.lost or host.drained or is_stuck
+end
+
+--- Sorts the instances of a process into `current`, `canaries` and `outdated`, and retires the useless ones.
+local function sorted(round, app, goal, all)
+  local group = { current = {}, canaries = {}, outdated = {}, leaving = 0, is_drain = true }
+  for _, instance in ipairs(all) do
+    local host = round:host(instance.host)
+    local list = matches(app, instance, goal) and group.current or matches(app, instance, goal.canary) and group.canaries
+    local has_failed = not list and not instance.ready and not releases.find(app, instance.release).served
+    if host.stopped or has_failed then instances.retire(round, app, instance) end
+    if instance.leaving then
+      group.leaving = group.leaving + (instance.lost and 0 or 1)
+    else
+      if not list or instance.replace or must_move(round, app, instance, goal) then
+        list, group.is_drain = group.outdated, group.is_drain and list and host.drained and not instance.lost
+      end
+      list[#list + 1] = instance
+    end
+  end
+  return group
+end
+
+--- Retires all but `keep` instances of the list: first those that are not ready, then those on crowded hosts.
+local function trim(round, app, group, list, keep)
+  while #list > math.max(0, keep) do
+    local crowd, worst, worst_rank = {}, nil, -1
+    for _, instance in ipairs(list) do crowd[instance.host] = (crowd[instance.host] or 0) + 1 end
+    for index, instance in ipairs(list) do
+      local rank = crowd[instance.host] + (instance.ready and not instance.failing and 0 or #list)
+      if rank >= worst_rank then worst, worst_rank = index, rank end
+    end
+    local instance = table.remove(list, worst)
+    instances.retire(round, app, instance)
+    group.leaving = group.leaving + (instance.lost and 0 or 1)
+  end
+end
+
+--- Starts instances until the list has `count`. Returns whether there was no room for one.
+local function fill(round, app, goal, list, count, report)
+  while #list < count do
+    local host, reason, lacks_image = place.choose(round, app, goal.program, list)
+    if not host then
+      report.unplaced, report.lacks_image = reason, lacks_image
+      return not lacks_image
+    end
+    list[#list + 1] = instances.start(round, app, host, { process = goal.name, release = goal.release, reason = reason })
+  end
+  return false
+end
+
+--- The index of an instance in the list that the goal could replace on the same host.
+local function in_the_way(round, app, goal, list)
+  for index, instance in ipairs(list) do
+    local host = round:host(instance.host)
+    local fits = place.fits_instead(app, goal.program, host, instances.program(app, instance))
+    if fits and round:has_image(host, app, goal.program.image) then return index end
+  end
+  return nil
+end
+
+--- On full hosts an update stops one old instance at a time, but never the last one that serves.
+local function make_room(round, app, goal, group, list)
+  local index = group.leaving == 0 and in_the_way(round, app, goal, list)
+  local serving = count_of(group.current, 'ready') + count_of(group.outdated, 'ready')
+  if not index or list[index].ready and serving < 2 then return end
+  instances.retire(round, app, table.remove(list, index))
+  group.leaving = 1
+end
+
+local function stop_first(round, app, goal, group, report)
+  if #group.outdated > 0 then
+    local host, reasons, lacks_image = place.choose(round, app, goal.program, group.current)
+    if not host and #group.current < goal.count and not in_the_way(round, app, goal, group.outdated) then
+      report.unplaced, report.lacks_image = reasons, lacks_image
+      return
+    end
+    trim(round, app, group, group.outdated, 0)
+  end
+  if group.leaving == 0 then fill(round, app, goal, group.current, goal.count, report) end
+end
+
+local function start_first(round, app, goal, group, report)
+  local current, outdated = group.current, group.outdated
+  local ready = count_of(current, 'ready')
+  trim(round, app, group, outdated, goal.count - ready)
+  if goal.canary and fill(round, app, goal.canary, group.canaries, 1, report) then
+    return make_room(round, app, goal.canary, group, #outdated > 0 and outdated or current)
+  end
+  local count = goal.count
+  if #outdated > 0 and group.is_drain then count = math.min(count, count - #outdated + math.max(1, count // 4)) end
+  if fill(round, app, goal, current, count, report) and ready == #current then make_room(round, app, goal, group, outdated) end
+end
+
+--- If all instances fail their check, the cause is elsewhere. Their own error pages are then better than none.
+local function judge_checks(round, app, all)
+  local has_healthy = count_of(all, 'failing') > 0 and #func.filter(all, function(instance)
+    local facts = instances.facts(round, app, instance)
+    return not instance.leaving and facts and facts.ready and not facts.detail
+  end) > 0
+  for _, instance in ipairs(all) do
+    instance.shut = has_healthy and instance.failing and (instance.shut or round.now) or nil
+    if instance.shut and count_of(all, 'replace') == 0 and round:reached(instance.shut + failing_ms) then instance.replace = true end
+  end
+end
+
+--- Moves one instance if a single host has them all and another one has room.
+local function spread_out(round, app, goal, all)
+  if #all < 2 or #all ~= goal.count or releases.update(app) then return end
+  for _, instance in ipairs(all) do
+    if instance.host ~= all[1].host or not instance.ready or instance.replace or instance.leaving then return end
+  end
+  local host = place.choose(round, app, goal.program, all)
+  if host and host.name ~= all[1].host then all[#all].replace = true end
+end
+
+--- Sets `app.processes` to `{ release, wanted, [unplaced, lacks_image, outdated, busy] }` by process.
+function replace.step(round, app)
+  local goals, by_process = wanted.goals(round, app), {}
+  for _, instance in pairs(app.instances) do
+    if goals[instance.process] and not instance.kind then
+      by_process[instance.process] = by_process[instance.process] or {}
+      table.insert(by_process[instance.process], instance)
+    elseif not instance.kind then
+      instances.retire(round, app, instance, 'routes')
+    end
+  end
+  app.processes = {}
+  for name, goal in pairs(goals) do
+    local all, report = by_process[name] or {}, { release = goal.release, wanted = goal.count }
+    judge_checks(round, app, all)
+    spread_out(round, app, goal, all)
+    local group = sorted(round, app, goal, all)
+    trim(round, app, group, group.current, goal.count)
+    local order = wanted.stops_first(goal.program) and stop_first or start_first
+    order(round, app, goal, group, report)
+    local lacks = #group.current < goal.count or goal.canary and #group.canaries == 0
+    local has_no_room = report.unplaced and not report.lacks_image and group.leaving == 0
+    report.busy = lacks and not has_no_room or nil
+    report.outdated = #group.outdated > count_of(group.outdated, 'lost') or nil
+    app.processes[name] = report
+  end
+end
+
+return replace

@@ -1,0 +1,93 @@
+--- Turns the state into a schedule: a role for each app with the process configs of lithos, the router, and the reasons.
+local doors = require 'stellwerk/apps/doors'
+local explain = require 'stellwerk/explain'
+local func = require 'stellwerk/func'
+local instances = require 'stellwerk/apps/instances'
+local releases = require 'stellwerk/apps/releases'
+local rounds = require 'stellwerk/apps/round'
+local router = require 'stellwerk/apps/router'
+local roles = {}
+
+local function reach(target) return target:find '^[%l%d][%l%d-]*/' and 'app@' .. target or target end
+
+local function process_config(app, instance)
+  local spec, program, environ = releases.spec(app, instance.release), instances.program(app, instance), {}
+  for name, process in pairs(spec.processes) do
+    if process.port ~= 'none' then
+      local prefix = name:upper():gsub('-', '_')
+      environ[prefix .. '_HOST'], environ[prefix .. '_PORT'] = doors.address, tostring(app.doors[name])
+    end
+  end
+  local has_door = not instance.kind and program.port ~= 'none'
+  return {
+    kind = instance.kind and 'Job',
+    image = program.image,
+    config = program.config,
+    environ = environ,
+    ['secret-environ'] = next(spec.secrets) and spec.secrets,
+    reaches = program.reaches[1] and func.map(program.reaches, reach),
+    door = has_door and { port = app.doors[instance.process], target = tonumber(program.port), drain = program.update.drainMs / 1000 } or nil,
+  }
+end
+
+local function add_app(round, app, schedule, why)
+  schedule.roles[app.name] = { template = 'stellwerk/app', frontend = { kind = 'app' } }
+  for name, instance in pairs(app.instances) do
+    -- A lost host keeps its entry, so that nothing restarts if it returns in time.
+    local node = round.hosts[instance.host] and (schedule.nodes[instance.host] or { roles = {} })
+    if node and not instance.stopping and not instance.pending then
+      schedule.nodes[instance.host], node.roles[app.name] = node, node.roles[app.name] or { processes = {} }
+      node.roles[app.name].processes[name] = process_config(app, instance)
+      why:placed(app.name, instance.host, ('%s.%d: %s'):format(instance.process, instance.index, instance.reason))
+    end
+  end
+  for name, process in pairs(app.processes) do
+    for host, reason in pairs(process.unplaced or {}) do why:refused(app.name, host, ('no further %s: %s'):format(name, reason)) end
+  end
+end
+
+function roles.schedule(round)
+  local schedule, why = { roles = {}, nodes = {}, state = { [rounds.key] = round.state } }, explain.new()
+  for name, known in pairs(round.state.hosts) do
+    if known.router then
+      schedule.roles.router = schedule.roles.router or router.role(round)
+      schedule.nodes[name] = { roles = { router = { drained = round.hosts[name].drained and true } } }
+    end
+  end
+  for _, app in pairs(round.apps) do
+    if not app.removed then add_app(round, app, schedule, why) end
+  end
+  schedule.explain, schedule.changes = why:result(), round.changes[1] and round.changes
+  return schedule
+end
+
+--- The last schedule that has roles of another scheduler, without the apps, as `{ schedule }`. Nil if there is none.
+function roles.others(input)
+  for _, parent in ipairs(input.parents or {}) do
+    local state, has_others = rounds.state_of(parent), false
+    local function is_own(name)
+      if name == 'router' then return ((parent.roles or {}).router or {}).template == 'stellwerk/router' end
+      return state and state.apps[name] and not state.apps[name].removed
+    end
+    local function role_tables(schedule)
+      local found = { schedule.roles or {}, schedule.explain or {} }
+      for _, node in pairs(schedule.nodes or {}) do found[#found + 1] = node.roles end
+      return found
+    end
+    for _, each in ipairs(role_tables(parent)) do
+      for name in pairs(each) do has_others = has_others or not is_own(name) end
+    end
+    if has_others then
+      local rest = func.copy(parent)
+      for _, each in ipairs(role_tables(rest)) do
+        for _, name in ipairs(func.filter(func.keys(each), is_own)) do each[name] = nil end
+      end
+      if state then rest.state[rounds.key] = nil end
+      rest.changes = nil
+      return { schedule = rest }
+    end
+  end
+  return nil
+end
+
+return roles

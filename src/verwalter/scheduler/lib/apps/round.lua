@@ -1,0 +1,119 @@
+--- The working copy of one round: the state of the last schedule, and the hosts with their facts.
+local func = require 'stellwerk/func'
+local rounds = {}
+
+--- The key in `state` of the schedule. No role can have this name.
+rounds.key = 'stellwerk/apps'
+
+--- The part of a host's memory that apps do not get.
+local reserved_share, least_reserved = 0.1, 256 << 20
+
+local round = {}
+round.__index = round
+
+function rounds.state_of(schedule) return type(schedule.state) == 'table' and schedule.state[rounds.key] or nil end
+
+--- After a partition, the version of an app with the latest action wins. Parents are sorted newest first.
+local function merged(parents)
+  local state = { apps = {}, hosts = {}, serial = 0 }
+  for _, parent in ipairs(parents) do
+    local found = rounds.state_of(parent)
+    if found then
+      for name, app in pairs(found.apps) do
+        if not state.apps[name] or app.changed > state.apps[name].changed then state.apps[name] = app end
+      end
+      for name, host in pairs(found.hosts) do state.hosts[name] = state.hosts[name] or host end
+      state.serial, state.domain = math.max(state.serial, found.serial), state.domain or found.domain
+    end
+  end
+  return func.copy(state)
+end
+
+local function host_of(input, name, is_alive)
+  local facts = is_alive and (input.hosts or {})[name] or {}
+  local memory = facts.memory and facts.memory - math.max(least_reserved, facts.memory * reserved_share // 1) or 0
+  return {
+    name = name,
+    alive = is_alive,
+    has_reported = facts.memory ~= nil,
+    facts = facts.apps,
+    drained = (input.drained or {})[name],
+    labels = facts.labels or {},
+    memory = memory,
+    cpu = facts.cpu or 0,
+    free_memory = memory,
+    free_cpu = facts.cpu or 0,
+  }
+end
+
+function rounds.begin(input)
+  local state = merged(input.parents or {})
+  local hosts = { [input.current_host] = host_of(input, input.current_host, true) }
+  for _, peer in pairs(input.peers or {}) do
+    local twin = hosts[peer.hostname]
+    if not twin or not twin.alive then hosts[peer.hostname] = host_of(input, peer.hostname, peer.liveness ~= 'dead') end
+  end
+  local before, count = state.hosts, 0
+  state.hosts = {}
+  for name, host in pairs(hosts) do
+    local known = before[name]
+    host.stopped = host.drained and known and known.stopped
+    -- A host that has not reported to this leader keeps its router.
+    if host.facts or known then
+      local facts = host.facts or known
+      state.hosts[name], count = { address = facts.address, router = facts.router, stopped = host.stopped }, count + 1
+    end
+  end
+  return setmetatable({
+    input = input,
+    now = input.now,
+    state = state,
+    apps = state.apps,
+    hosts = hosts,
+    host_list = func.values(hosts),
+    host_count = count,
+    last_serial = state.serial,
+    changes = {},
+  }, round)
+end
+
+--- A host that has left the cluster counts as lost.
+function round:host(name) return self.hosts[name] or host_of(self.input, name, false) end
+
+function round:has_image(host, app, image)
+  if not host.images then
+    host.images = {}
+    for _, path in ipairs((self.input.images or {})[host.name] or {}) do host.images[path] = true end
+  end
+  return host.images['/apps/' .. app.name .. '/' .. image] == true
+end
+
+--- Returns a mark for this schedule. Hosts report the newest mark that they have applied.
+function round:mark()
+  self.state.serial = self.last_serial + 1
+  return { serial = self.state.serial, since = self.now }
+end
+
+--- Names of the living hosts that have not applied the mark to their `doors` or their `routes`, and the number of
+-- those that have. A host whose tree reports that it has no doors does not count.
+function round:behind(mark, part)
+  local names, applied = {}, 0
+  for _, host in ipairs(self.host_list) do
+    local known, facts = self.state.hosts[host.name], host.facts
+    if host.alive and known and (part == 'doors' or known.router) and not (facts and facts.problem and facts.instances) then
+      if facts and facts.applied[part] >= mark.serial then applied = applied + 1 else names[#names + 1] = host.name end
+    end
+  end
+  return names, applied
+end
+
+--- Whether this time has come. If not, the agent starts a round at that time.
+function round:reached(time)
+  if time <= self.now then return true end
+  self.state.wake = math.min(self.state.wake or time, time)
+  return false
+end
+
+function round:note(app, text) self.changes[#self.changes + 1] = app.name .. ': ' .. text end
+
+return rounds

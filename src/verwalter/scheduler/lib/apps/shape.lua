@@ -1,0 +1,89 @@
+--- Validates a release. Its author controls one app, and must not be able to make the rounds fail for all.
+local cron = require 'stellwerk/cron'
+local shape = {}
+
+shape.most_instances = 1000
+
+-- A check returns nil, or the path of the invalid value.
+local function text(pattern, most)
+  return function(value) return not (type(value) == 'string' and #value <= (most or 255) and value:find(pattern)) and '' or nil end
+end
+local function number(low, high)
+  return function(value) return not (type(value) == 'number' and value >= low and value <= high) and '' or nil end
+end
+local function whole(low, high)
+  return function(value) return math.type(value) ~= 'integer' and '' or number(low, high)(value) end
+end
+local function either(a, b) return function(value) return a(value) and b(value) end end
+local function optional(check) return function(value) return value ~= nil and check(value) or nil end end
+local function record(fields)
+  return function(value)
+    if type(value) ~= 'table' then return '' end
+    for name, check in pairs(fields) do
+      local path = check(value[name])
+      if path then return '.' .. name .. path end
+    end
+  end
+end
+local function map(key, item)
+  return function(value)
+    if type(value) ~= 'table' then return '' end
+    for name, each in pairs(value) do
+      local path = key(name) or item(each)
+      if path then return '.' .. name .. path end
+    end
+  end
+end
+local function list(item) return map(whole(1, 100), item) end
+
+local any, name, id, path = text('', 1000), text('^%w[%w_-]*$', 64), text '^%w[%w_.-]*$', text('^/%C*$', 1000)
+local domain = either(text '^[%l%d][%l%d.-]*$', text '^%*%.[%l%d][%l%d.-]*$')
+local duration = number(0, 7 * 86400000)
+
+local function program(fields)
+  fields.image, fields.config, fields.memory, fields.cpu = id, path, number(1, 1 << 50), number(0, 10000)
+  fields.reaches, fields.labels = list(text '^[%w_.:/-]+$'), map(any, any)
+  return record(fields)
+end
+
+local release = record {
+  format = whole(1, 1),
+  by = any,
+  commit = optional(any),
+  note = optional(any),
+  image = id,
+  processes = map(name, program {
+    instances = optional(whole(0, shape.most_instances)),
+    port = either(whole(1, 65535), either(text '^find$', text '^none$')),
+    check = text('^%g+$', 1000),
+    volumes = list(id),
+    update = record { watchMs = duration, readyWithinMs = duration, drainMs = duration, order = name },
+  }),
+  prepare = optional(program {}),
+  shell = optional(program {}),
+  jobs = map(name, program { at = function(at) return any(at) or not cron.next(at, 0) and '' or nil end }),
+  secrets = map(text '^[%a_][%w_]*$', text('', 65536)),
+  routes = list(record { domain = optional(domain), path = path, process = optional(name) }),
+  redirects = list(domain),
+  static = map(path, path),
+  limits = record { bodyBytes = number(0, 1 << 50), timeMs = duration },
+  tls = name,
+}
+
+--- The key of the first invalid value, or nil.
+function shape.problem(spec)
+  local found = release(spec)
+  if found then return found:sub(2) end
+  for _, route in ipairs(spec.routes) do
+    if route.process and (spec.processes[route.process] or { port = 'none' }).port == 'none' then return 'routes' end
+  end
+  for process in pairs(spec.processes) do
+    if spec.jobs[process] or process == 'prepare' or process == 'run' then return 'processes.' .. process end
+  end
+  if spec.jobs.prepare or spec.jobs.run then return 'jobs' end
+  return nil
+end
+
+function shape.is_domain(value) return not domain(value) and value:sub(1, 1) ~= '*' end
+
+return shape

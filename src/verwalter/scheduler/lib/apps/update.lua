@@ -1,0 +1,177 @@
+--- Takes an app from one release to another, or back. The phases are backing, prepare, first, watch, rest and serve.
+-- This step only changes the phase. apps/wanted derives the instances from it.
+local func = require 'stellwerk/func'
+local instances = require 'stellwerk/apps/instances'
+local jobs = require 'stellwerk/apps/jobs'
+local json = require 'stellwerk/json'
+local place = require 'stellwerk/apps/place'
+local releases = require 'stellwerk/apps/releases'
+local router = require 'stellwerk/apps/router'
+local verdict = require 'stellwerk/apps/verdict'
+local updates = {}
+
+local prepare_ms, serve_ms, back_ms, old_files_ms = 600000, 30000, 120000, 3600000
+local kept_updates = 3
+
+--- Sets the text of the current step. A phase without a text has no step.
+local function show(update, name, text)
+  local last = update.steps[#update.steps]
+  if last and not last.to then last.text = text else table.insert(update.steps, { name = name, text = text, from = update.entered }) end
+end
+
+local function enter(round, update, phase)
+  local last = update.steps[#update.steps]
+  if last then last.to = last.to or round.now end
+  update.phase, update.entered = phase, round.now
+  return true
+end
+
+local function finish(round, app, update, outcome)
+  update.outcome, update.mark, update.unready = outcome, nil, nil
+  releases.find(app, update.release).outcome = outcome
+  round:note(app, ('r%d %s'):format(update.release, outcome))
+  return enter(round, update, nil)
+end
+
+local function fail(round, app, update, step, text, instance)
+  show(update, step, text)
+  update.failure = { text = text, container = instance and instances.container(app, instance), host = instance and instance.host }
+  return enter(round, update, 'back')
+end
+
+local function after_prepare(update) return update.careful and update.from and 'first' or 'rest' end
+
+--- Returns true when the new instances are ready. Otherwise the second result says whether the update has failed.
+local function await_start(round, app, update)
+  local found = verdict.of_start(round, app, update)
+  if found.failure then return false, fail(round, app, update, 'start', found.failure, found.instance) end
+  if found.text ~= '' then show(update, 'start', found.text) end
+  return found.is_done, false
+end
+
+--- Whether instances that are to go can still get new connections.
+local function has_leftovers(app)
+  for _, instance in pairs(app.instances) do
+    if instance.leaving and instance.ready and not instance.kind then return true end
+  end
+  return false
+end
+
+local phases = {}
+
+function phases.backing(round, app, update)
+  local is_ready, has_failed = await_start(round, app, update)
+  return is_ready and enter(round, update, 'prepare') or has_failed
+end
+
+function phases.prepare(round, app, update)
+  local instance = app.instances[update.job or '']
+  if round:reached(update.entered + prepare_ms) and not (instance and instance.result) then
+    if instance then instances.retire(round, app, instance) end
+    return fail(round, app, update, 'prepare', 'has not ended within 10 minutes', instance)
+  end
+  if not instance then
+    if jobs.running(app, 'prepare') then return show(update, 'prepare', 'waits for that of an earlier release') end
+    local started, reasons, lacks_image = jobs.start(round, app, 'prepare', 'prepare', update.release)
+    if lacks_image then return show(update, 'prepare', 'waits for the image') end
+    if not started then return fail(round, app, update, 'prepare', place.text(releases.spec(app, update.release).prepare, reasons)) end
+    instance, update.job = started, instances.name(started)
+  end
+  if not instance.result then return show(update, 'prepare', 'runs on ' .. instance.host) end
+  if not instance.result.ok then return fail(round, app, update, 'prepare', ('on %s: %s'):format(instance.host, instance.result.text), instance) end
+  show(update, 'prepare', 'done on ' .. instance.host)
+  return enter(round, update, after_prepare(update))
+end
+
+function phases.first(round, app, update)
+  local is_ready, has_failed = await_start(round, app, update)
+  return is_ready and enter(round, update, 'watch') or has_failed
+end
+
+function phases.watch(round, app, update)
+  local found = verdict.of_watch(round, app, update)
+  if found.failure then return fail(round, app, update, 'watch', found.failure, found.instance) end
+  if found.text then show(update, 'watch', found.text) end
+  return found.is_done and enter(round, update, 'rest')
+end
+
+function phases.rest(round, app, update)
+  local is_ready, has_failed = await_start(round, app, update)
+  if not is_ready then return has_failed end
+  local old = releases.spec(app, app.release)
+  if old and app.release ~= update.release and next(old.static) then
+    app.old_files = { image = old.image, static = old.static, expires = round.now + old_files_ms }
+  end
+  app.release, update.mark = update.release, round:mark()
+  return enter(round, update, 'serve')
+end
+
+local function accept(round, app, update)
+  local processes = releases.spec(app, update.release).processes
+  for name, scaled in pairs(app.scaled) do
+    if not processes[name] or processes[name].instances ~= scaled.manifest then app.scaled[name] = nil end
+  end
+  local release = releases.find(app, update.release)
+  if update.careful and update.from ~= update.release then release.follows = update.from end
+  -- A second rollback goes further back. It does not return to the release that the first one has left.
+  app.previous, app.since, release.served = release.follows, round.now, true
+end
+
+function phases.serve(round, app, update)
+  local urls = router.urls(round, app, releases.spec(app, update.release))
+  local behind, applied = round:behind(update.mark, #urls > 0 and 'routes' or 'doors')
+  local text = #urls > 0 and table.concat(urls, ', ') or 'no public address'
+  show(update, 'serve', text)
+  if (#behind > 0 or has_leftovers(app)) and not round:reached(update.entered + serve_ms) then return false end
+  if #behind > 0 then
+    local problem = ('no confirmation from %s: see stellwerk status'):format(table.concat(behind, ', '))
+    if applied == 0 then
+      app.release = update.from
+      return fail(round, app, update, 'serve', problem)
+    end
+    show(update, 'serve', text .. '; ' .. problem)
+  end
+  accept(round, app, update)
+  return finish(round, app, update, 'done')
+end
+
+function phases.back(round, app, update)
+  local is_done = not has_leftovers(app)
+  for _, process in pairs(app.processes) do is_done = is_done and not process.busy and not process.outdated end
+  for _, instance in pairs(app.instances) do
+    if instance.since >= update.entered and not (instance.ready or instance.leaving or instance.kind) then is_done = false end
+  end
+  local state = is_done and 'r%d serves alone again' or 'r%d is not fully restored yet'
+  show(update, 'back', app.release and state:format(app.release) or 'no earlier release exists')
+  return (is_done or round:reached(update.entered + back_ms)) and finish(round, app, update, 'failed')
+end
+
+--- Ends the update that is under way. `successor` is `{ release, by }`, or nil if the app is removed.
+function updates.cancel(round, app, successor)
+  local update = releases.update(app)
+  if not update then return end
+  if update.phase == 'serve' then accept(round, app, update) end
+  update.successor = successor
+  if not successor then update.failure = update.failure or { text = 'the app was removed' } end
+  finish(round, app, update, update.failure and 'failed' or 'superseded')
+end
+
+--- A `careful` update runs `prepare` and watches one instance first.
+function updates.begin(round, app, number, spec, by, careful)
+  updates.cancel(round, app, { release = number, by = by })
+  app.specs['r' .. number] = releases.spec(app, number) or func.copy(spec)
+  local update = { id = app.revision + 1, release = number, from = app.release, careful = careful, since = round.now }
+  update.outcome, update.steps = 'running', json.array {}
+  enter(round, update, careful and spec.prepare and 'backing' or after_prepare(update))
+  table.insert(app.updates, 1, update)
+  app.updates[kept_updates + 1] = nil
+  return update
+end
+
+--- Returns whether the phase has changed.
+function updates.step(round, app)
+  local update = releases.update(app)
+  return update and phases[update.phase](round, app, update)
+end
+
+return updates

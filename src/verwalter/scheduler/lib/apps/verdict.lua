@@ -1,0 +1,140 @@
+--- Judges the new instances of an update. A verdict is `{ is_done, text }` or `{ failure, [instance] }`.
+local func = require 'stellwerk/func'
+local instances = require 'stellwerk/apps/instances'
+local place = require 'stellwerk/apps/place'
+local releases = require 'stellwerk/apps/releases'
+local wanted = require 'stellwerk/apps/wanted'
+local verdict = {}
+
+local ends_at_start, ends_in_watch, unready_ms = 3, 2, 5000
+local least_requests, most_rise = 20, 0.02
+local image_ms, stop_ms = 600000, 30000
+
+--- The goals that the update has changed so far, each with its `instances`.
+local function new_goals(round, app, update)
+  local found, old = {}, releases.spec(app, update.from)
+  for name, each in pairs(wanted.goals(round, app)) do
+    local goal = each.canary or each
+    goal.is_canary, goal.instances = each.canary ~= nil, {}
+    local is_changed = not old or not releases.alike(old, goal.spec, name) or wanted.count(round, app, old, name) < goal.count
+    for _, instance in pairs(app.instances) do
+      if instance.process == name and not (instance.kind or instance.leaving or instance.lost) then
+        local is_new = releases.alike(releases.spec(app, instance.release), goal.spec, name)
+        if is_new then table.insert(goal.instances, instance) else goal.has_old = true end
+      end
+    end
+    if goal.release == update.release and (is_changed or goal.has_old) then found[#found + 1] = goal end
+  end
+  return found
+end
+
+local function failure(instance, text) return { failure = ('%s on %s %s'):format(instance.process, instance.host, text), instance = instance } end
+
+local function ended(round, app, update, instance, most)
+  local facts = instances.facts(round, app, instance) or {}
+  if facts.fatal then return failure(instance, facts.detail) end
+  if (facts.ends or 0) < most or instance.since < update.since then return nil end
+  return failure(instance, ('has ended %d times %s'):format(facts.ends, facts.last_end))
+end
+
+local function of_goal(round, app, update, goal)
+  local limits, report = goal.program.update, app.processes[goal.name]
+  local ready, hosts, port, newest = 0, {}, nil, update.entered
+  for _, instance in ipairs(goal.instances) do
+    local failed, since = ended(round, app, update, instance, ends_at_start), math.max(instance.since, update.entered)
+    if failed then return failed end
+    hosts[instance.host], port, newest = true, instance.port or port, math.max(newest, since)
+    if instance.ready and not instance.failing then
+      ready = ready + 1
+    elseif round:reached(since + limits.readyWithinMs) then
+      return failure(instance, ('is not ready after %g s: it %s'):format(limits.readyWithinMs / 1000, instance.detail or 'has not started'))
+    end
+  end
+  local is_complete = ready > 0 and goal.is_canary or (ready > 0 or goal.count == 0) and not report.busy and not goal.has_old
+  local patience = report.lacks_image and image_ms or limits.readyWithinMs + (report.busy and limits.drainMs + stop_ms or 0)
+  if not is_complete and round:reached(newest + patience) then
+    return { failure = goal.name .. ': ' .. (report.unplaced and place.text(goal.program, report.unplaced) or 'its old instances do not stop') }
+  end
+  local text = ('%s: %d of %d ready'):format(goal.name, ready, wanted.count(round, app, goal.spec, goal.name))
+  if next(hosts) then text = text .. ', on ' .. table.concat(func.keys(hosts), ', ') end
+  if port and goal.program.port == 'find' then text = text .. '; it listens on port ' .. port end
+  return { is_done = is_complete and ready == #goal.instances, text = report.lacks_image and text .. '; it waits for the image' or text }
+end
+
+--- The routers that still fetch the static files.
+local function without_files(round, app, update)
+  local spec, names = releases.spec(app, update.release), {}
+  for _, host in ipairs(next(spec.static) and round.host_list or {}) do
+    local fetches = host.facts and host.facts.router and not host.facts.refused_images[app.name .. '/' .. spec.image]
+    if fetches and not round:has_image(host, app, spec.image) then names[#names + 1] = host.name end
+  end
+  return names
+end
+
+function verdict.of_start(round, app, update)
+  local is_done, texts = true, {}
+  for _, goal in ipairs(new_goals(round, app, update)) do
+    local found = of_goal(round, app, update, goal)
+    if found.failure then return found end
+    is_done, texts[#texts + 1] = is_done and found.is_done, found.text
+  end
+  local waiting = without_files(round, app, update)
+  if #waiting > 0 and round:reached(update.since + image_ms) then
+    return { failure = 'the static files have not arrived on ' .. table.concat(waiting, ', ') }
+  end
+  return { is_done = is_done and #waiting == 0, text = table.concat(texts, '; ') }
+end
+
+--- Sums of the routers' counts. Nil if there are routers and none has reported.
+local function requests_of(round, app, update, process)
+  local sums, routers, reports = { requests = 0, errors = 0, requests_before = 0, errors_before = 0 }, 0, 0
+  for name, known in pairs(round.state.hosts) do
+    local facts = round:host(name).facts
+    local counts = facts and facts.requests[app.name .. '/' .. process]
+    routers = routers + (known.router and 1 or 0)
+    if counts and counts.since == update.entered then
+      reports = reports + 1
+      for key, sum in pairs(sums) do sums[key] = sum + counts[key] end
+    end
+  end
+  return (reports > 0 or routers == 0) and sums or nil
+end
+
+local function of_requests(round, app, update, goal)
+  local sums, limits = requests_of(round, app, update, goal.name), goal.program.update
+  if not sums then
+    local text = 'no router reports its requests'
+    return round:reached(update.entered + math.max(limits.watchMs, limits.readyWithinMs)) and { failure = text } or {}
+  end
+  if sums.requests < least_requests then return { is_done = true } end
+  local share, before = sums.errors / sums.requests, sums.errors_before / math.max(1, sums.requests_before)
+  local text = ('%.1f %% of the requests end in errors, %.1f %% before'):format(100 * share, 100 * before)
+  return share - before >= most_rise and { failure = text, instance = goal.instances[1] } or { is_done = true, text = text }
+end
+
+function verdict.of_watch(round, app, update)
+  local result, unready = { is_done = true }, {}
+  for _, goal in ipairs(new_goals(round, app, update)) do
+    if goal.program.update.watchMs > 0 then
+      -- The instance has lost its host, and another one starts.
+      local start = #func.filter(goal.instances, function(instance) return instance.was_ready end) == 0 and of_goal(round, app, update, goal)
+      if start and not start.is_done then return start end
+      for _, instance in ipairs(goal.instances) do
+        local failed, name = ended(round, app, update, instance, ends_in_watch), instances.name(instance)
+        if failed then return failed end
+        if instance.was_ready and (instance.detail or not instance.ready) then
+          unready[name] = (update.unready or {})[name] or round.now
+          if round:reached(unready[name] + unready_ms) then return failure(instance, instance.detail or 'is no longer ready') end
+        end
+      end
+      local found = wanted.is_routed(goal.spec, goal.name) and of_requests(round, app, update, goal) or { is_done = true }
+      if found.failure then return found end
+      result.text = found.text or result.text or 'the new instances stay ready'
+      result.is_done = round:reached(update.entered + goal.program.update.watchMs) and found.is_done and result.is_done
+    end
+  end
+  update.unready, result.is_done = unready, result.is_done and not next(unready)
+  return result
+end
+
+return verdict
