@@ -8,7 +8,19 @@ import { includedScheduler } from '../src/verwalter/scheduler/library.ts';
 
 export function processOf(image: string, more: Partial<ReleaseProcess> = {}): ReleaseProcess {
   const update = { watchMs: 10_000, readyWithinMs: 60_000, drainMs: 30_000, order: 'start-first' } as const;
-  return { image, config: '/config/web.yaml', memory: 2 ** 29, cpu: 0.1, reaches: [], labels: {}, port: 'find', check: '/', volumes: [], update, ...more };
+  return {
+    image,
+    config: '/config/web.yaml',
+    memory: 2 ** 29,
+    cpu: 0.1,
+    reaches: [],
+    labels: {},
+    port: 'find',
+    check: '/',
+    volumes: [],
+    update,
+    ...more,
+  };
 }
 
 export function releaseOf(image: string, more: Partial<Release> = {}): Release {
@@ -62,7 +74,15 @@ export class ModelCluster {
 
   constructor(count: number, memory = 2 ** 34) {
     for (let index = 1; index <= count; index++) {
-      this.hosts.set(`h${index}`, { memory, labels: {}, isDead: false, isStuck: false, more: {}, serial: 0, running: new Map() });
+      this.hosts.set(`h${index}`, {
+        memory,
+        labels: {},
+        isDead: false,
+        isStuck: false,
+        more: {},
+        serial: 0,
+        running: new Map(),
+      });
     }
   }
 
@@ -79,17 +99,25 @@ export class ModelCluster {
   }
 
   input(buttons: readonly object[]): JsonObject {
-    const byHost = (value: (host: ModelHost, name: string) => unknown) => Object.fromEntries([...this.hosts].map(([name, host]) => [name, value(host, name)]));
+    const byHost = (value: (host: ModelHost, name: string) => unknown) =>
+      Object.fromEntries([...this.hosts].map(([name, host]) => [name, value(host, name)]));
     const input = {
       now: this.nowMs,
       current_host: this.leader,
       parents: this.parents,
       actions: Object.fromEntries(buttons.map((button, index) => [index + 1, { button }])),
       runtime: { releases: this.releases },
-      peers: byHost(({ isDead }, hostname) => (hostname === this.leader ? undefined : { hostname, liveness: isDead ? 'dead' : 'alive' })),
+      peers: byHost(({ isDead }, hostname) =>
+        hostname === this.leader ? undefined : { hostname, liveness: isDead ? 'dead' : 'alive' },
+      ),
       drained: byHost(({ drained }) => drained),
       images: byHost(() => [...this.images]),
-      hosts: byHost((host, name) => ({ cpu: 4, memory: host.memory, labels: host.labels, apps: this.#factsOf(host, name) })),
+      hosts: byHost((host, name) => ({
+        cpu: 4,
+        memory: host.memory,
+        labels: host.labels,
+        apps: this.#factsOf(host, name),
+      })),
     };
     return JSON.parse(JSON.stringify(input));
   }
@@ -97,13 +125,23 @@ export class ModelCluster {
   /** Runs a round one second after the last one, lets the hosts apply it, and returns the answers. */
   async round(...buttons: readonly object[]): Promise<readonly unknown[]> {
     this.nowMs += 1_000;
-    const { outcome, log } = await runInput({ runner: { run: runScheduler }, sources: this.sources, input: this.input(buttons), strictScheduler: true, strictSchedule: true });
+    const { outcome, log } = await runInput({
+      runner: { run: runScheduler },
+      sources: this.sources,
+      input: this.input(buttons),
+      strictScheduler: true,
+      strictSchedule: true,
+    });
     if (!outcome.ok) throw new Error(`${outcome.error}\n${log}`);
     this.parents = [outcome.data];
     for (const [name, host] of this.hosts) {
       if (host.isDead || host.isStuck) continue;
       const roles = Object.entries((outcome.data.nodes as Nodes)[name]?.roles ?? {});
-      host.running = new Map(roles.flatMap(([app, { processes = {} }]) => Object.entries(processes).map(([process, { image }]) => [`${app}/${process}`, image])));
+      host.running = new Map(
+        roles.flatMap(([app, { processes = {} }]) =>
+          Object.entries(processes).map(([process, { image }]) => [`${app}/${process}`, image]),
+        ),
+      );
       host.serial = this.state.serial;
     }
     return buttons.map((_, index) => outcome.answers[index + 1]);
@@ -118,7 +156,11 @@ export class ModelCluster {
       problem: undefined,
       applied: { doors: serial, roles: serial, routes: serial },
       instances: Object.fromEntries([...running].map(([instance, image]) => [instance, this.behave(image, instance)])),
-      requests: Object.fromEntries(apps.flatMap(({ name: app, updates: [update] }) => (requests && update?.phase === 'watch' ? [[`${app}/web`, { since: update.entered, ...requests }]] : []))),
+      requests: Object.fromEntries(
+        apps.flatMap(({ name: app, updates: [update] }) =>
+          requests && update?.phase === 'watch' ? [[`${app}/web`, { since: update.entered, ...requests }]] : [],
+        ),
+      ),
       disk: 2 ** 34,
       refused_images: {},
       wiped: Object.fromEntries(apps.filter(({ wipe }) => wipe).map((app) => [app.name, app.revision])),

@@ -193,7 +193,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       problems: problems.ofAll,
       reportOf,
     });
-  const containerLogs = ownLogs(options.lithosMaster, tree.status);
+  const containerLogs = ownLogs(options.lithosMaster, tree.status, apps.settings);
   const logs = clusterLogs({ peers: cluster, http, own: containerLogs });
   const election = () => cluster.electionView();
   let isScanned = false;
@@ -305,6 +305,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     reload() {
       part.reload();
       sync.reload();
+      verwalter.rereadMetadata();
     },
   };
 }

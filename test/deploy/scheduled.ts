@@ -6,7 +6,8 @@ import type { AppState } from '../../src/deploy/state.ts';
 import { appView } from '../../src/deploy/view.ts';
 
 export const ready = { ready: true, port: 3000 } as const;
-export const web = (image: string, more: Partial<ReleaseProcess>) => releaseOf(image, { processes: { web: processOf(image, more) } });
+export const web = (image: string, more: Partial<ReleaseProcess>) =>
+  releaseOf(image, { processes: { web: processOf(image, more) } });
 export const withDb = (image: string, more: Partial<Release> = {}, db = 'pg') =>
   releaseOf(image, { processes: { web: processOf(image), db: processOf(db, { volumes: ['data'] }) }, ...more });
 
@@ -25,11 +26,16 @@ export class Shop extends ModelCluster {
   }
 
   running(): string[] {
-    return [...this.hosts.values()].flatMap(({ isDead, running }) => (isDead ? [] : [...running.keys()])).map((name) => name.replace(/^shop\/|-\d+$/g, '')).sort();
+    return [...this.hosts.values()]
+      .flatMap(({ isDead, running }) => (isDead ? [] : [...running.keys()]))
+      .map((name) => name.replace(/^shop\/|-\d+$/g, ''))
+      .sort();
   }
 
   hostsOf(process: string): string[] {
-    return [...this.hosts].flatMap(([name, { isDead, running }]) => [...running.keys()].filter((key) => !isDead && key.startsWith(`shop/${process}-`)).map(() => name));
+    return [...this.hosts].flatMap(([name, { isDead, running }]) =>
+      [...running.keys()].filter((key) => !isDead && key.startsWith(`shop/${process}-`)).map(() => name),
+    );
   }
 
   remote(process = 'web') {

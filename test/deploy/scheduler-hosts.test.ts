@@ -12,7 +12,8 @@ import { ready, Shop, shopWith, web, withDb } from './scheduled.ts';
 describe('placement of apps', { timeout: 60_000 }, () => {
   it('spreads over zones first and respects labels', async () => {
     const shop = new Shop(4);
-    for (const [name, host] of shop.hosts) host.labels = { zone: name === 'h4' ? 'b' : 'a', disk: name === 'h1' ? 'hdd' : 'ssd' };
+    for (const [name, host] of shop.hosts)
+      host.labels = { zone: name === 'h4' ? 'b' : 'a', disk: name === 'h1' ? 'hdd' : 'ssd' };
     await shop.deploy(web('a', { labels: { disk: 'ssd' } }));
     expect(shop.hostsOf('web')).toEqual(['h2', 'h4']);
   });
@@ -22,7 +23,11 @@ describe('placement of apps', { timeout: 60_000 }, () => {
     shop.host('h2').drained = 'kernel update';
     shop.host('h3').more = { refused_images: { 'shop/a': 'image waits: disk' } };
     await shop.deploy(web('a', {}));
-    expect(shop.view.processes[0]?.unplaced).toEqual({ h1: '256 MiB free of 768 MiB', h2: 'drained: kernel update', h3: 'image waits: disk' });
+    expect(shop.view.processes[0]?.unplaced).toEqual({
+      h1: '256 MiB free of 768 MiB',
+      h2: 'drained: kernel update',
+      h3: 'image waits: disk',
+    });
     shop.host('h2').drained = undefined;
     await shop.settle();
     expect(shop.hostsOf('web')).toEqual(['h1', 'h2']);
@@ -33,7 +38,9 @@ describe('placement of apps', { timeout: 60_000 }, () => {
     const before = shop.parents;
     const plan = (release: object, bytes = 0) => ({ role: 'blog', action: 'plan', release, bytes });
     const blog = releaseOf('b', { app: 'blog' });
-    expect(await shop.round(plan(blog), plan(releaseOf('b')), plan(blog, 2 ** 40), plan({ ...blog, routes: 1 }))).toMatchObject([
+    expect(
+      await shop.round(plan(blog), plan(releaseOf('b')), plan(blog, 2 ** 40), plan({ ...blog, routes: 1 })),
+    ).toMatchObject([
       { release: 1, urls: ['http://blog.test'], processes: [{ hosts: { h1: 1, h2: 1, h3: 1 } }] },
       { refusal: expect.stringContaining('shop.test belongs to the app shop') },
       { refusal: expect.stringContaining('h3 is left out') },
@@ -49,6 +56,7 @@ describe('placement of apps', { timeout: 60_000 }, () => {
     await shop.settle();
     expect([shop.remote(), shop.running().length]).toEqual([{ '10.0.0.1': 1 }, 3]);
     shop.host('h1').isStuck = false;
+    await shop.round();
     await shop.settle();
     expect(shop.hostsOf('web')).toEqual(['h1']);
   });
@@ -117,7 +125,11 @@ describe('placement of apps', { timeout: 60_000 }, () => {
 describe('the included scheduler', { timeout: 120_000 }, () => {
   it('keeps the roles of another scheduler', async () => {
     const shop = new Shop(1);
-    const other = { roles: { old: { template: 'old' } }, nodes: { h1: { roles: { old: { list: [1] } } } }, state: { old: 1 } };
+    const other = {
+      roles: { old: { template: 'old' } },
+      nodes: { h1: { roles: { old: { list: [1] } } } },
+      state: { old: 1 },
+    };
     shop.parents = [{}, other];
     await shop.deploy(web('a', {}));
     await shop.deploy(web('b', {}));
@@ -155,30 +167,59 @@ describe('the included scheduler', { timeout: 120_000 }, () => {
 
   it('reaches the wanted state after any sequence of actions and faults', async () => {
     const odd = fc.constantFrom<unknown>(undefined, 0, 1, 2, 1.5, 'web', 'db', 'h2', true, {});
-    const action = fc.constantFrom('deploy', 'rollback', 'scale', 'restart', 'pause', 'remove', 'move', 'run', 'end-run', 'plan');
-    const button = fc.record({ action, release: odd, to: odd, process: odd, instances: odd, host: odd, volumes: odd, bytes: odd });
-    const event = fc.oneof(button, fc.constantFrom('good', 'bad', 'plain', 'lose', 'drain', 'wait', 'rollback', 'restart'));
+    const action = fc.constantFrom(
+      'deploy',
+      'rollback',
+      'scale',
+      'restart',
+      'pause',
+      'remove',
+      'move',
+      'run',
+      'end-run',
+      'plan',
+    );
+    const button = fc.record({
+      action,
+      release: odd,
+      to: odd,
+      process: odd,
+      instances: odd,
+      host: odd,
+      volumes: odd,
+      bytes: odd,
+    });
+    const event = fc.oneof(
+      button,
+      fc.constantFrom('good', 'bad', 'plain', 'lose', 'drain', 'wait', 'rollback', 'restart'),
+    );
     await fc.assert(
       fc.asyncProperty(fc.array(event, { minLength: 15, maxLength: 40 }), async (events) => {
         const shop = await shopWith(withDb('a'), 3, 2 ** 31);
         shop.leader = 'h3';
-        shop.behave = (image, name) => (name.includes('prepare') ? { result: { ok: true, text: '' } } : image.startsWith('bad') ? {} : ready);
+        shop.behave = (image, name) =>
+          name.includes('prepare') ? { result: { ok: true, text: '' } } : image.startsWith('bad') ? {} : ready;
         for (const [index, each] of events.entries()) {
-          const [host, id] = [shop.host(`h${1 + (index % 2)}`), `${each}${index}`];
+          const [host, id] = [shop.host(`h${1 + (index % 2)}`), `${each === 'bad' ? each : 'image'}${index}`];
           if (typeof each === 'object') await shop.press(each.action, each);
           else if (each === 'lose') host.isDead = !host.isDead;
           else if (each === 'drain') host.drained = host.drained ? undefined : 'test';
           else if (each === 'wait') shop.nowMs += 40_000;
           else if (each === 'rollback' || each === 'restart') await shop.press(each);
           else if (each === 'plain') await shop.round(shop.upload(releaseOf(id)));
-          else await shop.round(shop.upload(withDb(id, { prepare: processOf(id), shell: processOf(id) }, `pg${index % 2}`)));
+          else
+            await shop.round(
+              shop.upload(withDb(id, { prepare: processOf(id), shell: processOf(id) }, `pg${index % 2}`)),
+            );
           await shop.round();
           expect(new Set(shop.hostsOf('db')).size).toBe(shop.hostsOf('db').length);
         }
-        for (const host of shop.hosts.values()) Object.assign(host, { isDead: false, drained: undefined, memory: 2 ** 34 });
+        for (const host of shop.hosts.values())
+          Object.assign(host, { isDead: false, drained: undefined, memory: 2 ** 34 });
         await shop.settle();
         expect(shop.view.settled).toBe(true);
-        for (const { name, wanted, ready } of shop.view.processes) expect([ready, shop.hostsOf(name).length]).toEqual([wanted, wanted]);
+        for (const { name, wanted, ready } of shop.view.processes)
+          expect([ready, shop.hostsOf(name).length]).toEqual([wanted, wanted]);
       }),
       { numRuns: process.env.STELLWERK_THOROUGH ? 150 : 8, endOnFailure: true },
     );

@@ -12,10 +12,16 @@ describe('cron', () => {
     ['0 0 */2 * 1', '2027-01-25T00:00'],
     ['5,10 0 29 feb *', '2028-02-29T00:05'],
     ['@yearly', '2028-01-01T00:00'],
-    ...['0 0 30 2 *', '60 * * * *', '* * * *', '* * * * * *', '*/0 * * * *', '5-1 * * * *', '1, * * * *'].map((at) => [at, undefined]),
+    ...['0 0 30 2 *', '60 * * * *', '* * * *', '* * * * * *', '*/0 * * * *', '5-1 * * * *', '1, * * * *'].map((at) => [
+      at,
+      undefined,
+    ]),
   ])('finds the next start of "%s"', async (at = '', expected) => {
     const input = { at, after: Date.parse('2027-01-15T08:00Z') };
-    const { next } = await result<{ next?: number }>("return { schedule = { next = require('stellwerk/cron').next(input.at, input.after) } }", input);
+    const { next } = await result<{ next?: number }>(
+      "return { schedule = { next = require('stellwerk/cron').next(input.at, input.after) } }",
+      input,
+    );
     expect(next).toBe(expected && Date.parse(`${expected}Z`));
   });
 });

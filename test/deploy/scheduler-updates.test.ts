@@ -51,7 +51,8 @@ describe('an update', { timeout: 60_000 }, () => {
 
   it('runs prepare after the database and before the program, and leaves an unchanged database alone', async () => {
     const shop = new Shop(3);
-    shop.behave = (image, name) => (name.includes('prepare') ? { result: { ok: image !== 'c', text: 'ended' } } : ready);
+    shop.behave = (image, name) =>
+      name.includes('prepare') ? { result: { ok: image !== 'c', text: 'ended' } } : ready;
     await shop.deploy(withDb('a', { prepare: processOf('a') }));
     expect([...new Set(shop.history.flat())]).toEqual(['db-r1', 'prepare-r1', 'web-r1']);
     await shop.deploy(withDb('b', { prepare: processOf('b') }));
@@ -67,7 +68,7 @@ describe('an update', { timeout: 60_000 }, () => {
     shop.behave = (image) => (image === 'pg2' ? { ends: 3, last_end: 'with code 1' } : ready);
     expect(await shop.deploy(withDb('b', {}, 'pg2'))).toMatchObject({ outcome: 'failed' });
     const sequence = shop.history.map((each) => each.filter((name) => name.startsWith('db')).join());
-    expect(sequence.filter((name, index) => name !== sequence[index - 1])).toEqual(['', 'db-r2', '', 'db-r1']);
+    expect(sequence.filter((name, index) => name !== sequence[index - 1])).toEqual(['db-r1', '', 'db-r2', '', 'db-r1']);
     expect(shop.hostsOf('db')).toEqual(home);
   });
 
@@ -113,7 +114,9 @@ describe('an update', { timeout: 60_000 }, () => {
       expect(await shop.press('rollback')).toMatchObject({ release });
       expect((await shop.settle())?.steps.map(({ name }) => name)).toEqual(['start', 'serve']);
     }
-    expect(await shop.press('rollback', { to: 2 })).toEqual({ error: 'shop has no release r2. It has: r7, r6, r5, r4, r3.' });
+    expect(await shop.press('rollback', { to: 2 })).toEqual({
+      error: 'shop has no release r2. It has: r7, r6, r5, r4, r3.',
+    });
   });
 
   it('keeps the number of scale until the manifest changes', async () => {

@@ -6,7 +6,7 @@ import { AppHost } from '../../deploy/host/app-host.ts';
 import { FactExchange } from '../../deploy/host/exchange.ts';
 import type { HostFacts } from '../../deploy/host/facts.ts';
 import { clusterNotes, refusedOf } from '../../deploy/host/notes.ts';
-import { hostSettingsOf } from '../../deploy/host-settings.ts';
+import { type HostSettings, hostSettingsOf } from '../../deploy/host-settings.ts';
 import { startRouter } from '../../deploy/router/start.ts';
 import type { RouterRole } from '../../deploy/sites.ts';
 import { appsStateOf } from '../../deploy/state.ts';
@@ -39,6 +39,7 @@ export interface AppsOptions {
 }
 
 export interface Apps {
+  settings(): HostSettings | null;
   /** `input.hosts` of the scheduler. */
   hosts(): JsonObject;
   /** Additional fields of `machine` for the templates of a role. */
@@ -107,9 +108,12 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     verwalter.onChange(loop.wake),
     peers.onChange(loop.wake),
     hurryRounds(verwalter, sync),
+    // A host may have been drained.
+    records.onChange(() => state() && verwalter.hurry()),
   );
 
   return {
+    settings,
     hosts: () => exchange.all(),
     machine: (role) => (role === 'router' && settings() !== null ? { router: router.machine() } : {}),
     routes: (scheduling) => [

@@ -24,7 +24,10 @@ export function imageFacts({ shares }: SyncView): Pick<AppFacts, 'disk' | 'refus
   const refused = (apps?.images ?? []).filter(({ state }) => ['waits: disk', 'refused', 'conflict'].includes(state));
   return {
     // Rounded, because each change of the facts causes a round.
-    disk: apps?.freeBytes == null ? undefined : Number(Math.max(0, apps.freeBytes - apps.keepFreeBytes).toPrecision(2)),
+    disk:
+      apps?.freeBytes == null
+        ? undefined
+        : Number(Math.max(0, apps.freeBytes - (apps.keepFreeBytes ?? 0)).toPrecision(2)),
     refused_images: Object.fromEntries(
       refused.map((image) => [image.path.slice(share.length), `image ${stateText(image)}`]),
     ),

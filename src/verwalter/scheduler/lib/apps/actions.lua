@@ -173,7 +173,7 @@ local function lease(ms)
         return {}
       end
     end
-    return refusal('%s has ended.', tostring(button.container))
+    return ms == 0 and {} or refusal('%s has ended.', tostring(button.container))
   end
 end
 of_app['keep-run'], of_app['end-run'] = lease(run_lease_ms), lease(0)
