@@ -23,6 +23,8 @@ const packages = {
   ip: 'iproute2',
   nft: 'nftables',
   nsenter: 'util-linux',
+  openssl: 'openssl',
+  pebble: 'pebble',
   pgrep: 'procps',
   pivot_root: 'util-linux',
   ps: 'procps',

@@ -34,6 +34,8 @@ export function nginxControl(
   let master: ContainerStatus | undefined;
   let reloadedAtMs = Number.NEGATIVE_INFINITY;
   let compared = '';
+  /** Loaded, but not yet written to loaded.conf. A full disk must not cause one reload after another. */
+  let unrecorded: Buffer | null = null;
   let lastVersion: string | null = null;
 
   function livingPid(): number | null {
@@ -46,6 +48,11 @@ export function nginxControl(
     return pid !== null && process.kill(pid, name);
   }
 
+  function record(): void {
+    if (unrecorded !== null) writeFileSync(loaded, unrecorded);
+    unrecorded = null;
+  }
+
   return {
     async version() {
       const url = `http://127.0.0.1:${port}/.well-known/stellwerk/ready`;
@@ -56,6 +63,7 @@ export function nginxControl(
       return version;
     },
     async reloadIfDue() {
+      record();
       if (performance.now() - reloadedAtMs < reloadPauseMs) return;
       const stamps = [wanted, loaded].map((path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs).join();
       if (stamps === compared || !existsSync(wanted)) return;
@@ -63,7 +71,8 @@ export function nginxControl(
       if (existsSync(loaded) && text.equals(readFileSync(loaded))) compared = stamps;
       else if (await signal('SIGHUP')) {
         reloadedAtMs = performance.now();
-        writeFileSync(loaded, text);
+        unrecorded = text;
+        record();
       }
     },
     reopenLogs: async () => void (await signal('SIGUSR1')),

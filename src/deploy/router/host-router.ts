@@ -87,8 +87,8 @@ export function hostRouter(
     }
     // A signal would end an nginx that is still starting. One that stays silent may need the new configuration.
     if (answered !== null || isLate()) {
-      await control.reloadIfDue();
       if (logs.rotate()) await control.reopenLogs();
+      await control.reloadIfDue();
     }
     if (isServing()) changedAtMs = performance.now();
     return isServing() || isLate() ? pausesMs.settled : pausesMs.changing;

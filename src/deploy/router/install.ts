@@ -41,6 +41,8 @@ export function installRouter(installation: RouterInstallation): void {
   }
   write(join(image, 'config', 'nginx.yaml'), containerText(router, programs, true));
   write(join(image, 'config', 'nginx-ipv4.yaml'), containerText(router, programs, false));
+  // A sandbox without a process config is an error. The agent replaces this one.
+  if (!existsSync(join(master.processesDir, file))) write(join(master.processesDir, file), '{}\n');
   write(join(master.sandboxesDir, file), sandboxText(installation, router, programs));
 }
 

@@ -18,14 +18,14 @@ export function writePauses(folder: string, paused: RouterRole['paused'], isDrai
     files.set(`${app}.json`, `${JSON.stringify({ error: `${app} is paused`, message })}\n`);
     files.set(app, '');
   }
-  for (const [name, text] of files) {
-    replaceFile(join(folder, name), text, { mode: 0o640, temporary: join(folder, '.new'), durable: false });
-  }
   // Pages outlast their mark until the next call, because a request may have just seen the mark.
   const present = readdirSync(folder);
   for (const name of present) {
     const [mark = ''] = name.split('.');
     if (!files.has(name) && (name === mark || !present.includes(mark))) rmSync(join(folder, name));
+  }
+  for (const [name, text] of files) {
+    replaceFile(join(folder, name), text, { mode: 0o640, temporary: join(folder, '.new'), durable: false });
   }
 }
 

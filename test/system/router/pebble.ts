@@ -1,0 +1,83 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { shortRequest } from '../../../src/deploy/short-request.ts';
+import { selfSigned } from '../../deploy/self-signed.ts';
+import { freePorts } from '../../free-port.ts';
+import { until } from '../../until.ts';
+
+export interface PebbleOptions {
+  readonly dir: string;
+  /** Where it listens, and the command that enters the network namespace with this address. */
+  readonly ip: string;
+  readonly within?: readonly string[];
+  /** Where it validates all names. */
+  readonly target: { readonly ip: string; readonly port: number };
+  readonly lifeSeconds: number;
+}
+
+export interface Pebble {
+  readonly acme: { readonly url: string; readonly roots: string };
+  /** Of the certificates that it issues. */
+  readonly root: string;
+  counts(): { readonly accounts: number; readonly orders: number; readonly certificates: number };
+  stop(): void;
+}
+
+/** A certificate authority with a DNS server of its own. It refuses a quarter of all nonces. */
+export async function startPebble({ dir, ip, within = [], target, lifeSeconds }: PebbleOptions): Promise<Pebble> {
+  const [api, management, dns = '', dnsManagement = ''] = (await freePorts(4)).map((port) => `${ip}:${port}`);
+  const folder = mkdtempSync(join(dir, 'pebble-'));
+  const tls = selfSigned(`IP:${ip}`);
+  const roots = `${folder}.pem`;
+  writeFileSync(roots, tls.certificate);
+  writeFileSync(join(folder, 'key'), tls.key);
+  const pebble = {
+    listenAddress: api,
+    managementListenAddress: management,
+    certificate: roots,
+    privateKey: 'key',
+    httpPort: target.port,
+    certificateValidityPeriod: lifeSeconds,
+    // Newer versions read this instead.
+    profiles: { default: { description: '', validityPeriod: lifeSeconds } },
+  };
+  writeFileSync(join(folder, 'config'), JSON.stringify({ pebble }));
+  let log = '';
+  const run = (...words: string[]): ChildProcess => {
+    const [program = '', ...rest] = [...within, ...words];
+    const env = { PATH: process.env.PATH, PEBBLE_VA_NOSLEEP: '1', PEBBLE_WFE_NONCEREJECT: '25' };
+    const child = spawn(program, rest, { cwd: folder, env });
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (log += chunk));
+    return child;
+  };
+  const off = ['-http01=', '-https01=', '-tlsalpn01=', '-defaultIPv6='];
+  const children = [
+    run('pebble-challtestsrv', '-dns01', dns, '-management', dnsManagement, '-defaultIPv4', target.ip, ...off),
+    run('pebble', '-config', 'config', '-dnsserver', dns),
+  ];
+  const stop = (): void => {
+    for (const child of children) child.kill('SIGKILL');
+  };
+  let root = '';
+  const hasRoot = async (): Promise<boolean> => {
+    const asked = shortRequest(`https://${management}/roots/0`, { ca: tls.certificate, timeoutMs: 5_000 });
+    root = (await asked.catch(() => null))?.text ?? '';
+    return root !== '';
+  };
+  await until(hasRoot, () => {
+    stop();
+    return log;
+  });
+  const count = (text: string): number => log.split(text).length - 1;
+  return {
+    acme: { url: `https://${api}/dir`, roots },
+    root,
+    counts: () => ({
+      accounts: count('accounts in memory'),
+      orders: count('Added order'),
+      certificates: count('Issued certificate'),
+    }),
+    stop,
+  };
+}
