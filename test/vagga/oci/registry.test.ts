@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { findDigest, findImage } from '../../../src/oci/layout.ts';
 import { anyOf, machinePlatform } from '../../../src/oci/platform.ts';
 import { parseChallenge, tokenAddress } from '../../../src/vagga/build/oci/challenge.ts';
@@ -45,6 +45,8 @@ let host = '';
 
 beforeEach(async () => {
   cache = mkdtempSync(join(tmpdir(), 'oci-registry-'));
+  for (const name of ['DOCKER_CONFIG', 'XDG_RUNTIME_DIR', 'XDG_CONFIG_HOME']) vi.stubEnv(name, cache);
+  vi.stubEnv('REGISTRY_AUTH_FILE', '');
   answers = new Map();
   asked = [];
   authorised = () => true;
@@ -66,6 +68,7 @@ beforeEach(async () => {
   answers.set(`/v2/team/base/blobs/sha256:${sha(layer)}`, layer);
 });
 afterEach(() => {
+  vi.unstubAllEnvs();
   server.close();
   server.closeAllConnections();
   rmSync(cache, { recursive: true, force: true });
@@ -124,7 +127,7 @@ describe('a registry', () => {
     ]);
   });
 
-  it('that wants a login is refused', async () => {
+  it('that wants a login is refused without one', async () => {
     authorised = (_, response) => {
       response.setHeader('www-authenticate', 'Basic realm="here"');
       response.statusCode = 401;
@@ -132,6 +135,30 @@ describe('a registry', () => {
       return false;
     };
     await expect(fetched(`http://${host}/team/base:1`)).rejects.toThrow('the registry requires a login');
+  });
+
+  it.each(['Basic', 'Bearer'])('with %s authentication gets the stored login of its host', async (scheme) => {
+    const auth = btoa('anna:pass:word');
+    authorised = ({ url, headers: { authorization } }, response) => {
+      if (authorization === (scheme === 'Basic' ? `Basic ${auth}` : 'Bearer abc')) return true;
+      if (url?.startsWith('/token') && authorization === `Basic ${auth}`) response.end('{"token":"abc"}');
+      else response.writeHead(401, { 'www-authenticate': `${scheme} realm="http://${host}/token"` }).end();
+      return false;
+    };
+    const fetchedWith = (config: object): Promise<string> => {
+      writeFileSync(join(cache, 'config.json'), JSON.stringify(config));
+      return fetched(`http://${host}/team/base:1`);
+    };
+    const wrong = { auth: btoa('anna:wrong') };
+    expect(await fetchedWith({ auths: { [`https://${host}/v1/`]: { auth } } })).toContain('layer bytes');
+    expect(await fetchedWith({ auths: { [host]: wrong, [`${host}/team`]: { auth } } })).toContain('layer bytes');
+    await expect(fetchedWith({ auths: { [host]: wrong } })).rejects.toThrow('config.json was not accepted');
+    await expect(fetchedWith({ auths: { [host.slice(0, -1)]: { auth } } })).rejects.toThrow('use docker login');
+
+    const helper = `#!/bin/sh\n[ "$1 $(cat)" = "get ${host}" ] && echo '{"Username":"anna","Secret":"pass:word"}'`;
+    writeFileSync(join(cache, 'docker-credential-test'), helper, { mode: 0o755 });
+    vi.stubEnv('PATH', `${cache}:${process.env.PATH}`);
+    expect(await fetchedWith({ auths: { [host]: {} }, credsStore: 'test' })).toContain('layer bytes');
   });
 
   it('has its error message reported for a missing tag', async () => {

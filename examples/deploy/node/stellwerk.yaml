@@ -1,0 +1,2 @@
+instances: 3
+static: { /assets: public }

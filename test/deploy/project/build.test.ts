@@ -1,0 +1,212 @@
+import { execFileSync } from 'node:child_process';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { settingsLines } from '../../../src/cli/deploy/plan-text.ts';
+import { buildProject } from '../../../src/deploy/project/build.ts';
+import { BuildCache } from '../../../src/deploy/project/cache.ts';
+import { projectAt, projectIn } from '../../../src/deploy/project/locate.ts';
+import { Settings } from '../../../src/deploy/project/settings.ts';
+import type { Program } from '../../../src/deploy/release.ts';
+import { type ContainerConfig, readContainer } from '../../../src/lithos/config/container.ts';
+import { readIndex } from '../../../src/sync/image/index-text.ts';
+import { layoutOf } from '../../../src/sync/image/layout.ts';
+import { missingPrograms, skipped } from '../../skipped.ts';
+import { writeArchive } from './oci-archive.ts';
+
+let top = '';
+let folder = '';
+beforeEach(() => {
+  top = mkdtempSync(join(tmpdir(), 'project-'));
+  folder = join(top, 'My_Shop');
+  mkdirSync(folder);
+});
+afterEach(() => rmSync(top, { recursive: true }));
+
+function write(files: Readonly<Record<string, string>>): void {
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text, { mode: path.startsWith('bin/') ? 0o755 : 0o644 });
+  }
+}
+
+/** Reads the result as a node would get it. */
+async function build(manifest = '') {
+  write({ 'stellwerk.yaml': manifest });
+  const [warnings, settings, cache] = [[] as string[], new Settings(), new BuildCache({ XDG_CACHE_HOME: top })];
+  const context = { project: projectAt(folder), cache, tell() {}, warn: (text: string) => warnings.push(text) };
+  const { content, images } = await buildProject(context, settings);
+  const open = (image?: string) => {
+    const { scan } = images.find(({ id }) => id === image)!;
+    return { scan, ...layoutOf(readIndex(scan.index())) };
+  };
+  const configOf = (program?: Program): ContainerConfig => {
+    const { scan, pieces } = open(program?.image);
+    const chunks = pieces.flat().filter(({ places }) => places.some(({ file }) => file.path === program?.config));
+    const loaded = readContainer('', scan.read!(chunks));
+    if (loaded.kind === 'refused') throw new Error(JSON.stringify(loaded.problems));
+    return loaded.value;
+  };
+  const { files } = open(content.image);
+  const work = files.flatMap(({ path }) => /^\/work\/(.*)/.exec(Buffer.from(path, 'latin1').toString())?.[1] ?? []);
+  return { content, warnings, configOf, files, work, plan: settingsLines(settings.all) };
+}
+
+const lithosImage = { 'bin/server': 'x', 'bin/sh': 'x', 'bin/sleep': 'x', 'config/web.yaml': 'executable: /bin/server' };
+
+function writeDatabase(): Promise<void> {
+  const config = { Entrypoint: ['start'], Cmd: ['db'], ExposedPorts: { '5432/tcp': {} }, Volumes: { '/var/lib/db': {} } };
+  return writeArchive(join(top, 'db.tar'), config, [
+    { name: 'usr/bin/start', mode: 0o700, content: 'x' },
+    { name: 'etc/resolv.conf', type: 'symlink', linkname: '/run/resolver' },
+    { name: 'var/run', type: 'symlink', linkname: '../run' },
+    { name: 'run/db', type: 'directory', uid: 999, gid: 998 },
+    { name: 'var/lib/db', type: 'directory', uid: 999, gid: 998, mode: 0o700 },
+  ]);
+}
+
+describe('a project', () => {
+  it('is found from a subfolder and named after its folder', () => {
+    write({ 'stellwerk.yaml': 'cluster: a:1', 'public/index.html': '' });
+    expect(projectIn(join(folder, 'public'))).toMatchObject({ folder, name: 'my-shop', cluster: ['a:1'] });
+  });
+
+  it('without a program is refused with a list of what was looked for', async () => {
+    write({ 'config/database.yaml': 'host: x' });
+    await expect(build()).rejects.toThrow(/"image".*vagga.yaml.*config\/NAME.yaml.*index.html/s);
+  });
+
+  it('has a plan with the origin of each value, which as a manifest gives the same process', async () => {
+    write(lithosImage);
+    const first = await build('memory: 64Mi\nenviron: {A: "x\\ny", B: "null", C: ""}\njobs: {j: {run: server, at: "@daily"}}');
+    expect(first.plan.filter((line) => !/:$| # \S/.test(line))).toEqual([]);
+    expect(first.plan.join('\n')).toMatch(/run: \[\/bin\/server\] +# config\/web.yaml\n +memory: 64Mi +# stellwerk.yaml:1\n/);
+    const second = await build(first.plan.join('\n'));
+    expect(second.configOf(second.content.processes.web)).toEqual(first.configOf(first.content.processes.web));
+    expect(second.content.routes).toEqual(first.content.routes);
+  });
+});
+
+describe('a lithos image', () => {
+  beforeEach(() => write(lithosImage));
+
+  it('keeps the keys of its config that the manifest does not replace', async () => {
+    write({
+      'config/web.yaml':
+        '---\n{executable: /bin/server, memory_limit: &m 1Gi, memory-high: *m, environ: {A: 010, B: old}, volumes: {/s: !Statedir {mode: 0o700}}}\n...\n',
+    });
+    const { content, configOf } = await build('memory: 2Gi\nenviron: {B: new}\nport: 81\nvolumes: {/data: d}');
+    const config = configOf(content.processes.web);
+    expect(config).toMatchObject({ executable: '/bin/server', memoryLimit: 2 ** 31, memoryHigh: 2 ** 30 });
+    expect(Object.fromEntries(config.environ)).toMatchObject({ A: '010', B: 'new', PORT: '81' });
+    expect(Object.fromEntries(config.volumes)).toMatchObject({
+      '/s': { value: { mode: 0o700 } },
+      '/data': { value: { path: '/volumes/d' } },
+    });
+    expect(content.processes.web).toMatchObject({ instances: 1, check: '/', update: { order: 'stop-first' } });
+  });
+
+  it('gives jobs, prepare and the shell the variables and permissions of web, but not its volumes', async () => {
+    const { content, configOf } = await build(`prepare: server migrate
+processes: {web: {environ: {A: b}, reaches: a/b, volumes: {/data: d}}, other: }
+jobs: {j: {run: server, at: "@daily"}}`);
+    for (const program of [content.prepare, content.jobs.j, content.shell]) {
+      expect(program).toMatchObject({ image: content.image, reaches: ['a/b'] });
+      expect([configOf(program).environ.get('A'), configOf(program).volumes.has('/data')]).toEqual(['b', false]);
+    }
+    expect(content.processes.other).toMatchObject({ reaches: [], check: 'auto' });
+  });
+
+  it.each([
+    ['exec server -p=1', ['/bin/server', '-p=1']],
+    ['server -p $PORT', ['/bin/sh', '-c', 'exec server -p $PORT', '--']],
+    ['server a && server b', ['/bin/sh', '-c', 'server a && server b', '--']],
+    ['A=1 server', ['/bin/sh', '-c', 'A=1 server', '--']],
+    ['exit 3', ['/bin/sh', '-c', 'exit 3', '--']],
+  ])('runs %s as %j', async (run, words) => {
+    const { content, configOf } = await build(`run: ${run}`);
+    const config = configOf(content.processes.web);
+    expect([config.executable, ...config.arguments]).toEqual(words);
+  });
+
+  it.each([
+    ['\nprepare: migrate', /:2:1: prepare: migrate is not in the PATH/],
+    ['run: ./config/web.yaml', /not executable/],
+    ['config: other.yaml', /:1:1: config: other.yaml: cannot be read/],
+    ['command: x', /no vagga.yaml/],
+    ['environ: {A: "@{b}"}', /reads @\{b\} as a variable/],
+  ])('refuses %j', (manifest, message) => expect(build(manifest)).rejects.toThrow(message));
+});
+
+describe('an OCI image', () => {
+  beforeEach(writeDatabase);
+
+  it('runs as the owner of its data, with its port and writable runtime folders', async () => {
+    const { content, configOf, warnings, files } = await build('image: ../db.tar\nvolumes: {/var/lib/db: data}');
+    const config = configOf(content.processes.web);
+    expect(config).toMatchObject({ executable: '/usr/bin/start', arguments: ['db'], userId: 999, groupId: 998 });
+    expect([...config.volumes.keys()]).toEqual(['/var/lib/db', '/tmp', '/var/tmp', '/run/db']);
+    expect([content.processes.web?.port, content.shell, warnings]).toEqual([5432, undefined, []]);
+    expect(files.map(({ path, mode }) => `${path} ${mode.toString(8)}`)).toEqual(
+      expect.arrayContaining(['/usr/bin/start 755', '/etc/resolv.conf 644']),
+    );
+  });
+
+  it('causes a warning if its data has no volume', async () => {
+    expect((await build(`image: ${top}/db.tar`)).warnings.join()).toContain('loses the content of /var/lib/db');
+  });
+
+  it('keeps its id while the rest of the app changes, also on another machine', async () => {
+    write(lithosImage);
+    const manifest = 'processes: {web: , db: {image: ../db.tar}}\n';
+    const before = (await build(manifest)).content;
+    rmSync(join(top, 'stellwerk'), { recursive: true });
+    write({ 'bin/server': 'y' });
+    const after = (await build(`${manifest}prepare: server\nmemory: 1Gi`)).content;
+    expect(after.image).not.toBe(before.image);
+    expect(after.processes.db).toEqual(before.processes.db);
+  });
+});
+
+describe('the files of a project', () => {
+  beforeEach(() =>
+    write({ 'index.html': 'a', '.env': 's', '.well-known/x': '', 'dist/ä b.js': 'b', 'dist/a.map': 'c', 'dist/.key': 's' }),
+  );
+
+  it('make a static site without dot files and manifest', async () => {
+    const { content, work } = await build('http: a.test/docs');
+    expect(work).toEqual(['.well-known/x', 'dist/a.map', 'dist/ä b.js', 'index.html']);
+    expect([content.processes, content.static]).toEqual([{}, { '/docs': '/work' }]);
+    await expect(build('instances: 2')).rejects.toThrow('a static site runs no program');
+  });
+
+  it('are not published if static names a subfolder', async () => {
+    rmSync(join(folder, 'index.html'));
+    expect((await build('static: {/: dist}')).content.static).toEqual({ '/': '/work/dist' });
+  });
+
+  it('are selected by patterns', async () => {
+    expect((await build('files: [./dist/, "*.html", "!**/*.map"]')).work).toEqual(['dist/ä b.js', 'index.html']);
+    expect((await build('files: "!dist"')).work).toEqual(['.well-known/x', 'index.html']);
+    await expect(build('files: [build]')).rejects.toThrow('build matches no file');
+  });
+
+  it('give an id that depends on their content, and a time that changes with it', async () => {
+    const before = await build();
+    utimesSync(join(folder, 'index.html'), 5, 5);
+    chmodSync(join(folder, 'index.html'), 0o600);
+    expect((await build('tls: off')).content.image).toBe(before.content.image);
+    write({ 'index.html': 'b' });
+    expect((await build()).files.at(-1)?.mtime).not.toBe(before.files.at(-1)?.mtime);
+  });
+
+  const noGit = missingPrograms('git');
+  it.skipIf(skipped(noGit === null, 'files that git tracks', noGit ?? ''))('are those that git tracks', async () => {
+    write({ '.gitignore': 'dist', 'new.html': '', 'deleted.html': '' });
+    execFileSync('sh', ['-c', 'git init -q && git add index.html deleted.html .gitignore && rm deleted.html'], { cwd: folder });
+    const { work, warnings } = await build();
+    expect([work, warnings]).toEqual([['index.html'], [expect.stringContaining('left out: new.html.')]]);
+    expect((await build('static: {/js: dist}')).work).toEqual(['dist/a.map', 'dist/ä b.js', 'index.html']);
+  });
+});
