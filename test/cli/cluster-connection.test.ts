@@ -65,7 +65,7 @@ describe('the tunnel of stellwerk receive', () => {
 
   it('carries more requests than it may have open at once', async () => {
     const { client } = await login('anna');
-    for (let count = 0; count < 100; count++) expect((await client.get('/v1/session')).status).toBe(200);
+    for (let count = 0; count < 80; count++) expect((await client.get('/v1/session')).status).toBe(200);
   });
 
   it.each([

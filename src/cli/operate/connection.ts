@@ -46,7 +46,7 @@ export function connect(options: ConnectionOptions): AgentClient {
 }
 
 /** Returns the secret to send. Null if there is no token file, in which case only anonymous requests work. */
-export function secretFor({ tokenFile, as: name }: Omit<ConnectionOptions, 'to'>): string | null {
+export function secretFor({ tokenFile, as: name }: Partial<ConnectionOptions>): string | null {
   if (tokenFile !== undefined) return secretOf(tokenFile, name);
   const file = readableTokens();
   if (file === null) {

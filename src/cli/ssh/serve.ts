@@ -3,7 +3,7 @@ import { performServerHandshake } from 'node:http2';
 import { type Duplex, pipeline } from 'node:stream';
 import { relay } from '../../sync/push/gate.ts';
 import { agentUrl } from '../../verwalter/commands/client.ts';
-import { type Service, sessionOptions, windowBytes } from './tunnel.ts';
+import { plainStream, type Service, sessionOptions, windowBytes } from './tunnel.ts';
 
 export interface Login {
   /** Of the agent. */
@@ -22,10 +22,10 @@ export function serveTunnel(stream: Duplex, login: Login): Promise<void> {
     settings: { ...sessionOptions.settings, maxConcurrentStreams: 64 },
   });
   session.once('remoteSettings', () => session.setLocalWindowSize(2 * windowBytes));
-  session.on('stream', (connection, headers) => {
-    connection.on('error', ignore);
-    if (connection.closed) return;
-    connection.respond();
+  session.on('stream', (opened, headers) => {
+    const connection = plainStream(opened).on('error', ignore);
+    if (opened.closed) return;
+    opened.respond();
     if (headers[':authority'] === ('upload' satisfies Service)) void relay(connection, login.addr, login.name);
     else proxy.emit('connection', connection);
   });

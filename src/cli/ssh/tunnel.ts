@@ -27,7 +27,7 @@ export function openTunnel(stream: Duplex): Promise<Tunnel> {
     const open = (service: Service): Duplex =>
       session.closed || session.destroyed
         ? brokenStream()
-        : session.request({ ':method': 'CONNECT', ':authority': service });
+        : plainStream(session.request({ ':method': 'CONNECT', ':authority': service }));
     session.on('error', reject);
     session.on('close', () => {
       reject(new Error('the connection has ended'));
@@ -42,6 +42,30 @@ export function openTunnel(stream: Duplex): Promise<Tunnel> {
       });
     });
   });
+}
+
+/**
+ * Passes on one buffer at a time. In Node.js 20, an HTTP/2 stream corrupts the batches of strings and buffers that
+ * node:http writes to its socket.
+ */
+export function plainStream(inner: Duplex): Duplex {
+  const outer = new Duplex({
+    read: () => void inner.resume(),
+    write: (chunk: Buffer, _encoding, done) => void (chunk.length === 0 ? done() : inner.write(chunk, () => done())),
+    final(done) {
+      inner.end();
+      done();
+    },
+    destroy(error, done) {
+      inner.destroy();
+      done(error);
+    },
+  });
+  inner.on('data', (chunk) => outer.push(chunk) || inner.pause());
+  inner.on('end', () => outer.push(null));
+  inner.on('error', (error) => outer.destroy(error));
+  inner.on('close', () => inner.readableEnded || outer.destroy());
+  return outer;
 }
 
 /** Fails on first use, as a socket does that cannot connect. */
