@@ -3,10 +3,13 @@
 #include "container/addon_arguments.hpp"
 #include "container/addon_tree.hpp"
 #include "container/bridge.hpp"
+#include "container/netlink.hpp"
 #include "container/packet_filter.hpp"
 #include "container/test_network.hpp"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
+#include <sys/socket.h>
 
 namespace stellwerk {
 namespace {
@@ -100,10 +103,33 @@ Napi::Value setMasquerade(const Napi::CallbackInfo& info) {
   return done ? Napi::Boolean::New(info.Env(), true) : wrapFailure(info.Env(), done.failure());
 }
 
+Napi::Value netlinkSocket(const Napi::CallbackInfo& info) {
+  if (info.Length() < 1 || !info[0].IsNumber()) {
+    return refuse(info, "openNetlink: expected a protocol");
+  }
+  const int protocol = info[0].As<Napi::Number>().Int32Value();
+  auto opened =
+      info[1].IsNumber() ? openNetlinkIn(info[1].As<Napi::Number>().Int32Value(), protocol) : openNetlink(protocol);
+  if (!opened) {
+    return wrapFailure(info.Env(), opened.failure());
+  }
+  Fd& fd = opened.value().fd;
+  // A transaction must fit into one datagram. Only the host's root may exceed net.core.wmem_max.
+  const int room = 16 << 20;
+  if (setsockopt(fd.get(), SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof room) != 0) {
+    setsockopt(fd.get(), SOL_SOCKET, SO_SNDBUF, &room, sizeof room);
+  }
+  if (fcntl(fd.get(), F_SETFL, O_NONBLOCK) != 0) {
+    return wrapFailure(info.Env(), Failure::of("open netlink", "fcntl", "O_NONBLOCK"));
+  }
+  return Napi::Number::New(info.Env(), fd.release());
+}
+
 } // namespace
 
 void exportNetworkCalls(Napi::Env env, Napi::Object exports) {
   exports.Set("createBridge", Napi::Function::New(env, makeBridge));
+  exports.Set("openNetlink", Napi::Function::New(env, netlinkSocket));
   exports.Set("plugGuest", Napi::Function::New(env, plugGuest));
   exports.Set("masquerade", Napi::Function::New(env, setMasquerade));
   exports.Set("filterPackets", Napi::Function::New(env, setFilter));

@@ -1,6 +1,7 @@
 #include "container/bridge.hpp"
 
 #include "container/netlink.hpp"
+#include "container/test_network.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>
@@ -63,7 +64,7 @@ Result<Addresses> check(const BridgedNetwork& network) {
     return Failure::of("check spec", what, subject.c_str(), EINVAL);
   };
   for (const std::string* name : {&network.bridge, &network.outer, &network.inner}) {
-    if (!validName(*name)) {
+    if (!validName(*name) && !(network.routed && name == &network.bridge)) {
       return wrong("interface name", *name);
     }
   }
@@ -84,6 +85,9 @@ Result<Addresses> check(const BridgedNetwork& network) {
     if (!addresses.gateway || addresses.gateway->family != own->family) {
       return wrong("gateway", network.gateway);
     }
+  }
+  if (network.routed && (!addresses.gateway || own->family != AF_INET)) {
+    return wrong("gateway", network.gateway);
   }
   return addresses;
 }
@@ -110,6 +114,11 @@ Result<Done> createPair(NetlinkSocket& host, const BridgedNetwork& network, int 
   NetlinkRequest request("RTM_NEWLINK", RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL);
   request.header(ifinfomsg{});
   request.text(IFLA_IFNAME, network.outer);
+  if (network.routed) {
+    // udev replaces a random address a moment later, when the container may already have resolved it.
+    constexpr unsigned char kLocallyAdministered[] = {0x02, 0x6c, 0x69, 0x74, 0x68, 0x01};
+    request.bytes(IFLA_ADDRESS, kLocallyAdministered, sizeof kLocallyAdministered);
+  }
   request.nested(IFLA_LINKINFO, [&] {
     request.text(IFLA_INFO_KIND, "veth");
     request.nested(IFLA_INFO_DATA, [&] {
@@ -162,7 +171,9 @@ Result<Done> plugOuter(NetlinkSocket& host, const BridgedNetwork& network, int b
   return bringUp(host, outer.value(), network.outer);
 }
 
-Result<Done> addAddress(NetlinkSocket& inside, const BridgedNetwork& network, const Address& own, int index) {
+// `peer` equals `own`, except on a point-to-point link.
+Result<Done> addAddress(NetlinkSocket& socket, const BridgedNetwork& network, const Address& own, const Address& peer,
+                        int index) {
   NetlinkRequest request("RTM_NEWADDR", RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL);
   // Without duplicate address detection, an IPv6 address can be bound at once and not only after a second or two.
   request.header(ifaddrmsg{.ifa_family = own.family,
@@ -171,9 +182,9 @@ Result<Done> addAddress(NetlinkSocket& inside, const BridgedNetwork& network, co
                            .ifa_scope = RT_SCOPE_UNIVERSE,
                            .ifa_index = static_cast<unsigned>(index)});
   request.bytes(IFA_LOCAL, own.bytes.data(), own.size);
-  request.bytes(IFA_ADDRESS, own.bytes.data(), own.size);
+  request.bytes(IFA_ADDRESS, peer.bytes.data(), peer.size);
   const std::string subject = network.address + '/' + std::to_string(network.prefix) + " on " + network.inner;
-  return transact(inside, request, "add address", subject.c_str());
+  return transact(socket, request, "add address", subject.c_str());
 }
 
 Result<Done> addDefaultRoute(NetlinkSocket& inside, const BridgedNetwork& network, const Address& gateway, int index) {
@@ -197,7 +208,8 @@ Result<Done> setUpInner(NetlinkSocket& inside, const BridgedNetwork& network, co
   if (!index) {
     return index.failure();
   }
-  if (auto done = addAddress(inside, network, addresses.own, index.value()); !done) {
+  const Address& peer = network.routed ? *addresses.gateway : addresses.own;
+  if (auto done = addAddress(inside, network, addresses.own, peer, index.value()); !done) {
     return done;
   }
   if (auto done = bringUp(inside, index.value(), network.inner); !done) {
@@ -215,6 +227,24 @@ Result<Done> createAndPlug(NetlinkSocket& host, const BridgedNetwork& network, i
     return done;
   }
   return plugOuter(host, network, bridge.value());
+}
+
+Result<Done> createAndRoute(NetlinkSocket& host, const BridgedNetwork& network, const Addresses& addresses, int netns) {
+  if (auto done = prepareGuest(netns); !done) {
+    return done;
+  }
+  if (auto done = createPair(host, network, netns); !done) {
+    return done;
+  }
+  prepareRouting(network.outer);
+  const auto outer = indexOf(host, network.outer, "add address");
+  if (!outer) {
+    return outer.failure();
+  }
+  if (auto done = addAddress(host, network, *addresses.gateway, addresses.own, outer.value()); !done) {
+    return done;
+  }
+  return bringUp(host, outer.value(), network.outer);
 }
 
 } // namespace
@@ -239,7 +269,8 @@ Result<Done> connectBridge(const BridgedNetwork& network, int netns) {
   if (!inside) {
     return inside.failure();
   }
-  auto done = createAndPlug(host.value(), network, netns);
+  auto done = network.routed ? createAndRoute(host.value(), network, addresses.value(), netns)
+                             : createAndPlug(host.value(), network, netns);
   if (done) {
     done = setUpInner(inside.value(), network, addresses.value());
   }

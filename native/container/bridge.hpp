@@ -16,6 +16,9 @@ struct BridgedNetwork {
   unsigned prefix = 0;   // prefix length: 1 to 32, or to 128 for IPv6
   std::string gateway;   // of the same family as the address; empty: no default route
   bool isolated = false; // the bridge forwards nothing between two isolated ports
+  // No bridge: the pair is a point-to-point link, and its host end has the gateway's address. Every packet then passes
+  // the host's routing and packet filter. IPv4 only; the container is set up as by prepareGuest.
+  bool routed = false;
 };
 
 // Sets up the network of the namespace `netns` (a descriptor). Runs as root of the host, outside the child; may

@@ -115,10 +115,10 @@ nlmsghdr* NetlinkRequest::message(std::uint32_t sequence) noexcept {
   return start;
 }
 
-Result<NetlinkSocket> openNetlink() noexcept {
-  Fd fd(socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE));
+Result<NetlinkSocket> openNetlink(int protocol) noexcept {
+  Fd fd(socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol));
   if (!fd) {
-    return Failure::of("open netlink", "socket", "NETLINK_ROUTE");
+    return Failure::of("open netlink", "socket", "AF_NETLINK");
   }
   // An error answer then contains only the header of the request, so every answer fits into a small buffer.
   const int on = 1;
@@ -128,7 +128,7 @@ Result<NetlinkSocket> openNetlink() noexcept {
   return NetlinkSocket{.fd = std::move(fd)};
 }
 
-Result<NetlinkSocket> openNetlinkIn(int netns) noexcept {
+Result<NetlinkSocket> openNetlinkIn(int netns, int protocol) noexcept {
   constexpr const char* kOwn = "/proc/thread-self/ns/net";
   const Fd own(open(kOwn, O_RDONLY | O_CLOEXEC));
   if (!own) {
@@ -137,7 +137,7 @@ Result<NetlinkSocket> openNetlinkIn(int netns) noexcept {
   if (setns(netns, CLONE_NEWNET) != 0) {
     return Failure::of(kEnterStep, "setns");
   }
-  auto socket = openNetlink();
+  auto socket = openNetlink(protocol);
   if (setns(own.get(), CLONE_NEWNET) != 0) {
     return Failure::of("leave network", "setns", kOwn);
   }

@@ -65,11 +65,11 @@ struct NetlinkSocket {
 };
 
 // Opens a socket in the calling thread's network namespace.
-Result<NetlinkSocket> openNetlink() noexcept;
+Result<NetlinkSocket> openNetlink(int protocol = NETLINK_ROUTE) noexcept;
 
 // Opens a socket in another network namespace. The calling thread enters it for one system call and returns; other
 // threads are not affected. Needs CAP_SYS_ADMIN in both namespaces (setns(2)).
-Result<NetlinkSocket> openNetlinkIn(int netns) noexcept;
+Result<NetlinkSocket> openNetlinkIn(int netns, int protocol = NETLINK_ROUTE) noexcept;
 
 // Sends the request and waits for the kernel's answer. If the kernel refuses, returns a Failure with its errno, the
 // message name as the call, and the given step and subject. EMSGSIZE means that the request was too large.

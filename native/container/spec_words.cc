@@ -242,6 +242,13 @@ bool readSpecWord(std::string_view key, WordReader& reader, Spec& spec) {
     spec.listen.push_back(readListening(reader));
   } else if (key == "network") {
     spec.network = readNetwork(reader);
+  } else if (key == "routed-network") {
+    spec.network = BridgedNetwork{.outer = reader.text(),
+                                  .inner = "eth0",
+                                  .address = reader.text(),
+                                  .prefix = 32,
+                                  .gateway = reader.text(),
+                                  .routed = true};
   } else if (key == "after-setup") {
     spec.afterSetup.push_back(reader.text());
   } else if (key == "restart-in-place-ms") {

@@ -77,6 +77,12 @@ Result<Done> Visit::leave() noexcept {
   return Done{};
 }
 
+void prepareRouting(const std::string& interface) {
+  setKey(("/proc/sys/net/ipv6/conf/" + interface + "/disable_ipv6").c_str(), "1");
+  setKey(("/proc/sys/net/ipv4/conf/" + interface + "/forwarding").c_str(), "1");
+  setKey(("/proc/sys/net/ipv4/conf/" + interface + "/route_localnet").c_str(), "1");
+}
+
 Result<Done> prepareGuest(int net) noexcept {
   auto visit = Visit::enter(net);
   if (!visit) {

@@ -30,6 +30,10 @@ private:
 // behind.
 Result<Done> createBridge(const std::string& name, const std::string& address, unsigned prefix);
 
+// Lets the calling thread's network forward IPv4 packets from this interface, also to a resolver on loopback, and
+// disables IPv6 on it. A packet filter must already restrict the interface.
+void prepareRouting(const std::string& interface);
+
 // Must be called before the network `net` has an interface other than `lo`. Disables IPv6 and forwarding, and lets
 // every user bind every port and send pings.
 Result<Done> prepareGuest(int net) noexcept;

@@ -15,8 +15,8 @@ export interface TreeClient {
   status(): Promise<TreeStatus>;
   /** Returns the instances that should run according to the last loaded configs. */
   wanted(): Promise<readonly { readonly name: string; readonly instanceJson: string }[]>;
-  /** Makes the tree reload its configs now. */
-  reload(): Promise<ReloadAnswer>;
+  /** Makes the tree reload its configs now. With `only`, it keeps the other sandboxes as they were loaded. */
+  reload(only?: string): Promise<ReloadAnswer>;
   /** Restarts `SANDBOX/PROCESS.N`; does not wait for it. `by` goes into the tree's log. */
   restart(name: string, by: string): Promise<RestartAnswer>;
   /** Connects to a new session in `SANDBOX/PROCESS.N` (native/knot/session.hpp). The caller owns the connection. */
@@ -68,7 +68,8 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
       const { instances } = (await ask('GET', '/v1/config')) as { instances: { name: string; instanceJson: string }[] };
       return instances;
     },
-    reload: async () => (await ask('POST', '/v1/reload')) as ReloadAnswer,
+    reload: async (only) =>
+      (await ask('POST', only === undefined ? '/v1/reload' : `/v1/reload/${only}`)) as ReloadAnswer,
     restart: async (name, by) =>
       (await ask('POST', `/v1/restart/${name}?${new URLSearchParams({ by })}`)) as RestartAnswer,
     exec: (name, by) =>

@@ -1,3 +1,4 @@
+import type { NumberRange } from '../config/ids.ts';
 import type { ConfigProblem } from '../config/problem.ts';
 import type { TreeSocket } from './plan.ts';
 
@@ -40,6 +41,7 @@ export interface SecretEnvironment {
  *
  * - `file`: rewrites the file with the content of `copyFrom` (if any), followed by `append`.
  * - `mount-point`: creates an empty file in the image if it is missing.
+ * - `base`: creates a folder that the operator has named, and its parents.
  * - `folder`: creates the folder and its parents below `base` if missing. With `fresh`, empties it first.
  * - `beneath`: checks that no container has planted a symbolic link between `base` and `path`.
  */
@@ -49,6 +51,8 @@ export type Preparation =
       readonly path: string;
       readonly copyFrom: string | null;
       readonly append: string;
+      /** The copy is a resolv.conf for the door network. */
+      readonly viaGateway?: true;
       readonly mode: number;
     }
   | { readonly kind: 'mount-point'; readonly path: string }
@@ -61,7 +65,20 @@ export type Preparation =
       readonly gid: number;
       readonly fresh: boolean;
     }
+  | { readonly kind: 'base'; readonly path: string }
   | { readonly kind: 'beneath'; readonly base: string; readonly path: string };
+
+/** What an instance gets in the door network. Changes apply without a restart. */
+export interface NetworkWish {
+  readonly door: { readonly port: number; readonly target: number | null; readonly drainMs: number } | null;
+  /** Doors of other sandboxes that it may connect to, as `SANDBOX/NAME`. */
+  readonly doors: readonly string[];
+  /** Networks that it may connect to, besides the internet. */
+  readonly networks: readonly string[];
+  readonly hostPorts: readonly NumberRange[];
+  /** The file of the host that names its resolvers. */
+  readonly resolvConf: string;
+}
 
 /** One container that is to run. */
 export interface DesiredInstance {
@@ -95,6 +112,9 @@ export interface DesiredInstance {
   readonly limits: InstanceLimits;
   /** Folder name below the tree's cgroup: `SANDBOX:PROCESS.N.scope`. */
   readonly cgroupLeaf: string;
+  readonly network?: NetworkWish;
+  /** Present for a Job: the file that prevents a second start. */
+  readonly jobRecord?: string;
 }
 
 /** Processes without a usable config. They keep their previous state. */

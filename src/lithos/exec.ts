@@ -82,6 +82,6 @@ export function execs({ master, log, entranceOf }: ExecsOptions): Execs {
 /** The file is read each time: a right that the operator withdraws must not last until the next reload. */
 function refusedBySandbox(file: string): string | null {
   const loaded = loadSandbox(file);
-  if (loaded.kind === 'refused') return `${file} has mistakes`;
-  return loaded.value.allowExec ? null : `${file} does not allow it (allow-exec: true)`;
+  if (loaded.kind === 'refused') return `${loaded.file} has mistakes`;
+  return loaded.value.allowExec ? null : `${loaded.file} does not allow it (allow-exec: true)`;
 }

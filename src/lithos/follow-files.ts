@@ -1,5 +1,6 @@
 import { closeSync, ftruncateSync, openSync, readFileSync, statSync, writeSync } from 'node:fs';
 import type { DesiredInstance, Preparation } from './desired.ts';
+import { withGatewayResolvers } from './doors/resolvers.ts';
 
 type FilePreparation = Preparation & { readonly kind: 'file' };
 
@@ -10,8 +11,9 @@ const withoutFile: Readonly<Record<string, string>> = {
 };
 
 /** Returns the content of a container's file: a copy of the host's file plus the container's own lines. */
-export function contentOf({ copyFrom, append }: FilePreparation): string {
+export function contentOf({ copyFrom, append, viaGateway }: FilePreparation): string {
   const copied = copyFrom === null ? '' : readHostFile(copyFrom);
+  if (viaGateway) return withGatewayResolvers(copied);
   return copied + (copied === '' || copied.endsWith('\n') ? '' : '\n') + append;
 }
 

@@ -6,7 +6,8 @@ import { parseShallowJson } from '../base/shallow-json.ts';
 import { readConfig } from '../config/load.ts';
 import { formatProblem } from '../config/problem.ts';
 import { type Cgroups, openCgroups } from './cgroups.ts';
-import { namePattern } from './config/common.ts';
+import { namePattern, sandboxNamePattern } from './config/common.ts';
+import { claimIdRange } from './config/id-range.ts';
 import { planProcess } from './config/instances.ts';
 import { ownStarter } from './config/load-desired.ts';
 import { loadMaster } from './config/master.ts';
@@ -51,8 +52,11 @@ function fail(who: string, messages: readonly string[], code = failed): number {
 /** Runs a Command once and returns its exit code, or 128 + N if signal N ended it. */
 export async function runCommand(options: CommandOptions): Promise<number> {
   const { sandbox, name } = options;
-  for (const each of [sandbox, name]) {
-    if (!namePattern.test(each)) {
+  for (const [each, pattern] of [
+    [sandbox, sandboxNamePattern],
+    [name, namePattern],
+  ] as const) {
+    if (!pattern.test(each)) {
       return fail('cmd', [`${JSON.stringify(each)}: expected a name of letters, digits, _ and -`], usage);
     }
   }
@@ -69,7 +73,7 @@ export async function runCommand(options: CommandOptions): Promise<number> {
     return fail('cmd', [`${processes.file}: no ${name}; its Commands: ${known.join(', ') || 'none'}`]);
   }
   if (process_.kind !== 'Command') {
-    return fail('cmd', [formatProblem(processes.problemAt(`${name}.kind`, 'a Daemon; expected a Command'))]);
+    return fail('cmd', [formatProblem(processes.problemAt(`${name}.kind`, `a ${process_.kind}; expected a Command`))]);
   }
   const planned = planProcess({
     master,
@@ -84,14 +88,17 @@ export async function runCommand(options: CommandOptions): Promise<number> {
   if ('problems' in planned) return fail('cmd', planned.problems.map(formatProblem));
   const [instance] = planned.instances;
   if (instance === undefined) return fail('cmd', ['nothing to run']);
+  const unclaimed = claimIdRange(box.value, sandbox);
+  if (unclaimed !== null) return fail('cmd', [unclaimed]);
   return runKnot('cmd', master, instance, options, ['foreground', 'output-copy']);
 }
 
 /** Starts a knot by hand in the same way as the tree does. Returns the exit code of the knot. */
 export async function runOneKnot(options: KnotOptions): Promise<number> {
-  const match = /^(?<sandbox>[\w-]+)\/(?:cmd\.(?<command>[\w-]+)\.(?<pid>\d+)|(?<daemon>[\w-]+)\.(?<index>\d+))$/.exec(
-    options.name,
-  );
+  const match =
+    /^(?<sandbox>[\w-]+(?:@[\w-]+)?)\/(?:cmd\.(?<command>[\w-]+)\.(?<pid>\d+)|(?<daemon>[\w-]+)\.(?<index>\d+))$/.exec(
+      options.name,
+    );
   const { sandbox = '', command, pid, daemon, index } = match?.groups ?? {};
   const processName = command ?? daemon;
   if (processName === undefined) {
@@ -118,6 +125,8 @@ export async function runOneKnot(options: KnotOptions): Promise<number> {
   if ('problems' in planned) return fail('knot', planned.problems.map(formatProblem));
   const [instance] = planned.instances;
   if (instance === undefined) return fail('knot', [`kind ${read.process.kind} does not go with ${options.name}`]);
+  const unclaimed = claimIdRange(box.value, sandbox);
+  if (unclaimed !== null) return fail('knot', [unclaimed]);
   return runKnot('knot', master, instance, options, []);
 }
 
@@ -132,7 +141,7 @@ function readInstanceJson(name: string, text: string) {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     return { problems: ['--config: expected a JSON object'] };
   }
-  const { ip_address: address, ...rest } = value as Readonly<Record<string, unknown>>;
+  const { ip_address: address, environ_digest: _digest, ...rest } = value as Readonly<Record<string, unknown>>;
   const entry = address === undefined ? rest : { ...rest, ip_addresses: [address] };
   const processes = readConfig('--config', Buffer.from(JSON.stringify({ [name]: entry })), processesSchema);
   if (processes.kind === 'refused') return { problems: processes.problems.map(formatProblem) };

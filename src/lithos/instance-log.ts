@@ -6,7 +6,7 @@ import type { LogLimit, MasterConfig } from './config/master-config.ts';
 export type LogPlace = Pick<MasterConfig, 'stdioLogDir' | 'logLimit'>;
 
 /** `SANDBOX/PROCESS.N`; runs of commands are called `SANDBOX/cmd.NAME.PID`. */
-const instancePattern = /^[\w-]+\/[\w-]+\.\d+$/;
+const instancePattern = /^[\w@-]+\/[\w-]+\.\d+$/;
 
 /** The log of one instance; null for a run of a command, which prints to its caller. native/knot/instance_log.hpp. */
 export function instanceLogOf(stdioLogDir: string, name: string): string | null {

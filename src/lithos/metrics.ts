@@ -1,6 +1,6 @@
 import { closeSync, openSync, renameSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { endianness } from 'node:os';
-import type { Counts, State } from './supervise/state.ts';
+import { type Counts, countsKey, type State } from './supervise/state.ts';
 
 /** A metric of the tree. */
 export interface Metric {
@@ -29,7 +29,7 @@ export function metricsOf(state: State, totals: Totals, node: string | null): re
   const instances = [...state.instances.values()];
   const running = new Map<string, number>();
   for (const { sandbox, process, phase } of instances) {
-    const key = `${sandbox}.${process}`;
+    const key = countsKey(sandbox, process);
     running.set(key, (running.get(key) ?? 0) + (phase === 'running' ? 1 : 0));
   }
   const sum = (pick: keyof Counts): number => [...state.counts.values()].reduce((all, counts) => all + counts[pick], 0);
@@ -59,7 +59,7 @@ export function metricsOf(state: State, totals: Totals, node: string | null): re
 export function openMetrics(metrics: readonly Metric[]): string {
   const families = new Map<string, string[]>();
   for (const { kind, labels, value } of metrics) {
-    const [, sandbox, process, what] = /^processes\.([\w-]+)\.([\w-]+)\.(\w+)$/.exec(labels.metric ?? '') ?? [];
+    const [, sandbox, process, what] = /^processes\.([\w@-]+)\.([\w-]+)\.(\w+)$/.exec(labels.metric ?? '') ?? [];
     const base = what === undefined ? (labels.metric ?? '').replace('.', '_') : `process_${what}`;
     const node = labels.node === undefined ? [] : [`node=${JSON.stringify(labels.node)}`];
     const own = what === undefined ? [] : [`sandbox="${sandbox}"`, `process="${process}"`];

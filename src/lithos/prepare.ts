@@ -38,6 +38,9 @@ function prepare(preparation: Preparation): string | null {
       mkdirSync(dirname(preparation.path), { recursive: true });
       writeFileSync(preparation.path, '', { flag: 'a', mode: 0o644 });
       return null;
+    case 'base':
+      mkdirSync(preparation.path, { recursive: true, mode: 0o755 });
+      return null;
     case 'folder': {
       const { base, path, mode, uid, gid, fresh } = preparation;
       if (fresh) rmSync(path, { recursive: true, force: true });

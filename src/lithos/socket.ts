@@ -1,13 +1,21 @@
 import { chmodSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
+import { parseShallowJson } from '../base/shallow-json.ts';
 import { containerAddon, isFailure } from '../native/container.ts';
+import { BadRequest } from './bad-request.ts';
+import type { CheckVerdicts, DoorTable } from './doors/api.ts';
+import { parseDoorTable, parseVerdicts } from './doors/requests.ts';
 import type { ExecRefusal } from './exec.ts';
 
 export interface SocketHandlers {
   status(): unknown;
   config(): unknown;
-  reload(): unknown;
+  reload(only?: string): unknown;
+  putDoors(table: DoorTable): void;
+  putChecks(verdicts: CheckVerdicts): void;
+  volumes(): unknown;
+  removeVolumes(sandbox: string): void;
   shutdown(): unknown;
   /** Null: there is no such instance. */
   restart(name: string, by: string): unknown;
@@ -26,20 +34,15 @@ export function serveSocket(path: string, controlUsers: readonly number[], handl
       reply.writeHead(code, { 'content-type': 'application/json' });
       reply.end(`${JSON.stringify(value)}\n`);
     };
-    asked.resume();
     const uid = peerOf(asked.socket);
     if (uid === null || !allowed.has(uid)) return answer(403, { error: `uid ${uid ?? 'unknown'} may not use this` });
-    const [path = '', query = ''] = (asked.url ?? '').split('?', 2);
-    const restarted = /^\/v1\/restart\/(.+)$/.exec(path)?.[1];
-    if (restarted !== undefined && asked.method === 'POST') {
-      const found = handlers.restart(restarted, senderOf(query));
-      return found === null ? answer(404, { error: `there is no ${restarted} to restart` }) : answer(200, found);
-    }
-    const methods = routes(handlers)[asked.url ?? ''];
+    const methods = routeOf(handlers, asked.url ?? '');
     if (methods === undefined) return answer(404, { error: `there is no ${asked.url}` });
     const handler = methods[asked.method ?? ''];
     if (handler === undefined) return answer(405, { error: `${asked.method} is not one of ${Object.keys(methods)}` });
-    answer(200, handler());
+    bodyOf(asked)
+      .then((body) => answer(200, handler(body) ?? {}))
+      .catch((error: Error) => answer(error instanceof BadRequest ? error.status : 500, { error: error.message }));
   });
   server.on('upgrade', (asked: IncomingMessage, socket: Socket, head: Buffer) => {
     socket.on('error', () => socket.destroy());
@@ -74,13 +77,51 @@ export function serveSocket(path: string, controlUsers: readonly number[], handl
   });
 }
 
-function routes(handlers: SocketHandlers): Readonly<Record<string, Readonly<Record<string, () => unknown>>>> {
-  return {
+type Methods = Readonly<Record<string, (body: string) => unknown>>;
+
+function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
+  const [path = '', query = ''] = url.split('?', 2);
+  const [, route = '', name = ''] = /^(\/v1\/\w+\/?)(.*)$/.exec(path) ?? [];
+  const restart = (): unknown => {
+    const found = handlers.restart(name, senderOf(query));
+    if (found === null) throw new BadRequest(`there is no ${name} to restart`, 404);
+    return found;
+  };
+  const routes: Readonly<Record<string, Methods>> = {
     '/v1/status': { GET: handlers.status },
     '/v1/config': { GET: handlers.config },
-    '/v1/reload': { POST: handlers.reload },
+    '/v1/reload': { POST: () => handlers.reload() },
+    '/v1/reload/NAME': { POST: () => handlers.reload(name) },
+    '/v1/restart/NAME': { POST: restart },
     '/v1/shutdown': { POST: handlers.shutdown },
+    '/v1/doors': { PUT: (body) => handlers.putDoors(parseDoorTable(jsonOf(body))) },
+    '/v1/checks': { PUT: (body) => handlers.putChecks(parseVerdicts(jsonOf(body))) },
+    '/v1/volumes': { GET: handlers.volumes },
+    '/v1/volumes/NAME': { DELETE: () => handlers.removeVolumes(name) },
   };
+  return routes[name === '' ? route : `${route}NAME`];
+}
+
+/** Enough for all doors with 30 hosts each. */
+const mostBodyBytes = 4 * 1024 * 1024;
+
+async function bodyOf(asked: IncomingMessage): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of asked as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    if (bytes <= mostBodyBytes) chunks.push(chunk);
+  }
+  if (bytes > mostBodyBytes) throw new BadRequest(`the body has more than ${mostBodyBytes} bytes`, 413);
+  return Buffer.concat(chunks).toString('utf8');
+}
+
+function jsonOf(body: string): unknown {
+  try {
+    return parseShallowJson(body);
+  } catch {
+    throw new BadRequest('the body is not JSON');
+  }
 }
 
 /** Returns the sender named by the agent, sanitised to a single line for the log. */

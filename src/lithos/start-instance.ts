@@ -1,6 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cgroups } from './cgroups.ts';
+import { withAddress } from './config/network-files.ts';
 import { openSecrets } from './config/secrets.ts';
 import type { DesiredInstance } from './desired.ts';
 import { type LogPlace, logWords, makeLogFolder } from './instance-log.ts';
@@ -27,6 +28,8 @@ export function readyInstance(
   { stateDir, cgroups, listeners, limitsRequired, logs }: StartPlace,
   instance: DesiredInstance,
   words: readonly string[] = [],
+  /** In the door network. */
+  address: string | null = null,
 ): { readonly plan: string; readonly fds: readonly number[] } | { readonly message: string } {
   const dir = stateDirOf(stateDir, instance.name);
   const secrets = join(dir, 'secrets');
@@ -39,7 +42,7 @@ export function readyInstance(
   }
   makeLogFolder(logs.stdioLogDir, instance.name);
   const plan = writeInstance(dir, instance, folders, [...sealed, ...words, ...logWords(logs, instance.name)]);
-  const refused = prepareInstance(instance);
+  const refused = prepareInstance(withAddress(instance, address));
   if (refused !== null) return refused;
   const opened = listeners.open(instance.sockets);
   if ('message' in opened) return opened;

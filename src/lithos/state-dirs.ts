@@ -149,7 +149,7 @@ function foldersOf(dir: string): readonly string[] {
   }
 }
 
-function readIfThere(path: string): string | null {
+export function readIfThere(path: string): string | null {
   try {
     return readFileSync(path, 'utf8');
   } catch {

@@ -82,6 +82,12 @@ export interface ContainerEnd {
   readonly memoryPressure: string | null;
 }
 
+/** The end of a run for which no knot has reported anything. */
+export function failedEnd(subject: string, message: string, atMs: number, call = ''): ContainerEnd {
+  const failure = { step: 'start', call, subject, errno: 0, message };
+  return { atMs, exitCode: null, signal: null, failure, oomKilled: false, memoryPressure: null };
+}
+
 /** Parses a stored ContainerEnd. Returns null if it is invalid. */
 export function parseEnd(value: unknown): ContainerEnd | null {
   if (typeof value !== 'object' || value === null) return null;

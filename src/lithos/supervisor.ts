@@ -2,17 +2,22 @@ import { join } from 'node:path';
 import { replaceFile } from '../base/replace-file.ts';
 import { version } from '../base/version.ts';
 import { type ConfigProblem, formatProblem } from '../config/problem.ts';
+import { BadRequest } from './bad-request.ts';
 import { type Cgroups, openCgroups } from './cgroups.ts';
 import type { ReloadAnswer } from './client.ts';
-import { type LoadedConfigs, loadConfigs, planAgain } from './config/load-desired.ts';
+import { type LoadedConfigs, loadConfigs, planAgain, refusalTexts } from './config/load-desired.ts';
 import type { MasterConfig } from './config/master-config.ts';
+import { withAddress } from './config/network-files.ts';
+import type { SandboxConfig } from './config/sandbox.ts';
 import { openSecrets } from './config/secrets.ts';
 import { configLog } from './config-log.ts';
 import { dropDefinition, readDefinition } from './definition.ts';
 import type { DesiredInstance, DesiredState } from './desired.ts';
+import { type DoorNetwork, doorNetwork } from './doors/network.ts';
 import type { ExecTarget } from './exec.ts';
 import { fileFollower } from './follow-files.ts';
 import { instanceLogOf, sharedLogOf } from './instance-log.ts';
+import { earlierEnd, recordJob, recordJobStart, removeJobRecords } from './job-records.ts';
 import { encodeJournal, type Journal, writeJournal } from './journal.ts';
 import { adoptKnot, alreadyRunning, type Knot, startKnot } from './knots.ts';
 import { limitLog, removeOldLogs } from './limit-logs.ts';
@@ -32,12 +37,20 @@ import {
   readStatus,
   stateDirOf,
 } from './state-dirs.ts';
-import type { ContainerEnd, ContainerStatus, RestartAnswer, TreeStatus } from './status.ts';
+import {
+  type ContainerEnd,
+  type ContainerStatus,
+  failedEnd,
+  type RestartAnswer,
+  type TreeStatus,
+  type VolumeSizes,
+} from './status.ts';
 import { stillFailing } from './supervise/failing.ts';
-import { keptInstances } from './supervise/keep.ts';
+import { isRefused, keptInstances } from './supervise/keep.ts';
 import { type Effect, type Event, type Instance, initialState, type State } from './supervise/state.ts';
 import { knotGraceMs, nextDeadlineMs, step } from './supervise/step.ts';
 import type { TreeLog } from './tree-log.ts';
+import { removeVolumes, volumeMeter } from './volumes.ts';
 
 export interface SupervisorOptions {
   readonly master: MasterConfig;
@@ -55,11 +68,14 @@ export interface SupervisorOptions {
 }
 
 /** Connects step() to the clock, files and knots. */
-export interface Supervisor {
+export interface Supervisor extends Pick<DoorNetwork, 'putDoors' | 'putChecks'> {
   status(): TreeStatus;
   /** Returns the master config and the state derived from the other configs. */
   config(): unknown;
-  reload(): ReloadAnswer;
+  /** With `only`, the other sandboxes stay as they were loaded. */
+  reload(only?: string): ReloadAnswer;
+  volumes(): VolumeSizes;
+  removeVolumes(sandbox: string): void;
   /** Stops an instance so that it restarts. Returns null if it does not exist or could not be started again. */
   restart(name: string, by: string): RestartAnswer | null;
   /** Returns the target for running an additional program in a container. */
@@ -103,12 +119,17 @@ export function supervisor(options: SupervisorOptions): Supervisor {
   let cgroups: Cgroups | null = null;
   let state: State = { ...initialState, counts: journal.counts, remembered: journal.instances };
   let desired: DesiredState = { instances: [], problems: [], brokenSandboxes: [], refusals: [] };
-  let configs: LoadedConfigs = { desired, problems: [], sandboxes: [] };
+  let configs: LoadedConfigs = { desired, problems: [], sandboxes: [], patterns: new Map() };
   /** Names of instances that run with their last valid definition. */
   let kept: ReadonlySet<string> = new Set();
   let lookAgainAtMs = 0;
   const seenKills = new Map<string, number>();
   const followFiles = fileFollower();
+  const terminate = (name: string): void => knots.get(name)?.signal('SIGTERM');
+  const network = doorNetwork({ runtimeDir: master.runtimeDir, log, nowMs, drained: terminate });
+  const placed = (instance: DesiredInstance): DesiredInstance =>
+    withAddress(instance, network.addressOf(instance.name));
+  const measureVolumes = volumeMeter();
   let reloads = 0;
   let orphans = 0;
   let written = '';
@@ -128,6 +149,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       for (const effect of stepped.effects) attempt(effect);
     }
     stepping = false;
+    network.follow(state.instances);
     if (state.stopping && state.instances.size === 0) options.stopped();
   };
 
@@ -146,7 +168,10 @@ export function supervisor(options: SupervisorOptions): Supervisor {
         start(effect.instance);
         return;
       case 'stop':
-        knots.get(effect.name)?.signal('SIGTERM');
+        stop(effect.name);
+        return;
+      case 'record-job':
+        recordJob(effect.record, effect.end);
         return;
       case 'kill':
         knots.get(effect.name)?.signal('SIGKILL');
@@ -164,18 +189,17 @@ export function supervisor(options: SupervisorOptions): Supervisor {
 
   const dirOf = (name: string): string => stateDirOf(master.stateDir, name);
 
+  const stop = (name: string): void => {
+    const untilMs = network.drain(name);
+    // At a shutdown, the clients on this host are stopping too.
+    if (untilMs === null || state.stopping) terminate(name);
+    else dispatch({ kind: 'draining', name, untilMs });
+  };
+
   const start = (instance: DesiredInstance): void => {
     const { name } = instance;
     const fail = (message: string, call = ''): void => {
-      const failure = { step: 'start', call, subject: name, errno: 0, message };
-      const end: ContainerEnd = {
-        atMs: nowMs(),
-        exitCode: null,
-        signal: null,
-        failure,
-        oomKilled: false,
-        memoryPressure: null,
-      };
+      const end = failedEnd(name, message, nowMs(), call);
       dispatch({ kind: 'not-spawned', name, end, nowMs: nowMs() });
     };
     // An unknown knot has locked the state dir. Its files must not be changed.
@@ -186,7 +210,14 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     try {
       cgroupsToRemove.delete(instance.cgroupLeaf);
       const { stateDir, limitsRequired } = master;
-      const ready = readyInstance({ stateDir, cgroups, listeners, limitsRequired, logs: master }, instance);
+      if (instance.jobRecord !== undefined) recordJobStart(instance.jobRecord);
+      const words = network.admit(instance);
+      const ready = readyInstance(
+        { stateDir, cgroups, listeners, limitsRequired, logs: master },
+        instance,
+        words,
+        network.addressOf(name),
+      );
       if ('message' in ready) {
         fail(ready.message);
         return;
@@ -307,7 +338,9 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     timer = null;
     if (closed) return;
     readReports();
-    followFiles([...state.instances.values()].flatMap((each) => (each.knot && each.desired ? [each.desired] : [])));
+    followFiles(
+      [...state.instances.values()].flatMap((each) => (each.knot && each.desired ? [placed(each.desired)] : [])),
+    );
     lookForKills();
     limitLogs();
     lookAgain();
@@ -374,9 +407,34 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     timer = setTimeout(tick, wait);
   };
 
-  const configure = (): void => {
-    configs = loadConfigs(master);
-    follow([]);
+  const configure = (only?: string): void => {
+    const unchanged = only === undefined ? [] : configs.sandboxes.filter(({ name }) => name !== only);
+    const known = only === undefined ? [] : desired.problems;
+    configs = loadConfigs(master, { claimsIds: true, unchanged });
+    const all = [...configs.patterns.values(), ...configs.sandboxes.flatMap(({ config }) => config ?? [])];
+    if (all.some((each) => each.doorNetwork !== null)) network.enable();
+    follow(known);
+    forgetJobs(all);
+  };
+
+  const endedJobs = (): ReadonlyMap<string, ContainerEnd> =>
+    new Map(
+      desired.instances.flatMap(({ name, jobRecord }) => {
+        const end =
+          jobRecord === undefined || state.instances.has(name) ? null : earlierEnd(jobRecord, dirOf(name), nowMs());
+        return end === null ? [] : [[name, end]];
+      }),
+    );
+
+  const forgetJobs = (sandboxes: readonly SandboxConfig[]): void => {
+    const wanted = new Set(desired.instances.map(({ name }) => name));
+    const isKept = (sandbox: string, leaf: string): boolean =>
+      wanted.has(`${sandbox}/${leaf}`) || isRefused(desired.refusals, { sandbox, process: leaf.split('.')[0] ?? '' });
+    try {
+      for (const dir of new Set(sandboxes.flatMap(({ recordsDir }) => recordsDir ?? []))) removeJobRecords(dir, isKept);
+    } catch (error) {
+      log.warn(`records of jobs: ${error instanceof Error ? error.message : String(error)}`);
+    }
   };
 
   /** Polls, because no signal announces that an image has been copied or a disk has been mounted. */
@@ -407,11 +465,13 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     const told = new Set(known.map(formatProblem));
     for (const text of desired.problems.map(formatProblem)) if (!told.has(text)) log.error(text);
     try {
-      recordConfig?.(desired.instances, new Date(nowMs()));
+      // Periodic jobs would fill the log, and nobody rolls back to one.
+      const daemons = desired.instances.filter(({ jobRecord }) => jobRecord === undefined);
+      recordConfig?.(daemons, new Date(nowMs()));
     } catch (error) {
       log.warn(`config log: ${error instanceof Error ? error.message : String(error)}`);
     }
-    dispatch({ kind: 'configured', desired, nowMs: nowMs() });
+    dispatch({ kind: 'configured', desired, endedJobs: endedJobs(), nowMs: nowMs() });
     for (const each of state.instances.values()) {
       if (each.desired === null && each.stopSentAtMs !== null) dropDefinition(dirOf(each.name));
     }
@@ -421,6 +481,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
 
   const failingOf = (instance: Instance): Pick<ContainerStatus, 'failing' | 'lastOutput'> => {
     const failing = stillFailing(instance.failing, instance.program?.startedAtMs ?? null, nowMs());
+    if (instance.phase === 'ended') return { failing, lastOutput: readLastOutput(dirOf(instance.name)) };
     if (failing === null) return { failing };
     return {
       failing: { sinceMs: failing.sinceMs, ends: failing.ends },
@@ -453,12 +514,33 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     configRefused: kept.has(instance.name),
     allowsExec: allowsExec(instance.sandbox),
     cgroup: instance.knot === null ? null : (cgroups?.folderOf(leafOf(instance.name)) ?? null),
+    ...network.statusOf(instance.name),
   });
 
   return {
     remember,
     reap,
     reopenLogs,
+    putDoors: network.putDoors,
+    putChecks: network.putChecks,
+    volumes: () =>
+      measureVolumes(
+        new Map(
+          configs.sandboxes.flatMap(({ name, config }) => (config?.volumesDir ? [[name, config.volumesDir]] : [])),
+        ),
+      ),
+    removeVolumes(sandbox) {
+      // Commands have only a state dir, and a refused process starts as soon as its image arrives.
+      const names = [
+        ...state.instances.keys(),
+        ...instanceNames(master.stateDir),
+        ...Object.keys(refusalTexts(configs)),
+      ];
+      const user = names.find((name) => name.startsWith(`${sandbox}/`));
+      if (user !== undefined) throw new BadRequest(`${sandbox} still has containers: ${user}`);
+      removeVolumes(master, sandbox).catch((error: Error) => log.error(`volumes of ${sandbox}: ${error.message}`));
+      log.info(`${sandbox}: volumes removed`);
+    },
     start() {
       const warn = (text: string): void => log.warn(text);
       const { cgroupName: name, cgroupControllers: controllers } = master;
@@ -481,12 +563,15 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       containers: [...state.instances.values()].map(statusOf).sort(byName),
       problems: desired.problems,
       sockets: listeners.addresses(),
+      patterns: [...configs.patterns.keys()],
+      refused: refusalTexts(configs),
+      ...network.status(),
     }),
     config: () => ({ master, ...desired }),
-    reload() {
+    reload(only) {
       const before = snapshotOf(state);
       reloads += 1;
-      configure();
+      configure(only);
       const after = snapshotOf(state);
       const names = new Set([...before.keys(), ...after.keys()]);
       const changed = [...names].filter((name) => before.get(name) !== after.get(name)).sort();
@@ -496,12 +581,14 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     restart(name, by) {
       const instance = state.instances.get(name);
       if (instance === undefined || instance.desired === null || state.stopping) return null;
+      if (instance.desired.jobRecord !== undefined) throw new BadRequest(`${name} is a Job, which starts only once`);
+      const drainMs = instance.desired.network?.door?.drainMs ?? 0;
       log.info(`${name}: restart, requested by ${by}`);
       const killTimeoutMs = instance.knot === null ? 0 : instance.knot.killTimeoutMs + knotGraceMs;
       const before = statusOf(instance);
       dispatch({ kind: 'restart', name, nowMs: nowMs() });
       schedule();
-      return { before, withinMs: killTimeoutMs + instance.desired.restartTimeoutMs + startMs };
+      return { before, withinMs: drainMs + killTimeoutMs + instance.desired.restartTimeoutMs + startMs };
     },
     entranceOf(name) {
       const instance = state.instances.get(name);
@@ -523,6 +610,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       };
     },
     shutdown() {
+      for (const { name, stopSentAtMs } of state.instances.values()) if ((stopSentAtMs ?? 0) > nowMs()) terminate(name);
       dispatch({ kind: 'shutdown', nowMs: nowMs() });
       schedule();
     },
@@ -532,10 +620,12 @@ export function supervisor(options: SupervisorOptions): Supervisor {
         if (cgroupsToRemove.size > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, busyTickMs);
       }
       cgroups?.removeAll();
+      network.remove();
       metrics.remove();
     },
     close() {
       closed = true;
+      network.close();
       if (timer !== null) clearTimeout(timer);
     },
   };

@@ -7,6 +7,7 @@ import { checkAll } from './config/check.ts';
 import { loadOneSandbox, treeStarter } from './config/load-desired.ts';
 import { loadMaster } from './config/master.ts';
 import type { MasterConfig } from './config/master-config.ts';
+import { patternOf } from './config/pattern.ts';
 import { loadSandbox } from './config/sandbox.ts';
 
 export interface SwitchOptions {
@@ -22,12 +23,14 @@ export interface SwitchOptions {
 /** Exit code 0: the new config is in place; 1: nothing was changed. */
 export async function switchConfig(options: SwitchOptions): Promise<number> {
   const { sandbox, file, master: masterFile, verbose } = options;
-  const { problems } = checkAll(masterFile, { alternate: { sandbox, file: resolve(file) } });
+  const { problems, warnings } = checkAll(masterFile, { alternate: { sandbox, file: resolve(file) } });
   if (problems.length > 0) {
     for (const problem of problems) process.stderr.write(`${formatProblem(problem)}\n`);
     process.stderr.write(`lithos switch: nothing was changed\n`);
     return 1;
   }
+  const only = patternOf(sandbox) === null ? undefined : sandbox;
+  if (only !== undefined) for (const each of warnings) process.stderr.write(`warning: ${formatProblem(each)}\n`);
   const loaded = loadMaster(resolve(masterFile));
   if (loaded.kind === 'refused') return 1;
   if (options.plan) return tellPlan(loaded.master, sandbox, resolve(file));
@@ -39,7 +42,7 @@ export async function switchConfig(options: SwitchOptions): Promise<number> {
     process.stderr.write(`lithos switch: ${error instanceof Error ? error.message : String(error)}\n`);
     return 1;
   }
-  return tell(loaded.master, verbose);
+  return tell(loaded.master, verbose, only);
 }
 
 function targetOf(master: MasterConfig, sandbox: string): string | null {
@@ -82,9 +85,9 @@ async function tellPlan(master: MasterConfig, sandbox: string, file: string): Pr
 }
 
 /** A missing tree is only a warning, because the tree reads the file when it starts. */
-async function tell(master: MasterConfig, verbose: boolean): Promise<number> {
+async function tell(master: MasterConfig, verbose: boolean, only: string | undefined): Promise<number> {
   try {
-    const { changed } = await treeClient(join(master.runtimeDir, 'tree.sock')).reload();
+    const { changed } = await treeClient(join(master.runtimeDir, 'tree.sock')).reload(only);
     process.stdout.write(`${changed.length} instance${changed.length === 1 ? '' : 's'} changed\n`);
     if (verbose) for (const name of changed) process.stdout.write(`  ${name}\n`);
   } catch (error) {

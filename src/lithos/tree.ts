@@ -144,8 +144,8 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
 function socketHandlers(tree: Supervisor, again: () => void) {
   return {
     ...tree,
-    reload() {
-      const answer = tree.reload();
+    reload(only?: string) {
+      const answer = tree.reload(only);
       // Users expect the installed version of the program to read changed configs.
       if (programChanged()) setTimeout(again, answerMs);
       return answer;

@@ -254,6 +254,8 @@ export interface ContainerAddon {
   tryLock(path: string): number | null | NativeFailure;
   /** SO_PEERCRED of a connected unix socket. */
   peerCredentials(fd: number): { readonly pid: number; readonly uid: number; readonly gid: number } | NativeFailure;
+  /** Opens a non-blocking netlink(7) socket in the network namespace `net`, by default in that of this process. */
+  openNetlink(protocol: number, net?: number): number | NativeFailure;
   /** Creates a bridge in this process's network and brings it up. */
   createBridge(name: string, address: string, prefix: number): true | NativeFailure;
   /**

@@ -294,6 +294,10 @@ describe('a process', () => {
       instances: 3,
       ipAddresses: [],
       extraSecretsNamespaces: [],
+      environ: new Map(),
+      secretEnviron: new Map(),
+      door: null,
+      reaches: [],
     } as const;
     const json = instanceJson(
       {

@@ -46,7 +46,7 @@ interface LogText {
 export const msPerDay = 86_400_000;
 
 const rfc3339 = /^\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(?:\.\d+)?(?:[Zz]|[+-]\d\d:\d\d)$/;
-const rolledName = /^(?<sandbox>[\w-]+)\.log\.(?<time>.+)$/;
+const rolledName = /^(?<sandbox>[\w@-]+)\.log\.(?<time>.+)$/;
 
 /** A line is `TIME JSON`: an RFC 3339 time, a blank, and the processes by name. */
 export function parseConfigLogLine(line: string): ConfigLogEntry | { readonly problem: string } {

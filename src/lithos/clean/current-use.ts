@@ -34,7 +34,7 @@ export function currentUse(master: MasterConfig): CurrentUse {
   const sandboxes: SandboxUse[] = [];
   // Read this before the configs, which cover any container that starts in between.
   const running = runningImages(master.stateDir);
-  const found = sandboxNames(master.sandboxesDir);
+  const found = sandboxNames(master.sandboxesDir, master.processesDir);
   if ('unreadable' in found) {
     return { sandboxes, running, others, problems: [`${master.sandboxesDir}: ${found.unreadable}`] };
   }

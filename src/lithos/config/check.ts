@@ -3,18 +3,21 @@ import { readRegularFile } from '../../config/load.ts';
 import { type ConfigProblem, sortProblems } from '../../config/problem.ts';
 import { makeProblem } from '../../config/yaml-source.ts';
 import { addressOf } from '../listeners.ts';
+import { sandboxNamePattern } from './common.ts';
 import { readContainer } from './container.ts';
 import { folderProblems } from './host-folders.ts';
 import {
   type LoadedSandbox,
   type LoadOptions,
   loadOneSandbox,
+  loadPatterns,
   sandboxNames,
   treeStarter,
   withoutRepeats,
 } from './load-desired.ts';
 import { loadMaster } from './master.ts';
 import type { MasterConfig } from './master-config.ts';
+import { patternOf } from './pattern.ts';
 
 export interface CheckResult {
   /** Any of these makes the check fail. */
@@ -32,30 +35,52 @@ export function checkAll(masterPath: string, options: LoadOptions = {}): CheckRe
   const loaded = loadMaster(masterPath);
   if (loaded.kind === 'refused') return { problems: loaded.problems, warnings: [], summary: nothing };
   const { master } = loaded;
-  const found = sandboxNames(master.sandboxesDir);
+  const found = sandboxNames(master.sandboxesDir, master.processesDir);
   if ('unreadable' in found) {
     const problem = makeProblem(master.sandboxesDir, null, '', found.unreadable);
     return { problems: [...folderProblems(master), problem], warnings: [], summary: nothing };
   }
   const { alternate } = options;
+  const starter = treeStarter(master);
+  const pattern =
+    alternate !== undefined && sandboxNamePattern.test(alternate.sandbox) ? patternOf(alternate.sandbox) : null;
+  if (
+    alternate !== undefined &&
+    pattern !== null &&
+    [pattern, alternate.sandbox].some((name) => [...found.patterns, ...found.names].includes(name))
+  ) {
+    return checkMember(loadOneSandbox(master, alternate.sandbox, { starter, ...options }));
+  }
   if (alternate !== undefined && !found.names.includes(alternate.sandbox)) {
     const known = found.names.length === 0 ? 'there is none' : `known: ${found.names.join(', ')}`;
     const problem = makeProblem(master.sandboxesDir, null, '', `no sandbox ${alternate.sandbox}; ${known}`);
     return { problems: [problem], warnings: [], summary: nothing };
   }
-  const sandboxes = found.names.map((name) =>
-    loadOneSandbox(master, name, { starter: treeStarter(master), ...options }),
-  );
+  const sandboxes = found.names
+    .filter((name) => alternate === undefined || patternOf(name) === null)
+    .map((name) => loadOneSandbox(master, name, { starter, ...options }));
+  const patterns = loadPatterns(master, found.patterns);
   const instances = sandboxes.reduce((sum, each) => sum + each.instances.length, 0);
   return {
     problems: sortProblems([
       ...folderProblems(master),
       ...found.problems,
-      ...withoutRepeats(sandboxes.flatMap(({ problems }) => problems)),
+      ...withoutRepeats([patterns, ...sandboxes].flatMap(({ problems }) => problems)),
     ]),
     warnings: sortProblems([...sandboxes.flatMap(({ warnings }) => warnings), ...sharedAddresses(master, sandboxes)]),
     summary: `${sandboxes.length} sandbox(es), ${instances} instance(s)`,
   };
+}
+
+/**
+ * The sandboxes of a pattern belong to different tenants, and a scheduler writes their process configs. An image that
+ * cannot start must block neither other sandboxes nor the other entries of its file.
+ */
+function checkMember({ problems, refusals, instances }: LoadedSandbox): CheckResult {
+  const all = sortProblems(withoutRepeats(problems));
+  const summary = `1 sandbox(es), ${instances.length} instance(s)`;
+  const isUnusable = refusals.some(({ process }) => process === null);
+  return isUnusable ? { problems: all, warnings: [], summary } : { problems: [], warnings: all, summary };
 }
 
 /** If two sandboxes use the same socket, one tenant could get the other's connections. */

@@ -27,7 +27,7 @@ import { idMap, ipAddress } from './common.ts';
 const msPerSecond = 1000;
 
 /** Seconds with a fraction in the file, whole milliseconds in the result. */
-const duration = checked(decimal({ min: 0, max: 86_400 }, 'seconds'), (seconds) => ({
+export const duration = checked(decimal({ min: 0, max: 86_400 }, 'seconds'), (seconds) => ({
   value: Math.round(seconds * msPerSecond),
 }));
 
@@ -121,7 +121,7 @@ const variableName = matching(/^[\w.-]+$/, 'a variable name of letters, digits, 
 const program = checked(path, (value) =>
   value.split('/').includes('..') ? { problem: `${value}: .. is refused` } : { value },
 );
-const environmentName = matching(/^[^=\0]+$/, 'the name of an environment variable');
+export const environmentName = matching(/^[^=\0]+$/, 'the name of an environment variable');
 
 const oneFile = { mount: optional(nullable(boolean), null), 'copy-from-host': optional(boolean, true) } as const;
 

@@ -10,10 +10,11 @@ import { decideIdentity, hostIdsOf, type Identity } from './identity.ts';
 import { findImage, readInImage } from './image.ts';
 import type { MasterConfig } from './master-config.ts';
 import { type MountPlan, planMounts } from './mounts.ts';
-import { planNetworkFiles } from './network-files.ts';
+import { noAddress, planNetworkFiles } from './network-files.ts';
+import { networkWish, permissionProblems } from './permissions.ts';
 import { planPorts } from './ports.ts';
 import { imageNameProblem, instanceJson, type ProcessConfig } from './process.ts';
-import type { SandboxConfig } from './sandbox.ts';
+import { hasOwnNetwork, type SandboxConfig } from './sandbox.ts';
 import { planSecrets } from './secrets.ts';
 import { substitute, variableProblem } from './variables.ts';
 
@@ -76,7 +77,7 @@ export function planProcess(context: ProcessContext): Outcome {
 
   const problems: ConfigProblem[] = [...container.problems];
   const { kind } = container.value;
-  if (kind !== 'CommandOrDaemon' && kind !== process.kind) {
+  if (kind !== 'CommandOrDaemon' && kind !== process.kind && process.kind !== 'Job') {
     problems.push(
       processes.problemAt(
         `${processName}.kind`,
@@ -85,7 +86,7 @@ export function planProcess(context: ProcessContext): Outcome {
     );
   }
   problems.push(...variableProblems(context, container), ...substitutionProblems(context, container));
-  problems.push(...addressProblems(context));
+  problems.push(...addressProblems(context), ...permissionProblems(context, container));
   const secrets = planSecrets({ container, sandbox: sandbox.value, process, imageRoot: image.root });
   if ('problems' in secrets) problems.push(...secrets.problems);
   const { identity, problems: identityProblems } = decideIdentity(sandbox, container, context.starter);
@@ -116,13 +117,16 @@ function countOf({ sandbox, process }: ProcessContext): number {
 function addressProblems({ sandbox, processes, processName, process }: ProcessContext): readonly ConfigProblem[] {
   const bridged = sandbox.value.bridgedNetwork;
   const key = `${processName}.ip-addresses`;
+  if (sandbox.value.doorNetwork !== null && process.ipAddresses.length > 0) {
+    return [processes.problemAt(key, 'in a door-network, the tree gives out the addresses')];
+  }
   if (bridged === null) {
     return process.ipAddresses.length === 0
       ? []
       : [processes.problemAt(key, 'the sandbox has no bridged-network: containers use the host network')];
   }
-  if (process.kind === 'Daemon' && process.ipAddresses.length === 0 && process.instances > 0) {
-    return [processes.problemAt(key, 'missing; a Daemon in a bridged network needs an address per instance')];
+  if (process.kind !== 'Command' && process.ipAddresses.length === 0 && process.instances > 0) {
+    return [processes.problemAt(key, `missing; a ${process.kind} in a bridged network needs an address per instance`)];
   }
   const addresses: readonly string[] = process.ipAddresses;
   return addresses.flatMap((address, index) => {
@@ -150,11 +154,7 @@ function variableProblems(context: ProcessContext, container: LoadedContainer): 
       problems.push(processes.problemAt(key, `missing; ${container.file} declares it as !${type.tag}`));
       continue;
     }
-    const message = variableProblem(
-      type,
-      value,
-      sandbox.value.bridgedNetwork === null ? sandbox.value.allowTcpPorts : null,
-    );
+    const message = variableProblem(type, value, hasOwnNetwork(sandbox.value) ? null : sandbox.value.allowTcpPorts);
     if (message !== null) problems.push(processes.problemAt(key, message));
   }
   return problems;
@@ -216,7 +216,7 @@ function planInstance(
     devfsDir: master.devfsDir,
   });
   const bridged = sandbox.value.bridgedNetwork;
-  const address = bridged === null ? null : (process.ipAddresses[index] ?? '127.0.1.1');
+  const address = hasOwnNetwork(sandbox.value) ? (process.ipAddresses[index] ?? noAddress) : null;
   const hostname = hostnameOf(sandboxName, processName, command?.pid ?? number);
   const files = planNetworkFiles(sandbox.value, container, mounts.view, stateDir, { name: hostname, address });
   const values = valuesOf(context, container, name);
@@ -233,15 +233,21 @@ function planInstance(
   const expand = (text: string): string => (wholePid.test(text) ? programPid : substitute(text, values).text);
   const env = new Map([['TERM', starter.term]]);
   for (const [variable, text] of [...value.environ, ...ports.env]) env.set(variable, expand(text));
+  for (const [variable, text] of process.environ) env.set(variable, text);
+  for (const variable of process.secretEnviron.keys()) env.delete(variable);
   // Set last, so that no environ of a container changes them.
   for (const variable of ['LITHOS_NAME', 'LITHOS_CONFIG']) env.delete(variable);
   env.set('LITHOS_NAME', name).set('LITHOS_CONFIG', process.config);
 
+  const { doorNetwork, recordsDir } = sandbox.value;
+  const runsOnce = command !== null || process.kind === 'Job';
+  // In a door network, the tree adds the link at each start.
+  const unbridged = doorNetwork === null ? null : { bridge: null, afterSetup: [] };
   const planWords = encodePlan({
     name,
     killTimeoutMs: value.killTimeout,
-    // A Daemon must not end, so every end is a failure. A Command that returns 0 has succeeded.
-    normalExitCodes: command !== null && value.normalExitCodes.length === 0 ? [0] : value.normalExitCodes,
+    // A Daemon must not end, so every end is a failure. A Command or Job that returns 0 has succeeded.
+    normalExitCodes: runsOnce && value.normalExitCodes.length === 0 ? [0] : value.normalExitCodes,
     logFile: logFileOf(master, sandboxName, sandbox.value),
     logLevel: sandbox.value.logLevel ?? master.logLevel,
     output: {
@@ -251,13 +257,13 @@ function planInstance(
       files: master.stdioLogFiles,
     },
     interactive: command !== null && value.interactive,
-    restartInPlaceMs: command === null && value.restartProcessOnly ? value.restartTimeout : null,
+    restartInPlaceMs: !runsOnce && value.restartProcessOnly ? value.restartTimeout : null,
     root: imageRoot,
     idMappedRoot: sandbox.value.idmappedImage,
     hostname,
     cwd: value.workdir,
     ...identity,
-    network: bridged === null ? null : planNetwork(bridged, process.ipAddresses[index] ?? null),
+    network: bridged === null ? unbridged : planNetwork(bridged, process.ipAddresses[index] ?? null),
     treeSockets: ports.treeSockets,
     ownSockets: ports.ownSockets,
     capabilities: capabilitiesOf(sandbox.value),
@@ -286,7 +292,7 @@ function planInstance(
       restartTimeoutMs: value.restartTimeout,
       killTimeoutMs: value.killTimeout,
       restartTimeoutMaxMs: value.restartTimeoutMax ?? value.restartTimeout,
-      restartsInPlace: command === null && value.restartProcessOnly,
+      restartsInPlace: !runsOnce && value.restartProcessOnly,
       sockets: ports.treeSockets,
       secrets,
       limits: {
@@ -294,11 +300,13 @@ function planInstance(
         memoryHighBytes: value.memoryHigh,
         cpuShares: value.cpuShares,
         cpuCores: value.cpuLimit,
-        pids: value.pidsLimit,
+        pids: value.pidsLimit ?? sandbox.value.pidsLimit,
         ioWeight: value.ioWeight,
         ioMax: [...sandbox.value.ioMax].map(([device, limits]) => ({ device, ...limits })),
       },
       cgroupLeaf: `${sandboxName}:${leaf}.scope`,
+      ...networkWish(context),
+      ...(process.kind === 'Job' && recordsDir !== null ? { jobRecord: join(recordsDir, 'jobs', name) } : {}),
     },
   };
 }
@@ -326,7 +334,7 @@ function pidProblems(container: LoadedContainer): readonly ConfigProblem[] {
 
 /** `PROCESS-N.SANDBOX`, restricted to the characters of hostname(7). The sandbox part is truncated if needed. */
 export function hostnameOf(sandbox: string, process: string, index: number): string {
-  const clean = (text: string): string => text.replaceAll('_', '-').replace(/^-+|-+$/g, '') || 'x';
+  const clean = (text: string): string => text.replace(/[_@]/g, '-').replace(/^-+|-+$/g, '') || 'x';
   const own = `${clean(process).slice(0, mostHostnameBytes - 8)}-${index}`;
   return `${own}.${clean(sandbox)}`.slice(0, mostHostnameBytes).replace(/[-.]+$/, '');
 }

@@ -1,12 +1,14 @@
-import { type Dirent, readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { LoadedConfig } from '../../config/load.ts';
 import { type ConfigProblem, sortProblems } from '../../config/problem.ts';
 import { makeProblem } from '../../config/yaml-source.ts';
 import type { DesiredInstance, DesiredState, Refusal } from '../desired.ts';
-import { namePattern } from './common.ts';
+import { sandboxNamePattern } from './common.ts';
+import { claimIdRange } from './id-range.ts';
 import { type ProcessContext, planProcess, type Starter, shortfalls } from './instances.ts';
 import type { MasterConfig } from './master-config.ts';
+import { patternOf } from './pattern.ts';
 import { loadProcesses } from './process.ts';
 import { loadSandbox, type SandboxConfig } from './sandbox.ts';
 
@@ -15,6 +17,10 @@ export interface LoadOptions {
   readonly starter?: Starter;
   /** A replacement for one sandbox's process config, so that it can be checked before it is installed. */
   readonly alternate?: { readonly sandbox: string; readonly file: string };
+  /** Containers will be started, so sandboxes must claim their ranges of ids. */
+  readonly claimsIds?: boolean;
+  /** Results of an earlier load that are not read again. */
+  readonly unchanged?: LoadedConfigs['sandboxes'];
 }
 
 /** The result of planning one entry of a process config. */
@@ -40,6 +46,8 @@ export interface LoadedSandbox {
 
 interface ReadSandbox {
   readonly name: string;
+  /** Null if it is refused. */
+  readonly config: SandboxConfig | null;
   /** Problems in the config files themselves. */
   readonly problems: readonly ConfigProblem[];
   readonly warnings: readonly ConfigProblem[];
@@ -52,6 +60,8 @@ export interface LoadedConfigs {
   readonly desired: DesiredState;
   readonly problems: readonly ConfigProblem[];
   readonly sandboxes: readonly ReadSandbox[];
+  /** The valid patterns by name. */
+  readonly patterns: ReadonlyMap<string, SandboxConfig>;
 }
 
 const configSuffix = '.yaml';
@@ -79,28 +89,42 @@ export function treeStarter(master: MasterConfig): Starter {
   return own;
 }
 
-/** Returns the sorted names of a folder's `*.yaml` files. Ignores other entries. */
+function configNames(dir: string): readonly string[] {
+  // Editors and renderers leave hidden files behind while they write.
+  const files = readdirSync(dir).filter((file) => file.endsWith(configSuffix) && !file.startsWith('.'));
+  return files.map((file) => file.slice(0, -configSuffix.length)).sort();
+}
+
+/** Returns the sorted names of sandboxes and patterns. The sandboxes of patterns are found in `processesDir`. */
 export function sandboxNames(
   dir: string,
+  processesDir?: string,
 ):
-  | { readonly names: readonly string[]; readonly problems: readonly ConfigProblem[] }
+  | {
+      readonly names: readonly string[];
+      readonly patterns: readonly string[];
+      readonly problems: readonly ConfigProblem[];
+    }
   | { readonly unreadable: string } {
-  let entries: readonly Dirent[];
   try {
-    entries = readdirSync(dir, { withFileTypes: true });
+    const all = configNames(dir);
+    const patterns = all.filter((name) => patternOf(name) === name);
+    const hasMembers = patterns.length > 0 && processesDir !== undefined && existsSync(processesDir);
+    const members = hasMembers
+      ? configNames(processesDir).filter((name) => patterns.includes(patternOf(name) ?? ''))
+      : [];
+    const expected = 'expected a file name of letters, digits, _ and -';
+    return {
+      names: [...new Set([...all, ...members])].filter((name) => sandboxNamePattern.test(name)).sort(),
+      patterns,
+      problems: all
+        .filter((name) => !sandboxNamePattern.test(name) && !patterns.includes(name))
+        .map((name) => makeProblem(join(dir, `${name}${configSuffix}`), null, '', expected)),
+    };
   } catch (error) {
-    return { unreadable: `cannot be read (${(error as NodeJS.ErrnoException).code})` };
+    const { code, path } = error as NodeJS.ErrnoException;
+    return { unreadable: `${path === dir ? '' : `${path} `}cannot be read (${code})` };
   }
-  const names: string[] = [];
-  const problems: ConfigProblem[] = [];
-  for (const { name: file } of entries) {
-    // Editors and renderers leave hidden files behind while they write.
-    if (!file.endsWith(configSuffix) || file.startsWith('.')) continue;
-    const name = file.slice(0, -configSuffix.length);
-    if (namePattern.test(name)) names.push(name);
-    else problems.push(makeProblem(join(dir, file), null, '', 'expected a file name of letters, digits, _ and -'));
-  }
-  return { names: names.sort(), problems };
 }
 
 /** One sandbox with its process config and the container configs in its images. */
@@ -111,6 +135,7 @@ export function loadOneSandbox(master: MasterConfig, name: string, options: Load
 function nothingOf(name: string): ReadSandbox {
   return {
     name,
+    config: null,
     problems: [],
     warnings: [],
     processes: [],
@@ -129,7 +154,10 @@ function readSandbox(master: MasterConfig, name: string, options: LoadOptions): 
     const own = more.filter(({ key, line }) => line > 0 || (key !== 'user-id' && key !== 'group-id'));
     return { ...nothing, problems: [...loaded.problems, ...own] };
   }
-  return readProcesses(master, name, loaded, options);
+  const read = readProcesses(master, name, loaded, options);
+  const unclaimed = options.claimsIds && read.processes.length > 0 ? claimIdRange(loaded.value, name) : null;
+  if (unclaimed !== null) return { ...nothing, problems: [loaded.problemAt('id-ranges', unclaimed)] };
+  return { ...read, config: loaded.value };
 }
 
 function readProcesses(
@@ -185,15 +213,58 @@ function resultOf({ name, problems, warnings, refusals, processes }: ReadSandbox
  * have a folder in state-dir are refused, so that nothing is stopped by mistake.
  */
 export function loadConfigs(master: MasterConfig, options: LoadOptions = {}): LoadedConfigs {
-  const found = sandboxNames(master.sandboxesDir);
+  const found = sandboxNames(master.sandboxesDir, master.processesDir);
   if ('unreadable' in found) {
     const problems = [makeProblem(master.sandboxesDir, null, '', found.unreadable)];
     const known = foldersOf(master.stateDir);
     const refusals = known.map((sandbox) => ({ sandbox, process: null }));
-    return { problems, sandboxes: [], desired: { instances: [], problems, brokenSandboxes: known, refusals } };
+    return {
+      problems,
+      sandboxes: [],
+      patterns: new Map(),
+      desired: { instances: [], problems, brokenSandboxes: known, refusals },
+    };
   }
-  const sandboxes = found.names.map((name) => readSandbox(master, name, options));
-  return { problems: found.problems, sandboxes, desired: desiredOf(found.problems, sandboxes) };
+  const unchanged = new Map(options.unchanged?.map((each) => [each.name, each]));
+  const sandboxes = found.names.map((name) => unchanged.get(name) ?? readSandbox(master, name, options));
+  const read = loadPatterns(master, found.patterns);
+  const problems = [...found.problems, ...read.problems];
+  return { problems, sandboxes, patterns: read.patterns, desired: desiredOf(problems, sandboxes) };
+}
+
+export function loadPatterns(
+  master: MasterConfig,
+  names: readonly string[],
+): Pick<LoadedConfigs, 'patterns' | 'problems'> {
+  const patterns = new Map<string, SandboxConfig>();
+  const problems: ConfigProblem[] = [];
+  for (const name of names) {
+    const loaded = loadSandbox(join(master.sandboxesDir, `${name}${configSuffix}`));
+    if (loaded.kind === 'refused') problems.push(...loaded.problems);
+    else patterns.set(name, loaded.value);
+  }
+  return { patterns, problems };
+}
+
+/** Why processes cannot be started, by `SANDBOX/PROCESS`. */
+export function refusalTexts({ sandboxes }: LoadedConfigs): Readonly<Record<string, string>> {
+  const texts: Record<string, string> = {};
+  for (const { name, problems, refusals, processes } of sandboxes) {
+    const tell = (process: string, own: readonly ConfigProblem[]): void => {
+      texts[`${name}/${process}`] = own
+        .map(({ key, message }) => (key === '' ? message : `${key}: ${message}`))
+        .join('; ');
+    };
+    for (const { process } of refusals) {
+      if (process !== null)
+        tell(
+          process,
+          problems.filter(({ key }) => key === '' || key.split('.')[0] === process),
+        );
+    }
+    for (const each of processes) if (each.isRefused) tell(each.context.processName, each.problems);
+  }
+  return texts;
 }
 
 export function loadDesired(master: MasterConfig, options: LoadOptions = {}): DesiredState {
@@ -225,7 +296,7 @@ function desiredOf(problems: readonly ConfigProblem[], sandboxes: readonly ReadS
   const own = (each: LoadedSandbox): readonly ConfigProblem[] => [...each.problems, ...each.warnings];
   return {
     instances: results.flatMap(({ instances }) => instances),
-    problems: sortProblems([...problems, ...withoutRepeats(results.flatMap(own))]),
+    problems: sortProblems(withoutRepeats([...problems, ...results.flatMap(own)])),
     brokenSandboxes: results.filter((each) => own(each).length > 0).map(({ name }) => name),
     refusals: results.flatMap(({ refusals }) => refusals),
   };

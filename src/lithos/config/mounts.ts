@@ -8,7 +8,7 @@ import type { Mount } from '../../native/container.ts';
 import type { Preparation } from '../desired.ts';
 import type { ContainerConfig, Volume } from './container.ts';
 import { type Identity, outside } from './identity.ts';
-import type { SandboxConfig } from './sandbox.ts';
+import { type SandboxConfig, volumesPath } from './sandbox.ts';
 
 export interface MountPlan {
   /** The standard mounts, followed by the volumes in order of mount point length. */
@@ -174,6 +174,9 @@ function hostSource(
     return { problem: `Can't find volume for ${virtual} in ${key} of ${context.sandbox.file}` };
   }
   const rest = virtual.slice(found.virtual === '/' ? 0 : found.virtual.length);
+  if (persistent !== null && found.virtual === volumesPath && context.sandbox.value.volumesDir !== null) {
+    return ownVolume(context, found.host, rest);
+  }
   let base: string;
   try {
     base = realpathSync(found.host);
@@ -206,6 +209,22 @@ function hostSource(
     mounted: { kind: 'bind', source, exec },
     isFolder,
     preparations: folderWish === null ? [beneath] : [folderWish, beneath],
+  };
+}
+
+/** A folder in `volumes-dir`. Its first start creates it for the user of the container. */
+function ownVolume(context: MountContext, base: string, rest: string): Source | { readonly problem: string } {
+  if (rest.length < 2) return { problem: `expected ${volumesPath}/NAME` };
+  const source = join(base, rest);
+  const { uid: user, gid: group } = context.identity;
+  const folder = folderPreparation(context, { mode: 0o700, user, group }, base, source, false);
+  if ('problem' in folder) return folder;
+  const idMapped = isIdMapped(context.sandbox.value, source);
+  return {
+    mount: { kind: 'bind', source, readonly: false, exec: false, base, idMapped },
+    mounted: { kind: 'made' },
+    isFolder: true,
+    preparations: [{ kind: 'base', path: base }, folder],
   };
 }
 

@@ -5,11 +5,13 @@ import type { LoadedConfig } from '../../config/load.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import { resolveInView, type View } from '../../config/view.ts';
 import type { Mount } from '../../native/container.ts';
-import type { Preparation } from '../desired.ts';
+import type { DesiredInstance, Preparation } from '../desired.ts';
 import type { ContainerConfig } from './container.ts';
 import type { SandboxConfig } from './sandbox.ts';
 
 const fileMode = 0o644;
+/** Stands for a container that has its own network but no configured address. */
+export const noAddress = '127.0.1.1';
 
 interface NetworkFiles {
   readonly mounts: readonly Mount[];
@@ -43,14 +45,15 @@ export function planNetworkFiles(
     if (mount === false) return;
     const place = resolveInView(view, target);
     // A path that resolves to itself has no symbolic link in it.
-    const missing = place.kind === 'refused' ? missingFile(view, name) : null;
+    const missing = place.kind === 'refused' && sandbox.modifyImages ? missingFile(view, name) : null;
     if (missing !== null) preparations.push({ kind: 'mount-point', path: missing });
     else if (place.kind !== 'found' || place.path !== target || !place.stats.isFile()) {
       if (mount === true) problems.push(container.problemAt(`${key}.mount`, `${target} is not a valid mount point`));
       return;
     }
     const source = join(stateDir, name);
-    preparations.push({ kind: 'file', path: source, copyFrom, append, mode: fileMode });
+    const via = name === 'resolv.conf' && sandbox.doorNetwork !== null ? { viaGateway: true as const } : {};
+    preparations.push({ kind: 'file', path: source, copyFrom, append, mode: fileMode, ...via });
     mounts.push({ kind: 'bind', source, target, readonly: true, exec: false });
   };
   const hostsCopy = hostsFile.copyFromHost ? sandbox.hostsFile : null;
@@ -60,6 +63,15 @@ export function planNetworkFiles(
     add('resolv.conf', 'resolv-conf', resolvConf.mount, copy, '');
   }
   return { mounts, preparations, problems };
+}
+
+/** Puts the address that the tree has given to an instance into its hosts file. */
+export function withAddress(instance: DesiredInstance, address: string | null): DesiredInstance {
+  if (address === null) return instance;
+  const preparations = instance.preparations.map((each) =>
+    each.kind === 'file' ? { ...each, append: each.append.replaceAll(`${noAddress} `, `${address} `) } : each,
+  );
+  return { ...instance, preparations };
 }
 
 /** Returns the host path at which to create a file of the image's /etc. Null if it exists or the image is read-only. */

@@ -2,7 +2,7 @@ import type { ConfigProblem } from '../../config/problem.ts';
 import type { TreeSocket } from '../plan.ts';
 import { inRanges } from './common.ts';
 import type { LoadedContainer, TcpPort } from './container.ts';
-import type { SandboxConfig } from './sandbox.ts';
+import { hasOwnNetwork, type SandboxConfig } from './sandbox.ts';
 import { substitute, type Variables } from './variables.ts';
 
 /** The listening sockets of one container and their variables for socket activation (sd_listen_fds(3)). */
@@ -37,7 +37,7 @@ export function planPorts(
   programPid: string,
 ): PortPlan {
   const problems: ConfigProblem[] = [];
-  const bridged = sandbox.bridgedNetwork !== null;
+  const bridged = hasOwnNetwork(sandbox);
   const activated = [...container.value.variables]
     .flatMap(([name, type]) => (type.tag === 'TcpPort' && type.value.activation === 'systemd' ? [name] : []))
     .sort();

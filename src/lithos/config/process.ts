@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { type LoadedConfig, type RefusedConfig, readRegularFile, readSource } from '../../config/load.ts';
 import { plainAbsolutePath } from '../../config/paths.ts';
 import type { ConfigProblem, Position } from '../../config/problem.ts';
@@ -6,29 +7,50 @@ import {
   integer,
   invalid,
   matching,
+  nullable,
   oneOf,
   type Schema,
+  scalar,
   startReading,
   text,
   type ValueOf,
 } from '../../config/schema.ts';
 import { makeProblem, parseYaml, type YamlSource } from '../../config/yaml-source.ts';
+import { doorPorts } from '../doors/api.ts';
+import { parseNetwork } from '../doors/networks.ts';
 import { configName, ipAddress, namePattern } from './common.ts';
+import { duration, environmentName, secretsSchema } from './container.ts';
 
 const secretsNamespace = matching(/^[a-zA-Z0-9_.-]*$/, 'a name of letters, digits, _, . and -');
 
 /** A typo must not start a million containers. */
 export const mostInstances = 10_000;
 
+const door = record('a door', {
+  port: required(integer({ min: doorPorts.first, max: doorPorts.last }, 'a port')),
+  // Null: the port on which the program listens.
+  target: optional(nullable(integer({ min: 1, max: 65_535 }, 'a port')), null),
+  drain: optional(duration, 30_000),
+});
+
+const reached = scalar('an IPv4 network as 10.0.3.0/24, or a door as SANDBOX/NAME', (value) =>
+  parseNetwork(value) !== null || /^[\w-]+(?:@[\w-]+)?\/[\w-]+$/.test(value) ? value : null,
+);
+
 /** The keys of a process config with their defaults. */
 export const processSchema = record('process config', {
-  kind: optional(oneOf(['Daemon', 'Command']), 'Daemon'),
+  kind: optional(oneOf(['Daemon', 'Command', 'Job']), 'Daemon'),
   image: required(text),
   config: required(plainAbsolutePath),
   instances: optional(integer({ min: 0, max: mostInstances }), 1),
   variables: optional(mapping(text, text), new Map<string, string>()),
   'ip-addresses': optional(list(ipAddress), []),
   'extra-secrets-namespaces': optional(list(secretsNamespace), []),
+  // Extensions that the sandbox has to allow.
+  environ: optional(mapping(environmentName, text), new Map<string, string>()),
+  'secret-environ': optional(secretsSchema, new Map<string, readonly string[]>()),
+  door: optional(nullable(door), null),
+  reaches: optional(list(reached), []),
 });
 
 export type ProcessConfig = ValueOf<typeof processSchema>;
@@ -121,6 +143,14 @@ export function instanceJson(config: ProcessConfig, index: number): string {
     ...(variables.length === 0 ? [] : [`"variables":{${variables.join(',')}}`]),
     ...(namespaces.length === 0 ? [] : [`"extra_secrets_namespaces":${JSON.stringify(namespaces)}`]),
     ...(address === undefined ? [] : [`"ip_address":${JSON.stringify(address)}`]),
+    ...environDigest(config),
     `"kind":${JSON.stringify(config.kind)}`,
   ].join(',')}}`;
+}
+
+/** A digest, because the text is logged. A Job has none: stopping it for a change could not apply that change. */
+function environDigest({ kind, environ, secretEnviron }: ProcessConfig): readonly string[] {
+  if (kind === 'Job' || environ.size + secretEnviron.size === 0) return [];
+  const entries = [...environ, ...secretEnviron].map((entry) => JSON.stringify(entry)).sort();
+  return [`"environ_digest":"${createHash('sha256').update(entries.join()).digest('hex').slice(0, 32)}"`];
 }

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
-import { idNumber, idRanges } from '../../config/ids.ts';
-import { type LoadedConfig, loadConfig, type RefusedConfig } from '../../config/load.ts';
+import { basename } from 'node:path';
+import { greatestId, idNumber, idRanges } from '../../config/ids.ts';
+import { type LoadedConfig, type RefusedConfig, readConfig, readRegularFile } from '../../config/load.ts';
 import { plainAbsolutePath } from '../../config/paths.ts';
 import { list, mapping, optional, record, required } from '../../config/record.ts';
 import {
@@ -16,8 +17,12 @@ import {
   text,
   type ValueOf,
 } from '../../config/schema.ts';
+import { makeProblem } from '../../config/yaml-source.ts';
+import { parseNetwork } from '../doors/networks.ts';
 import { hostName, idMap, inRanges, ipAddress, mapId, portRanges } from './common.ts';
+import { findIdRange, idsPerRange } from './id-range.ts';
 import { logLevels } from './master-config.ts';
+import { definingFile, fillName, patternOf } from './pattern.ts';
 
 const secretsNamespace = matching(/^[a-zA-Z0-9_.-]*$/, 'a name of letters, digits, _, . and -');
 
@@ -44,6 +49,29 @@ const bridgedNetwork = record('a bridged network', {
   // Extension: containers of this sandbox can reach the gateway, but not other isolated containers.
   isolated: optional(boolean, false),
 });
+
+const doorNetwork = record('a door network', {
+  'host-ports': optional(portRanges, []),
+  'allow-networks': optional(
+    list(scalar('an IPv4 network as 10.0.0.0/8', (value) => (parseNetwork(value) === null ? null : value))),
+    [],
+  ),
+  'allow-sandboxes': optional(list(matching(/^[\w-]+(?:@[\w-]*)?$/, 'the name of a sandbox or a pattern')), []),
+});
+
+const rangesOfIds = checked(
+  record('ranges of ids', {
+    first: required(integer({ min: idsPerRange, max: greatestId }, 'an id')),
+    count: required(integer({ min: 1, max: idsPerRange }, 'a count of ranges')),
+  }),
+  (value) =>
+    value.first + value.count * idsPerRange > greatestId + 1
+      ? { problem: `the last id is above ${greatestId}` }
+      : { value },
+);
+
+/** The path by which container configs name `volumes-dir`. */
+export const volumesPath = '/volumes';
 
 const perSecond = integer({ min: 1, max: Number.MAX_SAFE_INTEGER }, 'a number per second');
 
@@ -96,13 +124,33 @@ export const sandboxFields = record('sandbox config', {
   'io-max': optional(deviceLimits, new Map()),
   // Whether agents may run additional programs in containers. Only the tree uses it, so it is not in the plan.
   'allow-exec': optional(boolean, false),
+  'allow-environ': optional(boolean, false),
+  'door-network': optional(nullable(doorNetwork), null),
+  // What must survive a restart of the host: the owners of id ranges, and the Jobs that have started.
+  'records-dir': optional(nullable(plainAbsolutePath), null),
+  'id-ranges': optional(nullable(rangesOfIds), null),
+  'volumes-dir': optional(nullable(plainAbsolutePath), null),
+  'allow-remove-volumes': optional(boolean, false),
+  // Whether a missing /etc/hosts or /etc/resolv.conf may be created in an image.
+  'modify-images': optional(boolean, true),
+  // Default and maximum for containers.
+  'pids-limit': optional(nullable(integer({ min: 1, max: 4_194_304 }, 'processes')), null),
+  'require-memory-limit': optional(boolean, false),
 });
 
-export const sandboxSchema = checked(sandboxFields, (sandbox) => {
+export const sandboxSchema = checked(sandboxFields, (sandbox): { value: typeof sandbox } | { problem: string } => {
   if ((sandbox.uidMap.length === 0) !== (sandbox.gidMap.length === 0)) {
     return { problem: 'uid-map and gid-map: expected both or neither' };
   }
-  return { value: sandbox };
+  if (sandbox.doorNetwork !== null && sandbox.bridgedNetwork !== null) {
+    return { problem: 'door-network and bridged-network: expected at most one' };
+  }
+  if (sandbox.idRanges !== null && (sandbox.uidMap.length > 0 || sandbox.recordsDir === null)) {
+    return { problem: 'id-ranges: expected records-dir, and no uid-map or gid-map' };
+  }
+  if (sandbox.volumesDir === null) return { value: sandbox };
+  if (sandbox.writablePaths.has(volumesPath)) return { problem: `volumes-dir: writable-paths has ${volumesPath} too` };
+  return { value: { ...sandbox, writablePaths: new Map(sandbox.writablePaths).set(volumesPath, sandbox.volumesDir) } };
 });
 
 export type SandboxConfig = ValueOf<typeof sandboxSchema>;
@@ -112,12 +160,39 @@ export interface RefusedSandbox extends RefusedConfig {
   readonly read: LoadedConfig<SandboxConfig> | null;
 }
 
-/** Reads sandboxes/NAME.yaml, and applies the rules that need no other file. */
-export function loadSandbox(file: string): LoadedConfig<SandboxConfig> | RefusedSandbox {
-  const loaded = loadConfig(file, sandboxSchema);
+export function hasOwnNetwork({ bridgedNetwork, doorNetwork }: SandboxConfig): boolean {
+  return bridgedNetwork !== null || doorNetwork !== null;
+}
+
+/** Fills in the name and the range of ids. */
+function readSandbox(file: string, name: string): LoadedConfig<SandboxConfig> | RefusedConfig {
+  const bytes = readRegularFile(file);
+  if (typeof bytes === 'string') {
+    return { kind: 'refused', file, unreadable: true, problems: [makeProblem(file, null, '', bytes)] };
+  }
+  const loaded = readConfig(file, fillName(bytes, name), sandboxSchema);
+  if (loaded.kind === 'refused') return loaded;
+  const { idRanges: ranges, recordsDir } = loaded.value;
+  if (ranges === null || recordsDir === null) return loaded;
+  const outside = patternOf(name) === name ? ranges.first : findIdRange(recordsDir, ranges, name);
+  if (outside === null) {
+    const problem = loaded.problemAt('id-ranges.count', `no range is free for ${name}; see ${recordsDir}/ids`);
+    return { kind: 'refused', file, unreadable: false, problems: [problem] };
+  }
+  const map = [{ inside: 0, outside, count: idsPerRange }];
+  return { ...loaded, value: { ...loaded.value, uidMap: map, gidMap: map } };
+}
+
+/** Reads sandboxes/NAME.yaml or its pattern, and applies the rules that need no other file. */
+export function loadSandbox(own: string): LoadedConfig<SandboxConfig> | RefusedSandbox {
+  const file = definingFile(own);
+  const loaded = readSandbox(file, basename(own, '.yaml'));
   if (loaded.kind === 'refused') return { ...loaded, read: null };
   const { value, problemAt } = loaded;
   const problems = [];
+  if (file.endsWith('@.yaml') && value.configFile !== null) {
+    problems.push(problemAt('config-file', 'the process configs of a pattern are named after their sandboxes'));
+  }
   for (const [who, key, id, ranges, map] of [
     ['User', 'default-user', value.defaultUser, value.allowUsers, value.uidMap],
     ['Group', 'default-group', value.defaultGroup, value.allowGroups, value.gidMap],

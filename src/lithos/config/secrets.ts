@@ -23,20 +23,25 @@ export function planSecrets(
   const { container, sandbox, process } = context;
   const sealed = sealedOf(context);
   if ('problems' in sealed) return sealed;
-  if (sealed.values.size === 0) return { secrets: null };
+  const own = [...sealed.values].filter(([name]) => !process.environ.has(name) && !process.secretEnviron.has(name));
+  if (own.length + process.secretEnviron.size === 0) return { secrets: null };
   const refuse = (key: string, message: string) => ({ problems: [container.problemAt(key, message)] });
   if (sandbox.secretsPrivateKey === null) {
+    // permissionProblems reports this for the secrets of the process config.
+    if (own.length === 0) return { secrets: null };
     return refuse(sealed.key, 'secrets, but the sandbox has no secrets-private-key');
   }
   const secrets: SecretEnvironment = {
     keyFile: sandbox.secretsPrivateKey,
     namespaces: [...sandbox.secretsNamespaces, ...process.extraSecretsNamespaces],
-    values: sealed.values,
+    values: new Map([...own, ...process.secretEnviron]),
   };
   for (const name of sealed.values.keys()) {
     if (container.value.environ.has(name)) return refuse(`${sealed.key}.${name}`, 'environ has this name too');
   }
-  const opened = openSecrets(secrets);
+  // Those of the process config are opened only at the start: whoever writes that file cannot read the key.
+  if (own.length === 0) return { secrets };
+  const opened = openSecrets({ ...secrets, values: new Map(own) });
   if ('opened' in opened) return { secrets };
   return {
     problems: opened.problems.map(({ name, message }) =>

@@ -16,8 +16,10 @@ export interface DoorTable {
   readonly version: string;
   /** The address by which the other hosts know this one. Absent: the routes decide. */
   readonly address?: string;
-  /** Addresses of the other hosts that are not dead. Only these may connect to doors. */
+  /** Addresses of the other hosts. Only these may connect to doors. */
   readonly hosts: readonly string[];
+  /** Those of `hosts` that are down. Connections that doors have led there are aborted. */
+  readonly lost?: readonly string[];
   readonly doors: readonly Door[];
 }
 

@@ -171,7 +171,7 @@ export function planOf(words: readonly string[]): Plan | null {
   if (program === undefined || path === undefined || words.length !== 3) return null;
   if (basename(program) !== 'knot' || option !== '--plan') return null;
   const names =
-    /^(?<stateDir>\/.*)\/(?<sandbox>[\w-]+)\/(?<process>(?:cmd\.)?[\w-]+)\.(?<instance>\d{1,15})\/plan$/s.exec(
+    /^(?<stateDir>\/.*)\/(?<sandbox>[\w@-]+)\/(?<process>(?:cmd\.)?[\w-]+)\.(?<instance>\d{1,15})\/plan$/s.exec(
       path,
     )?.groups;
   if (names === undefined) return null;

@@ -60,7 +60,7 @@ export function parseTold(value: unknown): Told | null {
 }
 
 function containerOf(fields: Fields): ToldContainer | null {
-  const [, sandbox, process, instance] = /^([\w-]+)\/([\w-]+)\.(\d{1,15})$/.exec(textOf(fields.name)) ?? [];
+  const [, sandbox, process, instance] = /^([\w@-]+)\/([\w-]+)\.(\d{1,15})$/.exec(textOf(fields.name)) ?? [];
   if (sandbox === undefined || process === undefined || instance === undefined) return null;
   return {
     name: textOf(fields.name),

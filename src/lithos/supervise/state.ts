@@ -1,3 +1,4 @@
+import { patternOf } from '../config/pattern.ts';
 import type { DesiredInstance, DesiredState } from '../desired.ts';
 import type { KnotStatus } from '../knot-status.ts';
 import type { ContainerEnd, ContainerPhase } from '../status.ts';
@@ -24,7 +25,7 @@ export interface Instance {
   readonly knot: LiveKnot | null;
   /** The program; null until the knot has reported it. */
   readonly program: { readonly pid: number; readonly startTime: number; readonly startedAtMs: number } | null;
-  /** When the stop signal was sent; it is sent once. */
+  /** When the stop signal was sent, or at the latest will be after draining. It is sent once. */
   readonly stopSentAtMs: number | null;
   readonly killSent: boolean;
   readonly adopted: boolean;
@@ -50,6 +51,11 @@ export interface Counts {
 }
 
 export const noCounts: Counts = { started: 0, deaths: 0, failures: 0, oomKills: 0 };
+
+/** The sandboxes of a pattern are counted as a whole, because a scheduler keeps giving their processes new names. */
+export function countsKey(sandbox: string, process: string): string {
+  return `${sandbox}.${patternOf(sandbox) === null ? process : 'all'}`;
+}
 
 /** What an earlier tree knew of an instance. */
 export interface Remembered {
@@ -88,7 +94,15 @@ export interface FoundKnot {
 
 export type Event =
   | { readonly kind: 'found'; readonly knots: readonly FoundKnot[]; readonly nowMs: number }
-  | { readonly kind: 'configured'; readonly desired: DesiredState; readonly nowMs: number }
+  | {
+      readonly kind: 'configured';
+      readonly desired: DesiredState;
+      /** By name: the Jobs that an earlier tree has run. */
+      readonly endedJobs?: ReadonlyMap<string, ContainerEnd>;
+      readonly nowMs: number;
+    }
+  /** The signal of a `stop` waits for open connections. */
+  | { readonly kind: 'draining'; readonly name: string; readonly untilMs: number }
   | { readonly kind: 'spawned'; readonly name: string; readonly knot: LiveKnot; readonly nowMs: number }
   /** Spawning failed, for example for lack of a state dir, memory or the executable. */
   | { readonly kind: 'not-spawned'; readonly name: string; readonly end: ContainerEnd; readonly nowMs: number }
@@ -116,6 +130,7 @@ export type Effect =
   | { readonly kind: 'kill'; readonly name: string }
   /** The instance will not run again. Remove its state dir and cgroup. */
   | { readonly kind: 'forget'; readonly name: string }
+  | { readonly kind: 'record-job'; readonly record: string; readonly end: ContainerEnd }
   | { readonly kind: 'say'; readonly level: 'info' | 'warn' | 'error'; readonly text: string };
 
 export interface Step {

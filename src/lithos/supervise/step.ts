@@ -1,10 +1,11 @@
-import type { DesiredInstance, DesiredState } from '../desired.ts';
+import type { DesiredInstance } from '../desired.ts';
 import type { KnotStatus } from '../knot-status.ts';
 import type { ContainerEnd } from '../status.ts';
 import { failedAgain } from './failing.ts';
 import { isRefused } from './keep.ts';
 import {
   type Counts,
+  countsKey,
   type Effect,
   type Event,
   type FoundKnot,
@@ -25,13 +26,16 @@ const sigterm = 15;
  * - At most one knot per name is requested at a time.
  * - Two starts of a name are at least its restart-timeout apart.
  * - A knot that runs the desired definition gets no signal.
+ * - A Job is started at most once.
  */
 export function step(state: State, event: Event): Step {
   switch (event.kind) {
     case 'found':
       return found(state, event.knots, event.nowMs);
     case 'configured':
-      return then(configured(state, event.desired, event.nowMs), event.nowMs);
+      return then(configured(state, event), event.nowMs);
+    case 'draining':
+      return draining(state, event.name, event.untilMs);
     case 'spawned':
       return spawned(state, event.name, event.knot, event.nowMs);
     case 'not-spawned':
@@ -105,7 +109,12 @@ function running(state: State, name: string, status: KnotStatus): Step {
   return done(put(counted, next));
 }
 
-function endOf(status: KnotStatus | null, atMs: number): ContainerEnd {
+function draining(state: State, name: string, untilMs: number): Step {
+  const instance = state.instances.get(name);
+  return done(instance?.phase === 'stopping' ? put(state, { ...instance, stopSentAtMs: untilMs }) : state);
+}
+
+export function endOf(status: KnotStatus | null, atMs: number): ContainerEnd {
   return {
     atMs,
     exitCode: status?.exitCode ?? null,
@@ -159,14 +168,22 @@ function found(state: State, knots: readonly FoundKnot[], nowMs: number): Step {
   return { state: next, effects };
 }
 
-function configured(state: State, { instances: desired, refusals }: DesiredState, nowMs: number): Step {
+function configured(state: State, event: Event & { readonly kind: 'configured' }): Step {
+  const { instances: desired, refusals } = event.desired;
+  const { nowMs } = event;
   if (state.stopping) return done(state);
   let next = state;
   const effects: Effect[] = [];
   for (const wanted of desired) {
     const instance = state.instances.get(wanted.name);
     if (instance === undefined) {
-      next = put(next, newInstance(wanted, state.remembered.get(wanted.name), nowMs));
+      const fresh = newInstance(wanted, state.remembered.get(wanted.name), nowMs);
+      const lastEnd = event.endedJobs?.get(wanted.name);
+      const added = lastEnd === undefined ? done(put(next, fresh)) : afterEnd(next, { ...fresh, lastEnd }, nowMs);
+      next = added.state;
+      effects.push(...added.effects);
+    } else if (instance.phase === 'ended' && wanted.jobRecord === undefined) {
+      next = put(next, newInstance(wanted, undefined, nowMs));
     } else if (instance.knot === null || instance.knot.instanceJson === wanted.instanceJson) {
       next = put(next, { ...instance, desired: wanted });
     } else {
@@ -238,6 +255,7 @@ function restart(state: State, name: string, nowMs: number): Step {
   const instance = state.instances.get(name);
   // Without a definition it could not be started again.
   if (instance === undefined || instance.desired === null || state.stopping) return done(state);
+  if (instance.desired.jobRecord !== undefined) return done(state);
   const fresh: Instance = { ...instance, gapMs: null };
   if (instance.phase === 'waiting') {
     const nextStartAtMs = earliestStart(instance.desired, instance.lastStartMs, null, nowMs);
@@ -332,22 +350,30 @@ function describeEnd(end: ContainerEnd, status: KnotStatus | null): string {
 }
 
 function afterEnd(state: State, instance: Instance, nowMs: number): Step {
-  const { desired } = instance;
+  const { desired, lastEnd: end } = instance;
+  const record = desired?.jobRecord;
+  const effects: readonly Effect[] = record === undefined || end === null ? [] : [{ kind: 'record-job', record, end }];
   if (desired === null || state.stopping) {
-    return { state: drop(state, instance.name), effects: [{ kind: 'forget', name: instance.name }] };
+    return { state: drop(state, instance.name), effects: [...effects, { kind: 'forget', name: instance.name }] };
+  }
+  const idle: Instance = {
+    ...instance,
+    knot: null,
+    program: null,
+    stopSentAtMs: null,
+    killSent: false,
+    adopted: false,
+    inPlace: 0,
+    oomKills: 0,
+  };
+  if (record !== undefined) {
+    return { state: put(state, { ...idle, phase: 'ended', nextStartAtMs: null, failing: null }), effects };
   }
   const gapMs = nextGapMs(instance, desired, nowMs);
   return done(
     put(state, {
-      ...instance,
+      ...idle,
       phase: 'waiting',
-      knot: null,
-      program: null,
-      stopSentAtMs: null,
-      killSent: false,
-      adopted: false,
-      inPlace: 0,
-      oomKills: 0,
       gapMs,
       nextStartAtMs: earliestStart(desired, instance.lastStartMs ?? 0, gapMs, nowMs),
     }),
@@ -355,7 +381,7 @@ function afterEnd(state: State, instance: Instance, nowMs: number): Step {
 }
 
 function count(state: State, { sandbox, process }: Instance, more: Partial<Counts>): State {
-  const key = `${sandbox}.${process}`;
+  const key = countsKey(sandbox, process);
   const { started, deaths, failures, oomKills } = state.counts.get(key) ?? noCounts;
   const next = {
     started: started + (more.started ?? 0),

@@ -1,6 +1,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../base/text-file.ts';
+import { isBelow } from '../../config/paths.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { currentUse } from '../../lithos/clean/current-use.ts';
 import { imageDirsOf, reasonToKeep } from '../../lithos/clean/image-dirs.ts';
@@ -62,14 +63,34 @@ function lithosUsage(share: Share, masterFile: string, nowMs: number): Usage {
   const { master } = loaded;
   const real = realpathSync(share.directory);
   const { sandboxes, running, others, problems } = currentUse(master);
-  const now = imageDirsOf(sandboxes, running, others).find(({ dir }) => dir === real);
+  const dirs = imageDirsOf(sandboxes, running, others);
+  const now = dirs.find(({ dir }) => dir === real);
+  const folderOf = (path: string): string => join(real, ...namesOf(path));
   const watch = [masterFile, master.sandboxesDir];
-  if (now === undefined) return { current: { ...unused, problems }, kept: unused, watch };
+  if (now === undefined) {
+    // The sandboxes of a pattern have their image folders below the share. Its own settings decide about old versions.
+    const below = dirs.filter(({ dir }) => isBelow(dir, real));
+    const roots = running.running.flatMap(({ name, roots }) =>
+      roots.map((root) => [root, `container ${name}`] as const),
+    );
+    const kept = new Map([
+      ...roots.filter(([root]) => isBelow(root, real)),
+      ...below.flatMap((each) => [...each.kept]),
+    ]);
+    const reason = (path: string): string | null =>
+      reasonToKeep({ kept }, folderOf(path)) ??
+      below.find(({ dir }) => isBelow(folderOf(path), dir))?.problems[0] ??
+      null;
+    return {
+      current: { reason, problems },
+      kept: unused,
+      watch: below.length > 0 ? [...watch, master.processesDir] : watch,
+    };
+  }
   const pasts = sandboxes
     .filter(({ sandbox }) => share.autoClean && now.sandboxes.includes(sandbox.name))
     .map(({ sandbox }) => ({ sandbox, ...pastImages(sandbox, master.configLogDir, history, nowMs) }));
   const [past = now] = imageDirsOf(pasts, running, others);
-  const folderOf = (path: string): string => join(real, ...namesOf(path));
   return {
     current: { reason: (path) => reasonToKeep(now, folderOf(path)), problems: [...problems, ...now.problems] },
     kept: {

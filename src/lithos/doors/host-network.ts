@@ -1,0 +1,51 @@
+import { networkInterfaces } from 'node:os';
+import { translatedPeer } from '../netlink/conntrack.ts';
+import { ensureBridge, removeLink } from '../netlink/links.ts';
+import { type NftTable, nftTable } from '../netlink/nft-table.ts';
+import { type Netlink, openNetlink, withNetlink } from '../netlink/socket.ts';
+import { abortSocket, tcpSockets } from '../netlink/tcp-sockets.ts';
+import { reuseWaitingPorts } from './forwarding.ts';
+import { containerNetwork, contains, gatewayAddresses, gatewayInterface } from './networks.ts';
+
+/** The kernel's part of the door network. It keeps working without a tree. */
+export interface HostNetwork extends NftTable {
+  /**
+   * Aborts the connections that doors have led to these hosts, from this host and from `containers`. A client that
+   * waits for an answer sends no packet that the filter could refuse.
+   */
+  abortConnections(hosts: ReadonlySet<string>, containers: readonly Netlink[]): void;
+}
+
+/** Throws if this host cannot have the network. */
+export function openHostNetwork(): HostNetwork {
+  if (process.geteuid?.() !== 0) throw new Error('the tree must run as root');
+  for (const [name, addresses = []] of Object.entries(networkInterfaces())) {
+    const used = addresses.find(
+      ({ address }) => contains(containerNetwork, address) && !name.startsWith('lithos'),
+    )?.address;
+    if (used !== undefined) throw new Error(`${name} has the address ${used}, but containers need ${containerNetwork}`);
+  }
+  // Reports a missing kernel module before the first container needs it.
+  withNetlink('sockets', (own) => tcpSockets(own, 'listening'));
+  ensureBridge(gatewayInterface, gatewayAddresses, 16);
+  reuseWaitingPorts();
+  // Stays open, because closing it waits until the kernel has freed deleted rules.
+  const netfilter = openNetlink('netfilter');
+  const table = nftTable(netfilter, 'lithos');
+  return {
+    ...table,
+    abortConnections: (hosts, containers) =>
+      withNetlink('sockets', (own) => {
+        for (const network of [own, ...containers]) {
+          for (const socket of tcpSockets(network, 'connected')) {
+            const target = gatewayAddresses.includes(socket.peer.host) ? translatedPeer(netfilter, socket) : null;
+            if (target !== null && hosts.has(target)) abortSocket(network, socket);
+          }
+        }
+      }),
+    remove() {
+      removeLink(gatewayInterface);
+      table.remove();
+    },
+  };
+}

@@ -1,0 +1,66 @@
+// The place of one instance in the door network, and the decisions about its door.
+import type { NetworkWish } from '../desired.ts';
+import type { TcpSocket } from '../netlink/tcp-sockets.ts';
+import type { CheckVerdicts } from './api.ts';
+import { linkPrefix } from './networks.ts';
+
+/** Lasts from the first start of an instance until it leaves the process config. */
+export interface Lease {
+  readonly name: string;
+  readonly sandbox: string;
+  readonly address: string;
+  /** The host's interface to the container. */
+  readonly link: string;
+  readonly wish: NetworkWish;
+  /** The container is starting or running. */
+  readonly isAlive: boolean;
+  /** The run that the fields below describe. */
+  readonly pid: number | null;
+  readonly port: number | null;
+  readonly isOpen: boolean;
+  /** Null unless it drains. */
+  readonly drainUntilMs: number | null;
+}
+
+export const noRun = { pid: null, port: null, isOpen: false, drainUntilMs: null } as const;
+
+/** 10.82.1.0 to 10.82.254.255. */
+const addressCount = 254 * 256;
+
+/**
+ * Addresses are reused as late as possible, because tracked connections outlive their container. Interface names are
+ * reused as early as possible, because each is a series in the host's metrics.
+ */
+export function freePlace(
+  leases: readonly Pick<Lease, 'address' | 'link'>[],
+  cursor: number,
+): { readonly address: string; readonly link: string; readonly cursor: number } {
+  const taken = new Set(leases.flatMap(({ address, link }) => [address, link]));
+  let slot = 1;
+  while (taken.has(`${linkPrefix}${slot}`)) slot++;
+  for (let step = 1; step <= addressCount; step++) {
+    const next = (cursor + step) % addressCount;
+    const address = `10.82.${1 + (next >> 8)}.${next & 0xff}`;
+    if (!taken.has(address)) return { address, link: `${linkPrefix}${slot}`, cursor: next };
+  }
+  throw new Error('all addresses are in use');
+}
+
+/** An open door keeps its port when the program opens another one, such as that of a debugger. */
+export function findPort(lease: Lease, listening: readonly Pick<TcpSocket, 'local' | 'isIpv6Only'>[]): number | null {
+  const reachable = listening
+    .filter(({ local, isIpv6Only }) => !isIpv6Only && ['0.0.0.0', '::', lease.address].includes(local.host))
+    .map(({ local }) => local.port);
+  const target = lease.wish.door?.target ?? null;
+  if (target !== null) return reachable.includes(target) ? target : null;
+  if (lease.port !== null && lease.isOpen && reachable.includes(lease.port)) return lease.port;
+  return new Set(reachable).size === 1 ? (reachable[0] ?? null) : null;
+}
+
+/** `verdicts` is null if no agent checks. */
+export function shouldOpen(lease: Lease, verdicts: CheckVerdicts | null): boolean {
+  if (lease.wish.door === null || lease.port === null || lease.drainUntilMs !== null) return false;
+  if (verdicts === null) return true;
+  const verdict = verdicts[lease.name];
+  return verdict?.pid === lease.pid ? verdict.ok : lease.isOpen;
+}

@@ -1,0 +1,40 @@
+import { containerAddon, isFailure } from '../../native/container.ts';
+import { type Netlink, openNetlink } from '../netlink/socket.ts';
+import type { TcpSocket } from '../netlink/tcp-sockets.ts';
+import { startTimeOf } from '../process-identity.ts';
+
+/** A running program that the door network watches. */
+export interface Run {
+  /** Also keeps the container's network alive, which therefore refuses connections between exit and shut door. */
+  readonly sockets: Netlink;
+  readonly sinceMs: number;
+  listening: readonly TcpSocket[];
+  lookAtMs: number;
+}
+
+/**
+ * Returns null if the program has exited. `exited` comes before the end of the knot, which waits until the kernel has
+ * removed the container.
+ */
+export function watchRun(
+  { pid, startTime }: { readonly pid: number; readonly startTime: number },
+  exited: (run: Run) => void,
+): Run | null {
+  const addon = containerAddon();
+  const pidfd = addon.pidfdOpen(pid);
+  if (isFailure(pidfd)) return null;
+  try {
+    // The pid may have been reused.
+    if (startTimeOf(pid) !== startTime) throw new Error('exited');
+    const run: Run = { sockets: openNetlink('sockets', pid), sinceMs: performance.now(), listening: [], lookAtMs: 0 };
+    void addon.waitPidfd(pidfd).then(() => {
+      addon.closeFd(pidfd);
+      exited(run);
+      run.sockets.close();
+    });
+    return run;
+  } catch {
+    addon.closeFd(pidfd);
+    return null;
+  }
+}

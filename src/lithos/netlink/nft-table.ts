@@ -1,0 +1,198 @@
+// Keeps one IPv4 table of nf_tables equal to a description. Constants are from linux/netfilter/nf_tables.h.
+import { addressBytes, attribute, attributesIn, bigEndian, flags, ipv4Family, message, valueAt } from './message.ts';
+import { encodeRule, type Rule } from './nft-terms.ts';
+import type { Netlink } from './socket.ts';
+
+const hooks = { prerouting: 0, input: 1, forward: 2, output: 3, postrouting: 4 } as const;
+
+export interface Chain {
+  readonly name: string;
+  readonly hook?: { readonly type: 'nat' | 'filter'; readonly at: keyof typeof hooks; readonly priority: number };
+  readonly rules: readonly Rule[];
+}
+
+export interface Ruleset {
+  readonly chains: readonly Chain[];
+  /** Sets of addresses by name. All rulesets of a table must have the same names. */
+  readonly sets: Readonly<Record<string, readonly string[]>>;
+  /** The set for terms of kind `count`. */
+  readonly counts: { readonly name: string; readonly size: number; readonly timeoutMs: number };
+}
+
+export interface Count {
+  readonly source: string;
+  /** `ADDRESS:PORT` */
+  readonly asked: string;
+  readonly packets: number;
+}
+
+export interface NftTable {
+  /**
+   * Writes the differences in one transaction. The table and its hooks are never deleted for that: the kernel would
+   * stop tracking and translating open connections.
+   */
+  apply(ruleset: Ruleset): void;
+  /** False if any program has changed any table since `apply`. */
+  isCurrent(): boolean;
+  counts(set: string): readonly Count[];
+  remove(): void;
+}
+
+const subsystem = 10;
+const types = {
+  newTable: 0,
+  deleteTable: 2,
+  newChain: 3,
+  getChain: 4,
+  deleteChain: 5,
+  newRule: 6,
+  deleteRule: 8,
+  newSet: 9,
+  newElement: 12,
+  getElement: 13,
+  deleteElement: 14,
+  getGeneration: 16,
+} as const;
+const batch = { begin: 16, end: 17 } as const;
+/** The same in all messages. */
+const tableKey = 1;
+const chainKeys = { name: 3, hook: 4, type: 7 } as const;
+const ruleKeys = { chain: 2, expressions: 4 } as const;
+const setKeys = { name: 2, flags: 3, keyType: 4, keyBytes: 5, description: 9, id: 10, timeout: 11 } as const;
+const elementKeys = { list: 3, key: 1, expression: 7 } as const;
+/** NFT_SET_TIMEOUT and NFT_SET_EVAL. */
+const dynamicSet = 0x30;
+/** Only nft(8) interprets these, to print the elements. */
+const keyTypes = { address: 7, connection: (7 << 12) | (7 << 6) | 13 } as const;
+
+/** What the kernel has: the rules as JSON by chain (empty: unknown), and the addresses by set. */
+interface Written {
+  readonly chains: ReadonlyMap<string, string>;
+  readonly sets: Ruleset['sets'];
+}
+
+export function nftTable(netfilter: Netlink, table: string): NftTable {
+  let written: (Written & { readonly generation: number }) | null = null;
+
+  function request(type: keyof typeof types, more: number, ...parts: readonly Buffer[]): Buffer {
+    const header = Buffer.of(ipv4Family, 0, 0, 0);
+    return message((subsystem << 8) | types[type], more, header, attribute(tableKey, table), ...parts);
+  }
+
+  function read(asked: Buffer): readonly Buffer[] {
+    return netfilter.ask('read nf_tables', asked, ['ENOENT']).map((body) => body.subarray(4));
+  }
+
+  function commit(requests: readonly Buffer[]): void {
+    const header = Buffer.of(0, 0, 0, subsystem);
+    const all = [message(batch.begin, 0, header), ...requests, message(batch.end, 0, header)];
+    netfilter.ask(`write table ${table} of nf_tables`, Buffer.concat(all));
+  }
+
+  function generation(): number {
+    return valueAt(Buffer.concat(read(request('getGeneration', 0))), 1).readUInt32BE();
+  }
+
+  function elements(set: string): readonly { readonly key: Buffer; readonly body: Buffer }[] {
+    return read(request('getElement', flags.dump, attribute(setKeys.name, set)))
+      .flatMap((answer) => attributesIn(valueAt(answer, elementKeys.list)))
+      .map(({ body }) => ({ key: valueAt(body, elementKeys.key, 1), body }));
+  }
+
+  function inspect({ sets }: Ruleset): Written {
+    const own = read(request('getChain', flags.dump)).filter((chain) => textAt(chain, tableKey) === table);
+    return {
+      chains: new Map(own.map((chain) => [textAt(chain, chainKeys.name), ''])),
+      sets: Object.fromEntries(Object.keys(sets).map((set) => [set, elements(set).map(({ key }) => key.join('.'))])),
+    };
+  }
+
+  function newSet(name: string, id: number, keyType: number, keyBytes: number, ...more: readonly Buffer[]): Buffer {
+    const key = [attribute(setKeys.keyType, keyType), attribute(setKeys.keyBytes, keyBytes)];
+    return request('newSet', flags.create, attribute(setKeys.name, name), attribute(setKeys.id, id), ...key, ...more);
+  }
+
+  function declarations({ sets, counts }: Ruleset): readonly Buffer[] {
+    const dynamic = [
+      attribute(setKeys.flags, dynamicSet),
+      attribute(setKeys.description, [attribute(1, counts.size)]),
+      attribute(setKeys.timeout, Buffer.concat([Buffer.alloc(4), bigEndian(counts.timeoutMs, 4)])),
+    ];
+    return [
+      request('newTable', flags.create),
+      newSet(counts.name, 0, keyTypes.connection, 12, ...dynamic),
+      ...Object.keys(sets).map((name, index) => newSet(name, index + 1, keyTypes.address, 4)),
+    ];
+  }
+
+  /** One request for each address that `these` have and `others` lack. */
+  function surplus(type: 'newElement' | 'deleteElement', these: Written, others: Written): readonly Buffer[] {
+    return Object.entries(these.sets).flatMap(([set, addresses]) => {
+      const common = new Set(others.sets[set]);
+      return [...new Set(addresses)]
+        .filter((address) => !common.has(address))
+        .map((address) => attribute(1, [attribute(elementKeys.key, [attribute(1, addressBytes(address))])]))
+        .map((element) => request(type, 0, attribute(setKeys.name, set), attribute(elementKeys.list, [element])));
+    });
+  }
+
+  function newChain({ name, hook }: Chain): Buffer {
+    const own = attribute(chainKeys.name, name);
+    if (hook === undefined) return request('newChain', flags.create, own);
+    const place = attribute(chainKeys.hook, [attribute(1, hooks[hook.at]), attribute(2, hook.priority)]);
+    return request('newChain', flags.create, own, place, attribute(chainKeys.type, hook.type));
+  }
+
+  function newRules({ name, rules }: Chain): readonly Buffer[] {
+    const chain = attribute(ruleKeys.chain, name);
+    return rules.map((rule) =>
+      request('newRule', flags.create | flags.append, chain, attribute(ruleKeys.expressions, encodeRule(rule))),
+    );
+  }
+
+  function changes(chains: readonly Chain[], before: Written, after: Written): readonly Buffer[] {
+    const differs = (name: string): boolean => before.chains.get(name) !== after.chains.get(name);
+    const outdated = [...before.chains.keys()].filter(differs);
+    return [
+      ...surplus('newElement', after, before),
+      ...surplus('deleteElement', before, after),
+      ...chains.filter(({ name }) => !before.chains.has(name)).map(newChain),
+      ...outdated.map((name) => request('deleteRule', 0, attribute(ruleKeys.chain, name))),
+      ...chains.filter(({ name }) => differs(name)).flatMap(newRules),
+      ...outdated
+        .filter((name) => !after.chains.has(name))
+        .map((name) => request('deleteChain', 0, attribute(chainKeys.name, name))),
+    ];
+  }
+
+  return {
+    apply(ruleset) {
+      const { chains, sets } = ruleset;
+      const current = generation();
+      const known = written?.generation === current ? written : null;
+      const after = { sets, chains: new Map(chains.map(({ name, rules }) => [name, JSON.stringify(rules)])) };
+      const requests = changes(chains, known ?? inspect(ruleset), after);
+      if (requests.length === 0) return;
+      written = null;
+      commit(known === null ? [...declarations(ruleset), ...requests] : requests);
+      written = { ...after, generation: current + 1 };
+    },
+    isCurrent: () => written?.generation === generation(),
+    counts: (set) =>
+      elements(set).map(({ key, body }) => ({
+        source: key.subarray(0, 4).join('.'),
+        asked: `${key.subarray(4, 8).join('.')}:${key.readUInt16BE(8)}`,
+        // NFTA_EXPR_DATA, NFTA_COUNTER_PACKETS.
+        packets: Number(valueAt(body, elementKeys.expression, 2, 2).readBigUInt64BE()),
+      })),
+    remove() {
+      written = null;
+      // Deleting a missing table is an error.
+      commit([request('newTable', flags.create), request('deleteTable', 0)]);
+    },
+  };
+}
+
+function textAt(attributes: Buffer, type: number): string {
+  return valueAt(attributes, type).subarray(0, -1).toString();
+}

@@ -1,0 +1,183 @@
+// Rules of nf_tables as data, and their encoding. Constants are from linux/netfilter/nf_tables.h.
+import { maskOf, parseNetwork } from '../doors/networks.ts';
+import { addressBytes, attribute, bigEndian, hostWord, ipv4Family, tcpProtocol, type Value } from './message.ts';
+
+/** `asked` is the destination of the connection before translation. */
+type AddressField = 'source' | 'destination' | 'asked';
+
+export type Term =
+  /** An address, a network, or `@SET`. */
+  | { readonly kind: AddressField; readonly within: string; readonly not?: true }
+  /** A name, or a prefix with `*`. */
+  | { readonly kind: 'from' | 'to'; readonly name: string; readonly not?: true }
+  | { readonly kind: 'asked-port'; readonly first: number; readonly last: number }
+  | { readonly kind: 'tcp' | 'udp' | 'not-syn' | 'to-this-host' }
+  | { readonly kind: 'established' | 'invalid' | 'translated' | 'from-initiator' }
+  /** Matches `share` of every `of` packets that reach it. */
+  | { readonly kind: 'turn'; readonly share: number; readonly of: number }
+  /** Counts in a set by source, asked address and asked port. */
+  | { readonly kind: 'count'; readonly set: string }
+  | { readonly kind: 'dnat' | 'snat'; readonly address: string; readonly port?: number }
+  | { readonly kind: 'goto'; readonly chain: string }
+  | { readonly kind: 'accept' | 'drop' | 'reset' | 'unreachable' | 'masquerade' };
+
+export type Rule = readonly Term[];
+
+/** NFT_REG32_00, the first of the consecutive 32-bit registers. */
+const register = 8;
+const comparisons = { '==': 0, '!=': 1, '<': 2, '<=': 3, '>=': 5 } as const;
+const verdicts = { drop: 0, accept: 1, goto: -4 } as const;
+const metaKeys = { from: 6, to: 7, protocol: 16 } as const;
+const trackingKeys = { state: 0, direction: 1, status: 2, port: 12, address: 20 } as const;
+const trackingBits = { invalid: 0x1, established: 0x2 | 0x4, translated: 0x20 } as const;
+const udpProtocol = 17;
+
+/** The attributes of each expression, in the order of their numbers from 1. */
+const layouts = {
+  bitwise: ['source', 'target', 'length', 'mask', 'xor'],
+  byteorder: ['source', 'target', 'toNetwork', 'length', 'size'],
+  cmp: ['source', 'operator', 'data'],
+  counter: [],
+  ct: ['target', 'key', 'direction'],
+  dynset: ['set', 'id', 'updates', 'key', 'data', 'timeout', 'expression'],
+  fib: ['target', 'result', 'flags'],
+  immediate: ['target', 'data'],
+  lookup: ['set', 'source', 'target', 'id', 'inverts'],
+  masq: [],
+  meta: ['target', 'key'],
+  nat: ['isDestination', 'family', 'address', 'lastAddress', 'port'],
+  numgen: ['target', 'modulus', 'isRandom'],
+  payload: ['target', 'header', 'offset', 'length'],
+  reject: ['isReset', 'icmpCode'],
+} as const;
+
+type Expression = readonly Buffer[];
+
+function expression<Name extends keyof typeof layouts>(
+  name: Name,
+  fields: Partial<Record<(typeof layouts)[Name][number], Value>>,
+): Expression {
+  const layout: readonly string[] = layouts[name];
+  const values = Object.entries(fields).map(([key, value]) => attribute(layout.indexOf(key) + 1, value as Value));
+  return [attribute(1, name), attribute(2, values)];
+}
+
+function data(bytes: Buffer): readonly Buffer[] {
+  return [attribute(1, bytes)];
+}
+
+function compare(operator: keyof typeof comparisons, bytes: Buffer): Expression {
+  return expression('cmp', { source: register, operator: comparisons[operator], data: data(bytes) });
+}
+
+function masked(mask: Buffer): Expression {
+  const { length } = mask;
+  const xor = data(Buffer.alloc(length));
+  return expression('bitwise', { source: register, target: register, length, mask: data(mask), xor });
+}
+
+function loadAsked(key: 'address' | 'port', target = register): Expression {
+  return expression('ct', { target, key: trackingKeys[key], direction: Buffer.of(0) });
+}
+
+function loadAddress(field: AddressField): Expression {
+  if (field === 'asked') return loadAsked('address');
+  return expression('payload', { target: register, header: 1, offset: field === 'source' ? 12 : 16, length: 4 });
+}
+
+function matchAddress(within: string, not: boolean): readonly Expression[] {
+  if (within.startsWith('@')) {
+    return [expression('lookup', { set: within.slice(1), source: register, inverts: Number(not) })];
+  }
+  const network = parseNetwork(within);
+  if (network === null) throw new Error(`${within} is not an IPv4 network`);
+  const same = compare(not ? '!=' : '==', bigEndian(network.first, 4));
+  return network.prefix === 32 ? [same] : [masked(bigEndian(maskOf(network.prefix), 4)), same];
+}
+
+function translate({ kind, address, port }: Term & { readonly kind: 'dnat' | 'snat' }): readonly Expression[] {
+  const load = expression('immediate', { target: register, data: data(addressBytes(address)) });
+  const fields = { isDestination: Number(kind === 'dnat'), family: ipv4Family, address: register };
+  if (port === undefined) return [load, expression('nat', fields)];
+  const loadPort = expression('immediate', { target: register + 1, data: data(bigEndian(port, 2)) });
+  return [load, loadPort, expression('nat', { ...fields, port: register + 1 })];
+}
+
+function verdict(kind: keyof typeof verdicts, ...more: readonly Buffer[]): Expression {
+  return expression('immediate', { target: 0, data: [attribute(2, [attribute(1, verdicts[kind]), ...more])] });
+}
+
+function expressionsOf(term: Term): readonly Expression[] {
+  const target = register;
+  switch (term.kind) {
+    case 'source':
+    case 'destination':
+    case 'asked':
+      return [loadAddress(term.kind), ...matchAddress(term.within, term.not === true)];
+    case 'from':
+    case 'to': {
+      const name = Buffer.from(term.name.endsWith('*') ? term.name.slice(0, -1) : `${term.name}\0`);
+      return [expression('meta', { target, key: metaKeys[term.kind] }), compare(term.not ? '!=' : '==', name)];
+    }
+    case 'asked-port': {
+      const [first, last] = [bigEndian(term.first, 2), bigEndian(term.last, 2)];
+      if (term.first === term.last) return [loadAsked('port'), compare('==', first)];
+      return [loadAsked('port'), compare('>=', first), compare('<=', last)];
+    }
+    case 'tcp':
+    case 'udp': {
+      const protocol = Buffer.of(term.kind === 'tcp' ? tcpProtocol : udpProtocol);
+      return [expression('meta', { target, key: metaKeys.protocol }), compare('==', protocol)];
+    }
+    case 'not-syn': {
+      const tcpFlags = expression('payload', { target, header: 2, offset: 13, length: 1 });
+      return [tcpFlags, masked(Buffer.of(0x02)), compare('==', Buffer.of(0))];
+    }
+    case 'to-this-host':
+      // NFT_FIB_RESULT_ADDRTYPE of NFTA_FIB_F_DADDR is RTN_LOCAL.
+      return [expression('fib', { target, result: 3, flags: 2 }), compare('==', hostWord(2))];
+    case 'established':
+    case 'invalid':
+    case 'translated': {
+      const key = trackingKeys[term.kind === 'translated' ? 'status' : 'state'];
+      return [expression('ct', { target, key }), masked(hostWord(trackingBits[term.kind])), compare('!=', hostWord(0))];
+    }
+    case 'from-initiator':
+      return [expression('ct', { target, key: trackingKeys.direction }), compare('==', Buffer.of(0))];
+    case 'turn':
+      return [
+        expression('numgen', { target, modulus: term.of, isRandom: 0 }),
+        // Comparisons are bytewise.
+        expression('byteorder', { source: register, target, toNetwork: 1, length: 4, size: 4 }),
+        compare('<', bigEndian(term.share, 4)),
+      ];
+    case 'count':
+      return [
+        loadAddress('source'),
+        loadAsked('address', register + 1),
+        loadAsked('port', register + 2),
+        expression('dynset', { set: term.set, updates: 1, key: register, expression: expression('counter', {}) }),
+      ];
+    case 'dnat':
+    case 'snat':
+      return translate(term);
+    case 'goto':
+      return [verdict(term.kind, attribute(2, term.chain))];
+    case 'accept':
+    case 'drop':
+      return [verdict(term.kind)];
+    case 'reset':
+    case 'unreachable':
+      // ICMP_PORT_UNREACH, which a socket reports as ECONNREFUSED.
+      return [expression('reject', { isReset: Number(term.kind === 'reset'), icmpCode: Buffer.of(3) })];
+    case 'masquerade':
+      return [expression('masq', {})];
+    default:
+      return term satisfies never;
+  }
+}
+
+/** The elements of NFTA_RULE_EXPRESSIONS. */
+export function encodeRule(rule: Rule): readonly Buffer[] {
+  return rule.flatMap(expressionsOf).map((each) => attribute(1, each));
+}

@@ -1,0 +1,63 @@
+import { closeSync, openSync, readSync, writeSync } from 'node:fs';
+import { getSystemErrorName } from 'node:util';
+import { containerAddon, isFailure } from '../../native/container.ts';
+import { messagesIn } from './message.ts';
+
+export interface Netlink {
+  /** Returns the bodies of the answers. Throws an error that names `step`, unless its code is `tolerated`. */
+  ask(step: string, request: Buffer, tolerated?: readonly string[]): readonly Buffer[];
+  close(): void;
+}
+
+const protocols = { route: 0, sockets: 4, netfilter: 12 } as const;
+/** NLMSG_ERROR and NLMSG_DONE. Both begin with a negative errno or 0. */
+const statusTypes: readonly number[] = [2, 3];
+/** The kernel fills datagrams to at most 32 KiB. */
+const datagram = Buffer.allocUnsafeSlow(65_536);
+
+/** Opens a socket in the network namespace of `pid`, by default in that of this process. */
+export function openNetlink(protocol: keyof typeof protocols, pid?: number): Netlink {
+  const net = pid === undefined ? undefined : openSync(`/proc/${pid}/ns/net`, 'r');
+  const fd = containerAddon().openNetlink(protocols[protocol], net);
+  if (net !== undefined) closeSync(net);
+  if (isFailure(fd)) throw new Error(fd.message);
+  return {
+    ask(step, request, tolerated = []) {
+      writeSync(fd, request);
+      const { bodies, code } = readAnswers(fd);
+      if (code !== null && !tolerated.includes(code)) throw new Error(`${step}: ${code}`);
+      return bodies;
+    },
+    close: () => containerAddon().closeFd(fd),
+  };
+}
+
+export function withNetlink<T>(protocol: keyof typeof protocols, use: (socket: Netlink) => T): T {
+  const socket = openNetlink(protocol);
+  try {
+    return use(socket);
+  } finally {
+    socket.close();
+  }
+}
+
+/** The kernel answers during the write and continues a dump during each read, so nothing has to be waited for. */
+function readAnswers(fd: number): { readonly bodies: readonly Buffer[]; readonly code: string | null } {
+  const bodies: Buffer[] = [];
+  let code: string | null = null;
+  let hasOverflown = false;
+  for (;;) {
+    try {
+      const bytes = Buffer.from(datagram.subarray(0, readSync(fd, datagram)));
+      for (const { type, body } of messagesIn(bytes)) {
+        if (!statusTypes.includes(type)) bodies.push(body);
+        else if (body.readInt32LE() < 0) code ??= getSystemErrorName(body.readInt32LE());
+      }
+    } catch (error) {
+      const failure = (error as NodeJS.ErrnoException).code;
+      if (failure === 'EAGAIN') return { bodies, code: code ?? (hasOverflown ? 'ENOBUFS' : null) };
+      if (failure !== 'ENOBUFS') throw error;
+      hasOverflown = true;
+    }
+  }
+}

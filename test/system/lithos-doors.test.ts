@@ -1,0 +1,311 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import type { DoorTable } from '../../src/lithos/doors/api.ts';
+import { sealSecret } from '../../src/lithos/secrets/secret.ts';
+import type { ContainerStatus } from '../../src/lithos/status.ts';
+import { missingPrograms, skipped } from '../skipped.ts';
+import { until } from '../until.ts';
+import { ask, type Background, client, type DoorHost, doorHosts, inside } from './lithos-door-hosts.ts';
+import { lives } from './lithos-host.ts';
+
+const obstacle =
+  process.getuid?.() === 0 ? missingPrograms('ip', 'nft', 'nsenter', 'unshare', 'ssh-keygen') : 'needs root';
+const door = { port: 20_011 };
+const shop = '10.82.0.1:20011';
+const refused = 'ECONNREFUSED';
+
+let net: Awaited<ReturnType<typeof doorHosts>>;
+let a: DoorHost;
+let b: DoorHost;
+
+/** Tells a host how many instances of the shop the other one has. */
+function putDoors(host: DoorHost, count: number, more: Partial<DoorTable> = {}): Promise<void> {
+  const other = (host === a ? b : a).address;
+  const doors = [
+    { ...door, sandbox: 'app@shop', name: 'web', remote: { [other]: count } },
+    { port: 20_012, sandbox: 'app@blog', name: 'api', remote: {} },
+  ];
+  return host.client().putDoors({ version: 'v1', address: host.address, hosts: [other], doors, ...more });
+}
+
+async function hold(from: DoorHost | ContainerStatus, who: string): Promise<Background> {
+  const held = net.background(from, 'hold', shop);
+  await held.prints(who);
+  return held;
+}
+
+async function echoes(held: Background, text: string): Promise<void> {
+  held.child.stdin?.write(text);
+  await held.prints(text);
+}
+
+function job(script: string) {
+  return { kind: 'Job', environ: { SCRIPT: script } };
+}
+
+function hasEnded({ phase }: ContainerStatus): boolean {
+  return phase === 'ended';
+}
+
+function kill(pid: number | null): void {
+  if (pid === null) throw new Error('it does not run');
+  process.kill(pid, 'SIGKILL');
+}
+
+describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('sandboxes of a pattern', () => {
+  beforeAll(async () => {
+    net = await doorHosts();
+    a = await net.add();
+    b = await net.add();
+    await net.background(net.world, 'serve', '0.0.0.0:5432').prints('listens');
+    for (const host of [a, b]) {
+      await net.background(host, 'serve', '0.0.0.0:80', '0.0.0.0:8379', '0.0.0.0:20012').prints('listens');
+      await putDoors(host, 0);
+    }
+  }, 120_000);
+
+  afterEach(async () => {
+    for (const host of [a, b]) {
+      for (const name of ['shop', 'blog']) await host.app(name, {});
+      await putDoors(host, 0);
+      await host.until('no containers', ({ containers }) => containers.length === 0);
+    }
+  }, 60_000);
+
+  afterAll(() => net?.remove());
+
+  it('finds the port, and keeps the door shut if the program listens only on loopback', async () => {
+    const two = { LISTEN: '0.0.0.0:3000 0.0.0.0:3001' };
+    await a.app('shop', {
+      low: { door, environ: { LISTEN: '0.0.0.0:80' } },
+      chosen: { door: { ...door, target: 3001 }, environ: two },
+      local: { door, environ: { LISTEN: '127.0.0.1:3000' } },
+    });
+    const low = await a.instance('shop/low');
+    expect(low.network?.port).toBe(80);
+    expect(readFileSync(`/proc/${low.pid}/status`, 'utf8')).toMatch(/CapEff:\s0+\n/);
+    expect(readFileSync(`/proc/${low.pid}/root/etc/hosts`, 'utf8')).toContain(`${low.network?.address} low-0.app-shop`);
+    expect((await a.instance('shop/chosen')).network).toMatchObject({ port: 3001, listens: two.LISTEN.split(' ') });
+    const local = await a.instance('shop/local', ({ network }) => network?.listens.length);
+    expect(local.network).toMatchObject({ listens: ['127.0.0.1:3000'], port: null, door: 'shut' });
+    expect(ask(a, shop, shop, `${low.network?.address}:80`).toSorted()).toEqual(['chosen', 'low', 'low']);
+    expect(a.lithos('ps', '-C', a.master).out).toMatch(new RegExp(`app@shop[^]*pid ${low.pid}`));
+  });
+
+  it('leads to all instances in turn, from other hosts to local ones, and from elsewhere to none', async () => {
+    await a.app('shop', { a1: { door } });
+    await b.app('shop', { b1: { door }, b2: { door } });
+    const [a1] = await Promise.all([a.instance('shop/a1'), b.instance('shop/b1'), b.instance('shop/b2')]);
+    await putDoors(a, 2);
+    await putDoors(b, 1);
+    for (const from of [a, b, a1]) expect(ask(from, shop, shop, shop).toSorted()).toEqual(['a1', 'b1', 'b2']);
+    expect(ask(a, '10.82.0.2:20011', '10.82.0.3:20011').join()).toMatch(/^a1,b\d$/);
+    expect(ask(b, '10.9.0.1:20011', '10.9.0.1:20011')).toEqual(['a1', 'a1']);
+    net.ip(net.world, 'route add 10.82.0.0/16 via 10.9.0.1');
+    expect(ask(net.world, '10.9.0.1:20011', shop, `${a1.network?.address}:3000`)).toEqual([refused, refused, refused]);
+    // A program of the host listens on the port of this shut door.
+    expect(ask(b, '10.82.0.1:20012', '10.9.0.1:20012')).toEqual([refused, refused]);
+  });
+
+  it('opens more connections than there are ports, whichever side closes first', async () => {
+    await a.app('shop', { a1: { door } });
+    await b.app('shop', { b1: { door } });
+    await Promise.all([a.instance('shop/a1'), b.instance('shop/b1'), putDoors(a, 1)]);
+    const ports = (range: string) => inside(a, 'sh', '-c', `echo ${range} >/proc/sys/net/ipv4/ip_local_port_range`);
+    ports('40000 41999');
+    for (const closer of ['server', 'client']) {
+      const answers = JSON.parse(client(a, 'repeat', shop, '2400', closer));
+      expect(Object.keys(answers).sort()).toEqual(['a1', 'b1']);
+    }
+    ports('32768 60999');
+  }, 150_000);
+
+  it('refuses and counts what an app may not reach, until reaches names it', async () => {
+    await a.app('shop', { web: { door } });
+    await a.app('blog', { api: { door: { port: 20_012 } } });
+    const [web, api] = await Promise.all([a.instance('shop/web'), a.instance('blog/api')]);
+    expect(client(web, 'glance', '203.0.113.9:5432')).toBe('host 10.9.0.1');
+    expect(ask(web, '10.9.0.1:80', '10.9.0.2:80', '127.0.0.1:8379')).toEqual(['host', 'host', refused]);
+    const opened = ['10.0.3.7:5432', '10.82.0.1:20012', '10.9.0.1:8379', '10.9.0.2:8379'];
+    const never = ['169.254.77.1:5432', '10.82.0.1:8379', '10.9.0.2:20012', `${api.network?.address}:3000`];
+    const all = [...opened, ...never];
+    expect(new Set(ask(web, ...all, ...all))).toEqual(new Set([refused]));
+    const counted = await a.instance('shop/web', ({ network }) => all.every((each) => network?.refused[each] === 2));
+    expect(Object.keys(counted.network?.refused ?? {})).toHaveLength(all.length);
+
+    await a.app('shop', { web: { door, reaches: ['10.0.0.0/8', 'app@blog/api'] }, bad: { reaches: ['169.254.77.1'] } });
+    expect(ask(web, ...all)).toEqual(['host', 'api', 'host', 'host', ...never.map(() => refused)]);
+    expect((await a.status()).refused?.['app@shop/bad']).toContain(
+      '169.254.77.1 is not in door-network.allow-networks',
+    );
+  });
+
+  it('forwards nothing else until the operator enables forwarding', async () => {
+    const behind = await net.namespace();
+    net.ip(
+      b,
+      `link add eth1 type veth peer eth0 netns ${behind.pid}`,
+      'addr add 10.8.0.1/24 dev eth1',
+      'link set eth1 up',
+    );
+    net.ip(behind, 'addr add 10.8.0.2/24 dev eth0', 'link set eth0 up', 'route add default via 10.8.0.1');
+    net.ip(net.world, 'route add 10.8.0.0/24 via 10.9.0.2');
+    await until(() => inside(b, 'cat', '/proc/sys/net/ipv4/conf/eth1/forwarding') === '1');
+    expect(client(behind, 'glance', '10.9.0.100:5432')).toBe('timeout');
+    inside(b, 'sh', '-c', 'echo 1 >/proc/sys/net/ipv4/ip_forward');
+    await until(() => client(behind, 'glance', '10.9.0.100:5432') === 'host 10.8.0.2');
+  });
+
+  it.each(['127.0.0.1', '10.0.3.7'])('resolves names with a resolver at %s', async (address) => {
+    await net.background(address === '127.0.0.1' ? a : net.world, 'resolve', `${address}:53`).prints('listens');
+    writeFileSync(join(a.dir, 'resolv.conf'), `nameserver ${address}\n`);
+    await a.app('shop', { lookup: job('getent ahostsv4 shop.test') });
+    expect((await a.instance('shop/lookup', hasEnded)).lastOutput?.join()).toContain('203.0.113.9');
+  });
+
+  it('keeps open connections when the last door disappears, and stops the instance after the last of them', async () => {
+    await a.app('shop', { web: { door } });
+    const web = await a.instance('shop/web');
+    await putDoors(b, 1);
+    const held = [await hold(a, 'web'), await hold(b, 'web')];
+    await a.app('shop', {});
+    for (const host of [a, b]) await putDoors(host, 0, { doors: [] });
+    expect([...ask(a, shop), ...ask(b, shop)]).toEqual([refused, refused]);
+    await a.endTree('SIGKILL');
+    await a.start();
+    expect((await a.status()).containers).toMatchObject([{ phase: 'stopping', network: { door: 'draining' } }]);
+    for (const each of held) {
+      await echoes(each, 'still there');
+      each.child.kill();
+    }
+    await a.until('it has stopped', () => !lives(web));
+  });
+
+  it('stops an instance with open connections when its time to drain is over', async () => {
+    await a.app('shop', { web: { door: { ...door, drain: 0.3 } } });
+    await a.instance('shop/web');
+    const held = await hold(a, 'web');
+    await a.app('shop', {});
+    await held.prints('closed');
+  });
+
+  it('serves without a tree, is taken over by the next one, and gives a crashed instance its door again', async () => {
+    await a.app('shop', { web: { door } });
+    const web = await a.instance('shop/web');
+    const held = await hold(a, 'web');
+    const rules = (): string => inside(a, 'nft', '--terse', 'list', 'table', 'ip', 'lithos');
+    const before = rules();
+    await a.endTree('SIGKILL');
+    expect(ask(a, shop)).toEqual(['web']);
+    await a.start();
+    await echoes(held, 'taken over');
+    expect(rules()).toBe(before);
+    expect((await a.status()).doors).toEqual({ version: 'v1', problem: null });
+    kill(web.pid);
+    await a.instance('shop/web', ({ pid, network }) => pid !== web.pid && network?.door === 'open');
+    expect(ask(a, shop)).toEqual(['web']);
+    inside(a, 'nft', 'flush', 'ruleset');
+    await until(() => ask(a, shop)[0] === 'web');
+  });
+
+  it('aborts waiting connections to a lost host', async () => {
+    await a.app('shop', { worker: {} });
+    await b.app('shop', { web: { door } });
+    const [worker] = await Promise.all([a.instance('shop/worker', ({ pid }) => pid), b.instance('shop/web')]);
+    await putDoors(a, 1);
+    const held = [await hold(a, 'web'), await hold(worker, 'web')];
+    await putDoors(a, 1, { lost: [b.address] });
+    for (const each of held) await each.prints('ECONNABORTED');
+    expect(ask(a, shop)).toEqual([refused]);
+    kill((await b.instance('shop/web')).pid);
+  });
+
+  it('follows the verdicts of the agent, and opens without them when the agent is silent', async () => {
+    await b.app('shop', { web: { door } });
+    const { name, pid } = await b.instance('shop/web');
+    const judged = async (run: number | null, ok: boolean) => {
+      await b.client().putChecks({ [name]: { pid: run ?? 0, ok } });
+      return ask(b, shop)[0];
+    };
+    expect(await judged(pid, false)).toBe(refused);
+    expect(await judged(1, true)).toBe(refused);
+    expect(await judged(pid, true)).toBe('web');
+    expect(await judged(pid, false)).toBe(refused);
+    await b.instance('shop/web');
+    const ssh = { port: 22, sandbox: 'app@shop', name: 'web', remote: {} };
+    await expect(putDoors(b, 0, { doors: [ssh] })).rejects.toThrow('doors[0].port: expected an integer from 20000');
+  });
+
+  it('opens the secrets of an app for that app only', async () => {
+    execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(a.dir, 'key')]);
+    const { wire } = sealSecret(readFileSync(join(a.dir, 'key.pub'), 'utf8'), 'shop', 's3cret') as { wire: string };
+    const show = { ...job('echo $LISTEN'), 'secret-environ': { LISTEN: wire } };
+    await a.app('shop', { show });
+    await a.app('blog', { show });
+    expect((await a.instance('shop/show', hasEnded)).lastOutput).toEqual(['s3cret']);
+    expect(a.outputOf('shop/show')).toContain('s3cret');
+    const { lastEnd } = await a.instance('blog/show', hasEnded);
+    expect(lastEnd?.failure?.message).toBe('secrets: LISTEN: namespace "shop"; expected one of "blog"');
+  });
+
+  it('starts a job once, also over a killed tree and the loss of runtime-dir', async () => {
+    const data = join(a.dir, 'volumes/shop/data');
+    await a.app('shop', {
+      quick: job('echo quick >>/data/runs'),
+      unseen: job('echo unseen >>/data/runs; until [ -e /data/go ]; do sleep 0.1; done; exit 7'),
+      cut: job('echo cut >>/data/runs; exec sleep 1000'),
+    });
+    const runs = (): readonly string[] => readFileSync(join(data, 'runs'), 'utf8').trim().split('\n').sort();
+    await a.instance('shop/quick', hasEnded);
+    const unseen = await a.instance('shop/unseen', ({ pid }) => pid && runs().length === 3);
+    await expect(a.client().restart(unseen.name, 'test')).rejects.toThrow('starts only once');
+    await a.endTree('SIGKILL');
+    writeFileSync(join(data, 'go'), '');
+    await until(() => !lives(unseen));
+    await a.start();
+    await a.instance('shop/unseen', hasEnded);
+    const cut = await a.instance('shop/cut', ({ pid }) => pid);
+    await a.endTree('SIGKILL');
+    kill(cut.knotPid);
+    for (const each of ['state', 'journal.json']) rmSync(join(a.dir, 'run', each), { recursive: true });
+    await a.start();
+    expect((await a.status()).containers).toMatchObject([
+      { phase: 'ended', lastEnd: { failure: { message: expect.stringContaining('interrupted') } } },
+      { phase: 'ended', lastEnd: { exitCode: 0 } },
+      { phase: 'ended', lastEnd: { exitCode: 7 } },
+    ]);
+    expect(runs()).toEqual(['cut', 'quick', 'unseen']);
+    await a.app('shop', {});
+    expect(readdirSync(join(a.dir, 'volumes/.lithos/jobs'))).toEqual([]);
+    expect(readFileSync(join(a.dir, 'run/metrics.prom'), 'utf8')).not.toContain('quick');
+  });
+
+  it('gives each app its own ids and volumes, and removes volumes only when they are unused', async () => {
+    const owners = new Set<number>();
+    for (const name of ['shop', 'blog']) {
+      await a.app(name, { fill: job('touch /data/file') });
+      await a.instance(`${name}/fill`, hasEnded);
+      owners.add(statSync(join(a.dir, 'volumes', name, 'data/file')).uid);
+    }
+    expect([...owners].map((uid) => uid % 65_536)).toEqual([999, 999]);
+    await until(async () => (await a.client().volumes())['app@blog']?.data !== undefined);
+    await expect(a.client().removeVolumes('app@shop')).rejects.toThrow('still has containers');
+    await expect(a.client().removeVolumes('box')).rejects.toThrow('does not allow it');
+    await expect(a.client().removeVolumes('app@')).rejects.toThrow('not the name of a sandbox');
+    expect(a.lithos('switch', '--master', a.master, 'app@shop', a.file({}))).toMatchObject({ code: 0, err: '' });
+    await a.client().removeVolumes('app@shop');
+    expect(['shop', 'blog'].map((name) => existsSync(join(a.dir, 'volumes', name)))).toEqual([false, true]);
+  });
+
+  it('leaves nothing in the network of the host after a shutdown', async () => {
+    await a.app('shop', { web: { door } });
+    await a.instance('shop/web');
+    expect(await a.endTree('SIGTERM')).toBe(0);
+    expect(inside(a, 'nft', 'list', 'ruleset')).toBe('');
+    expect(inside(a, 'cat', '/proc/sys/net/ipv4/conf/eth0/forwarding')).toBe('0');
+    await until(() => !inside(a, 'ip', 'link').includes('lithos'));
+    await a.start();
+  });
+});
