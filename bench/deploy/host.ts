@@ -159,7 +159,7 @@ export class Host {
       daemon === 'tree'
         ? [...stellwerk, 'lithos', 'tree', '-C', this.path('lithos/master.yaml')]
         : [...asAgent, ...stellwerk, 'agent', '--config-dir', this.path('config')];
-    const child = this.#spawn(daemon, words);
+    const child = this.spawn(daemon, words);
     this.#daemons.set(daemon, child);
     await waitFor<unknown>(
       `the ${daemon} of ${this.name}`,
@@ -209,7 +209,8 @@ export class Host {
     return existsSync(file) ? readFileSync(file, 'utf8') : '';
   }
 
-  #spawn(name: string, words: readonly string[], ...sockets: readonly Socket[]): ChildProcess {
+  /** Starts a program as root, with its output in log/NAME.log. */
+  spawn(name: string, words: readonly string[], ...sockets: readonly Socket[]): ChildProcess {
     const log = openSync(this.path('log', `${name}.log`), 'a');
     const child = this.machine.spawn(words, { stdio: ['ignore', log, log, ...sockets], env: this.env });
     closeSync(log);
@@ -222,7 +223,7 @@ export class Host {
     let previous: Promise<unknown> = Promise.resolve();
     this.#placerSocket = createServer({ pauseOnConnect: true }, (socket) => {
       previous = previous.then(() => {
-        const placer = this.#machine && this.#spawn('placer', words, socket);
+        const placer = this.#machine && this.spawn('placer', words, socket);
         socket.destroy();
         return placer && once(placer, 'exit');
       });

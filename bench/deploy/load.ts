@@ -7,7 +7,7 @@ export interface LoadOptions {
   readonly url: string;
   /** Requests per second, for all servers together. */
   readonly rate: number;
-  /** The load ends after this time even without `stop`. Default: 10 minutes. */
+  /** The load ends after this time even without `stop`. Default: 30 minutes. */
   readonly longestMs?: number;
 }
 
@@ -46,7 +46,7 @@ const delayedMs = 500;
  * Sends requests on persistent connections at a fixed rate, however slow the answers are. A third are POST requests.
  * No request is repeated.
  */
-export function startLoad({ ips, url, rate, longestMs = 600_000 }: LoadOptions): Load {
+export function startLoad({ ips, url, rate, longestMs = 1_800_000 }: LoadOptions): Load {
   // Connections are used in turn, so that none reaches the idle timeout of the server.
   const agent = new Agent({ keepAlive: true, scheduling: 'fifo', maxSockets: 256, maxFreeSockets: 32 });
   const failures: Outcome[] = [];

@@ -1,0 +1,64 @@
+// The proxies that the benchmark compares with.
+import { existsSync, mkdtempSync } from 'node:fs';
+import { ensureText } from '../../src/deploy/setup/files.ts';
+import { need } from '../programs.ts';
+import type { Host } from './host.ts';
+import { childrenOf, endProgram } from './machine.ts';
+import { succeed } from './running.ts';
+import { waitFor } from './wait.ts';
+
+export interface PeerProxy {
+  /** Resolves when the former targets have no more requests. Targets are `IP:PORT`. */
+  switchTo(targets: readonly string[]): Promise<void>;
+  stop(): Promise<void>;
+}
+
+export type StartProxy = (host: Host, targets: readonly string[]) => Promise<PeerProxy>;
+
+const port = 8000;
+export const peerUrl = `http://shop.apps.test:${port}/`;
+
+export async function startKamalProxy(host: Host, targets: readonly string[]): Promise<PeerProxy> {
+  const home = mkdtempSync(host.path('kamal-'));
+  const program = ['env', `HOME=${home}`, `XDG_RUNTIME_DIR=${home}`, need('kamal-proxy')];
+  const daemon = host.spawn('kamal', [...program, 'run', '--http-port', `${port}`, '--https-port', `${port + 1}`]);
+  async function switchTo(next: readonly string[]): Promise<void> {
+    await succeed(host.exec([...program, 'deploy', 'shop', ...next.flatMap((target) => ['--target', target])]));
+  }
+  await waitFor('kamal-proxy', () => succeed(host.exec([...program, 'list'])));
+  await switchTo(targets);
+  return { switchTo, stop: () => endProgram(daemon, 'SIGKILL') };
+}
+
+/** With `keepsConnections`, it reuses its connections to the program, which nginx does not do by default. */
+export async function startNginx(host: Host, targets: readonly string[], keepsConnections = true): Promise<PeerProxy> {
+  const home = mkdtempSync(host.path('nginx-'));
+  function configure(next: readonly string[]): void {
+    const folders = ['client_body', 'proxy', 'fastcgi', 'scgi', 'uwsgi'].map((name) => `${name}_temp_path ${name};`);
+    const reuse = keepsConnections ? 'proxy_http_version 1.1; proxy_set_header Connection "";' : '';
+    ensureText(
+      `${home}/nginx.conf`,
+      `daemon off; pid nginx.pid; error_log stderr; worker_processes auto;
+events { worker_connections 8192; }
+http {
+  access_log off; keepalive_requests 100000; ${folders.join(' ')}
+  upstream shop { ${next.map((target) => `server ${target};`).join(' ')} ${keepsConnections ? 'keepalive 128;' : ''} }
+  server { listen ${port}; location / { ${reuse} proxy_pass http://shop; } }
+}
+`,
+    );
+  }
+  configure(targets);
+  const daemon = host.spawn('nginx', [need('nginx'), '-e', 'stderr', '-p', home, '-c', 'nginx.conf']);
+  await waitFor('nginx', () => host.http(peerUrl));
+  const master = childrenOf(daemon.pid)[0]!;
+  return {
+    async switchTo(next) {
+      const workers = childrenOf(master);
+      configure(next);
+      process.kill(master, 'SIGHUP');
+      await waitFor('the end of the old workers', async () => !workers.some((pid) => existsSync(`/proc/${pid}`)), 10);
+    },
+    stop: () => endProgram(daemon, 'SIGTERM'),
+  };
+}
