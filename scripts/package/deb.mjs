@@ -124,7 +124,7 @@ Maintainer: ${maintainer}
 Installed-Size: ${kibibytes}
 Depends: ${depends.join(', ')}
 Recommends: gpgv, uidmap, xz-utils
-Suggests: bzip2, git, nginx, slirp4netns, sudo, zstd
+Suggests: bzip2, git, nginx, openssh-client, openssh-server, slirp4netns, sudo, zstd
 Section: admin
 Priority: optional
 Description: orchestration for small and medium Linux clusters

@@ -29,7 +29,6 @@ import { commonOptionsOf } from './common-options.ts';
 import { exitCodes, type Running, runDaemon, type Stops } from './daemon.ts';
 import { drainedNodes, drainRoutes } from './drain.ts';
 import { execStreams } from './exec/streams.ts';
-import { hasFirstScheduler } from './first-scheduler.ts';
 import { readIdentity } from './identity.ts';
 import { invitationRoutes } from './invitations/routes.ts';
 import { leaderAsker, passedOnRoute } from './leader.ts';
@@ -254,7 +253,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
         peers: cluster,
         http,
         options: commonOptionsOf(options),
-        firstScheduler: () => hasFirstScheduler(options.configDir),
+        configDir: options.configDir,
         nowMs: Date.now,
       }),
       ...peopleRoutes({ records, hasKey: identity.keys.length > 0, nowMs: Date.now }),

@@ -30,6 +30,8 @@ if (isSymlinkName) {
   await (await import('./completion/compgen.ts')).printCandidates(null, rest);
 } else if (first === '_manual') {
   await (await import('./manual/write.ts')).manualCommand(rest);
+} else if (first === '_ssh-keys') {
+  (await import('./operate/setup/ssh-keys.ts')).printSshKeys();
 } else if (isCommandName(first)) {
   await run(first, rest);
 } else {

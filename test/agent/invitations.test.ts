@@ -195,7 +195,7 @@ function cluster(leader: number | null, names = ['web1', 'web2', 'web3']) {
       },
       http,
       options: { port: 8380 },
-      firstScheduler: () => true,
+      configDir: '/nonexistent',
       nowMs: () => nowMs,
       againMs: 1,
     });
@@ -238,7 +238,8 @@ describe('the routes', () => {
         options: { port: 8380 },
         join: ['10.0.0.2:8379', '10.0.0.0:8379', '10.0.0.1:8379'],
         hosts: ['web3', 'web1', 'web2'],
-        firstScheduler: true,
+        ownScheduler: false,
+        apps: null,
       },
     ]);
     // Its answer may have been lost.

@@ -95,6 +95,18 @@ function contentOf(folder: string): readonly string[] {
 }
 
 describe('a backup', () => {
+  test('has the certificates of apps, but follows no link that the agent has made', async () => {
+    const router = 'var/lib/stellwerk/state/router';
+    await save(host('old', { [`${router}/certificates/a.pem`]: 'key', [`${router}/log/shop.log`]: 'line' }));
+    const base = host('new');
+    await restore(base, { only: [`/${router}/certificates`] });
+    expect(contentOf(join(base, router))).toEqual(['certificates', 'certificates/a.pem key']);
+    rmSync(join(base, router), { recursive: true });
+    symlinkSync(join(base, 'etc'), join(base, router));
+    await expect(restore(base)).rejects.toThrow('router is a symbolic link');
+    await expect(save(base)).rejects.toThrow('router is a symbolic link');
+  });
+
   test('has everything except metrics and what was rendered, and only its owner can read it', async () => {
     const { roots, entries } = await save(host('old'));
     expect(statSync(file).mode & 0o777).toBe(0o600);

@@ -37,6 +37,8 @@ export type Suite = 'bookworm' | 'trixie';
 
 /** Packages of a typical server, and those that the tests need. */
 const packages = ['systemd-sysv', 'dbus', 'sudo', 'curl', 'ca-certificates', 'iproute2', 'procps', 'busybox-static'];
+/** Packages with their units, which are disabled: only the tests of apps start them. */
+const servers = { nginx: 'nginx.service', 'openssh-server': 'ssh.service' };
 
 export const repository = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
 const bootScript = join(repository, 'test', 'packages', 'boot.sh');
@@ -53,13 +55,15 @@ export function cannotBoot(): string | null {
  */
 export function debianRoot(suite: Suite): string {
   const root = join(repository, '.stellwerk', 'roots', suite);
-  if (existsSync(join(root, 'sbin', 'init'))) return root;
+  if (existsSync(join(root, 'usr', 'sbin', 'nginx'))) return root;
   const fresh = `${root}.${process.pid}`;
   mkdirSync(fresh, { recursive: true });
   try {
-    const words = ['--variant=minbase', `--include=${packages.join(',')}`, suite, fresh];
+    const words = ['--variant=minbase', `--include=${[...packages, ...Object.keys(servers)].join(',')}`, suite, fresh];
     execFileSync('debootstrap', words, { stdio: ['ignore', 'ignore', 'inherit'] });
     rmSync(join(fresh, 'var', 'cache', 'apt', 'archives'), { recursive: true, force: true });
+    for (const unit of Object.values(servers))
+      rmSync(join(fresh, 'etc/systemd/system/multi-user.target.wants', unit), { force: true });
     rmSync(root, { recursive: true, force: true });
     renameSync(fresh, root);
   } finally {

@@ -23,7 +23,7 @@ function layDown(folder: string): void {
   const program = join(folder, 'usr', 'lib', 'stellwerk');
   const bin = join(folder, 'usr', 'bin');
   for (const each of [program, bin]) mkdirSync(each, { recursive: true });
-  for (const part of ['package.json', 'bin', 'dist', 'prebuilds']) {
+  for (const part of ['package.json', 'bin', 'dist', 'prebuilds', 'templates']) {
     cpSync(join(repository, part), join(program, part), {
       recursive: true,
       verbatimSymlinks: true,

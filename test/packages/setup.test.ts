@@ -9,10 +9,6 @@ const reason = cannotBoot() ?? missingPrograms('ip');
 const timeoutMs = 240_000;
 const written = 'cluster.key tokens verwalter.yaml';
 
-/** The commands that an output proposes, without their explanations. */
-const commandsOf = (output: string): readonly string[] =>
-  [...output.matchAll(/: {2,}(stellwerk .+)$/gm)].map(([, command = '']) => command);
-
 describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', reason ?? ''))('stellwerk setup', () => {
   let machines: Booted[] = [];
   let remove = (): void => {};
@@ -48,20 +44,15 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
     'forms a cluster of three with the commands that it prints',
     async () => {
       const startMs = performance.now();
-      const first = await one().must('stellwerk setup', { timeoutMs });
-      const [invite = '', printed = '', allow = ''] = commandsOf(first);
-      expect([invite, printed, allow]).toEqual([
-        'stellwerk invite --hosts 2',
-        'stellwerk setup --join 10.78.0.1',
-        'stellwerk allow NAME',
-      ]);
-      joinCommand = printed;
-      const invitation = await one().must(`${invite} 2> /dev/null`);
+      const first = await one().must('stellwerk setup --acme off', { timeoutMs });
+      joinCommand = /next host +(.+?) {2}/.exec(first)?.[1] ?? '';
+      expect(joinCommand).toBe('stellwerk setup --join 10.78.0.1');
+      const invitation = await one().must('stellwerk invite --hosts 2 2> /dev/null');
       const joined = await Promise.all(
         [two(), three()].map((machine) => machine.must(joinCommand, { timeoutMs, input: invitation })),
       );
       process.stdout.write(`three hosts after ${((performance.now() - startMs) / 1000).toFixed(1)} s\n`);
-      expect(joined.join('')).toContain('The cluster has 3 hosts');
+      expect(joined.join('')).toContain('has joined: 3 hosts');
       for (const machine of [one(), two(), three()]) {
         const state = await machine.must('stellwerk setup', { timeoutMs });
         expect(state).toContain('Nothing had to be changed.\nThe cluster has 3 hosts');
@@ -95,7 +86,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
       await three().must(
         'systemctl stop stellwerk-agent; rm /etc/verwalter/verwalter.yaml; chgrp root /etc/verwalter/tokens',
       );
-      expect(await three().must(joinCommand, { timeoutMs })).toContain('The cluster has 3 hosts');
+      expect(await three().must(joinCommand, { timeoutMs })).toContain('has joined: 3 hosts');
       const before = await three().must('systemctl show -P MainPID stellwerk-agent; stat -c %y /etc/verwalter/*');
       expect(await three().must(joinCommand, { timeoutMs })).toContain('Nothing had to be changed.');
       expect(await three().must('systemctl show -P MainPID stellwerk-agent; stat -c %y /etc/verwalter/*')).toBe(before);
@@ -128,7 +119,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
       const typed = `mkfifo /tmp/keys; script -qec '${joinCommand}' /dev/null < /tmp/keys > /tmp/shown & exec 3> /tmp/keys
         until grep -q Invitation: /tmp/shown; do sleep 0.1; done; cat >&3; wait; cat /tmp/shown`;
       const shown = await two().must(typed, { timeoutMs, input: invitation });
-      expect(shown).toContain('The cluster has 3 hosts');
+      expect(shown).toContain('has joined: 3 hosts');
       expect(shown).not.toContain(invitation.trim());
       // The same invitation does not admit a second host.
       await three().must(`systemctl stop stellwerk-agent; ${aside}`);
@@ -142,7 +133,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
       expect(other.output).toMatch(/already in another cluster.*: mv \/etc\/verwalter\/cluster.key /);
       await three().must(/: (mv .*)$/m.exec(other.output)?.[1] ?? '');
       const again = await one().must('stellwerk invite 2> /dev/null');
-      expect(await three().must(joinCommand, { timeoutMs, input: again })).toContain('The cluster has 3 hosts');
+      expect(await three().must(joinCommand, { timeoutMs, input: again })).toContain('has joined: 3 hosts');
     },
     2 * timeoutMs,
   );
@@ -154,7 +145,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
       await four().must('ip address add 10.78.1.4/24 dev eth0');
       const { code, output } = await four().run(setup, { timeoutMs });
       expect([code, output]).toEqual([1, expect.stringContaining('--address 10.78.0.4')]);
-      expect(await four().must(`${setup} --address 10.78.1.4`, { timeoutMs })).toContain('--join 10.78.1.4');
+      expect(await four().must(`${setup} --address 10.78.1.4 --acme off`, { timeoutMs })).toContain('--join 10.78.1.4');
       expect(await four().must('systemctl is-enabled stellwerk-agent lithos-tree')).toBe('enabled\nenabled\n');
       expect(await four().must('stellwerk setup', { timeoutMs })).toContain('Nothing had to be changed.');
       expect(await four().run(`${setup} --address 192.0.2.1`)).toMatchObject({ code: 1 });

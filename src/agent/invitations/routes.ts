@@ -23,7 +23,7 @@ import {
 import { answerJoin, type JoinRequest, knowsSecret, readJoinRequest } from './exchange.ts';
 import { invitePath, joinPath } from './paths.ts';
 import { invitationText, memberInvitation, secretOf } from './text.ts';
-import type { Welcome } from './welcome.ts';
+import { configWelcome, type Welcome } from './welcome.ts';
 
 const admitPath = '/v1/peer/admit';
 
@@ -33,7 +33,7 @@ export interface InvitationOptions {
   readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
   readonly http: Pick<PeerClient, 'postJson'>;
   readonly options: JsonObject;
-  readonly firstScheduler: () => boolean;
+  readonly configDir: string;
   readonly nowMs: () => number;
   /** Pause before the leader is asked again. */
   readonly againMs?: number;
@@ -145,7 +145,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
       options: options.options,
       join: [peers.self, ...others].slice(0, mostJoin).map(({ addr }) => addr),
       hosts: [peers.self, ...others].map((each) => each.hostname),
-      firstScheduler: options.firstScheduler(),
+      ...configWelcome(options.configDir),
     };
     return json(answerJoin(secret, request, { ...welcome }));
   };

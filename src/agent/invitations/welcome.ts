@@ -1,4 +1,7 @@
+import { type Choices, choicesIn, readChoices } from '../../deploy/setup/choices.ts';
+import { type AppKeys, keyNames, readAppKeys } from '../../deploy/setup/keys.ts';
 import { isObject, type Json, type JsonObject } from '../../verwalter/canonical.ts';
+import { hasOwnScheduler } from '../first-scheduler.ts';
 
 /** The data that a new host receives when it joins. */
 export interface Welcome {
@@ -10,16 +13,39 @@ export interface Welcome {
   readonly join: readonly string[];
   /** Host names of the cluster, without the new one. */
   readonly hosts: readonly string[];
-  /** The cluster still uses the initial scheduler, so the new host can install it too. */
-  readonly firstScheduler: boolean;
+  /** The responding host does not use the included scheduler, so the new one needs a copy of its files. */
+  readonly ownScheduler: boolean;
+  /** Null: the responding host is not set up for apps. */
+  readonly apps: AppsOffer | null;
+}
+
+export type AppsOffer = {
+  /** Those that the agent can read. */
+  readonly keys: Partial<AppKeys>;
+  readonly choices: Partial<Choices>;
+};
+
+/** The part of a welcome that comes from the config folder. */
+export function configWelcome(configDir: string): Pick<Welcome, 'ownScheduler' | 'apps'> {
+  const choices = readChoices(configDir);
+  return { ownScheduler: hasOwnScheduler(configDir), apps: choices && { keys: readAppKeys(configDir), choices } };
 }
 
 /** Returns null if the value is invalid. */
 export function readWelcome(value: Json): Welcome | null {
   if (!isObject(value)) return null;
-  const { keys, options, join, hosts, firstScheduler } = value;
+  const { keys, options, join, hosts, apps } = value;
   if (!isTexts(keys) || !isTexts(join) || !isTexts(hosts) || !isObject(options) || keys.length === 0) return null;
-  return { keys, options, join, hosts, firstScheduler: firstScheduler === true };
+  // Earlier versions send `firstScheduler`.
+  const ownScheduler = value.ownScheduler === true || value.firstScheduler === false;
+  return { keys, options, join, hosts, ownScheduler, apps: isObject(apps) ? readOffer(apps) : null };
+}
+
+function readOffer({ keys, choices }: JsonObject): AppsOffer {
+  const entries = keyNames.flatMap((name) =>
+    isObject(keys) && typeof keys[name] === 'string' ? [[name, keys[name]]] : [],
+  );
+  return { keys: Object.fromEntries(entries), choices: choicesIn(choices) };
 }
 
 function isTexts(value: unknown): value is readonly string[] {

@@ -3,6 +3,7 @@ import { dirname, join, relative, resolve } from 'node:path';
 import { parse } from 'yaml';
 import { readTextFile } from '../../base/text-file.ts';
 import { isObject } from '../../verwalter/canonical.ts';
+import { certificatesFolder, refuseLinkedCertificates } from './certificates.ts';
 import { isBelow } from './manifest.ts';
 
 /** The files of a host that belong to Stellwerk. `base` is "/", or the folder with another system. */
@@ -17,6 +18,7 @@ const usualRoots = [
   '/etc/default/cantal-agent',
   '/var/lib/verwalter',
   '/var/lib/cantal',
+  certificatesFolder,
 ];
 
 /** Options of the agent that name a file or folder with keys or state. */
@@ -24,6 +26,7 @@ const pathOptions = ['cluster-key-file', 'token-file', 'storage-dir', 'carbon-di
 
 /** Returns all Stellwerk paths on this host, including those that verwalter.yaml relocates. */
 export function rootsOf(base: string, included: readonly string[]): readonly string[] {
+  refuseLinkedCertificates(base);
   const options = agentOptions(base);
   const named = pathOptions.flatMap((name) => (typeof options[name] === 'string' ? [options[name]] : []));
   const master = options['lithos-master'];

@@ -11,6 +11,7 @@ import {
   statSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { certificatesFolder, prepareForCertificates } from './certificates.ts';
 import { machineIdOf, namesOf } from './host.ts';
 import { isBelow, type Manifest } from './manifest.ts';
 import { unpackBackup } from './read.ts';
@@ -63,6 +64,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<Restored> 
   const targets = placesOf(manifest, options.only).map((path) => targetOf(path, join(base, path), stamp));
   let isStopped = false;
   try {
+    if (targets.some(({ path }) => isBelow(path, certificatesFolder))) prepareForCertificates(base);
     for (const { restored, kept } of targets) {
       if (isThere(kept)) throw new Error(`${kept} exists already`);
       rmSync(restored, { recursive: true, force: true });

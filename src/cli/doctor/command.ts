@@ -27,7 +27,8 @@ async function examine(): Promise<readonly Finding[]> {
   const { installation, kernel } = await import('./installation.ts');
   const { host } = await import('./host.ts');
   const { shares } = await import('./shares.ts');
-  return [...kernel(), ...installation(), ...(await host()), ...(await shares())];
+  const { apps } = await import('./apps.ts');
+  return [...kernel(), ...installation(), ...(await host()), ...(await shares()), ...(await apps())];
 }
 
 const width = 22;

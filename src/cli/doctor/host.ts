@@ -73,11 +73,12 @@ export function peerTls(status: PeerTlsStatus | undefined): readonly Finding[] {
   return [{ feature, available: false, detail }];
 }
 
-function tcpIsFree(number: number): Promise<boolean> {
+/** With null as the host, on all addresses. */
+export function tcpIsFree(number: number, host: string | null = loopback): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', () => resolve(false));
-    server.listen({ host: loopback, port: number, exclusive: true }, () => server.close(() => resolve(true)));
+    server.listen({ host: host ?? undefined, port: number, exclusive: true }, () => server.close(() => resolve(true)));
   });
 }
 

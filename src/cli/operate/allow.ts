@@ -1,6 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { Command, Option } from 'commander';
 import { withNotes } from '../../base/command-notes.ts';
+import { hostIdentity } from '../../deploy/setup/keys.ts';
 import { type TokenRole, tokenRoles } from '../../http/token.ts';
 import type { AgentClient } from '../../verwalter/commands/client.ts';
 import { signGrant } from '../sync/grant.ts';
@@ -21,7 +22,7 @@ export function allowCommand(): Command {
     new Command('stellwerk allow')
       .description('Let a person use the cluster and print a new token for them; without a name, list who may use it')
       .argument('[name]', 'name of the person, which the audit log shows')
-      .argument('[key]', 'file with the public ssh-ed25519 key with which the person may upload images'),
+      .argument('[key]', 'file with the public ssh-ed25519 key with which the person deploys and uploads images'),
   )
     .addOption(
       new Option(
@@ -35,13 +36,16 @@ export function allowCommand(): Command {
     .addOption(new Option('--admin', 'the same as --role admin').implies({ role: 'admin' }).conflicts('role'))
     .option(
       '-i, --identity <file>',
-      'private key that signs or revokes the right to upload; its public key must be in master.key of the hosts (default: as for sync push)',
+      'private key that signs or revokes the right to upload (default: /etc/verwalter/deploy.key for root on a host, otherwise as for sync push)',
     )
     .option('--remove', 'the person may no longer use the cluster', false)
     .action((name: string | undefined, keyFile: string | undefined, options: AllowOptions, self: Command) => {
       const wrong = options.remove && keyFile !== undefined ? '--remove takes no key' : misuse(name, options);
       if (wrong !== null) self.error(`error: ${wrong}`);
-      return attempt('allow', () => allow(connect(options), name, keyFile, options));
+      const identity = options.identity ?? (isThisHost(options.to) ? hostIdentity(process.env) : undefined);
+      return attempt('allow', () =>
+        allow(connect(options), name, keyFile, { ...options, ...(identity && { identity }) }),
+      );
     });
   return withNotes(command, {
     text: [
@@ -56,10 +60,14 @@ export function allowCommand(): Command {
     examples: [
       ['stellwerk allow anna --role admin', 'Let anna administrate the cluster.'],
       ['stellwerk allow bert --apps shop,blog', 'Let bert act on shop and blog only.'],
-      ['stellwerk allow cara cara.pub --apps shop', 'Also let the ssh key of cara upload the images of shop.'],
+      ['stellwerk allow cara cara.pub --apps shop', 'Let cara deploy shop through ssh with her key.'],
       ['stellwerk allow bert --remove', 'Refuse the token of bert on all hosts.'],
     ],
   });
+}
+
+function isThisHost(agent: string): boolean {
+  return /^(http:\/\/)?(127\.0\.0\.1|localhost)(:\d+)?$/.test(agent);
 }
 
 function misuse(name: string | undefined, { role, apps, remove }: AllowOptions): string | null {

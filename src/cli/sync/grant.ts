@@ -8,8 +8,8 @@ import type { AgentClient } from '../../verwalter/commands/client.ts';
 import { accepted } from '../operate/connection.ts';
 
 /**
- * Signs the right of a person's ssh key to upload. Placers accept it if the signing key is in master.key. So no host
- * stores a private key with which an agent could grant rights to itself. `upload` is null for a revocation.
+ * Signs the right of a person's ssh key to upload. Placers accept it if the signing key is in master.key or in the
+ * share's `grant-keys`. `upload` is null for a revocation.
  */
 export async function signGrant(
   agent: AgentClient,
@@ -28,7 +28,7 @@ export async function signGrant(
   if (grant === null) throw new Error(`these paths cannot be granted: ${paths.join(', ')}`);
   return {
     signed: grant.signed,
-    note: `${name} may upload below ${paths.join(', ')} on hosts whose master.key contains ${fingerprintOf(grant.key)}.`,
+    note: `${name} may upload below ${paths.join(', ')} in the shares that trust the key ${fingerprintOf(grant.key)}.`,
   };
 }
 

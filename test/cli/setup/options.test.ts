@@ -123,24 +123,33 @@ describe('the address of a host', () => {
 describe('the list of next steps', () => {
   const place = { address: '10.0.0.1', port: 8379 };
 
+  const fine = { hasJoined: false, router: { http: 80, https: 443 }, problems: [] };
+  const alone = { self: 'web1', hosts: ['web1'], leader: 'web1' };
+
   it('names ports and commands', () => {
-    const text = nextSteps({ self: 'web1', hosts: ['web1'], leader: 'web1' }, place);
+    const text = nextSteps(alone, place, fine);
     expect(text).toContain('TCP 8379, UDP 8379 and TCP 8381');
     expect(text).toMatch(
-      / stellwerk invite --hosts 2\n.* stellwerk setup --join 10\.0\.0\.1\n.* stellwerk allow NAME\n/,
+      /^web1 runs apps, and answers on ports 80 and 443.\n.* --join 10.0.0.1 .*\n.* stellwerk allow /,
     );
-    expect(text).toContain('With two hosts, losing either one');
-    expect(nextSteps({ self: 'web1', hosts: ['web1'], leader: 'web1' }, { ...place, port: 8380 })).toContain(
-      '--join 10.0.0.1:8380\n',
-    );
+    expect(nextSteps(alone, { ...place, port: 8380 }, fine)).toContain('--join 10.0.0.1:8380 ');
   });
 
   it('suggests a third host after the second', () => {
-    const text = nextSteps({ self: 'web2', hosts: ['web1', 'web2'], leader: 'web1' }, place);
-    expect(text).toMatch(/^The cluster has 2 hosts: web1, web2\. The leader is web1\.\n/);
-    expect(text).toMatch(/ stellwerk invite\n/);
-    expect(nextSteps({ self: 'web3', hosts: ['web1', 'web2', 'web3'], leader: 'web1' }, place)).toBe(
-      'The cluster has 3 hosts: web1, web2, web3. The leader is web1.\n',
+    const text = nextSteps({ self: 'web2', hosts: ['web1', 'web2'], leader: 'web1' }, place, {
+      ...fine,
+      hasJoined: true,
+    });
+    expect(text).toMatch(/^web2 has joined: 2 hosts\.\n.*\nWith two hosts, losing either one/);
+    expect(nextSteps({ ...alone, hosts: ['web1', 'web2', 'web3'] }, place, { ...fine, router: undefined })).toBe(
+      'The cluster has 3 hosts: web1, web2, web3. The leader is web1.\nweb1 runs apps, but has no router.\n',
+    );
+  });
+
+  it('says why a host runs no apps', () => {
+    const problems = [{ feature: 'doors', available: false, detail: 'no nf_tables', fix: 'another kernel' }];
+    expect(nextSteps(alone, place, { ...fine, problems })).toMatch(
+      /but runs no apps.*warning: no nf_tables\n {2}fix: another/s,
     );
   });
 });

@@ -17,6 +17,10 @@ export function isPrivate(ip: string): boolean {
   return privateNetworks.check(ip, isIP(ip) === 6 ? 'ipv6' : 'ipv4');
 }
 
+export function isWildcard(address: string): boolean {
+  return address === '0.0.0.0' || address === '::';
+}
+
 export interface CandidateAddress {
   readonly ip: string;
   readonly interface: string;
@@ -30,7 +34,11 @@ const containerBridge = /^(docker|br-|virbr|veth|cni|cali|flannel|lxc|podman)/;
  * only if there is nothing else, and IPv6 addresses only if there is no IPv4 address.
  */
 export function candidates(interfaces: readonly InterfaceAddress[]): readonly CandidateAddress[] {
-  const { addr, otherAddrs } = ownAddresses('[::]:1', interfaces, most);
+  const { addr, otherAddrs } = ownAddresses(
+    '[::]:1',
+    interfaces.filter((each) => !each.interface.startsWith('lithos')),
+    most,
+  );
   const all = [addr, ...otherAddrs]
     .map((each) => each.replace(/:1$/, '').replace(/^\[(.*)\]$/, '$1'))
     .filter((ip) => !isLoopback(ip))

@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import type { AgentOptions } from '../../../agent/agent-options.ts';
 import { agentCommand } from '../../../agent/commands.ts';
 import { applyOptionsFile } from '../../../agent/options-file.ts';
+import { joinAddr } from '../../../base/address.ts';
 import { readTextFile } from '../../../base/text-file.ts';
+import { isWildcard } from './addresses.ts';
 
 const environmentFile = '/etc/default/stellwerk-agent';
 
@@ -44,6 +46,11 @@ export function readAgentConfig(environment = environmentFile): AgentConfig {
       }
     },
   };
+}
+
+/** Where programs of this host reach the agent. */
+export function localAddr({ host, port, bindLocalhost }: AgentOptions): string {
+  return joinAddr(bindLocalhost || isWildcard(host) ? '127.0.0.1' : host, port);
 }
 
 /** The words of STELLWERK_AGENT_OPTIONS, which systemd splits at white space. */

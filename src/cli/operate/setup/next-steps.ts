@@ -1,3 +1,7 @@
+import { joinAddr } from '../../../base/address.ts';
+import type { RouterSettings } from '../../../deploy/host-settings.ts';
+import type { Finding } from '../../doctor/finding.ts';
+
 /** The cluster as this host sees it. */
 export interface ClusterState {
   readonly self: string;
@@ -22,32 +26,40 @@ export function portsText(port: number): string {
 
 const twoHosts = 'With two hosts, losing either one leaves the cluster without a leader, so use at least three.';
 
-/** The user's next steps, with commands that can be pasted unchanged. */
-export function nextSteps({ self, hosts, leader }: ClusterState, { address, port }: Place): string {
-  const target = port === usualPort ? address : address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
-  const join = `stellwerk setup --join ${target}`;
-  if (hosts.length >= 3)
-    return `The cluster has ${hosts.length} hosts: ${hosts.join(', ')}. The leader is ${leader}.\n`;
-  const missing = 3 - hosts.length;
-  const invite = missing === 1 ? 'stellwerk invite' : `stellwerk invite --hosts ${missing}`;
-  const where = missing === 1 ? 'On the next host' : 'On each of the next hosts';
-  const steps = [
-    ['On this host, print an invitation', invite],
-    [`${where}, which asks for it`, join],
-    ['Let people use the cluster', 'stellwerk allow NAME'],
-  ] as const;
-  const width = Math.max(...steps.map(([what]) => what.length)) + 3;
-  const first =
-    hosts.length === 1
-      ? `${self} is the first host of a cluster, at ${address}.`
-      : `The cluster has 2 hosts: ${hosts.join(', ')}. The leader is ${leader}.`;
+export interface Outcome {
+  readonly hasJoined: boolean;
+  readonly router: Pick<RouterSettings, 'http' | 'https'> | undefined;
+  /** What `stellwerk doctor` would report. */
+  readonly problems: readonly Finding[];
+}
+
+/** The state of the host and the user's next steps. */
+export function nextSteps({ self, hosts, leader }: ClusterState, place: Place, outcome: Outcome): string {
+  const cluster = outcome.hasJoined
+    ? `${self} has joined: ${hosts.length} hosts.`
+    : `The cluster has ${hosts.length} hosts: ${hosts.join(', ')}. The leader is ${leader}.`;
   return [
-    first,
-    '',
-    `Let ${portsText(port)} through the firewalls between the hosts, and TCP ${port + 3} for images. Then:`,
-    ...steps.map(([what, command]) => `  ${`${what}:`.padEnd(width)}${command}`),
-    '',
-    twoHosts,
+    ...(hosts.length > 1 ? [cluster] : []),
+    `${self} ${abilities(outcome)}.`,
+    ...(hosts.length === 1 ? firstSteps(place) : []),
+    ...(hosts.length === 2 ? [twoHosts] : []),
+    ...outcome.problems.map(({ detail, fix }) => `warning: ${detail}\n  fix: ${fix}`),
     '',
   ].join('\n');
+}
+
+function abilities({ router, problems }: Outcome): string {
+  if (problems.some(({ feature }) => feature === 'doors')) return 'is in the cluster, but runs no apps';
+  return router === undefined
+    ? 'runs apps, but has no router'
+    : `runs apps, and answers on ports ${router.http} and ${router.https}`;
+}
+
+function firstSteps({ address, port }: Place): readonly string[] {
+  const target = port === usualPort ? address : joinAddr(address, port);
+  return [
+    `  next host         stellwerk setup --join ${target}      it asks for the text that "stellwerk invite" prints here`,
+    '  who may deploy    stellwerk allow anna anna.pub',
+    `  between hosts     open ${portsText(port)}; for apps also TCP ${port + 3} and 20000-24999`,
+  ];
 }

@@ -1,27 +1,12 @@
-import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Owner } from '../../../deploy/setup/files.ts';
 import { packageRoot } from '../../../native/load.ts';
 import { programNames } from '../../names.ts';
+import { accountOf, must, run } from './programs.ts';
 
 const unit = 'stellwerk-agent.service';
 const user = 'stellwerk';
-
-interface Result {
-  readonly ok: boolean;
-  readonly output: string;
-}
-
-function run(program: string, ...words: readonly string[]): Result {
-  const { status, stdout, stderr, error } = spawnSync(program, words, { encoding: 'utf8' });
-  return { ok: status === 0, output: error === undefined ? `${stdout}${stderr}`.trim() : error.message };
-}
-
-function must(program: string, ...words: readonly string[]): string {
-  const { ok, output } = run(program, ...words);
-  if (!ok) throw new Error(`${[program, ...words].join(' ')}: ${output}`);
-  return output;
-}
 
 /**
  * Makes sure that the service is installed. The Debian package brings it. From an unpacked archive, this installs it.
@@ -60,15 +45,21 @@ function installService(root: string, packaging: string): void {
   must('systemd-sysusers', '/etc/sysusers.d/stellwerk.conf');
   must('systemd-tmpfiles', '--create', '/etc/tmpfiles.d/stellwerk.conf');
   must('systemctl', 'daemon-reload');
-  must('systemctl', 'enable', '--quiet', '--now', 'lithos-tree.service');
 }
 
-/** The group of the agent, which may read the secrets. */
-export function agentGroup(): number {
-  const { ok, output } = run('getent', 'group', user);
-  const id = Number(output.split(':')[2]);
-  if (ok && Number.isInteger(id)) return id;
-  throw new Error(`the group ${user} is missing. Install the package again, or run: systemd-sysusers`);
+export function agentOwner(): Owner {
+  const account = accountOf(user);
+  if (account !== null) return account;
+  throw new Error(`the user ${user} is missing. Install the package again, or run: systemd-sysusers`);
+}
+
+/** A failure is no error, because a host without a tree can still be in the cluster. */
+export function startTree(): void {
+  run('systemctl', 'enable', '--quiet', '--now', 'lithos-tree.service');
+}
+
+export function reloadAgent(): void {
+  must('systemctl', 'reload', unit);
 }
 
 /** Whether the agent runs and has started after the last change of these files. */

@@ -1,0 +1,60 @@
+import { X509Certificate } from 'node:crypto';
+import { type Command, InvalidArgumentError } from 'commander';
+import { readTextFile } from '../../../base/text-file.ts';
+import { isDomain } from '../../../deploy/router/names.ts';
+import { type Choices, isChoice } from '../../../deploy/setup/choices.ts';
+
+/** They have no defaults here, because an option that is left out keeps its earlier value. */
+export function withAppOptions(command: Command): Command {
+  return command
+    .option('--domain <name>', 'apps answer at APP.NAME unless they name a domain; applies to all hosts', domain)
+    .option('--http <port>', 'port of the router for HTTP (default: 80)', port)
+    .option('--https <port>', 'port of the router for HTTPS (default: 443)', port)
+    .option('--router', 'undo --no-router')
+    .option('--no-router', 'run apps, but no nginx, on this host')
+    .option(
+      '--trusted-proxy <network>',
+      'address or network whose X-Forwarded-* headers are trusted, or "none"; may be repeated',
+      proxies,
+    )
+    .option(
+      '--acme <url>',
+      'directory of the certificate authority, whose terms you accept, or "off" (default: that of Let\'s Encrypt)',
+      (text: string) => checked('acme', text, 'a URL that begins with https://, or "off"'),
+    )
+    .option('--acme-roots <file>', 'PEM certificates with which to verify the server of --acme', roots)
+    .option('--ssh-user <name>', 'account to create for deployments through ssh (default: deploy)', (text: string) =>
+      checked('sshUser', text, 'lower-case letters, digits, _ and -'),
+    );
+}
+
+function checked<T>(name: keyof Choices, value: T, expected: string): T {
+  if (isChoice[name](value)) return value;
+  throw new InvalidArgumentError(`Expected ${expected}.`);
+}
+
+function port(text: string): number {
+  return checked('http', Number(text), 'a port from 1 to 65535');
+}
+
+function proxies(text: string, before: readonly string[] = []): readonly string[] {
+  if (text === 'none') return [];
+  return checked('trustedProxy', [...before, ...text.split(',')], 'an address or a network, such as 10.0.0.0/24');
+}
+
+function domain(text: string): string {
+  const name = text.toLowerCase();
+  if (isDomain(`app.${name}`)) return name;
+  throw new InvalidArgumentError('Expected a DNS name without "*.", such as apps.example.com.');
+}
+
+/** Returns only the certificates, because the file may also contain a private key and the copy is public. */
+function roots(file: string): string {
+  try {
+    const blocks = readTextFile(file).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
+    if (blocks === null) throw new Error('It contains no certificate in PEM.');
+    return blocks.map((block) => new X509Certificate(block).toString()).join('');
+  } catch (error) {
+    throw new InvalidArgumentError((error as Error).message);
+  }
+}

@@ -1,0 +1,196 @@
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { tmpdir, userInfo } from 'node:os';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { configWelcome, readWelcome } from '../../../src/agent/invitations/welcome.ts';
+import { addressFinding, doorsFinding } from '../../../src/cli/doctor/apps.ts';
+import { forwardingFinding } from '../../../src/cli/doctor/forwarding.ts';
+import { chooseKeys, refuseOtherKeys } from '../../../src/cli/operate/setup/app-keys.ts';
+import { withAppOptions } from '../../../src/cli/operate/setup/app-options.ts';
+import { mergeChoices } from '../../../src/cli/operate/setup/apps.ts';
+import { authorizedKeys } from '../../../src/cli/operate/setup/ssh-keys.ts';
+import { choicesIn, writeChoices } from '../../../src/deploy/setup/choices.ts';
+import { ensureFolder, ensureText } from '../../../src/deploy/setup/files.ts';
+import { type HostSetup, readHostSettings, writeHostFiles } from '../../../src/deploy/setup/host-files.ts';
+import { newAppKeys } from '../../../src/deploy/setup/keys.ts';
+import { loadShares } from '../../../src/sync/placer/config.ts';
+import { grantText } from '../../../src/sync/trust/grant.ts';
+import { generateKey, keyText, signText } from '../../../src/sync/trust/signature.ts';
+import { missingPrograms, skipped } from '../../skipped.ts';
+
+const router = { nginx: '/bin/sh', http: 80, https: 443, trusted_proxies: [] };
+
+function writtenHost(): HostSetup & { path(below: string): string; text(below: string): string } {
+  const dir = mkdtempSync(join(tmpdir(), 'host-files-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const path = (below: string): string => join(dir, below);
+  ensureText(path('master.yaml'), '');
+  ensureFolder(path('processes'), 0o755);
+  const folders = {
+    configDir: path('config'),
+    syncDir: path('sync'),
+    dataDir: path('data'),
+    lithosMaster: path('master.yaml'),
+  };
+  const setup = { ...folders, keys: newAppKeys(), agent: userInfo(), router };
+  expect(writeHostFiles(setup)).toBe(true);
+  return { ...setup, path, text: (below) => readFileSync(path(below), 'utf8') };
+}
+
+describe('the files of a host', () => {
+  it('define two valid shares, whose key opens no other share', () => {
+    const host = writtenHost();
+    ensureText(host.path('sync/configs/other.yaml'), `directory: ${host.path('other')}`);
+    expect(loadShares(host).map(({ name, share, problems }) => [name, share?.keys.size, problems])).toEqual([
+      ['apps', 1, []],
+      ['other', 0, []],
+      ['releases', 1, []],
+    ]);
+    expect(statSync(host.path('config/deploy.key')).mode & 0o777).toBe(0o600);
+    expect(writeHostFiles(host)).toBe(false);
+  });
+
+  const noKeygen = missingPrograms('ssh-keygen');
+  it.skipIf(skipped(noKeygen === null, 'the format of keys', noKeygen ?? ''))('have keys that OpenSSH reads', () => {
+    const host = writtenHost();
+    const line = execFileSync('ssh-keygen', ['-y', '-f', host.path('config/secrets.key')], { encoding: 'utf8' });
+    expect(line.trim()).toBe(readHostSettings(host.configDir)?.secrets_key);
+  });
+
+  it('follow new options, but keep the edits of an administrator', () => {
+    const { router: _, ...host } = writtenHost();
+    writeHostFiles({ ...host, router: { ...router, http: 8080 } });
+    expect(host.text('sandboxes/app@.yaml')).toContain('[8080, 443]');
+    const edited = ['sandboxes/app@.yaml', 'sync/configs/apps.yaml', 'data/state/keep-apps'];
+    for (const file of edited) appendFileSync(host.path(file), '# ours\n');
+    expect(writeHostFiles(host)).toBe(true);
+    for (const file of edited) expect(host.text(file)).toContain('# ours');
+    expect(existsSync(host.path('sandboxes/stellwerk-router.yaml'))).toBe(false);
+  });
+
+  it('keep a replaced key, and are not replaced by a damaged one', () => {
+    const host = writtenHost();
+    expect(() => writeHostFiles({ ...host, keys: { ...host.keys, secrets: 'x' } })).toThrow('secrets.key');
+    writeHostFiles({ ...host, keys: newAppKeys() });
+    expect(host.text('config/secrets.key.old')).toBe(host.keys.secrets);
+  });
+
+  it('give a joining host the keys and options', () => {
+    const { configDir, keys } = writtenHost();
+    const choices = mergeChoices({ acme: 'off', http: 8080 }, null);
+    writeChoices(configDir, choices);
+    const common = { keys: ['00'], options: {}, join: [], hosts: [] };
+    expect(readWelcome({ ...common, ...configWelcome(configDir) })?.apps).toEqual({ keys, choices });
+    expect(readWelcome({ ...common, firstScheduler: false })).toMatchObject({ apps: null, ownScheduler: true });
+  });
+});
+
+describe('the keys for apps', () => {
+  const [ours, theirs] = [newAppKeys(), newAppKeys()];
+  const peer = { host: 'web2', keys: theirs, choices: {} };
+
+  it('are created only if no host has them', () => {
+    expect(chooseKeys([{}], peer, '/etc')).toEqual(theirs);
+    expect(chooseKeys([{ secrets: ours.secrets }], undefined, '/etc').secrets).toBe(ours.secrets);
+    expect(() => chooseKeys([{}], { ...peer, keys: {} }, '/etc')).toThrow('web2 cannot read /etc/secrets.key');
+  });
+
+  it('must be the same on all hosts', () => {
+    expect(() => refuseOtherKeys(theirs, [peer, { ...peer, keys: {} }])).not.toThrow();
+    expect(() => refuseOtherKeys(ours, [peer])).toThrow('web2 has another secrets.key');
+  });
+});
+
+describe('the options for apps', () => {
+  const parse = (...words: readonly string[]) =>
+    withAppOptions(new Command().exitOverride().configureOutput({ writeErr() {} }))
+      .parse(words, { from: 'user' })
+      .opts();
+
+  it('come from the command line, then from earlier runs, then from the cluster', () => {
+    expect(parse()).toEqual({});
+    const cluster = { http: 1, https: 2, acme: 'https://ca.test', acmeRoots: 'PEM', router: false };
+    expect(mergeChoices(parse('--http', '5'), { http: 3, https: 4 }, cluster)).toMatchObject({
+      ...cluster,
+      http: 5,
+      https: 4,
+      router: true,
+    });
+    expect(mergeChoices(parse('--acme', 'https://other.test'), cluster)).toMatchObject({
+      acmeRoots: '',
+      router: false,
+    });
+    expect(parse('--trusted-proxy', '10.0.0.0/8', '--trusted-proxy', '::1').trustedProxy).toEqual([
+      '10.0.0.0/8',
+      '::1',
+    ]);
+    expect(() => mergeChoices({ http: 443 }, null)).toThrow('both 443');
+  });
+
+  it.each([
+    ['--domain', '*.example.com'],
+    ['--http', '0'],
+    ['--trusted-proxy', '10.0.0.0/33'],
+    ['--acme', 'http://ca.test'],
+    ['--acme-roots', import.meta.filename],
+    ['--ssh-user', 'a b'],
+  ])('refuse a wrong %s', (option, value) => expect(() => parse(option, value)).toThrow(option));
+
+  it('are checked when another host sends them', () => {
+    expect(choicesIn({ http: 81, https: '443]', sshUser: 'a\nb', trustedProxy: ['::1;'], more: 1 })).toEqual({
+      http: 81,
+    });
+  });
+});
+
+it('sshd gets a forced command for each person with a valid grant', () => {
+  const key = generateKey();
+  const recordsOf = (name: string, paths = ['/apps'], holder = keyText(key.publicKey)) => [
+    { key: `people/${name}`, value: { role: 'act' } },
+    {
+      key: `upload-grants/${name}`,
+      value: { ...signText(grantText({ cluster: 'c', name, holder, paths, time: 1 }), key) },
+    },
+  ];
+  const records = [
+    ...recordsOf('anna'),
+    ...recordsOf('revoked', []),
+    ...recordsOf('removed').slice(1),
+    ...recordsOf('a" b'),
+    ...recordsOf('damaged', ['/'], 'AAAA'),
+  ];
+  expect(authorizedKeys(records, 'receive')).toBe(`restrict,command="receive -- anna" ${key.line}`);
+});
+
+describe('setup and doctor warn', () => {
+  it('of a public address and of a host without doors', () => {
+    expect(['203.0.113.5', '10.0.0.1'].map((ip) => addressFinding(ip).available)).toEqual([false, true]);
+    expect(doorsFinding({ doors: { version: null, problem: 'no nf_tables' } }).detail).toBe(
+      'this host gets no apps: no nf_tables',
+    );
+  });
+
+  it('of iptables rules that drop forwarded packets, until the fix is applied', () => {
+    expect(forwardingFinding('', '-P FORWARD DROP').fix).toContain('iptables -I FORWARD -i lithos+ -j ACCEPT');
+    expect(forwardingFinding('', '-P FORWARD DROP\n-A FORWARD -i lithos+ -j ACCEPT').available).toBe(true);
+  });
+
+  const noNft = process.getuid?.() === 0 ? missingPrograms('nft', 'unshare') : 'needs root';
+  it.skipIf(skipped(noNft === null, 'the firewall check', noNft ?? ''))(
+    'of such a chain of nftables, until the fix is applied',
+    () => {
+      const chain =
+        "nft 'add table inet own; add chain inet own pass { type filter hook forward priority 0; policy drop; }'";
+      const findingAfter = (script: string) =>
+        forwardingFinding(
+          execFileSync('unshare', ['--net', 'sh', '-ec', `${script}; nft -j list ruleset`], { encoding: 'utf8' }),
+          '',
+        );
+      const { detail, fix = '' } = findingAfter(chain);
+      expect(detail).toContain('inet own pass');
+      expect(findingAfter(`${chain}; ${fix.slice(fix.indexOf('nft'))}`).available).toBe(true);
+    },
+  );
+});

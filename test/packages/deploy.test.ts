@@ -1,0 +1,100 @@
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { writeSample } from '../../bench/deploy/sample.ts';
+import { missingPrograms, skipped } from '../skipped.ts';
+import { type Booted, boot, cannotBoot } from './booted.ts';
+import { installedCheckout } from './installed.ts';
+import { connectMachines } from './network.ts';
+
+const reason = cannotBoot() ?? missingPrograms('ip');
+const timeoutMs = 240_000;
+
+describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''))(
+  'apps on installed hosts',
+  { timeout: timeoutMs },
+  () => {
+    let web1: Booted;
+    let web2: Booted;
+    const undo: (() => unknown)[] = [];
+    const on = (host: Booted, script: string, input = ''): Promise<string> =>
+      host.must(`set -e\n${script}`, { timeoutMs, input });
+    const curl = (address: string): string => `curl -sS -m 10 -H 'Host: shop.apps.test' http://${address}`;
+    const keys = 'cd /etc/verwalter; stat -c "%U %a" secrets.key deploy.key; sha256sum secrets.key deploy.key';
+
+    beforeAll(async () => {
+      const installed = installedCheckout();
+      undo.push(installed.remove);
+      writeSample(join(installed.folder, 'srv', 'shop'), { manifest: 'memory: 64Mi\nupdate: { watch: 1s }\n' });
+      const start = async (name: string): Promise<Booted> => {
+        const host = await boot({ layers: [installed.folder] });
+        undo.push(host.stop);
+        await on(host, `rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup; hostname ${name}`);
+        return host;
+      };
+      [web1, web2] = await Promise.all([start('web1'), start('web2')]);
+      undo.push(connectMachines(`apps-${process.pid}`, [web1, web2]).remove);
+    }, timeoutMs);
+    afterAll(async () => {
+      for (const step of undo.reverse()) await step();
+    }, timeoutMs);
+
+    it('root deploys right after setup, and agent and nginx are unprivileged', async () => {
+      const output = await on(web1, 'systemctl start ssh; umask 077; stellwerk setup --domain apps.test --acme off');
+      expect(output).toContain('web1 runs apps, and answers on ports 80 and 443.\n  next host ');
+      expect(output).not.toContain('warning');
+      await on(web1, 'cd /srv/shop; stellwerk secret shop WORD; stellwerk deploy', 'sesame');
+      expect(await on(web2, curl('10.78.0.1'))).toBe('v1');
+      const users = 'ps -o user:20= -C nginx -p "$(systemctl show -P MainPID stellwerk-agent)" | sort -u';
+      expect(await on(web1, users)).toBe('stellwerk\n');
+      expect(await on(web1, 'stellwerk setup --domain apps.test')).toMatch(
+        /^Nothing had to be changed.\nweb1 runs apps, and/,
+      );
+    });
+
+    it('a host joins without nginx or port 80, and gets its router later', async () => {
+      const invitation = await on(web1, 'stellwerk invite 2> /dev/null');
+      const joined = await on(web2, 'mv /usr/sbin/nginx /root; stellwerk setup --join 10.78.0.1', invitation);
+      expect(joined).toMatch(/web2 has joined: 2 hosts.\nweb2 runs apps, but has no router.*nginx is not installed/s);
+      expect(await on(web2, keys)).toBe(await on(web1, keys));
+      expect(await on(web2, 'cat /etc/verwalter/machine/apps.yaml')).not.toContain('acme');
+      expect(await on(web2, 'mv /root/nginx /usr/sbin; systemctl start nginx; stellwerk setup')).toContain(
+        'another program uses port 80',
+      );
+      expect((await web2.run('stellwerk doctor')).output).toMatch(/^yes +doors.*\nno +router .*port 80/m);
+      expect(await on(web2, 'stellwerk setup --http 8080')).toContain('answers on ports 8080 and 443');
+      await web1.until(`[ "$(${curl('10.78.0.2:8080')})" = v1 ]`, 90_000);
+    });
+
+    it('a host of an existing cluster takes the keys of the others', async () => {
+      await on(web2, 'cd /etc/verwalter; rm secrets.key deploy.key setup.json; stellwerk setup --http 8081');
+      expect(await on(web2, keys)).toBe(await on(web1, keys));
+      await web1.until(`[ "$(${curl('10.78.0.2:8081')})" = v1 ]`, 90_000);
+    });
+
+    it('a person deploys through ssh after allow, gets no shell, and is refused after the removal', async () => {
+      const asAnna = (script: string) =>
+        web2.run('runuser -l anna -c "$(cat)" < /dev/null', { timeoutMs, input: script });
+      await on(web2, 'useradd -m anna; cp -a /srv/shop /home/anna; chown -R anna /home/anna');
+      await asAnna('ssh-keygen -q -t ed25519 -N "" -f ~/.ssh/id_ed25519; ssh-keyscan 10.78.0.1 > .ssh/known_hosts');
+      await on(web2, 'stellwerk allow anna /home/anna/.ssh/id_ed25519.pub --apps shop');
+      const deploy =
+        'cd shop; echo VERSION=v2 > settings; echo "cluster: ssh://deploy@10.78.0.1" >> stellwerk.yaml; stellwerk deploy';
+      expect(await asAnna(deploy)).toEqual({ code: 0, output: expect.stringContaining('http://shop.apps.test') });
+      await web2.until(`[ "$(${curl('10.78.0.1')})" = v2 ]`);
+      expect(await on(web1, 'stellwerk exec --host web2 shop/web /bin/env')).toContain('WORD=sesame');
+      expect(await asAnna('ssh deploy@10.78.0.1 id')).toEqual({ code: 0, output: '' });
+      expect(await on(web1, 'sshd -T -C user=root,host=a,addr=10.78.0.2')).toMatch(
+        /permittty yes.*authorizedkeyscommand none/s,
+      );
+      await on(web2, 'stellwerk allow anna --remove');
+      expect((await asAnna('ssh deploy@10.78.0.1 id')).output).toContain('Permission denied');
+    });
+
+    it('setup gives no rights to an existing account, and --no-router stops nginx', async () => {
+      const output = await on(web2, 'stellwerk setup --ssh-user nobody --no-router');
+      expect(output).toContain('the user nobody was not created by stellwerk setup');
+      expect(await on(web2, 'stat -c "%U:%G %a" /etc/verwalter/receive.key')).toBe('stellwerk:deploy 440\n');
+      await web2.until('! pgrep -u stellwerk nginx');
+    });
+  },
+);
