@@ -4,7 +4,7 @@ import { basename, dirname, join, relative } from 'node:path';
 import { root } from '../run.mjs';
 
 /** What packages hold to read and to start from; the program itself brings the rest of the quickstart. */
-export const examples = ['examples/vagga', 'examples/schedulers', 'examples/quickstart/README.md'];
+export const examples = ['examples/deploy', 'examples/vagga', 'examples/schedulers', 'examples/quickstart/README.md'];
 
 /**
  * Copies files and folders of the repository below `stage`. `places`: path in the repository → path below `stage`. Links of
