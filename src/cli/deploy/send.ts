@@ -47,7 +47,7 @@ export async function send(
       last = { sentBytes, states };
       report.progress(
         'send',
-        [`${formatBytes(sent)} of at most ${formatBytes(total)}`, ...outcome.others.slice(0, 2)].join('; '),
+        [`${formatBytes(sent)} of ${formatBytes(total)}`, ...outcome.others.slice(0, 2)].join('; '),
       );
       const unable = nodes.filter(({ state }) => state === 'waits: disk' || state === 'refused');
       for (const node of unable) report.warn(`${node.host} does not take the release (${stateText(node)}).`);

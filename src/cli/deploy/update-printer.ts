@@ -1,4 +1,4 @@
-import { type LogAnswer, mostLines } from '../../agent/logs/api.ts';
+import { type LogAnswer, type LogLine, mostLines } from '../../agent/logs/api.ts';
 import type { AppView, UpdateStep, UpdateView } from '../../deploy/api.ts';
 import { parseInstance } from '../../deploy/names.ts';
 import type { AgentClient } from '../../verwalter/commands/client.ts';
@@ -12,7 +12,7 @@ interface Container {
 }
 
 /** Enough for a stack trace. */
-const lastLines = 20;
+const lastLines = 30;
 const logEveryMs = 1_000;
 
 /** Prints what is new in the successive views of one update. */
@@ -53,7 +53,8 @@ export class UpdatePrinter {
   async #logOf({ container, host }: Container, lines: number): Promise<LogAnswer> {
     const query = new URLSearchParams({ lines: `${lines}`, ...(host === undefined ? {} : { host }) });
     try {
-      return accepted(await this.#client.get(`/v1/logs/${container}?${query}`)) as LogAnswer;
+      const answer = accepted(await this.#client.get(`/v1/logs/${container}?${query}`)) as LogAnswer;
+      return { ...answer, lines: lastRun(answer.lines, container) };
     } catch (error) {
       return { lines: [], notes: [{ host: host ?? '', text: (error as Error).message }] };
     }
@@ -87,6 +88,13 @@ export class UpdatePrinter {
     ]);
     this.#report.log(lines);
   }
+}
+
+/** The lines of the last run that wrote any, without the marks that lithos puts around each run. */
+function lastRun(lines: readonly LogLine[], container: string): readonly LogLine[] {
+  const isMark = ({ text }: LogLine): boolean => text.startsWith('----- ') && text.includes(container);
+  const written = lines.slice(0, lines.findLastIndex((line) => !isMark(line)) + 1);
+  return written.slice(written.findLastIndex(isMark) + 1);
 }
 
 function processOf({ container }: Container): string {

@@ -53,10 +53,20 @@ async function build(manifest = '') {
   return { content, warnings, configOf, files, work, plan: settingsLines(settings.all) };
 }
 
-const lithosImage = { 'bin/server': 'x', 'bin/sh': 'x', 'bin/sleep': 'x', 'config/web.yaml': 'executable: /bin/server' };
+const lithosImage = {
+  'bin/server': 'x',
+  'bin/sh': 'x',
+  'bin/sleep': 'x',
+  'config/web.yaml': 'executable: /bin/server',
+};
 
 function writeDatabase(): Promise<void> {
-  const config = { Entrypoint: ['start'], Cmd: ['db'], ExposedPorts: { '5432/tcp': {} }, Volumes: { '/var/lib/db': {} } };
+  const config = {
+    Entrypoint: ['start'],
+    Cmd: ['db'],
+    ExposedPorts: { '5432/tcp': {} },
+    Volumes: { '/var/lib/db': {} },
+  };
   return writeArchive(join(top, 'db.tar'), config, [
     { name: 'usr/bin/start', mode: 0o700, content: 'x' },
     { name: 'etc/resolv.conf', type: 'symlink', linkname: '/run/resolver' },
@@ -79,9 +89,13 @@ describe('a project', () => {
 
   it('has a plan with the origin of each value, which as a manifest gives the same process', async () => {
     write(lithosImage);
-    const first = await build('memory: 64Mi\nenviron: {A: "x\\ny", B: "null", C: ""}\njobs: {j: {run: server, at: "@daily"}}');
+    const first = await build(
+      'memory: 64Mi\nenviron: {A: "x\\ny", B: "null", C: ""}\njobs: {j: {run: server, at: "@daily"}}',
+    );
     expect(first.plan.filter((line) => !/:$| # \S/.test(line))).toEqual([]);
-    expect(first.plan.join('\n')).toMatch(/run: \[\/bin\/server\] +# config\/web.yaml\n +memory: 64Mi +# stellwerk.yaml:1\n/);
+    expect(first.plan.join('\n')).toMatch(
+      /run: \[\/bin\/server\] +# config\/web.yaml\n +memory: 64Mi +# stellwerk.yaml:1\n/,
+    );
     const second = await build(first.plan.join('\n'));
     expect(second.configOf(second.content.processes.web)).toEqual(first.configOf(first.content.processes.web));
     expect(second.content.routes).toEqual(first.content.routes);
@@ -171,7 +185,14 @@ describe('an OCI image', () => {
 
 describe('the files of a project', () => {
   beforeEach(() =>
-    write({ 'index.html': 'a', '.env': 's', '.well-known/x': '', 'dist/ä b.js': 'b', 'dist/a.map': 'c', 'dist/.key': 's' }),
+    write({
+      'index.html': 'a',
+      '.env': 's',
+      '.well-known/x': '',
+      'dist/ä b.js': 'b',
+      'dist/a.map': 'c',
+      'dist/.key': 's',
+    }),
   );
 
   it('make a static site without dot files and manifest', async () => {
@@ -204,7 +225,9 @@ describe('the files of a project', () => {
   const noGit = missingPrograms('git');
   it.skipIf(skipped(noGit === null, 'files that git tracks', noGit ?? ''))('are those that git tracks', async () => {
     write({ '.gitignore': 'dist', 'new.html': '', 'deleted.html': '' });
-    execFileSync('sh', ['-c', 'git init -q && git add index.html deleted.html .gitignore && rm deleted.html'], { cwd: folder });
+    execFileSync('sh', ['-c', 'git init -q && git add index.html deleted.html .gitignore && rm deleted.html'], {
+      cwd: folder,
+    });
     const { work, warnings } = await build();
     expect([work, warnings]).toEqual([['index.html'], [expect.stringContaining('left out: new.html.')]]);
     expect((await build('static: {/js: dist}')).work).toEqual(['dist/a.map', 'dist/ä b.js', 'index.html']);

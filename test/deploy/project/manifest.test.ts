@@ -64,18 +64,29 @@ processes:
     const isValid = new Ajv({ allowUnionTypes: true, strictTypes: false }).compile(manifestJsonSchema());
     const top = join(packageRoot(), 'examples/deploy');
     const names = readdirSync(top).filter((name) => !['README.md', 'static'].includes(name));
-    for (const name of names) expect(isValid(parse(readFileSync(join(top, name, 'stellwerk.yaml'), 'utf8')))).toBe(true);
+    for (const name of names)
+      expect(isValid(parse(readFileSync(join(top, name, 'stellwerk.yaml'), 'utf8')))).toBe(true);
     expect(isValid({ processes: { web: { instanses: 3 } } })).toBe(false);
   });
 });
 
 describe('the times of a job', () => {
-  it.each(['@daily', '*/15 0-6/2,23 1 jan-mar mon,7', '5/10 * * * *', '0 0 29 2 *', '0 0 31 2 fri'])('may be %s', (value) => {
-    expect(checkCron(` ${value.toUpperCase().replace(' ', '\t ')}`)).toEqual({ value });
-  });
-
-  it.each(['@reboot', '* * * *', '* * * * * *', '*/0 * * * *', '5-1 * * * *', '1, * * * *', '* * 0 * *', '* * * mon *', '0 0 30 2 *'])(
-    'may not be %s',
-    (text) => expect(checkCron(text)).toHaveProperty('problem'),
+  it.each(['@daily', '*/15 0-6/2,23 1 jan-mar mon,7', '5/10 * * * *', '0 0 29 2 *', '0 0 31 2 fri'])(
+    'may be %s',
+    (value) => {
+      expect(checkCron(` ${value.toUpperCase().replace(' ', '\t ')}`)).toEqual({ value });
+    },
   );
+
+  it.each([
+    '@reboot',
+    '* * * *',
+    '* * * * * *',
+    '*/0 * * * *',
+    '5-1 * * * *',
+    '1, * * * *',
+    '* * 0 * *',
+    '* * * mon *',
+    '0 0 30 2 *',
+  ])('may not be %s', (text) => expect(checkCron(text)).toHaveProperty('problem'));
 });
