@@ -16,6 +16,7 @@ import { packageRoot } from '../../src/native/load.ts';
 import { itself, Peers } from '../peers.ts';
 import { messageOf, must, need } from '../programs.ts';
 import { type BenchRow, benchRow, failedRow, median } from '../row.ts';
+import { manyContainers } from './many.ts';
 import {
   bubblewrapOnce,
   emptyMs,
@@ -53,6 +54,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
       ...(await part('parts of a start', () => parts(bare, root))),
       ...(await part(`${atOnce} at once`, () => burst(bare, root))),
       ...(await part('private memory per container', () => memory(folder, root))),
+      ...(await part('many containers of one tree', () => manyContainers(root))),
     ];
   } finally {
     rmSync(folder, { recursive: true, force: true });

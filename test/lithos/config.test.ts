@@ -40,13 +40,17 @@ describe('the keys of the configuration files', () => {
     expect(Object.keys(masterSchema.fields).sort()).toEqual(
       names(`${specified.master} control-users limits-required stdio-log-size stdio-log-files`),
     );
+    const forApps =
+      'allow-environ allow-remove-volumes door-network id-ranges modify-images pids-limit records-dir require-memory-limit volumes-dir';
     expect(Object.keys(sandboxFields.fields).sort()).toEqual(
       names(
-        `${specified.sandbox} executable-paths seccomp seccomp-allow capabilities idmapped-image idmapped-paths io-max
+        `${specified.sandbox} ${forApps} executable-paths seccomp seccomp-allow capabilities idmapped-image idmapped-paths io-max
         allow-exec`,
       ),
     );
-    expect(Object.keys(processSchema.fields).sort()).toEqual(names(specified.process));
+    expect(Object.keys(processSchema.fields).sort()).toEqual(
+      names(`${specified.process} environ secret-environ door reaches`),
+    );
     expect(Object.keys(containerSchema.fields).sort()).toEqual(
       names(`${specified.container} memory-high cpu-limit pids-limit io-weight restart-timeout-max`),
     );

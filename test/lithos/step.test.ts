@@ -84,7 +84,7 @@ function play(...events: readonly Event[]): { state: State; effects: readonly Ef
 
 const acts = (effects: readonly Effect[]): readonly string[] =>
   effects.flatMap((effect) => {
-    if (effect.kind === 'say') return [];
+    if (effect.kind === 'say' || effect.kind === 'record-job') return [];
     return [`${effect.kind} ${effect.kind === 'start' ? effect.instance.name : effect.name}`];
   });
 
@@ -418,6 +418,7 @@ describe('with random events', () => {
           lastStart.delete(effect.name);
           return;
         case 'kill':
+        case 'record-job':
         case 'say':
           return;
         default:
@@ -584,5 +585,13 @@ describe('the report of a knot', () => {
     expect(state.instances.get(name)?.lastEnd).toMatchObject({ oomKilled: true, signal: 9 });
     const text = 'box/web.0: out of memory: killed by the kernel (some avg10=40.00)';
     expect(effects).toContainEqual({ kind: 'say', level: 'error', text });
+  });
+});
+
+describe('draining', () => {
+  it('postpones the kill of a knot that does not stop', () => {
+    const stopping = [configured(), spawned(), reported, empty()];
+    const { state } = play(...stopping, { kind: 'draining', name, untilMs: 30_000 });
+    expect(nextDeadlineMs(state)).toBe((nextDeadlineMs(play(...stopping).state) ?? 0) + 30_000);
   });
 });

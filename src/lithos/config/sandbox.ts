@@ -138,20 +138,26 @@ export const sandboxFields = record('sandbox config', {
   'require-memory-limit': optional(boolean, false),
 });
 
-export const sandboxSchema = checked(sandboxFields, (sandbox): { value: typeof sandbox } | { problem: string } => {
-  if ((sandbox.uidMap.length === 0) !== (sandbox.gidMap.length === 0)) {
-    return { problem: 'uid-map and gid-map: expected both or neither' };
-  }
-  if (sandbox.doorNetwork !== null && sandbox.bridgedNetwork !== null) {
-    return { problem: 'door-network and bridged-network: expected at most one' };
-  }
-  if (sandbox.idRanges !== null && (sandbox.uidMap.length > 0 || sandbox.recordsDir === null)) {
-    return { problem: 'id-ranges: expected records-dir, and no uid-map or gid-map' };
-  }
-  if (sandbox.volumesDir === null) return { value: sandbox };
-  if (sandbox.writablePaths.has(volumesPath)) return { problem: `volumes-dir: writable-paths has ${volumesPath} too` };
-  return { value: { ...sandbox, writablePaths: new Map(sandbox.writablePaths).set(volumesPath, sandbox.volumesDir) } };
-});
+export const sandboxSchema = checked(
+  sandboxFields,
+  (sandbox): { value: ValueOf<typeof sandboxFields> } | { problem: string } => {
+    if ((sandbox.uidMap.length === 0) !== (sandbox.gidMap.length === 0)) {
+      return { problem: 'uid-map and gid-map: expected both or neither' };
+    }
+    if (sandbox.doorNetwork !== null && sandbox.bridgedNetwork !== null) {
+      return { problem: 'door-network and bridged-network: expected at most one' };
+    }
+    if (sandbox.idRanges !== null && (sandbox.uidMap.length > 0 || sandbox.recordsDir === null)) {
+      return { problem: 'id-ranges: expected records-dir, and no uid-map or gid-map' };
+    }
+    if (sandbox.volumesDir === null) return { value: sandbox };
+    if (sandbox.writablePaths.has(volumesPath))
+      return { problem: `volumes-dir: writable-paths has ${volumesPath} too` };
+    return {
+      value: { ...sandbox, writablePaths: new Map(sandbox.writablePaths).set(volumesPath, sandbox.volumesDir) },
+    };
+  },
+);
 
 export type SandboxConfig = ValueOf<typeof sandboxSchema>;
 

@@ -4,7 +4,7 @@ import { normalPath } from '../../config/paths.ts';
 import { resolveInView } from '../../config/view.ts';
 import type { ImageConfig } from '../../oci/layout.ts';
 import { placeIn } from '../../oci/place.ts';
-import { Refusal } from '../../oci/refusal.ts';
+import { userIds } from '../../oci/user.ts';
 
 /** The path of the container config that is generated for an image without one. */
 export const servicePath = '/config/image.yaml';
@@ -59,26 +59,10 @@ function findProgram(view: View, program: string, path: string, workdir: string)
   return null;
 }
 
-/** `USER[:GROUP]`, numbers or names of the image's own passwd(5) and group(5). */
 function idsOf(view: View, user: string): Readonly<Record<string, number>> {
-  const [name = '', group] = user.split(':');
-  if (name === '') return {};
-  const row = rowOf(view, '/etc/passwd', name);
-  const uid = /^\d+$/.test(name) ? name : row?.[2];
-  if (uid === undefined) throw new Refusal(`its user ${name} is not in its /etc/passwd`);
-  const gid = group === undefined ? row?.[3] : /^\d+$/.test(group) ? group : rowOf(view, '/etc/group', group)?.[2];
-  if (group !== undefined && gid === undefined) throw new Refusal(`its group ${group} is not in its /etc/group`);
-  return {
-    'user-id': Number(uid),
-    ...(gid === undefined ? {} : { 'group-id': Number(gid) }),
-  };
-}
-
-function rowOf(view: View, file: string, name: string): readonly string[] | null {
-  const found = resolveInView(view, file);
-  if (found.kind !== 'found' || !found.stats.isFile()) return null;
-  const rows = readFileSync(found.host, 'utf8')
-    .split('\n')
-    .map((line) => line.split(':'));
-  return rows.find(([own, , id]) => own === name || id === name) ?? null;
+  const ids = userIds(user, (file) => {
+    const found = resolveInView(view, file);
+    return found.kind === 'found' && found.stats.isFile() ? readFileSync(found.host, 'utf8') : '';
+  });
+  return ids === null ? {} : { 'user-id': ids.uid, ...(ids.gid === null ? {} : { 'group-id': ids.gid }) };
 }
