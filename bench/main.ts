@@ -24,6 +24,10 @@ const benches: Readonly<Record<string, Entry>> = {
     about: 'container start beside the bare C program, bubblewrap, runc and crun',
     load: () => import('./container/container.ts'),
   },
+  deploy: {
+    about: 'deployments on three hosts under load, beside kamal-proxy and nginx reloads; needs root',
+    load: () => import('./deploy/deploy.ts'),
+  },
   export: {
     about: 'answers about 10 000 and 100 000 series at once beside the same in JavaScript',
     load: () => import('./export.ts'),
