@@ -14,6 +14,8 @@ import { useSession } from './session.ts';
 const pages: Readonly<Record<string, ReturnType<typeof lazyPage>>> = {
   '/': lazyPage(async () => (await import('./cluster-page.tsx')).ClusterPage),
   '/alerts': lazyPage(async () => (await import('./alerts/alerts-page.tsx')).AlertsPage),
+  '/apps': lazyPage(async () => (await import('./apps/apps-page.tsx')).AppsPage),
+  '/app': lazyPage(async () => (await import('./apps/app-page.tsx')).AppPage),
   '/roles': lazyPage(async () => (await import('./verwalter/roles/roles-page.tsx')).RolesPage),
   '/role': lazyPage(async () => (await import('./verwalter/roles/role-page.tsx')).RolePage),
   '/services': lazyPage(async () => (await import('./verwalter/roles/services-page.tsx')).ServicesPage),

@@ -2,16 +2,12 @@ import { useState } from 'preact/hooks';
 import { formatCount } from './format.ts';
 import { Plot } from './plot.tsx';
 import { type PlotData, plotWindowMs } from './plot-data.ts';
+import { WindowChoice } from './window-choice.tsx';
 
 interface Props {
   readonly data: PlotData;
   readonly now: number;
 }
-
-const windows = [
-  { ms: 600_000, title: '10 min' },
-  { ms: plotWindowMs, title: '1 hour' },
-] as const;
 
 /** Colours are custom properties of style.css; the dash tells the lines apart without colour. */
 const lineStyles = [
@@ -28,13 +24,7 @@ export function Plots({ data, now }: Props) {
     <section aria-labelledby="plots-title">
       <div class="bar">
         <h2 id="plots-title">The last hour</h2>
-        <div class="choice">
-          {windows.map(({ ms, title }) => (
-            <button key={ms} type="button" aria-pressed={ms === windowMs} onClick={() => setWindowMs(ms)}>
-              {title}
-            </button>
-          ))}
-        </div>
+        <WindowChoice windowMs={windowMs} onChoose={setWindowMs} />
       </div>
       <div class="plots">
         {data.plots.map(({ title, per, threshold, lines }, number) => (

@@ -13,6 +13,7 @@ export interface Section {
 
 export const sections: readonly Section[] = [
   { title: 'Cluster', scope: 'scheduler', pages: [{ path: '/', title: 'Cluster' }] },
+  { title: 'Apps', scope: 'scheduler', pages: [{ path: '/apps', title: 'Apps' }] },
   { title: 'Alerts', scope: 'cluster', pages: [{ path: '/alerts', title: 'Alerts' }] },
   {
     title: 'Services',
@@ -80,6 +81,7 @@ export const sections: readonly Section[] = [
 /** Detail pages, which open from the list on their parent page. */
 const details: readonly (PageEntry & { readonly parent: string })[] = [
   { path: '/local/process_metrics', title: 'Process', parent: '/local/processes' },
+  { path: '/app', title: 'App', parent: '/apps' },
   { path: '/role', title: 'Role', parent: '/roles' },
   { path: '/logs/tail', title: 'Log', parent: '/logs' },
   { path: '/container-log', title: 'Output', parent: '/' },

@@ -18,6 +18,8 @@ interface Props {
   readonly unit: Unit;
   /** For the only chart on a page. */
   readonly tall?: boolean;
+  /** False on pages that do not take their range from the URL. */
+  readonly zooms?: boolean;
 }
 
 /** Custom properties from style.css. Lines with many samples are solid, because dashes would flicker. */
@@ -25,7 +27,7 @@ const colours = ['--line-1', '--line-2', '--line-3', '--line-4', '--line-5', '--
 /** One dash pattern per cycle through the colours. */
 const dashes = [[], [6, 3], [2, 3]] as const;
 
-export function Chart({ title, times, lines, range, unit, tall }: Props) {
+export function Chart({ title, times, lines, range, unit, tall, zooms = true }: Props) {
   return (
     <Plot
       title={title}
@@ -41,7 +43,7 @@ export function Chart({ title, times, lines, range, unit, tall }: Props) {
       }))}
       format={unit.format}
       axis={unit}
-      onZoom={zoomTo}
+      {...(zooms && { onZoom: zoomTo })}
       {...(tall && { tall })}
     />
   );

@@ -1,11 +1,11 @@
-import './container-log.css';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { LogLine } from '../../../src/agent/logs/api.ts';
 import { Frame } from '../cantal/frame.tsx';
 import type { PageProps } from '../lazy-page.tsx';
 import { Link } from '../link.tsx';
 import { setParams } from '../place.ts';
 import { containerMetricsHref } from './address.ts';
+import { Lines, Notes } from './lines.tsx';
 import { useLog } from './use-log.ts';
 
 /** Container output: ?name=SANDBOX[/PROCESS[.N]]&host=HOST&q=TEXT. The default is all hosts. */
@@ -54,11 +54,7 @@ export function ContainerLogPage({ place }: PageProps) {
           )}
           <Link href={containerMetricsHref(name, host)}>metrics</Link>
         </div>
-        {notes.map((note) => (
-          <p key={`${note.host} ${note.text}`} class="log-note">
-            {note.host}: {note.text}
-          </p>
-        ))}
+        <Notes notes={notes} />
         {lines !== null && <Lines lines={shown} follows={held === null} />}
       </section>
     </Frame>
@@ -67,71 +63,4 @@ export function ContainerLogPage({ place }: PageProps) {
 
 function matches({ host, instance, text }: LogLine, search: string): boolean {
   return `${host} ${instance ?? ''} ${text}`.toLowerCase().includes(search.toLowerCase());
-}
-
-/** A scroll position this close to the end counts as the end. */
-const nearEndPx = 40;
-
-function Lines({ lines, follows }: { lines: readonly LogLine[]; follows: boolean }) {
-  const box = useRef<HTMLElement>(null);
-  const atEnd = useRef(true);
-  useLayoutEffect(() => {
-    const element = box.current;
-    if (element !== null && follows && atEnd.current) element.scrollTop = element.scrollHeight;
-  }, [lines, follows]);
-  if (lines.length === 0) return <p class="muted empty">No lines.</p>;
-  return (
-    <section
-      class="log-lines"
-      ref={box}
-      // biome-ignore lint/a11y/noNoninteractiveTabindex: scrollable areas must be focusable (WCAG 2.1.1)
-      tabIndex={0}
-      aria-label="Lines"
-      onScroll={({ currentTarget: { scrollHeight, scrollTop, clientHeight } }) => {
-        atEnd.current = scrollHeight - scrollTop - clientHeight < nearEndPx;
-      }}
-    >
-      <table>
-        <thead>
-          <tr>
-            <th scope="col">Time</th>
-            <th scope="col">Host</th>
-            <th scope="col">Instance</th>
-            <th scope="col">Text</th>
-          </tr>
-        </thead>
-        <tbody>
-          {lines.map(({ time, host, instance, text }, index) => (
-            <tr key={`${index}`}>
-              <td class="muted">{time === null ? '' : timeOf(time)}</td>
-              <td class="muted">{host}</td>
-              <td class="muted">{instance ?? ''}</td>
-              <td class="text">{plain(text)}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </section>
-  );
-}
-
-const clock = new Intl.DateTimeFormat(undefined, {
-  hour: '2-digit',
-  minute: '2-digit',
-  second: '2-digit',
-  fractionalSecondDigits: 3,
-  hourCycle: 'h23',
-});
-function timeOf(time: number) {
-  return (
-    <time dateTime={new Date(time).toISOString()} title={new Date(time).toLocaleString()}>
-      {clock.format(time)}
-    </time>
-  );
-}
-
-/** Strips terminal colour sequences. */
-function plain(text: string): string {
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they begin such a sequence
-  return text.replace(/\x1b\[[\d;?]*[@-~]/g, '');
 }

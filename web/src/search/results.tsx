@@ -31,7 +31,7 @@ function useTargets(): { readonly targets: readonly Target[]; readonly otherwise
   const isLoading = table === null || metrics === null;
   return {
     targets,
-    otherwise: problem ?? (isLoading ? 'Searching…' : 'No page, host, service, process or metric matches.'),
+    otherwise: problem ?? (isLoading ? 'Searching…' : 'No page, host, app, service, process or metric matches.'),
   };
 }
 

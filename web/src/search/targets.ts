@@ -1,13 +1,14 @@
 import type { Overview } from '../api.ts';
+import { appHref } from '../apps/address.ts';
 import { commandOf, type Process } from '../cantal/process-tree.ts';
 import { containerLogHref } from '../container-log/address.ts';
-import { asRecord } from '../json.ts';
+import { asRecord, member } from '../json.ts';
 import { sections } from '../sections.ts';
 import { roleHref } from '../verwalter/roles/links.ts';
 
 /** A search result. */
 export interface Target {
-  readonly kind: 'page' | 'host' | 'service' | 'container' | 'cgroup' | 'process' | 'metric';
+  readonly kind: 'page' | 'host' | 'app' | 'service' | 'container' | 'cgroup' | 'process' | 'metric';
   readonly title: string;
   readonly detail?: string;
   readonly href: string;
@@ -33,8 +34,11 @@ export function targetsOf({ hasScheduler, hosts, overview, processes, metrics }:
         pages.map(({ path, title }): Target => ({ kind: 'page', title, detail, href: path })),
       ),
     ...hosts.map(({ hostname, origin }): Target => ({ kind: 'host', title: hostname, href: `${origin}/local/status` })),
-    ...Object.keys(asRecord(asRecord(overview?.schedule?.data).roles)).map(
-      (title): Target => ({ kind: 'service', title, href: roleHref(title) }),
+    ...Object.entries(asRecord(asRecord(overview?.schedule?.data).roles)).map(
+      ([title, role]): Target =>
+        member(member(role, 'frontend'), 'kind') === 'app'
+          ? { kind: 'app', title, href: appHref(title) }
+          : { kind: 'service', title, href: roleHref(title) },
     ),
     ...(overview?.nodes ?? []).flatMap(({ hostname, containers }) =>
       containers.map(

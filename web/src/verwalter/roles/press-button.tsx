@@ -43,6 +43,10 @@ interface Props {
   readonly icon?: string | null;
   readonly description?: string | null;
   readonly needsLeader?: boolean;
+  /** Disables the button with this reason. */
+  readonly invalid?: string | null;
+  /** Enter in a field of the surrounding form presses the button. */
+  readonly submits?: boolean;
   /** Called on success only. */
   readonly onDone?: () => void;
 }
@@ -55,11 +59,14 @@ export function PressButton({
   icon,
   description,
   needsLeader,
+  invalid = null,
+  submits,
   onDone,
 }: Props) {
   const busy = isWaiting(usePresses(), request.key);
-  const blocked = useBlocked(request, needsLeader);
-  const click = async () => {
+  const blocked = useBlocked(request, needsLeader) ?? invalid;
+  const click = async (event: Event) => {
+    event.preventDefault();
     if (busy) return;
     if (confirm && !(await isConfirmed(confirm, title, kind === 'danger'))) return;
     const outcome = await press(request);
@@ -67,14 +74,14 @@ export function PressButton({
   };
   return (
     <button
-      type="button"
+      type={submits ? 'submit' : 'button'}
       class={`press ${kind}`}
       disabled={blocked !== null}
       title={blocked ?? description ?? undefined}
       // Not disabled while it waits: the focus would be lost.
       aria-disabled={busy}
       aria-busy={busy}
-      onClick={() => void click()}
+      onClick={(event) => void click(event)}
     >
       {icon !== null && icon !== undefined && isSymbol(icon) && <span aria-hidden="true">{icon} </span>}
       {title}

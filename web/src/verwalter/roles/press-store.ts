@@ -30,7 +30,7 @@ export interface Request {
     | '/v1/force_render_all?nodes=all'
     | `/v1/restart/${string}`;
   readonly body: unknown;
-  /** The success message; default: the formatted response. */
+  /** The success message, to which the `note` of the response is added; default: the formatted response. */
   readonly done?: string;
 }
 
@@ -40,14 +40,13 @@ export async function press({ key, title, path, body, done }: Request): Promise<
   const mine = { number: last, key, title };
   const startMs = performance.now();
   presses.set(addPress(presses.get(), { ...mine, kind: 'waiting' }));
-  const answered = await send(path, body);
-  const outcome = answered.kind === 'done' && done !== undefined ? { ...answered, words: done } : answered;
+  const outcome = await send(path, body, done);
   presses.set(addPress(presses.get(), { ...mine, ...outcome, tookMs: performance.now() - startMs }));
   if (outcome.kind === 'done') setTimeout(() => putAway(mine.number), shownMs);
   return outcome;
 }
 
-async function send(path: string, body: unknown): Promise<Outcome> {
+async function send(path: string, body: unknown, done: string | undefined): Promise<Outcome> {
   try {
     const reply = await fetch(path, {
       method: 'POST',
@@ -56,7 +55,7 @@ async function send(path: string, body: unknown): Promise<Outcome> {
       signal: AbortSignal.timeout(requestTimeoutMs),
     });
     if (reply.status === 401) void checkSession();
-    return outcomeOf(reply.status, isJson(reply) && reply.status !== 204 ? await reply.json() : undefined);
+    return outcomeOf(reply.status, isJson(reply) && reply.status !== 204 ? await reply.json() : undefined, done);
   } catch (error) {
     if (error instanceof DOMException && error.name === 'TimeoutError')
       return { kind: 'timed-out', words: `no answer within ${requestTimeoutMs / 1000} s` };

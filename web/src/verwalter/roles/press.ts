@@ -17,12 +17,14 @@ export type Outcome =
 const unanswered = 'a round has taken it, but the scheduler did not say what it did; check the result';
 
 /** Interprets a response to POST /v1/wait_action, /v1/guard or /v1/force_render_all. An empty `body` is undefined. */
-export function outcomeOf(status: number, body: unknown): Outcome {
+export function outcomeOf(status: number, body: unknown, done?: string): Outcome {
   const error = asText(member(body, 'error'));
   if (status === 204) return { kind: 'unanswered', words: unanswered };
   if (status >= 200 && status < 300) {
     // By convention, the scheduler rejects an action with `error` (docs/verwalter-scheduler.md).
     if (error !== null) return { kind: 'refused', words: error };
+    const note = asText(member(body, 'note'));
+    if (done !== undefined) return { kind: 'done', words: note === null ? done : `${done} (${note})` };
     if (body === null || body === undefined || body === 'ok') return { kind: 'done', words: 'done' };
     return { kind: 'done', words: answerWords(body) };
   }

@@ -1,7 +1,7 @@
 import { type Button, readButtons } from './button.ts';
 import { isRecord, type Shape, shapeOf, wordsOf } from './shape.ts';
 
-export const roleKinds = ['example', 'version', 'migration', 'api'] as const;
+export const roleKinds = ['example', 'version', 'migration', 'api', 'app'] as const;
 export type RoleKind = (typeof roleKinds)[number];
 
 export interface RoleNote {

@@ -1,8 +1,11 @@
+import { useLayoutEffect } from 'preact/hooks';
 import type { Overview } from '../../api.ts';
+import { appHref } from '../../apps/address.ts';
 import type { PageProps } from '../../lazy-page.tsx';
 import { Link } from '../../link.tsx';
 import { useLive } from '../../live.ts';
 import { Mark } from '../../mark.tsx';
+import { replace } from '../../place.ts';
 import { type ApiFacts, readApi } from './api-kind.ts';
 import { ApiRole } from './api-role.tsx';
 import { ForceRender, Frame } from './frame.tsx';
@@ -32,6 +35,7 @@ function readKind(data: unknown, { kind, name }: RoleFacts, odd: string[]): OfKi
       return { kind, facts: readMigration(data, name, odd) };
     case 'api':
       return { kind, facts: readApi(data, name, odd) };
+    case 'app':
     case 'example':
     case null:
       return { kind: 'example' };
@@ -49,6 +53,10 @@ export function RolePage({ place }: PageProps) {
   const facts = readRole(data, name, odd);
   const ofKind = readKind(data, facts, odd);
   const there = roleNames(data).includes(name);
+  const isApp = facts.kind === 'app';
+  useLayoutEffect(() => {
+    if (isApp) replace(appHref(name));
+  }, [isApp, name]);
   return (
     <Frame
       title={facts.title}

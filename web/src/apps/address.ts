@@ -1,0 +1,3 @@
+export function appHref(name: string): string {
+  return `/app?name=${encodeURIComponent(name)}`;
+}

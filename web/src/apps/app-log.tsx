@@ -1,0 +1,33 @@
+import { useMemo } from 'preact/hooks';
+import { parseInstance, sandboxOf } from '../../../src/deploy/names.ts';
+import { Lines, Notes } from '../container-log/lines.tsx';
+import { useLog } from '../container-log/use-log.ts';
+import { Link } from '../link.tsx';
+
+const shownLines = 200;
+
+export function AppLog({ app }: { app: string }) {
+  const name = sandboxOf(app);
+  const { lines, notes, problem } = useLog({ name, host: null });
+  const shown = useMemo(
+    () => lines?.slice(-shownLines).map((line) => ({ ...line, instance: shortName(line.instance) })),
+    [lines],
+  );
+  return (
+    <section class="app-log" aria-label="Log">
+      <div class="bar">
+        <h2>Log</h2>
+        <Link href={`/container-log?${new URLSearchParams({ name })}`}>More lines and search</Link>
+      </div>
+      {problem !== null && <p class="trouble">{problem}</p>}
+      <Notes notes={notes} />
+      {shown !== undefined && <Lines lines={shown} follows />}
+    </section>
+  );
+}
+
+/** `app@shop/web-r7-2.0` → `web.2 r7` */
+function shortName(container: string | null): string | null {
+  const instance = parseInstance(container?.replace(/^.*\/|\.0$/g, '') ?? '');
+  return instance === null ? container : `${instance.process}.${instance.index} r${instance.release}`;
+}

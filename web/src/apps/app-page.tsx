@@ -1,0 +1,117 @@
+import './apps.css';
+import { useState } from 'preact/hooks';
+import type { AppView, UsageView } from '../../../src/deploy/api.ts';
+import { appNamePattern } from '../../../src/deploy/names.ts';
+import { usePoll } from '../cantal/poll.ts';
+import type { PageProps } from '../lazy-page.tsx';
+import { Link } from '../link.tsx';
+import { useLive } from '../live.ts';
+import { Frame } from '../verwalter/roles/frame.tsx';
+import { Moment } from '../verwalter/roles/moment.tsx';
+import { AppButton } from './app-button.tsx';
+import { AppLog } from './app-log.tsx';
+import { Certificates } from './certificates.tsx';
+import { Headline, Warnings } from './headline.tsx';
+import { Instances, Unplaced } from './instances.tsx';
+import { Jobs } from './jobs.tsx';
+import { Processes, Volumes } from './processes.tsx';
+import { Releases } from './releases.tsx';
+import { Traffic } from './traffic.tsx';
+import { Update } from './update.tsx';
+
+/** The steps of an update take about this long. */
+const everyMs = 1_000;
+const usageEveryMs = 5_000;
+
+/** One app: ?name=APP. */
+export function AppPage({ place }: PageProps) {
+  const name = place.params.get('name') ?? '';
+  return (
+    <Frame title={name || 'App'} of="app" live={useLive()}>
+      {(_, now) => (appNamePattern.test(name) ? <App key={name} name={name} now={now} /> : <NoSuchApp name={name} />)}
+    </Frame>
+  );
+}
+
+function App({ name, now }: { name: string; now: number }) {
+  const { value: app, problem, missing } = usePoll<AppView>(`/v1/apps/${name}`, everyMs);
+  if (missing) return <NoSuchApp name={name} />;
+  return (
+    <>
+      {problem !== null && <p class="notice bad">This page is not up to date: {problem}</p>}
+      {app !== null && <Sections app={app} now={now} />}
+    </>
+  );
+}
+
+function Sections({ app, now }: { app: AppView; now: number }) {
+  const usage = usePoll<UsageView>(`/v1/apps/${app.name}/usage`, usageEveryMs).value;
+  const [update] = app.updates;
+  return (
+    <>
+      <section class="role-head" aria-label="State">
+        <Headline app={app} now={now} />
+        {app.urls.length > 0 && <Pause app={app} now={now} />}
+        <Warnings app={app} />
+      </section>
+      {app.processes.map((process) => (
+        <Unplaced
+          key={process.name}
+          process={process}
+          peakBytes={usage?.processes[process.name]?.peakMemoryBytes ?? null}
+        />
+      ))}
+      {update !== undefined && <Update update={update} now={now} />}
+      <Processes app={app} usage={usage} />
+      {app.urls.length > 0 && <Traffic app={app.name} />}
+      <Releases app={app} now={now} />
+      <Instances app={app} now={now} />
+      <Jobs jobs={app.jobs} now={now} />
+      <Volumes processes={app.processes} />
+      <Certificates certificates={app.certificates} now={now} />
+      {(app.processes.length + app.jobs.length > 0 || update?.failure) && <AppLog app={app.name} />}
+    </>
+  );
+}
+
+function Pause({ app: { name, paused }, now }: { app: AppView; now: number }) {
+  const [message, setMessage] = useState('');
+  if (paused !== null)
+    return (
+      <div class="inline app-pause">
+        <span>
+          Paused <Moment ms={paused.since} now={now} />
+          {paused.message !== '' && `: ${paused.message}`}
+        </span>
+        <AppButton app={name} action={{ action: 'resume' }} title="Resume" subject={name} kind="primary" />
+      </div>
+    );
+  return (
+    <form class="inline app-pause">
+      <input
+        type="text"
+        aria-label="Message for visitors"
+        placeholder="Message for visitors"
+        value={message}
+        onInput={(event) => setMessage(event.currentTarget.value)}
+      />
+      <AppButton
+        app={name}
+        action={{ action: 'pause', ...(message !== '' && { message }) }}
+        title="Pause"
+        subject={name}
+        confirm={`Pause ${name}? All requests get status 503 until you resume it. Its programs keep running.`}
+        submits
+      />
+    </form>
+  );
+}
+
+function NoSuchApp({ name }: { name: string }) {
+  return (
+    <section>
+      <h2>There is no app “{name}”</h2>
+      <Link href="/apps">All apps</Link>
+    </section>
+  );
+}

@@ -1,0 +1,46 @@
+import type { AppView } from '../../../src/deploy/api.ts';
+import { formatAge } from '../format.ts';
+import { Mark } from '../mark.tsx';
+import { stateOf } from './words.ts';
+
+/** The state, release and addresses of an app. */
+export function Headline({ app, now }: { app: AppView; now: number }) {
+  const { tone, text } = stateOf(app);
+  return (
+    <p class="app-headline">
+      <b>
+        <Mark tone={tone} />
+        {text}
+      </b>
+      {app.release !== null && (
+        <span>
+          r{app.release} <span class="muted">for {formatAge(app.since, now)}</span>
+        </span>
+      )}
+      {app.urls.map((url) =>
+        // A wildcard is not an address that a browser can open.
+        /^https?:\/\/[^*]+$/.test(url) ? (
+          <a key={url} href={url} target="_blank" rel="noreferrer">
+            {url}
+          </a>
+        ) : (
+          <span key={url}>{url}</span>
+        ),
+      )}
+    </p>
+  );
+}
+
+export function Warnings({ app }: { app: AppView }) {
+  if (app.warnings.length === 0) return null;
+  return (
+    <ul class="notes" aria-label="Warnings">
+      {app.warnings.map((warning) => (
+        <li key={warning}>
+          <Mark tone="warn" />
+          {warning}
+        </li>
+      ))}
+    </ul>
+  );
+}

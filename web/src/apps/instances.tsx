@@ -1,0 +1,72 @@
+import type { AppView, InstanceView, ProcessView } from '../../../src/deploy/api.ts';
+import { containerLogHref } from '../container-log/address.ts';
+import { formatAge, formatBytes } from '../format.ts';
+import { Link } from '../link.tsx';
+import { Mark, type Tone } from '../mark.tsx';
+import { TableSection } from './table.tsx';
+
+const tones: Readonly<Record<InstanceView['state'], Tone>> = {
+  starting: 'warn',
+  ready: 'good',
+  failing: 'bad',
+  leaving: 'idle',
+  draining: 'idle',
+  lost: 'bad',
+};
+
+export function Instances({ app, now }: { app: AppView; now: number }) {
+  return (
+    <TableSection
+      title="Instances"
+      rows={[...app.processes.flatMap(({ instances }) => instances), ...app.runs]}
+      keyOf={({ container, host }) => `${container} ${host}`}
+      columns={[
+        {
+          title: 'Instance',
+          cell: ({ name, container, host }) => <Link href={containerLogHref(container, host)}>{name}</Link>,
+        },
+        { title: 'Release', cell: ({ release }) => `r${release}` },
+        { title: 'Host', cell: ({ host }) => host },
+        { title: 'Age', cell: ({ since }) => formatAge(since, now) },
+        {
+          title: 'State',
+          kind: 'text',
+          cell: ({ state, detail }) => (
+            <>
+              <Mark tone={tones[state]} />
+              {state}
+              {detail !== null && `: ${detail}`}
+            </>
+          ),
+        },
+        { title: 'Why on this host', kind: 'text', cell: ({ reason }) => reason },
+      ]}
+    />
+  );
+}
+
+/** Why no host takes another instance of a process. */
+export function Unplaced({ process, peakBytes }: { process: ProcessView; peakBytes: number | null }) {
+  const { name, unplaced, memory, cpu } = process;
+  if (unplaced === null) return null;
+  return (
+    <section class="notice" aria-label={`No place for ${name}`}>
+      <h2>
+        No host can take another instance of {name} ({formatBytes(memory)}, {cpu} cores)
+      </h2>
+      <ul>
+        {Object.entries(unplaced).map(([host, reason]) => (
+          <li key={host}>
+            <b>{host}</b>: {reason}
+          </li>
+        ))}
+      </ul>
+      {peakBytes !== null && peakBytes < memory / 2 && (
+        <p class="muted">
+          The largest instance used {formatBytes(peakBytes)} in the last hour. If memory is short, lower{' '}
+          <code>memory</code> in stellwerk.yaml.
+        </p>
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,35 @@
+import type { JobView } from '../../../src/deploy/api.ts';
+import { formatDuration } from '../format.ts';
+import { Mark } from '../mark.tsx';
+import { Moment } from '../verwalter/roles/moment.tsx';
+import { TableSection } from './table.tsx';
+
+export function Jobs({ jobs, now }: { jobs: readonly JobView[]; now: number }) {
+  return (
+    <TableSection
+      title="Jobs"
+      rows={jobs}
+      keyOf={({ name }) => name}
+      columns={[
+        { title: 'Job', cell: ({ name }) => name },
+        { title: 'Schedule (UTC)', cell: ({ at }) => <code>{at}</code> },
+        { title: 'Next run', cell: (job) => <NextRun job={job} now={now} /> },
+        { title: 'Last run', kind: 'text', cell: (job) => <LastRun job={job} now={now} /> },
+      ]}
+    />
+  );
+}
+
+export function NextRun({ job, now }: { job: JobView; now: number }) {
+  return job.running ? <b>running now</b> : <Moment ms={job.next} now={now} />;
+}
+
+export function LastRun({ job: { last }, now }: { job: JobView; now: number }) {
+  if (last === null) return <span class="muted">has not run yet</span>;
+  return (
+    <span>
+      <Mark tone={last.ok ? 'good' : 'bad'} />
+      {last.text}, <Moment ms={last.end} now={now} />, took {formatDuration(last.end - last.start)}
+    </span>
+  );
+}

@@ -1,0 +1,99 @@
+import { useState } from 'preact/hooks';
+import type { AppView, ProcessView, UsageView } from '../../../src/deploy/api.ts';
+import { formatBytes, formatCpu, unknown } from '../format.ts';
+import { AppButton } from './app-button.tsx';
+import { TableSection } from './table.tsx';
+import { trafficOf } from './words.ts';
+
+export function Processes({ app, usage }: { app: AppView; usage: UsageView | null }) {
+  return (
+    <TableSection
+      title="Processes"
+      rows={app.processes.map((process) => ({ ...process, used: usage?.processes[process.name] }))}
+      keyOf={({ name }) => name}
+      columns={[
+        { title: 'Process', cell: ({ name }) => name },
+        { title: 'Ready', cell: (process) => <Ready {...process} /> },
+        {
+          title: 'Memory',
+          cell: ({ used, memory }) => (
+            <>
+              {formatBytes(used?.memoryBytes ?? null)} <small>limit {formatBytes(memory)} each</small>
+            </>
+          ),
+        },
+        { title: 'CPU', cell: ({ used }) => formatCpu(used?.cores ?? null) },
+        { title: 'Last minute', kind: 'text', cell: ({ used }) => trafficOf(used) },
+        { title: 'Actions', kind: 'acts', cell: (process) => <Actions app={app.name} process={process} /> },
+      ]}
+    />
+  );
+}
+
+function Ready({ ready, wanted, scaled }: ProcessView) {
+  return (
+    <>
+      <span class={ready < wanted ? 'count missing' : undefined}>
+        {ready} of {wanted}
+      </span>{' '}
+      {scaled !== null && (
+        <small>
+          scaled by {scaled.by}
+          {scaled.manifest !== null && `; manifest: ${scaled.manifest}`}
+        </small>
+      )}
+    </>
+  );
+}
+
+function Actions({ app, process: { name, wanted, volumes } }: { app: string; process: ProcessView }) {
+  // Null until the user types, so that the field follows changes that others make.
+  const [typed, setTyped] = useState<string | null>(null);
+  const text = typed ?? String(wanted);
+  const instances = Number(text);
+  const subject = `${app}/${name}`;
+  if (typed === String(wanted)) setTyped(null);
+  return (
+    <form class="inline">
+      <input
+        type="number"
+        min={0}
+        aria-label={`Instances of ${name}`}
+        value={text}
+        onInput={(event) => setTyped(event.currentTarget.value)}
+      />
+      <AppButton
+        app={app}
+        action={{ action: 'scale', process: name, instances }}
+        title="Scale"
+        subject={`${subject} to ${instances}`}
+        invalid={/^\d+$/.test(text) ? null : 'Enter a whole number of instances'}
+        confirm={instances === 0 ? `Stop all instances of ${subject}?` : null}
+        submits
+      />
+      <AppButton
+        app={app}
+        action={{ action: 'restart', process: name }}
+        title="Restart"
+        subject={subject}
+        confirm={`Replace all instances of ${subject}?${volumes.length > 0 ? ' It has a volume, so it stops before it starts again.' : ''}`}
+      />
+    </form>
+  );
+}
+
+export function Volumes({ processes }: { processes: readonly ProcessView[] }) {
+  return (
+    <TableSection
+      title="Volumes"
+      rows={processes.flatMap(({ name: process, volumes }) => volumes.map((volume) => ({ ...volume, process })))}
+      keyOf={({ process, name }) => `${process} ${name}`}
+      columns={[
+        { title: 'Volume', cell: ({ name }) => name },
+        { title: 'Process', cell: ({ process }) => process },
+        { title: 'Host', cell: ({ host }) => host ?? unknown },
+        { title: 'Size', cell: ({ bytes }) => formatBytes(bytes) },
+      ]}
+    />
+  );
+}

@@ -1,0 +1,49 @@
+import type { UpdateView } from '../../../src/deploy/api.ts';
+import { containerLogHref } from '../container-log/address.ts';
+import { formatDuration } from '../format.ts';
+import { Link } from '../link.tsx';
+import { Moment } from '../verwalter/roles/moment.tsx';
+
+const outcomes: Readonly<Record<UpdateView['outcome'], string>> = {
+  running: 'is under way',
+  done: 'is complete',
+  failed: 'has failed',
+  superseded: 'was superseded',
+};
+
+/** The steps of the newest update. */
+export function Update({ update: { release, outcome, steps, failure }, now }: { update: UpdateView; now: number }) {
+  const failed = failure === null ? undefined : steps.findLast(({ name }) => name !== 'back');
+  return (
+    <section class="app-update" aria-label="Update">
+      <div class="bar">
+        <h2>
+          The update to r{release} {outcomes[outcome]}
+        </h2>
+        {steps[0] !== undefined && (
+          <p class="muted">
+            started <Moment ms={Math.min(steps[0].from, now)} now={now} />
+          </p>
+        )}
+      </div>
+      <ol class="pipeline">
+        {steps.map((step, index) => (
+          <li key={index} class={step === failed ? 'failed' : step.to === undefined ? 'current' : 'done'}>
+            <p>
+              <b>{step.name}</b> <span class="muted">{formatDuration((step.to ?? now) - step.from)}</span>
+            </p>
+            <span>{step.text}</span>
+          </li>
+        ))}
+      </ol>
+      {failure !== null && (
+        <p class="trouble">
+          {failure.text}{' '}
+          {failure.container !== undefined && failure.host !== undefined && (
+            <Link href={containerLogHref(failure.container, failure.host)}>Show its output</Link>
+          )}
+        </p>
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,49 @@
+import type { AppView, InstanceView, ProcessUsage, ReleaseView } from '../../../src/deploy/api.ts';
+import { formatNumber, formatPercent } from '../cantal/units.ts';
+import { formatMs } from '../format.ts';
+import type { Tone } from '../mark.tsx';
+
+/** The most important fact about an app. */
+export function stateOf(app: AppView): { readonly tone: Tone; readonly text: string } {
+  const [update] = app.updates;
+  if (app.removing) return { tone: 'idle', text: 'being removed' };
+  if (update?.outcome === 'running')
+    return { tone: 'warn', text: `${update.failure === null ? 'deploying' : 'taking back'} r${update.release}` };
+  if (app.release === null) return { tone: 'bad', text: 'not deployed' };
+  if (app.paused !== null) return { tone: 'warn', text: 'paused' };
+  const short = app.processes.filter(({ ready, wanted }) => ready < wanted);
+  const down = short.find(({ ready }) => ready === 0);
+  if (down !== undefined) return { tone: 'bad', text: `${down.name} is down` };
+  if (short.length > 0) return { tone: 'warn', text: 'instances are missing' };
+  if (!app.settled) return { tone: 'warn', text: 'changing' };
+  const isStopped = app.processes.length > 0 && app.processes.every(({ wanted }) => wanted === 0);
+  return isStopped ? { tone: 'idle', text: 'scaled to 0' } : { tone: 'good', text: 'running' };
+}
+
+/** "web1 ×2, web2" */
+export function hostsOf(instances: readonly InstanceView[]): string {
+  const hosts = instances.filter(({ state }) => state === 'ready').map(({ host }) => host);
+  return [...new Set(hosts)]
+    .sort()
+    .map((host) => {
+      const count = hosts.filter((each) => each === host).length;
+      return count === 1 ? host : `${host} ×${count}`;
+    })
+    .join(', ');
+}
+
+/** Describes the newest interval. Empty for a process that the router does not serve. */
+export function trafficOf(usage: ProcessUsage | undefined): string {
+  const requests = usage?.requestsPerSecond.at(-1) ?? null;
+  if (usage === undefined || requests === null) return '';
+  if (requests === 0) return 'no requests';
+  const errors = usage.errorsPerSecond.at(-1) ?? null;
+  const share = formatPercent(errors === null ? null : (100 * errors) / requests);
+  return `${formatNumber(requests)} requests/s, ${share} errors, ${formatMs(usage.meanMs.at(-1) ?? null)}`;
+}
+
+/** A rollback is not watched, so it is offered only for releases that have served. It also cancels an update. */
+export function canRollBackTo({ number, state }: ReleaseView, app: AppView): boolean {
+  if (state === 'serving') return app.releases.some((other) => other.state === 'deploying');
+  return state === 'served' && number < (app.release ?? 0);
+}

@@ -1,0 +1,82 @@
+import './container-log.css';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+import type { LogLine, LogNote } from '../../../src/agent/logs/api.ts';
+
+export function Notes({ notes }: { notes: readonly LogNote[] }) {
+  return (
+    <>
+      {notes.map((note) => (
+        <p key={`${note.host} ${note.text}`} class="log-note">
+          {note.host}: {note.text}
+        </p>
+      ))}
+    </>
+  );
+}
+
+/** A scroll position this close to the end counts as the end. */
+const nearEndPx = 40;
+
+export function Lines({ lines, follows }: { lines: readonly LogLine[]; follows: boolean }) {
+  const box = useRef<HTMLElement>(null);
+  const atEnd = useRef(true);
+  useLayoutEffect(() => {
+    const element = box.current;
+    if (element !== null && follows && atEnd.current) element.scrollTop = element.scrollHeight;
+  }, [lines, follows]);
+  if (lines.length === 0) return <p class="muted empty">No lines.</p>;
+  return (
+    <section
+      class="log-lines"
+      ref={box}
+      // biome-ignore lint/a11y/noNoninteractiveTabindex: scrollable areas must be focusable (WCAG 2.1.1)
+      tabIndex={0}
+      aria-label="Lines"
+      onScroll={({ currentTarget: { scrollHeight, scrollTop, clientHeight } }) => {
+        atEnd.current = scrollHeight - scrollTop - clientHeight < nearEndPx;
+      }}
+    >
+      <table>
+        <thead>
+          <tr>
+            <th scope="col">Time</th>
+            <th scope="col">Host</th>
+            <th scope="col">Instance</th>
+            <th scope="col">Text</th>
+          </tr>
+        </thead>
+        <tbody>
+          {lines.map(({ time, host, instance, text }, index) => (
+            <tr key={`${index}`}>
+              <td class="muted">{time === null ? '' : timeOf(time)}</td>
+              <td class="muted">{host}</td>
+              <td class="muted">{instance ?? ''}</td>
+              <td class="text">{plain(text)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </section>
+  );
+}
+
+const clock = new Intl.DateTimeFormat(undefined, {
+  hour: '2-digit',
+  minute: '2-digit',
+  second: '2-digit',
+  fractionalSecondDigits: 3,
+  hourCycle: 'h23',
+});
+function timeOf(time: number) {
+  return (
+    <time dateTime={new Date(time).toISOString()} title={new Date(time).toLocaleString()}>
+      {clock.format(time)}
+    </time>
+  );
+}
+
+/** Strips terminal colour sequences. */
+function plain(text: string): string {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: they begin such a sequence
+  return text.replace(/\x1b\[[\d;?]*[@-~]/g, '');
+}
