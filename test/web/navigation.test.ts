@@ -29,7 +29,7 @@ describe.skipIf(noBrowser('navigation in a browser'))('navigation', { timeout: p
         await page.waitForURL((url) => url.pathname === each.path);
       }
     }
-    expect(await menu.getByRole('link').count()).toBe(8);
+    expect(await menu.getByRole('link').count()).toBe(9);
     await page.close();
   });
 

@@ -1,4 +1,5 @@
 import type { Container, NodeOverview } from './api.ts';
+import { daemonOf } from './apps/daemons.ts';
 
 export interface ContainerRow {
   readonly container: Container;
@@ -39,9 +40,9 @@ export function containerGroups(nodes: readonly NodeOverview[], filter: string, 
     for (const container of node.containers) {
       const row = { container, hostname: node.hostname, reachable: node.reachable };
       if (!words.every((word) => haystack(row).includes(word))) continue;
-      const rows = byProcess.get(container.process);
+      const rows = byProcess.get(daemonOf(container));
       if (rows) rows.push(row);
-      else byProcess.set(container.process, [row]);
+      else byProcess.set(daemonOf(container), [row]);
     }
   }
   return [...byProcess.keys()].sort().map((process) => {

@@ -1,4 +1,5 @@
 import type { NodeOverview } from './api.ts';
+import { daemonOf, daemonsOn } from './apps/daemons.ts';
 import { asNumber, asRecord, member } from './json.ts';
 
 /** Desired and running instances. `wanted` is null without a schedule. */
@@ -49,8 +50,8 @@ export function fitOf({ wanted, running }: Count): Fit {
 function wantedInstances(data: unknown, hostname: string): Map<string, number> {
   const counts = new Map<string, number>();
   const roles = asRecord(member(member(member(data, 'nodes'), hostname), 'roles'));
-  for (const role of Object.values(roles)) {
-    for (const [process, daemon] of Object.entries(asRecord(member(role, 'daemons')))) {
+  for (const [name, role] of Object.entries(roles)) {
+    for (const [process, daemon] of Object.entries(daemonsOn(data, name, role))) {
       const instances = asNumber(member(daemon, 'instances')) ?? 0;
       counts.set(process, (counts.get(process) ?? 0) + instances);
     }
@@ -60,8 +61,9 @@ function wantedInstances(data: unknown, hostname: string): Map<string, number> {
 
 function runningInstances(node: NodeOverview): Map<string, number> {
   const counts = new Map<string, number>();
-  for (const { process, phase } of node.containers) {
-    if (phase === 'running') counts.set(process, (counts.get(process) ?? 0) + 1);
+  for (const container of node.containers) {
+    const process = daemonOf(container);
+    if (container.phase === 'running') counts.set(process, (counts.get(process) ?? 0) + 1);
   }
   return counts;
 }

@@ -1,8 +1,9 @@
 import type { Overview } from '../api.ts';
 import { appHref } from '../apps/address.ts';
+import { isApp } from '../apps/daemons.ts';
 import { commandOf, type Process } from '../cantal/process-tree.ts';
 import { containerLogHref } from '../container-log/address.ts';
-import { asRecord, member } from '../json.ts';
+import { asRecord } from '../json.ts';
 import { sections } from '../sections.ts';
 import { roleHref } from '../verwalter/roles/links.ts';
 
@@ -36,9 +37,7 @@ export function targetsOf({ hasScheduler, hosts, overview, processes, metrics }:
     ...hosts.map(({ hostname, origin }): Target => ({ kind: 'host', title: hostname, href: `${origin}/local/status` })),
     ...Object.entries(asRecord(asRecord(overview?.schedule?.data).roles)).map(
       ([title, role]): Target =>
-        member(member(role, 'frontend'), 'kind') === 'app'
-          ? { kind: 'app', title, href: appHref(title) }
-          : { kind: 'service', title, href: roleHref(title) },
+        isApp(role) ? { kind: 'app', title, href: appHref(title) } : { kind: 'service', title, href: roleHref(title) },
     ),
     ...(overview?.nodes ?? []).flatMap(({ hostname, containers }) =>
       containers.map(

@@ -115,7 +115,9 @@ function NodeRow({ host, node }: { host: string; node: unknown }) {
         {host !== everyNode && <Mark tone={isPlaced ? 'good' : 'idle'} />}
         {host === everyNode ? '–' : isPlaced ? 'placed' : 'not placed'}
       </td>
-      <td data-label="Instances">{numbersOf(member(node, 'instances'), ' × ') || <span class="muted">none</span>}</td>
+      <td data-label="Instances">
+        {numbersOf(member(node, 'instances'), ' × ') || <span class="muted">{isPlaced ? '–' : 'none'}</span>}
+      </td>
       <td data-label="Why" class="wrap">
         <div class="reason-list">
           {reasons.map((reason) => (

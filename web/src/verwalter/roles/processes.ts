@@ -1,4 +1,5 @@
 import type { NodeOverview, Problem } from '../../api.ts';
+import { daemonOf, daemonsOn } from '../../apps/daemons.ts';
 import { asNumber, asRecord, asText, type JsonRecord, member } from '../../json.ts';
 
 /** A daemon of a role on a node, as the node's templates see it. */
@@ -36,7 +37,7 @@ export function readProcesses(data: unknown, nodes: readonly NodeOverview[]): re
             ...everywhere,
             ...common,
             ...ofNode,
-            ...asRecord(member(placed[role], 'daemons')),
+            ...daemonsOn(data, role, placed[role]),
           };
           return Object.keys(daemons)
             .sort()
@@ -63,7 +64,9 @@ export function readProcesses(data: unknown, nodes: readonly NodeOverview[]): re
 function runningBySandbox(node: NodeOverview): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   const sandboxes = new Map<string, Set<string>>();
-  for (const { sandbox, process, phase } of node.containers) {
+  for (const container of node.containers) {
+    const { sandbox, phase } = container;
+    const process = daemonOf(container);
     const of = sandboxes.get(process) ?? new Set();
     sandboxes.set(process, of.add(sandbox));
     if (phase === 'running') counts.set(`${sandbox}/${process}`, (counts.get(`${sandbox}/${process}`) ?? 0) + 1);
