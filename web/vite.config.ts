@@ -28,6 +28,10 @@ function precompress(): Plugin {
 
 const { version } = JSON.parse(readFileSync(join(import.meta.dirname, '..', 'package.json'), 'utf8'));
 
+/** Small modules that the home page shares with other pages. As separate files they would hardly compress. */
+const clusterModules =
+  /web\/src\/(live|connection-state|window-choice|apps\/daemons|container-log\/address|verwalter\/roles\/(links|press-button))\.tsx?$/;
+
 export default defineConfig({
   root: import.meta.dirname,
   define: { 'import.meta.env.STELLWERK_VERSION': JSON.stringify(version) },
@@ -40,7 +44,16 @@ export default defineConfig({
     // The page's policy is default-src 'self': no asset may become a data: address.
     assetsInlineLimit: 0,
     // Code that every page loads compresses better as one file.
-    rolldownOptions: { output: { codeSplitting: { groups: [{ name: 'shell', tags: ['$initial'] }] } } },
+    rolldownOptions: {
+      output: {
+        codeSplitting: {
+          groups: [
+            { name: 'shell', tags: ['$initial'] },
+            { name: 'cluster', test: clusterModules },
+          ],
+        },
+      },
+    },
     // Listing all chunks would noticeably enlarge the first load, and latency to agents is low.
     modulePreload: { polyfill: false, resolveDependencies: () => [] },
   },
