@@ -1,4 +1,5 @@
 import type { AppAction } from '../../../src/deploy/api.ts';
+import { useSession } from '../session.ts';
 import type { ButtonKind } from '../verwalter/roles/button.ts';
 import { actionOf, PressButton } from '../verwalter/roles/press-button.tsx';
 
@@ -15,6 +16,6 @@ interface Props {
 }
 
 export function AppButton({ app, action, subject, ...rest }: Props) {
-  const request = actionOf({ role: app, ...action }, `${rest.title} ${subject}`);
+  const request = actionOf({ role: app, by: useSession().person?.name, ...action }, `${rest.title} ${subject}`);
   return <PressButton {...rest} request={{ ...request, done: 'accepted' }} />;
 }

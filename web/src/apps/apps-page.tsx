@@ -94,7 +94,7 @@ function NoApps() {
       <ol>
         <li>
           Once, as root on a host: prepare it for apps and add your public SSH key.
-          <pre>{'stellwerk setup --domain apps.example.com\nstellwerk allow NAME KEY.pub'}</pre>
+          <pre>{'stellwerk setup --domain DOMAIN\nstellwerk allow NAME KEY.pub'}</pre>
         </li>
         <li>
           In a project folder that has a <code>vagga.yaml</code> or an <code>index.html</code>:
