@@ -11,9 +11,15 @@ const nodes = 1_000;
 const slowNodes = nodes / 20;
 const crashes = 10;
 const second = 1_000;
-/** By then the timers for probes have settled. */
-const warmUpMs = 3 * second;
-const restMs = 4 * second;
+/**
+ * The traffic at rest is counted for `restMs`, after as long for the timers to settle. With heavy loss the cluster never
+ * rests, and each second is expensive to simulate.
+ */
+const weathers = [
+  { loss: 0.01, restMs: 30 * second, mostBytesPerSecond: 1_000 },
+  { loss: 0.1, restMs: 4 * second, mostBytesPerSecond: 15_000 },
+] as const;
+type Weather = (typeof weathers)[number];
 /** Upper limit; the run ends when all nodes know of all crashes. */
 const slowMs = 22 * second;
 /** One of this many packets of each kind is encoded to determine its size. */
@@ -27,6 +33,7 @@ const sealBytes = 28;
  */
 const memberlistLan: Partial<GossipConfig> = {
   mostProbesPerRound: 1,
+  restAfterMs: null,
   sightingsPerAck: 0,
   syncIntervalMs: 180 * second,
   deadProbeIntervalMs: 3_600 * second,
@@ -83,7 +90,7 @@ interface Figures {
   readonly nodeHours: number;
 }
 
-function run(config: Partial<GossipConfig>, loss: number, seed: number): Figures {
+function run(config: Partial<GossipConfig>, { loss, restMs }: Weather, seed: number): Figures {
   const indices = new Map<string, number>();
   const chance = seeded(seed ^ 0x510);
   const isSlow = (index: number): boolean => index < slowNodes;
@@ -101,9 +108,9 @@ function run(config: Partial<GossipConfig>, loss: number, seed: number): Figures
   });
   for (const node of sim.nodes) indices.set(node.id, node.index);
   acquaint(sim);
-  sim.runTo(warmUpMs);
+  sim.runTo(restMs);
   traffic.reset();
-  sim.runTo(warmUpMs + restMs);
+  sim.runTo(2 * restMs);
   const restBytesPerSecond = traffic.bytes() / (restMs / second) / nodes;
 
   const startMs = sim.nowMs();
@@ -178,9 +185,9 @@ function byteCounter() {
 export async function measure(): Promise<readonly BenchRow[]> {
   const rows: BenchRow[] = [];
   const cpu = process.cpuUsage();
-  for (const loss of [0.01, 0.1]) {
-    const [own, theirs] = [run({}, loss, 7), run(memberlistLan, loss, 7)];
-    rows.push(...rowsOf(`${loss * 100} % loss`, own, theirs));
+  for (const weather of weathers) {
+    const [own, theirs] = [run({}, weather, 7), run(memberlistLan, weather, 7)];
+    rows.push(...rowsOf(weather, own, theirs));
   }
   const { user, system } = process.cpuUsage(cpu);
   const took = { bench: 'gossip', figure: 'processor time of this bench', value: (user + system) / 1e6, unit: 's' };
@@ -188,10 +195,10 @@ export async function measure(): Promise<readonly BenchRow[]> {
   return rows;
 }
 
-function rowsOf(under: string, own: Figures, theirs: Figures): BenchRow[] {
+function rowsOf({ loss, mostBytesPerSecond }: Weather, own: Figures, theirs: Figures): BenchRow[] {
   const bench = 'gossip';
   const peer = 'memberlist’s LAN numbers';
-  const where = `${nodes} nodes, ${under}`;
+  const where = `${nodes} nodes, ${loss * 100} % loss`;
   const slow = `${where}, 5 % stand still`;
   const seconds = (all: readonly number[]): number => median(all) / second;
   return [
@@ -256,8 +263,7 @@ function rowsOf(under: string, own: Figures, theirs: Figures): BenchRow[] {
         peer,
         peerValue: theirs.restBytesPerSecond,
       },
-      // The traffic of a node must stay below this, whatever the size of the cluster.
-      { maxValue: 15_000 },
+      { maxValue: mostBytesPerSecond },
     ),
     benchRow(
       {

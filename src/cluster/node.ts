@@ -70,8 +70,10 @@ const peersRefreshMs = 1_000;
 
 export function startNode(options: NodeOptions, env: Env): NodeState {
   const self: NodeRecord = { ...options.self, incarnation: 0, liveness: 'alive', schedule: null, errors: 0 };
+  // The quorum of a minority counts the nodes that were heard directly, so it needs all probes.
+  const gossip = options.election.allowMinority ? { ...options.gossip, restAfterMs: null } : options.gossip;
   return {
-    gossip: startGossip(options.gossip, self, options.seeds, env),
+    gossip: startGossip(gossip, self, options.seeds, env),
     election: startElection(options.election, self.id, options.life, env),
     nextPeersMs: env.nowMs,
   };

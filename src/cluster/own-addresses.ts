@@ -33,6 +33,8 @@ export function ownAddresses(bound: string, interfaces: readonly InterfaceAddres
   const port = splitAddr(bound)?.port ?? 0;
   const both = bound.startsWith('[');
   const ranked = interfaces
+    // They lead only to the sandboxes of this host.
+    .filter(({ interface: name }) => !/^lithos(0|-\d+)$/.test(name))
     .filter(({ ip }) => !isLoopback(ip) && !isLinkLocal(ip) && (both || !ip.includes(':')))
     .map((address, index) => ({ ...address, rank: rank(address), index }))
     .sort((a, b) => a.rank - b.rank || a.index - b.index)

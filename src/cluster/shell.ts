@@ -366,7 +366,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     onOutdated: (listener) => void outdatedListeners.add(listener),
     peerViews() {
       const nowMs = clock.nowMs();
-      return [...state.gossip.peers.values()].map((peer) => peerView(peer, state.gossip.config, nowMs, epoch()));
+      return [...state.gossip.peers.values()].map((peer) => peerView(peer, state.gossip, nowMs, epoch()));
     },
     gossipView: () => ({ ...gossipView(state, clock.nowMs()), packets: counter.view() }),
     packets: () => counter.view(),

@@ -1,8 +1,9 @@
+import { mayRest } from './gossip/rest.ts';
 import { knownSize, neededVotes, peersAreFresh, visibleSize } from './election/quorum.ts';
 import type { Role } from './election/state.ts';
 import { addressesOf } from './gossip/addresses.ts';
 import type { GossipConfig } from './gossip/config.ts';
-import type { Peer } from './gossip/state.ts';
+import type { GossipState, Peer } from './gossip/state.ts';
 import { type Leadership, leadershipOf } from './leadership.ts';
 import type { Liveness, NodeRecord, ScheduleStamp } from './member.ts';
 import type { NodeState } from './node.ts';
@@ -78,15 +79,17 @@ export interface PeerView extends Member {
   readonly suspectedBy: readonly string[];
 }
 
-export function peerView(peer: Peer, config: GossipConfig, nowMs: number, epochMs: number): PeerView {
+export function peerView(peer: Peer, gossip: GossipState, nowMs: number, epochMs: number): PeerView {
   const silentMs = Math.max(0, Math.round(nowMs - peer.lastSignMs));
+  // In a cluster that may rest, a long silence of a living peer is normal.
+  const isUnsuspected = mayRest(gossip) && peer.record.liveness === 'alive';
   const { lastProbe, roundtrip, hearsayRoundtrip, report } = peer;
   const at = (ms: number): number => Math.round(ms + epochMs);
   return {
     ...memberOf(peer, epochMs),
     addresses: addressesOf(peer),
     incarnation: peer.record.incarnation,
-    freshness: freshness(config, silentMs),
+    freshness: isUnsuspected ? 'fresh' : freshness(gossip.config, silentMs),
     silentMs,
     lastProbe: lastProbe === null ? null : { at: at(lastProbe.atMs), addr: lastProbe.addr },
     lastProbeAgoMs: lastProbe === null ? null : Math.round(nowMs - lastProbe.atMs),

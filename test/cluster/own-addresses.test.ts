@@ -8,6 +8,8 @@ const on = (name: string, ...ips: string[]): InterfaceAddress[] => ips.map((ip) 
 const host = [
   ...on('lo', '127.0.0.1', '::1'),
   ...on('docker0', '172.17.0.1'),
+  ...on('lithos0', '10.82.0.1'),
+  ...on('lithos-3', '10.82.0.1'),
   ...on('eth0', '192.0.2.7', 'fe80::1', '2001:db8::7'),
   ...on('eth1', '169.254.3.4', '198.51.100.7'),
 ];

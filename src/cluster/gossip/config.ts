@@ -5,6 +5,9 @@ export interface GossipConfig {
   /** Each round probes one node for every `peersPerProbe` living peers. */
   readonly peersPerProbe: number;
   readonly mostProbesPerRound: number;
+  /** See rest.ts; null: never. */
+  readonly restAfterMs: number | null;
+  readonly restingSyncIntervalMs: number;
   readonly indirectProbes: number;
   readonly nackShare: number;
   readonly mostHealth: number;
@@ -41,6 +44,9 @@ export const lan: GossipConfig = {
   peersPerProbe: 20,
   // Limits the traffic in large clusters.
   mostProbesPerRound: 10,
+  // Several digests without news, so that a joining node keeps its pace.
+  restAfterMs: 60_000,
+  restingSyncIntervalMs: 30_000,
   // SWIM: with 5 % packet loss, three relays reach a living peer in 999 of 1000 attempts.
   indirectProbes: 3,
   // A relay answers "not yet" at 80 % of the timeout, so that the answer arrives before the asking node decides.

@@ -3,6 +3,7 @@ import { elsewhere, pingAddr } from './addresses.ts';
 import { type Edit, isLive, put, send } from './edit.ts';
 import { adjusted, stretched } from './health.ts';
 import { accuse } from './membership.ts';
+import { isResting } from './rest.ts';
 import { draw } from './roster.ts';
 import { rumourOf, takeNews } from './rumours.ts';
 import type { Peer } from './state.ts';
@@ -13,7 +14,9 @@ import type { Peer } from './state.ts';
  */
 export function probeRound(draft: Edit): void {
   const { config, live } = draft.state;
-  const count = Math.min(config.mostProbesPerRound, Math.ceil(live / config.peersPerProbe));
+  const count = isResting(draft.state, draft.env.nowMs)
+    ? 1
+    : Math.min(config.mostProbesPerRound, Math.ceil(live / config.peersPerProbe));
   for (let index = 0; index < count; index += 1) {
     const target = nextTarget(draft);
     if (target !== null) probe(draft, target);

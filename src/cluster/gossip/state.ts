@@ -95,6 +95,8 @@ export interface GossipState {
   readonly nextRoundMs: number;
   readonly nextSpreadMs: number;
   readonly nextSyncMs: number;
+  /** When the knowledge of any node last changed; null: never. */
+  readonly changedMs: number | null;
   readonly nextDeadProbeMs: number;
   readonly nextCollectMs: number;
   /** When the next step is due if no event arrives before. */
@@ -129,6 +131,7 @@ export function startGossip(config: GossipConfig, self: NodeRecord, seeds: reado
     // Random within the interval, so that nodes started together do not probe together.
     nextRoundMs: env.nowMs + uniform(env, 0, config.probeIntervalMs),
     nextSpreadMs: env.nowMs,
+    changedMs: null,
     nextSyncMs: env.nowMs + uniform(env, 0.5, 1.5) * config.syncIntervalMs,
     nextDeadProbeMs: env.nowMs + uniform(env, 0, config.deadProbeIntervalMs),
     nextCollectMs: env.nowMs + config.collectIntervalMs,

@@ -78,7 +78,10 @@ export function stepGossip(state: GossipState, event: GossipEvent, env: Env): Go
     default:
       event satisfies never;
   }
-  if (draft.changed) draft.sends.push({ kind: 'changed' });
+  if (draft.changed) {
+    draft.sends.push({ kind: 'changed' });
+    draft.state.changedMs = env.nowMs;
+  }
   draft.state.wakeMs = earliestMs(draft.state);
   return { state: draft.state, effects: draft.sends };
 }

@@ -3,6 +3,7 @@ import type { Rumour } from '../member.ts';
 import { type Edit, isLive, send } from './edit.ts';
 import { worse } from './membership.ts';
 import type { DigestEntry } from './message.ts';
+import { isResting } from './rest.ts';
 import { draw } from './roster.ts';
 import { inFrames, rumourAbout, toldAbout } from './rumours.ts';
 import { place } from './sorted.ts';
@@ -17,7 +18,8 @@ export function compareViews(draft: Edit): void {
   const peer = wanted !== undefined && isLive(wanted) ? wanted : draw(draft, 1, isLive)[0];
   state.syncWith = null;
   // The interval does not depend on the number of nodes, so that the traffic per node stays constant.
-  state.nextSyncMs = env.nowMs + uniform(env, 0.5, 1.5) * state.config.syncIntervalMs;
+  const intervalMs = isResting(state, env.nowMs) ? state.config.restingSyncIntervalMs : state.config.syncIntervalMs;
+  state.nextSyncMs = env.nowMs + uniform(env, 0.5, 1.5) * intervalMs;
   if (peer === undefined) return;
   const ids = knownIds(draft);
   const most = state.config.digestEntries;
