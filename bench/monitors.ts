@@ -1,8 +1,8 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { need } from './programs.ts';
+import { must, need } from './programs.ts';
 
 /** A running monitoring program of Debian. Its methods throw if it has ended. */
 export interface Monitor {
@@ -47,6 +47,15 @@ export function startNetdata(port: number, folder: string): Promise<Monitor> {
     `[global]\n run as user = root\n[directories]\n cache = ${cache}\n lib = ${lib}\n log = ${log}\n[db]\n mode = ram\n retention = 3600\n[web]\n bind to = 127.0.0.1\n default port = ${port}\n[registry]\n enabled = no\n[cloud]\n enabled = no\n`,
   );
   return start('netdata', ['-D', '-c', config], `http://127.0.0.1:${port}/api/v1/allmetrics?format=prometheus`);
+}
+
+/** Scrapes nothing. It has the samples of a file in the OpenMetrics format. */
+export function startPrometheus(port: number, folder: string, samples: string): Promise<Monitor> {
+  const [data, config] = [join(folder, 'tsdb'), join(folder, 'prometheus.yaml')];
+  must(spawnSync('promtool', ['tsdb', 'create-blocks-from', 'openmetrics', samples, data]), 'promtool');
+  writeFileSync(config, '{}\n');
+  const words = [`--config.file=${config}`, `--storage.tsdb.path=${data}`, `--web.listen-address=127.0.0.1:${port}`];
+  return start('prometheus', words, `http://127.0.0.1:${port}/-/ready`);
 }
 
 async function start(program: string, words: readonly string[], url: string): Promise<Monitor> {

@@ -1,5 +1,15 @@
 import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync, writeSync } from 'node:fs';
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,7 +20,7 @@ import { startCantal } from '../src/cantal/shell.ts';
 import { type HttpServer, startHttp } from '../src/http/server.ts';
 import { openScanner, shareScanner } from '../src/native/export.ts';
 import { createScanner } from '../src/native/scanner.ts';
-import { type Monitor, startNodeExporter } from './monitors.ts';
+import { type Monitor, startNodeExporter, startPrometheus } from './monitors.ts';
 import { itself, Peers } from './peers.ts';
 import { need } from './programs.ts';
 import { type BenchRow, benchRow, median } from './row.ts';
@@ -22,6 +32,7 @@ const scraped = { programs: 20, countersEach: 500 };
 const repeats = 15;
 const scrapes = 40;
 const exporterPort = 29_101;
+const prometheusPort = 29_102;
 const noLimit = { refusal: () => null, charge: () => {} };
 
 /**
@@ -57,7 +68,6 @@ async function queries(folder: string): Promise<readonly BenchRow[]> {
       });
       return reply.text();
     };
-    const get = (path: string) => async () => (await fetch(server.url + path)).text();
     /** The elapsed time of an answer, and its processor time, which would be the same on an idle machine. */
     const rows = async (name: string, ask: () => Promise<string>, shows: RegExp, maxValue?: number) => {
       const first = await ask();
@@ -80,7 +90,6 @@ async function queries(folder: string): Promise<readonly BenchRow[]> {
       ];
     };
     const plain = post(body(['Sum', 'Ignore']));
-    const promql = encodeURIComponent('sum by (node) (rate({node!=""}[1h]))');
     return [
       ...(await rows('Rate, SumBy', post(body(['Rate'], ['SumBy', 'node', 'Ignore'])), /"MultiTip"/, 50)),
       ...(await rows(
@@ -90,15 +99,82 @@ async function queries(folder: string): Promise<readonly BenchRow[]> {
         50,
       )),
       ...(await rows('Sum', plain, /"SingleSeries"/, 50)),
-      ...(await rows(
-        'PromQL sum by (node) (rate(x[1h]))',
-        get(`/api/v1/query?query=${promql}`),
-        /"vector","result":\[\{/,
-      )),
+      ...(await promqlRows(server.url, folder)),
     ];
   } finally {
     await stop();
   }
+}
+
+function counterAt(scan: number, counter: number): number {
+  return scan * (counter + 1) + ((scan * 7 + counter) % 13);
+}
+
+/** The same values, at exact intervals of 2 s and within one block, which is the best case for Prometheus. */
+function writeSamples(file: string, endS: number): void {
+  for (let index = 0; index < asked.programs; index++) {
+    for (let n = 0; n < asked.countersEach; n++) {
+      const name = `requests_total{node="n${index % 10}",path="/p${n}",pid="${index}"}`;
+      const line = (scan: number): string => `${name} ${counterAt(scan, n)} ${endS - 2 * (scans - 1 - scan)}\n`;
+      appendFileSync(file, Array.from({ length: scans }, (_, scan) => line(scan)).join(''));
+    }
+  }
+  appendFileSync(file, '# EOF\n');
+}
+
+async function promql(url: string, query: string): Promise<readonly number[]> {
+  const text = await (await fetch(`${url}query=${encodeURIComponent(query)}`)).text();
+  const { data } = JSON.parse(text) as { data?: { result: { value: [number, string] }[] } };
+  if (!data?.result.length) throw new Error(`${query}: ${text.slice(0, 200)}`);
+  return data.result.map(({ value }) => Number(value[1]));
+}
+
+interface Cost {
+  readonly elapsed: number;
+  readonly CPU: number;
+}
+
+/** Mean cost of a query in ms. */
+async function rateCost(url: string, cpuUs: () => number): Promise<Cost> {
+  const [beginMs, beginUs] = [performance.now(), cpuUs()];
+  // No series has the label `round`. It prevents shared answers.
+  for (let round = 0; round < repeats; round++)
+    await promql(url, `sum by (node) (rate({node!="",round!="${performance.now()}"}[1h]))`);
+  return { elapsed: (performance.now() - beginMs) / repeats, CPU: (cpuUs() - beginUs) / 1000 / repeats };
+}
+
+/** Our processor time includes that of the client. */
+async function promqlRows(server: string, folder: string): Promise<readonly BenchRow[]> {
+  const name = 'Prometheus';
+  const endS = Math.floor(Date.now() / 7_200_000) * 7200 - 2;
+  const urls = {
+    own: `${server}/api/v1/query?`,
+    peer: `http://127.0.0.1:${prometheusPort}/api/v1/query?time=${endS}&`,
+  };
+  const peers = new Peers<Cost>();
+  const own: Cost[] = [];
+  const monitor = await peers.attempt(name, () => {
+    writeSamples(join(folder, 'samples'), endS);
+    return startPrometheus(prometheusPort, folder, join(folder, 'samples'));
+  });
+  try {
+    await peers.attempt(name, async () => {
+      const total = 'sum(sum_over_time({node!=""}[1h]))';
+      const [[ours], [theirs]] = [await promql(urls.own, total), await promql(urls.peer, total)];
+      if (ours !== theirs) throw new Error(`the sum of its samples is ${theirs}, but ours is ${ours}`);
+    });
+    for (let turn = 0; turn < 3; turn++) {
+      own.push(await rateCost(urls.own, () => process.cpuUsage().user + process.cpuUsage().system));
+      if (monitor !== undefined) await peers.measure(name, () => rateCost(urls.peer, monitor.cpuUs));
+    }
+  } finally {
+    await monitor?.stop();
+  }
+  return (['elapsed', 'CPU'] as const).map((part) => {
+    const figure = `PromQL sum by (node) (rate(x[1h])), ${asked.programs * asked.countersEach} series of ${scans} scans, ${part}`;
+    const value = median(own.map((cost) => cost[part]));
+    return peers.row({ bench: 'query', figure, value, unit: 'ms' }, name, (cost) => cost[part], { maxRatio: 0.5 });
+  });
 }
 
 async function scrapeRows(folder: string): Promise<readonly BenchRow[]> {
@@ -225,7 +301,7 @@ function program(folder: string, index: number, counters: number): (scan: number
   const bytes = Buffer.alloc(8 * counters);
   const values = openSync(join(root, 'app.values'), 'w');
   return (scan) => {
-    for (let n = 0; n < counters; n++) bytes.writeBigUInt64LE(BigInt(scan * (n + 1) + ((scan * 7 + n) % 13)), n * 8);
+    for (let n = 0; n < counters; n++) bytes.writeBigUInt64LE(BigInt(counterAt(scan, n)), n * 8);
     writeSync(values, bytes, 0, bytes.length, 0);
   };
 }

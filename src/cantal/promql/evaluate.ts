@@ -31,6 +31,7 @@ export type AtTime =
   | { readonly kind: 'scalar'; at(ms: number): number }
   | { readonly kind: 'vector'; at(ms: number): Vector };
 
+type MapSeries = <Result>(use: (series: Series) => Result) => Result[];
 type VectorAt = (ms: number) => Vector;
 
 /** A part of a series, as the samples of a range. */
@@ -44,8 +45,8 @@ export interface Part {
 interface Ranges {
   /** The end of the range that belongs to a time of the evaluation. */
   endOf(ms: number): number;
-  /** The series with samples in that range. */
-  at(ms: number): readonly Part[];
+  /** Calls `use` for each series with samples in that range, and joins the results. */
+  at<Result>(ms: number, use: (part: Part) => readonly Result[]): Result[];
 }
 
 /**
@@ -58,7 +59,9 @@ export function prepare(expr: Expr, storage: Storage, notes: Notes, fromMs: numb
 
 /** The samples of a range, as an instant query returns them. */
 export function samplesOf(expr: RangeExpr, storage: Storage, notes: Notes, ms: number): readonly Part[] {
-  return evaluator(storage, notes).ranges(expr, ms, ms).at(ms);
+  return evaluator(storage, notes)
+    .ranges(expr, ms, ms, true)
+    .at(ms, (part) => [part]);
 }
 
 function evaluator(storage: Storage, notes: Notes) {
@@ -93,30 +96,35 @@ function evaluator(storage: Storage, notes: Notes) {
     return (ms) => at(ms).map(({ series, index }) => ({ tags: series.tags, value: series.values[index] ?? 0 }));
   };
 
-  const ranges = (expr: RangeExpr, fromMs: number, toMs: number): Ranges => {
+  /** `isKept`: the caller uses parts after `use` has returned. */
+  const ranges = (expr: RangeExpr, fromMs: number, toMs: number, isKept = false): Ranges => {
     const shift: Shift = expr.kind === 'range' ? expr.selector : expr;
     const [first, last] = [shiftedTime(shift, fromMs), shiftedTime(shift, toMs)];
-    const all =
-      expr.kind === 'range'
-        ? storage.select(expr.selector.matchers, first - expr.ms, last)
-        : subquery(expr, first - expr.ms, last);
+    const map = mapperOf(expr, first - expr.ms, last, fromMs === toMs && !isKept);
     const startAt = searcher();
     const endAt = searcher();
     return {
       endOf: (ms) => shiftedTime(shift, ms),
-      at(ms) {
+      at(ms, use) {
         const end = shiftedTime(shift, ms);
-        let samples = all.length;
-        const parts = all.flatMap((series) => {
+        return map((series) => {
           const from = startAt(series.times, end - expr.ms) + 1;
           const to = endAt(series.times, end) + 1;
-          samples += to - from;
-          return to > from ? [{ series, from, to }] : [];
-        });
-        spend(samples);
-        return parts;
+          spend(1 + to - from);
+          return to > from ? use({ series, from, to }) : [];
+        }).flat();
       },
     };
+  };
+
+  /** Series that are read only once are not kept in memory. */
+  const mapperOf = (expr: RangeExpr, afterMs: number, toMs: number, isReadOnce: boolean): MapSeries => {
+    const { map } = storage;
+    if (expr.kind === 'range' && isReadOnce && map !== undefined)
+      return (use) => map(expr.selector.matchers, afterMs, toMs, use);
+    const all =
+      expr.kind === 'range' ? storage.select(expr.selector.matchers, afterMs, toMs) : subquery(expr, afterMs, toMs);
+    return (use) => all.map(use);
   };
 
   /** Evaluates the inner expression once at each of its steps. These are multiples of the step. */
@@ -326,7 +334,7 @@ function evaluator(storage: Storage, notes: Notes) {
         const of = rangeOf(first);
         const tags = tagsOfAbsent(of.kind === 'range' ? of.selector.matchers : []);
         const found = ranges(of, inner.fromMs, inner.toMs);
-        return giving((ms) => (found.at(ms).length === 0 ? [{ tags, value: 1 }] : []));
+        return giving((ms) => (found.at(ms, () => [true]).length === 0 ? [{ tags, value: 1 }] : []));
       }
       case 'sort':
       case 'sort_desc': {
@@ -397,12 +405,12 @@ function evaluator(storage: Storage, notes: Notes) {
     const keepsName = name === 'last_over_time' || name === 'first_over_time';
     const counts = name === 'rate' || name === 'increase';
     return (ms) => {
-      const parts = found.at(ms);
       const given = numbers.map((number) => number(ms));
       if (name === 'quantile_over_time') checkShare(given[0], places[0] ?? '');
-      const about = { endMs: found.endOf(ms), rangeMs: range.ms, nowMs: ms, numbers: given };
-      return parts.flatMap(({ series, from, to }) => {
-        const value = overTime(name, { ...about, times: series.times, values: series.values, from, to });
+      const endMs = found.endOf(ms);
+      return found.at(ms, ({ series, from, to }) => {
+        const { times, values } = series;
+        const value = overTime(name, { endMs, rangeMs: range.ms, nowMs: ms, numbers: given, times, values, from, to });
         if (value === null) return [];
         if (counts) checkCounter(series.tags, places[rangeIndex] ?? '');
         return [{ tags: keepsName ? series.tags : unnamed(series.tags), value }];

@@ -1,6 +1,7 @@
 import type { Budget } from '../query/cost.ts';
 import { mostSamplesPerQuery } from '../query/extract.ts';
 import type { SeriesSource } from '../query/source.ts';
+import type { Matcher } from './ast.ts';
 import type { Catalog } from './catalog.ts';
 import { lastAtOrBefore, type Series, type Storage } from './storage.ts';
 import type { Tags } from './tags.ts';
@@ -16,45 +17,59 @@ export interface Moment {
 export function historyStorage({ source, catalog, budget }: Moment): Storage {
   const times = new Float64Array(source.scanTimes).reverse();
 
-  const read = (id: number, samples: number): Float64Array => {
-    const floats = source.floats(id, samples);
-    // The result is valid only until the next call.
-    if (floats !== null) return floats.slice().reverse();
-    return Float64Array.from(source.history(id, samples), (value) =>
-      value === null ? Number.NaN : Number(value),
-    ).reverse();
+  /** Newest first, and valid only until the next call. */
+  const read = (id: number, samples: number): Float64Array =>
+    source.floats(id, samples) ??
+    Float64Array.from(source.history(id, samples), (value) => (value === null ? Number.NaN : Number(value)));
+
+  const each = <Result>(
+    matchers: readonly Matcher[],
+    fromMs: number,
+    toMs: number,
+    isKept: boolean,
+    use: (series: Series) => Result,
+  ): Result[] => {
+    const oldest = lastAtOrBefore(times, fromMs) + 1;
+    const samples = toMs < (times[oldest] ?? Number.POSITIVE_INFINITY) ? 0 : times.length - oldest;
+    const found = samples === 0 ? [] : catalog.find(matchers);
+    budget.samples -= found.length * samples;
+    if (budget.samples < 0) {
+      throw new Unanswerable(
+        `${found.length} series of ${samples} samples are more than the ${mostSamplesPerQuery} that a query may read: narrow the selector or the time`,
+      );
+    }
+    const shared = times.subarray(oldest);
+    const reused = isKept ? null : new Float64Array(samples);
+    return found.map(({ id, tags }) =>
+      use(seriesOf(tags, shared, read(id, samples), reused ?? new Float64Array(samples))),
+    );
   };
 
   return {
-    select(matchers, fromMs, toMs) {
-      const oldest = lastAtOrBefore(times, fromMs) + 1;
-      const samples = toMs < (times[oldest] ?? Number.POSITIVE_INFINITY) ? 0 : times.length - oldest;
-      const found = samples === 0 ? [] : catalog.find(matchers);
-      budget.samples -= found.length * samples;
-      if (budget.samples < 0) {
-        throw new Unanswerable(
-          `${found.length} series of ${samples} samples are more than the ${mostSamplesPerQuery} that a query may read: narrow the selector or the time`,
-        );
-      }
-      const shared = times.subarray(oldest);
-      return found.map(({ id, tags }) => seriesOf(tags, shared, read(id, samples)));
-    },
+    select: (matchers, fromMs, toMs) => each(matchers, fromMs, toMs, true, (series) => series),
+    map: (matchers, fromMs, toMs, use) => each(matchers, fromMs, toMs, false, use),
   };
 }
 
-/** NaN is a missing sample. */
-function seriesOf(tags: Tags, times: Float64Array, values: Float64Array): Series {
-  if (!values.some(Number.isNaN)) return { tags, times, values, ends: null };
-  const there: number[] = [];
+/** Copies the samples that exist into `values`. NaN is a missing sample. */
+function seriesOf(tags: Tags, times: Float64Array, newestFirst: Float64Array, values: Float64Array): Series {
+  const last = newestFirst.length - 1;
+  let count = 0;
+  for (let at = last; at >= 0; at--) {
+    const value = newestFirst[at] as number;
+    if (!Number.isNaN(value)) values[count++] = value;
+  }
+  if (count === times.length) return { tags, times, values, ends: null };
+  const own = new Float64Array(count);
   const ends: number[] = [];
-  for (const [index, value] of values.entries()) {
-    if (!Number.isNaN(value)) there.push(index);
-    else if (index > 0 && !Number.isNaN(values[index - 1] ?? Number.NaN)) ends.push(times[index] ?? 0);
+  for (let index = 0, to = 0; index <= last; index++) {
+    if (!Number.isNaN(newestFirst[last - index])) own[to++] = times[index] ?? 0;
+    else if (index > 0 && !Number.isNaN(newestFirst[last - index + 1])) ends.push(times[index] ?? 0);
   }
   return {
     tags,
-    times: Float64Array.from(there, (index) => times[index] ?? 0),
-    values: Float64Array.from(there, (index) => values[index] ?? 0),
+    times: own,
+    values: values.subarray(0, count),
     ends: ends.length === 0 ? null : Float64Array.from(ends),
   };
 }

@@ -15,6 +15,8 @@ export interface Series {
 export interface Storage {
   /** At least the samples after `fromMs` up to `toMs`. Throws Unanswerable if they are too many. */
   select(matchers: readonly Matcher[], fromMs: number, toMs: number): readonly Series[];
+  /** Like select().map(use), but needs memory for one series only. A series is valid only during its call. */
+  map?<Result>(matchers: readonly Matcher[], fromMs: number, toMs: number, use: (series: Series) => Result): Result[];
 }
 
 /** Index of the last time that is not after `ms`; -1 if there is none. The times must be ascending. */
