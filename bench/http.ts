@@ -5,13 +5,15 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { packageRoot } from '../src/native/load.ts';
+import { type Monitor, startNodeExporter } from './monitors.ts';
+import { itself, Peers } from './peers.ts';
 import { need } from './programs.ts';
 import { type BenchRow, benchRow, median } from './row.ts';
 import { agent, answers, ask, exporter, settled } from './running-agent.ts';
 
 const programs = 20;
 const countersEach = 500;
-const ports = { agent: 29_111, plain: 29_112 } as const;
+const ports = { agent: 29_111, plain: 29_112, exporter: 29_113 } as const;
 const paths = ['/health', '/v1/overview', '/v1/metrics.json', '/metrics'] as const;
 const connections = 50;
 const rounds = 3;
@@ -27,6 +29,8 @@ export async function measure(): Promise<readonly BenchRow[]> {
   need('wrk');
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-bench-'));
   const children: ChildProcess[] = [];
+  const peers = new Peers();
+  let monitor: Monitor | undefined;
   try {
     for (let index = 0; index < programs; index++)
       children.push(exporter(join(folder, `program${index}`), countersEach));
@@ -38,27 +42,30 @@ export async function measure(): Promise<readonly BenchRow[]> {
     children.push(plainServer(http.backend, Object.fromEntries(files)));
     await answers(ports.plain, '/health');
 
+    monitor = await peers.attempt('node_exporter', () => startNodeExporter(ports.exporter));
+
     const rows: BenchRow[] = [];
     for (const path of paths) {
       const rates = { agent: [] as number[], plain: [] as number[] };
       for (let round = 0; round < rounds; round++) {
         for (const who of ['agent', 'plain'] as const) rates[who].push(await rate(ports[who], path));
+        // node_exporter refuses more than 40 requests at once.
+        if (path === '/metrics') await peers.measure('node_exporter', () => rate(ports.exporter, path, 10));
       }
       const why = http.fallback_reason === null ? '' : ` (no uWebSockets.js: ${http.fallback_reason})`;
-      rows.push(
-        benchRow({
-          bench: 'http',
-          figure: `${path} with ${series} series${why}`,
-          unit: 'requests/s',
-          value: median(rates.agent),
-          peer: `plain ${http.backend}`,
-          peerValue: median(rates.plain),
-        }),
-      );
+      const own = {
+        bench: 'http',
+        figure: `${path} with ${series} series${why}`,
+        unit: 'requests/s',
+        value: median(rates.agent),
+      };
+      rows.push(benchRow({ ...own, peer: `plain ${http.backend}`, peerValue: median(rates.plain) }, { minRatio: 0.8 }));
+      if (path === '/metrics') rows.push(peers.row(own, 'node_exporter', itself, { minRatio: 5 }));
     }
     return rows;
   } finally {
     for (const child of children) child.kill('SIGKILL');
+    await monitor?.stop();
     await sleep(200);
     rmSync(folder, { recursive: true, force: true });
   }
@@ -85,8 +92,8 @@ function plainServer(backend: string, files: Readonly<Record<string, string>>): 
   return spawn(process.execPath, ['-e', program], { stdio: ['ignore', 'ignore', 'inherit'] });
 }
 
-async function rate(port: number, path: string): Promise<number> {
-  const words = ['-t1', `-c${connections}`, `-d${secondsEach}s`, `http://127.0.0.1:${port}${path}`];
+async function rate(port: number, path: string, clients = connections): Promise<number> {
+  const words = ['-t1', `-c${clients}`, `-d${secondsEach}s`, `http://127.0.0.1:${port}${path}`];
   const { stdout } = await run('wrk', words);
   if (/Non-2xx/.test(stdout)) throw new Error(`${path}: not all answers were 200\n${stdout}`);
   return Number(/Requests\/sec:\s+([\d.]+)/.exec(stdout)?.[1]);

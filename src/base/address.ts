@@ -28,12 +28,13 @@ loopback.addAddress('::1', 'ipv6');
 /** True for 127.0.0.0/8, ::1 and IPv4-mapped loopback addresses. */
 export function isLoopback(ip: string): boolean {
   const family = isIP(ip);
-  return family !== 0 && loopback.check(ip, family === 4 ? 'ipv4' : 'ipv6');
+  // BlockList creates a native object for each check.
+  return family === 4 ? ip.startsWith('127.') : family === 6 && loopback.check(ip, 'ipv6');
 }
 
 /** The address of a socket's peer from its bytes in network order. IPv4-mapped addresses become IPv4. */
 export function addressText(bytes: Uint8Array): string {
-  if (bytes.length === 4) return bytes.join('.');
+  if (bytes.length === 4) return `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}`;
   if (bytes.length !== 16) return '';
   const mapped = bytes.subarray(0, 10).every((byte) => byte === 0) && bytes[10] === 255 && bytes[11] === 255;
   if (mapped) return bytes.subarray(12).join('.');

@@ -70,11 +70,26 @@ export function mostBodyBytes({ access, router }: Pick<Parts, 'access' | 'router
   return decision.kind === 'granted' && decision.grant !== null ? wanted : bodyLimits.bytes;
 }
 
-function askedOf(incoming: Incoming, access: Access, body: Uint8Array): Asked {
-  const { method, path, queryText, host } = incoming;
+function askedOf(incoming: Incoming, access: Access, body: Uint8Array, route?: Route): Asked {
+  const { method, path, queryText, host, origin, remoteAddress, encrypted, authorization, cookie, proof } = incoming;
   const target = queryText === '' ? path : `${path}?${queryText}`;
   const signed = { method, target, host, body };
-  return { ...incoming, access, changes: mayHaveBody(incoming), queryToken: null, signed };
+  // Spreading `incoming` would take longer than the decision.
+  return {
+    host,
+    origin,
+    remoteAddress,
+    encrypted,
+    authorization,
+    cookie,
+    proof,
+    byRole: route?.byRole === true,
+    localAlways: route?.localAlways === true,
+    access,
+    changes: mayHaveBody(incoming),
+    queryToken: null,
+    signed,
+  };
 }
 
 /** Turns a request into its answer; null if the client has left. */
@@ -142,8 +157,7 @@ export function answerer({ access, router, files, audit }: Parts) {
     if (body.kind === 'tooLarge') return refuse(413, tooLarge(most));
     if (body.kind === 'tooSlow') return refuse(408, `the body took longer than ${bodyLimits.ms / 1000} s`);
 
-    const { byRole = false, localAlways = false } = route;
-    const decision = access.decide({ ...askedOf(incoming, route.access, body.bytes), byRole, localAlways }, Date.now());
+    const decision = access.decide(askedOf(incoming, route.access, body.bytes, route), Date.now());
     principal = decision.principal;
     if (decision.kind === 'refused') return refuseAccess(decision);
     const takesForm = route.form === true;
@@ -151,10 +165,10 @@ export function answerer({ access, router, files, audit }: Parts) {
     const parsed = route.method === 'POST' ? parseBody(body.bytes, type, takesForm) : noBody;
     if (parsed.kind === 'refused') return refuse(parsed.status, parsed.error);
     const query = new URLSearchParams(incoming.queryText);
-    if (byRole && parsed.kind === 'value') button = buttonOf(parsed.value);
+    if (route.byRole === true && parsed.kind === 'value') button = buttonOf(parsed.value);
     if (parsed.kind === 'form') for (const [name, value] of parsed.fields) query.append(name, value);
     const { idempotencyKey, deadline } = incoming;
-    const gzip = encodingsAccepted(incoming.acceptEncoding).has('gzip');
+    const gzip = incoming.acceptEncoding !== '' && encodingsAccepted(incoming.acceptEncoding).has('gzip');
     const wanted: WantedForm = { format, bySuffix: match.format !== null, gzip };
     const handled = route.handle({
       method: route.method,

@@ -19,6 +19,8 @@ export interface BodyLimits {
  */
 export const swallowMs = 1_000;
 
+const emptyBody: Body = { kind: 'whole', bytes: Buffer.alloc(0) };
+
 /** Collects the body of a request. Must be called before the handler returns. `gone`: the client has disconnected. */
 export function readBody(res: Response, limits: BodyLimits, onGone: (listener: () => void) => void): Promise<Body> {
   return new Promise((resolve) => {
@@ -34,6 +36,7 @@ export function readBody(res: Response, limits: BodyLimits, onGone: (listener: (
     onGone(() => done({ kind: 'gone' }));
     res.onData((chunk, isLast) => {
       size += chunk.byteLength;
+      if (size === 0 && isLast) return done(emptyBody);
       if (size > limits.bytes) {
         if (isLast) return done({ kind: 'tooLarge' });
         if (swallowing) return;

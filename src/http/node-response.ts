@@ -54,11 +54,11 @@ export class NodeResponse implements Response {
   onData(listener: (piece: ArrayBuffer, isLast: boolean) => void): void {
     const { headers } = this.#request;
     if (headers['content-length'] === undefined && headers['transfer-encoding'] === undefined) {
-      queueMicrotask(() => listener(new ArrayBuffer(0), true));
+      queueMicrotask(() => listener(nothing.buffer, true));
       return;
     }
     this.#request.on('data', (piece: Buffer) => listener(exactBuffer(piece), false));
-    this.#request.once('end', () => listener(new ArrayBuffer(0), true));
+    this.#request.once('end', () => listener(nothing.buffer, true));
   }
 
   /** Node itself combines the writes of one turn. */

@@ -56,14 +56,19 @@ export function router(routes: readonly Route[]): Router {
     return allow.size > 0 ? { kind: 'method', allow: [...allow] } : { kind: 'none' };
   };
 
+  const exact = new Map(
+    routes.map(({ path }) => [path, { GET: find('GET', path, null), POST: find('POST', path, null) }]),
+  );
+
   return {
     match(method, path) {
       // HEAD is GET without the body (RFC 9110, section 9.3.2).
       const asked = method === 'HEAD' ? 'GET' : method;
-      const suffixed = splitSuffix(path);
       // An exact match takes precedence over a match without the suffix.
-      const named = compiled.some(({ route }) => route.path === path);
-      if (named || suffixed === null) return find(asked, path, null);
+      const named = exact.get(path);
+      if (named !== undefined) return asked === 'GET' || asked === 'POST' ? named[asked] : find(asked, path, null);
+      const suffixed = splitSuffix(path);
+      if (suffixed === null) return find(asked, path, null);
       if (suffixed.format !== null) {
         const bare = find(asked, suffixed.path, suffixed.format);
         if (bare.kind !== 'none') return bare;
@@ -84,7 +89,7 @@ function rank(compiled: Compiled): string {
 }
 
 function isLiteral(segment: string): boolean {
-  return !/^[:*]/.test(segment);
+  return segment[0] !== ':' && segment[0] !== '*';
 }
 function takesRest(segments: readonly string[]): boolean {
   return segments.at(-1)?.startsWith('*') === true;
