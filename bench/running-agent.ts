@@ -60,7 +60,7 @@ export function ask(port: number, path: string): Promise<Response> {
 }
 
 export async function answers(port: number, path: string): Promise<void> {
-  for (let attempt = 0; attempt < 150; attempt++) {
+  for (let attempt = 0; attempt < 600; attempt++) {
     const found = await ask(port, path).catch(() => null);
     if (found?.ok) return;
     await sleep(200);

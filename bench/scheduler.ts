@@ -7,6 +7,7 @@ import { type InputParts, schedulerInput } from '../src/verwalter/round/input.ts
 import { runInput } from '../src/verwalter/round/round.ts';
 import { defaultLimits, runScheduler } from '../src/verwalter/scheduler/engine.ts';
 import { type SchedulerRunner, startRunner } from '../src/verwalter/scheduler/runner.ts';
+import { ModelCluster, releaseOf } from './deploy-model.ts';
 import { nativeLua, nativeName } from './native-lua.ts';
 import { itself, Peers } from './peers.ts';
 import { type BenchRow, benchRow, median, type OwnFigure } from './row.ts';
@@ -183,6 +184,37 @@ async function partsOf(input: JsonObject): Promise<readonly BenchRow[]> {
   ];
 }
 
+/** The included scheduler, after all apps have been deployed. */
+async function appsRow(runner: SchedulerRunner): Promise<BenchRow> {
+  const model = new ModelCluster(50);
+  await model.round(
+    ...Array.from({ length: 200 }, (_, index) => model.upload(releaseOf(hex(index), { app: `app${index}` }))),
+  );
+  for (let rounds = 0, before: unknown; model.parents[0] !== before; rounds++) {
+    if (rounds === 100) throw new Error('the deployments do not end');
+    before = model.parents[0];
+    model.nowMs += 10_000;
+    await model.round();
+  }
+  const instances = [...model.hosts.values()].reduce((sum, { running }) => sum + running.size, 0);
+  const input = model.input([]);
+  const times: number[] = [];
+  for (let round = 0; round < 9; round++) {
+    const started = cpuMs();
+    const { outcome } = await runInput({
+      runner,
+      sources: model.sources,
+      input,
+      strictScheduler: false,
+      strictSchedule: true,
+    });
+    if (!outcome.ok) throw new Error(outcome.error);
+    times.push(cpuMs() - started);
+  }
+  const figure = `CPU time of a round of the included scheduler, 200 apps, ${instances} instances, 50 hosts`;
+  return benchRow(row(figure, median(times)), { maxValue: 100 });
+}
+
 /** Debian's lua5.4 runs the same main.lua and modules with the same tables, without a sandbox. */
 export async function measure(): Promise<readonly BenchRow[]> {
   const runner = startRunner({
@@ -204,6 +236,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
       }),
       few.peers.row(few.own, nativeName, itself),
       ...(Number.isNaN(more) ? [] : [benchRow(row('of it: more than the peer', more), { maxValue: 3 })]),
+      await appsRow(runner),
     ];
   } finally {
     await runner.stop();

@@ -97,7 +97,7 @@ export async function bundleProgram(outdir) {
       plugins: [daemonsApart],
     }),
     build({ ...modules(outdir), ...resident, splitting: false, entryPoints: daemons, plugins: [lazyBuiltins] }),
-    // Programs of the agent's threads, which it reads at its start (src/native/thread-program.ts).
+    // Programs of the agent's threads, which it opens at its start (src/native/thread-program.ts).
     build({
       ...options(outdir),
       ...resident,

@@ -2,6 +2,7 @@ import type { Logger } from '../base/log.ts';
 import { watchEventLoop } from '../native/scanner.ts';
 import { startProblem } from '../native/service-exit.ts';
 import { serviceManager } from '../native/systemd.ts';
+import { keepHeapSmall } from './small-heap.ts';
 
 /** The exit code tells the service manager which part has failed. The manager then restarts the process. */
 export const exitCodes = {
@@ -66,6 +67,7 @@ export async function runDaemon({
   start,
   failed,
 }: DaemonOptions): Promise<number> {
+  keepHeapSmall();
   const stops: Stops['stops'] = [];
   const warn = (line: string): void => log.warn(line);
   const fatal: Stops['fatal'] = (part, error) => {

@@ -1,18 +1,20 @@
-import { openSync, readFileSync } from 'node:fs';
+import { openSync } from 'node:fs';
 import { type Addon, keptAddons, nativeFile } from './load.ts';
 
 const programs = new Map<string, string>();
 
 /**
  * Returns the program of a worker thread, for `new Worker(program, { eval: true })`. A daemon starts threads at any
- * time, and its files may have been upgraded by then. So the program is read once at the start, and threads use the
+ * time, and its files may have been upgraded by then. So the program is opened at the start, and threads use the
  * addons that this process has loaded. If the program cannot be read, the thread fails with that error.
  */
 export function threadProgram(url: URL): string {
   const known = programs.get(url.href);
   if (known !== undefined) return known;
   try {
-    const program = `${preamble(url)}${readFileSync(url, 'utf8')}`;
+    // Only the thread reads the text. A copy here would cost memory even if the thread never runs.
+    const text = `require('node:fs').readFileSync('/proc/self/fd/${openSync(url, 'r')}', 'utf8')`;
+    const program = `${preamble(url)}require('node:vm').runInThisContext(${text}, __moduleUrl);`;
     programs.set(url.href, program);
     return program;
   } catch (error) {
@@ -24,10 +26,7 @@ export function failingProgram(error: Error): string {
   return `throw new Error(${JSON.stringify(error.message)})`;
 }
 
-/**
- * The build replaces `import.meta.url` by `__moduleUrl`. The preamble is a single line, so that line numbers stay
- * nearly correct.
- */
+/** The build replaces `import.meta.url` by `__moduleUrl`. */
 function preamble(url: URL): string {
   return `const __moduleUrl = ${JSON.stringify(url.href)}; globalThis[Symbol.for(${JSON.stringify(keptAddons.description)})] = ${JSON.stringify(keep())};\n`;
 }

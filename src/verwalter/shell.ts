@@ -30,6 +30,8 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
   const { peers, configDir, storageDir, logDir } = options;
   const log = options.log ?? (() => {});
   const runner = startRunner({
+    // Well below the time in which other nodes expect answers.
+    inlineMs: 100,
     ...(options.workerUrl === undefined ? {} : { workerUrl: options.workerUrl }),
     ...(options.schedulerLimits === undefined ? {} : { limits: options.schedulerLimits }),
   });

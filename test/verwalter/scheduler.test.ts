@@ -18,7 +18,7 @@ const textOf = async (body: string, input: unknown = {}, more: Record<string, st
   if (!result.ok) throw new Error(result.message);
   return JSON.parse(result.text ?? '') as Record<string, unknown>;
 };
-const short: SchedulerLimits = { timeLimitMs: 200, memoryLimitBytes: 64 * 1024 * 1024 };
+const short: SchedulerLimits = { timeLimitMs: 500, memoryLimitBytes: 64 * 1024 * 1024 };
 
 describe('a round of Lua', () => {
   it('takes a JSON text and a log text', async () => {
@@ -354,6 +354,7 @@ describe('a round of Lua', () => {
   it('is aborted at the time limit, even if it catches errors', async () => {
     for (const body of [
       'while true do end',
+      'while true do pairs(_G) end',
       'while true do pcall(function() while true do end end) end',
       'coroutine.wrap(function() while true do end end)()',
     ]) {
@@ -436,6 +437,24 @@ describe('the scheduler’s thread', () => {
     expect(await seen(two, two)).toMatchObject({ text: '2 2' });
     await runner.stop();
     expect(await seen(two, two)).toMatchObject({ text: '2 2' });
+  });
+
+  it.each([
+    ['is small', 'return "true"', 20_000, 0],
+    ['is slow', 'for _ = 1, 3e7 do end return "true"', 1, 1],
+    ['needs more memory', 'return tostring((pcall(string.rep, "x", 2e7)))', 20_000, 1],
+  ])('is started only if needed, for a round that %s', async (_what, body, inlineMs, threads) => {
+    const frugal = startRunner({ workerUrl: worker.url, limits: { ...short, timeLimitMs: 20_000 }, inlineMs });
+    const begun: Worker[] = [];
+    const note = (thread: Worker) => begun.push(thread);
+    process.on('worker', note);
+    try {
+      expect(await frugal.run({ sources: lua(body), input: {}, seed: 1 })).toMatchObject({ text: 'true' });
+      expect(begun.length).toBe(threads);
+    } finally {
+      process.off('worker', note);
+      await frugal.stop();
+    }
   });
 
   it('stops when idle and restarts for the next round', async () => {

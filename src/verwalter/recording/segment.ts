@@ -7,8 +7,14 @@ import { constants, createBrotliCompress, createBrotliDecompress } from 'node:zl
  * 0.9 ms, and quality 5 gives 4.5 KB in 1.1 ms.
  */
 const quality = 4;
-/** A 4 MiB window covers the rounds of the last few minutes. */
-const windowBits = 22;
+
+/**
+ * The window must reach back to the previous rounds, and the encoder needs twice its size. The first round of a segment
+ * is complete, so the window is at least four times as large as that, within 256 KiB and 4 MiB.
+ */
+function windowBitsFor(firstRoundBytes: number): number {
+  return Math.min(22, Math.max(18, Math.ceil(Math.log2(4 * firstRoundBytes))));
+}
 
 export interface SegmentCompressor {
   /** Compresses and flushes, so that a reader can decode everything so far. Rejects once the stream has failed. */
@@ -17,6 +23,17 @@ export interface SegmentCompressor {
 }
 
 export function segmentCompressor(): SegmentCompressor {
+  let started: SegmentCompressor | undefined;
+  return {
+    add(bytes) {
+      started ??= compressor(windowBitsFor(bytes.length));
+      return started.add(bytes);
+    },
+    close: () => started?.close(),
+  };
+}
+
+function compressor(windowBits: number): SegmentCompressor {
   const stream = createBrotliCompress({
     params: { [constants.BROTLI_PARAM_QUALITY]: quality, [constants.BROTLI_PARAM_LGWIN]: windowBits },
   });

@@ -3,7 +3,6 @@ import type { RecordedRound } from '../recording/recorded-round.ts';
 import { runInput } from '../round/round.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
 import type { SchedulerRequest, SchedulerRun } from '../scheduler/engine.ts';
-import { type CheckedOutput, checkOutput, type OutputCheck } from '../scheduler/output.ts';
 import type { SchedulerSources } from '../scheduler/sources.ts';
 
 export interface ReplaySettings {
@@ -33,7 +32,6 @@ type Run = (request: SchedulerRequest) => Promise<SchedulerRun>;
 
 /** Runs rounds sequentially. Apart from time limits, results depend only on the settings and the rounds. */
 export function replayer(settings: ReplaySettings, run: Run): (round: RecordedRound) => Promise<ReplayedRound> {
-  const check = rememberingCheck();
   let chained: { hash: string; data: JsonObject } | null = null;
   let lastMoves: string | null = null;
   return async (round) => {
@@ -44,7 +42,7 @@ export function replayer(settings: ReplaySettings, run: Run): (round: RecordedRo
       const error = 'its scheduler was not recorded; name one with --scheduler';
       return { ...recorded, hash: null, error, differs: 'error', moves: [] };
     }
-    const result = await runInput({ ...round, runner: { run }, sources, input, check });
+    const result = await runInput({ ...round, runner: { run }, sources, input });
     const { outcome } = result;
     if (outcome.ok) chained = outcome;
     const moves =
@@ -102,18 +100,5 @@ function withParent(input: JsonObject, { hash, data }: { hash: string; data: Jso
       { hash, timestamp: isRecord ? Number((previous as JsonObject).timestamp ?? 0) : 0, origin: '', holders: [] },
     ],
     previous: isRecord ? { ...(previous as JsonObject), hash } : null,
-  };
-}
-
-/** Caches the last result, because most rounds produce the same text as the previous one. */
-function rememberingCheck(): typeof checkOutput {
-  let last: { text: string; hosts: string; options: string; output: CheckedOutput } | null = null;
-  return (text, knownHosts, options: OutputCheck = {}) => {
-    const hosts = [...knownHosts].join(' ');
-    const key = JSON.stringify(options);
-    if (last?.text === text && last.hosts === hosts && last.options === key) return last.output;
-    const output = checkOutput(text, knownHosts, options);
-    last = { text, hosts, options: key, output };
-    return output;
   };
 }

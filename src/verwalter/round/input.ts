@@ -1,4 +1,4 @@
-import { emptyRecord, hashJson, type Json, type JsonObject } from '../canonical.ts';
+import { emptyRecord, hashText, type Json, type JsonObject } from '../canonical.ts';
 import type { ParentMeta, QueuedAction, RoundReason } from '../decide/state.ts';
 import type { Member, Peers } from '../ports.ts';
 import type { Schedule } from '../schedule/schedule.ts';
@@ -61,9 +61,9 @@ export function schedulerInput(parts: InputParts): JsonObject {
   return input;
 }
 
-/** 48 bits of the input's hash, so that the same input gives the same random numbers. */
+/** 48 bits of the input's hash. Recordings contain the seed, so the slower canonical form is not needed. */
 function seedOf(input: JsonObject): number {
-  return Number.parseInt(hashJson(input).slice(0, 12), 16);
+  return Number.parseInt(hashText(JSON.stringify(input)).slice(0, 12), 16);
 }
 
 function peerOf(member: Member): JsonObject {

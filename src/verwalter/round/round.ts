@@ -89,15 +89,13 @@ export interface InputRun {
   readonly hosts?: ReadonlySet<string>;
   readonly strictScheduler: boolean;
   readonly strictSchedule: boolean;
-  /** Lets a caller cache the check of repeated output. */
-  readonly check?: typeof checkOutput;
 }
 
 /** Runs the scheduler on a current or recorded input and checks its output. */
 export async function runInput(
   parts: InputRun,
 ): Promise<Pick<RoundResult, 'input' | 'durationMs' | 'log' | 'outcome'>> {
-  const { input, hosts = hostsOf(input), check = checkOutput } = parts;
+  const { input, hosts = hostsOf(input) } = parts;
   const run = await parts.runner.run({
     sources: parts.sources,
     input,
@@ -109,7 +107,7 @@ export async function runInput(
     const log = `${run.log}\n${run.message}\n${run.traceback}`;
     return { ...done, log, outcome: { ok: false, error: run.message } };
   }
-  const output = check(run.text ?? '', hosts, { warnings: run.warnings, strict: parts.strictSchedule });
+  const output = checkOutput(run.text ?? '', hosts, { warnings: run.warnings, strict: parts.strictSchedule });
   return { ...done, log: run.log, outcome: output.ok ? { ...output, answers: run.answers } : output };
 }
 

@@ -81,27 +81,43 @@ export async function runScheduler(
   limits: SchedulerLimits = defaultLimits,
   nowMs: () => number = () => performance.now(),
 ): Promise<SchedulerRun> {
-  const run = runOnce(request, limits, nowMs, false);
+  const run = runOnce(request, limits, nowMs, 'round');
   if (run.ok || run.kind !== 'time') return run;
   // The interrupted VM knows only the line of its last call. A hook knows the exact line, but halves the speed of Lua.
-  const again = runOnce(request, limits, nowMs, true);
+  const again = runOnce(request, limits, nowMs, 'search');
   const isLocated = !again.ok && again.kind === 'time' && isAtOrAfter(again.message, run.message);
   return isLocated ? { ...run, message: again.message } : run;
 }
 
-/** Compares the positions with which two messages begin. */
+/** The same result as that of runScheduler(); null unless the round succeeds in time and in the initial memory of a VM. */
+export function runIfSmall(request: SchedulerRequest, timeLimitMs: number): SchedulerRun | null {
+  const run = runOnce(request, { timeLimitMs, memoryLimitBytes: leastMemoryBytes }, () => performance.now(), 'small');
+  return run.ok ? run : null;
+}
+
+/** Compares the positions with which two messages begin. True if the other one has no position. */
 function isAtOrAfter(message: string, other: string): boolean {
   const [file, line] = message.split(':');
   const [otherFile, otherLine] = other.split(':');
-  return file === otherFile && Number(line) >= Number(otherLine);
+  return Number.isNaN(Number(otherLine)) || (file === otherFile && Number(line) >= Number(otherLine));
+}
+
+/** Lua may have been interrupted while it changed its stack, so reading the stack can fail. */
+function interruptedAt(vm: LuaVm, thread: LuaState): string {
+  try {
+    return withTimeLimit(searchMs, () => vm.position(thread)) ?? '';
+  } catch {
+    return '';
+  }
 }
 
 function runOnce(
   request: SchedulerRequest,
   limits: SchedulerLimits,
   nowMs: () => number,
-  isSearch: boolean,
+  purpose: 'round' | 'search' | 'small',
 ): SchedulerRun {
+  const isSearch = purpose === 'search';
   const started = nowMs();
   const log = tailLog();
   const failure = (
@@ -130,6 +146,8 @@ function runOnce(
     const vm: LuaVm = createVm({
       memoryBytes: Math.max(limits.memoryLimitBytes, leastMemoryBytes),
       onRefused() {
+        // The scheduler must not notice the lower limit, or its result could depend on it.
+        if (purpose === 'small') throw new Error('the round is not small');
         if (running !== 0) refusedAt = vm.position(running);
       },
     });
@@ -140,18 +158,18 @@ function runOnce(
     const onThread = (thread: LuaState): void => {
       running = thread;
     };
-    if (!installSandbox(vm, request, { limits, note: log.note, onThread, warnings, times, nowMs }))
+    if (!installSandbox(vm, request, { note: log.note, onThread, warnings, times, nowMs }))
       return failure('run', textAt(vm, -1));
     times.vm = nowMs() - started;
 
     running = state;
-    const exceeded = (where: LuaState): string =>
-      `${vm.position(where) || 'scheduler/v1: '}time limit of ${limits.timeLimitMs} ms exceeded`;
+    const exceeded = (position: string): string =>
+      `${position || 'scheduler/v1: '}time limit of ${limits.timeLimitMs} ms exceeded`;
     if (isSearch) {
       const deadline = performance.now() + searchMs;
       vm.hook(state, instructionsPerHook, (where) => {
         if (performance.now() <= deadline) return;
-        overTime = exceeded(where);
+        overTime = exceeded(vm.position(where));
         // Unlike an error of Lua, this passes through pcall.
         throw new Error(overTime);
       });
@@ -162,7 +180,8 @@ function runOnce(
     api.lua_pushinteger(state, BigInt(Math.trunc(request.seed)));
     const limitMs = isSearch ? 2 * searchMs : limits.timeLimitMs;
     const status = withTimeLimit(limitMs, () => api.lua_pcallk(state, 3, 3, 0, 0, 0));
-    if (status === null) return failure('time', `${exceeded(running)}${isSearch ? ' within one library call' : ''}`);
+    if (status === null)
+      return failure('time', `${exceeded(interruptedAt(vm, running))}${isSearch ? ' within one library call' : ''}`);
     if (status === luaErrorMemory) return memoryFailure();
     if (status !== 0) return failure('run', textAt(vm, -1));
     const kind = textAt(vm, -3);
@@ -205,7 +224,6 @@ function textAt(vm: LuaVm, index: number): string {
 }
 
 interface SandboxHost {
-  readonly limits: SchedulerLimits;
   readonly note: (text: string) => void;
   /** Gets the coroutine in which the scheduler will run. */
   readonly onThread: (thread: LuaState) => void;
@@ -218,7 +236,7 @@ interface SandboxHost {
 function installSandbox(
   vm: LuaVm,
   request: SchedulerRequest,
-  { limits, note, onThread, warnings, times, nowMs }: SandboxHost,
+  { note, onThread, warnings, times, nowMs }: SandboxHost,
 ): boolean {
   const { api, state } = vm;
   let marks: ReadMarks = { null: 0, array: 0, object: 0, readArray: 0 };
@@ -248,7 +266,6 @@ function installSandbox(
       const tolerant = api.lua_toboolean(on, 3) === 1;
       const reading: Reading = {
         name,
-        maxBytes: limits.memoryLimitBytes,
         notFinite(path) {
           if (!tolerant) vm.raise(on, `${path}: number is not finite`);
           warnings.push(`${path.replace(/^schedule\.?/, '')}: number is not finite; null is written instead`);

@@ -15,8 +15,6 @@ export interface ReadMarks {
 export interface Reading {
   /** The name of the root value in messages. */
   readonly name: string;
-  /** Tables that occur many times can make the text far larger than the VM. */
-  readonly maxBytes: number;
   /** Called for NaN and infinities. If it returns, they become null. */
   readonly notFinite: (path: string) => void;
   /** Has to throw. */
@@ -46,6 +44,8 @@ interface Field {
 }
 
 const kindNames = ['nil', 'boolean', 'userdata', 'number', 'string', 'table', 'function', 'userdata', 'thread'];
+/** Tables that occur many times can make the text far larger than the VM. */
+const maxBytes = 256 * 1024 * 1024;
 const quote = 0x22;
 const backslash = 0x5c;
 
@@ -243,7 +243,7 @@ class JsonWriter {
   }
 
   #grow(needed: number): void {
-    const { name, maxBytes, fail } = this.#reading;
+    const { name, fail } = this.#reading;
     if (needed > maxBytes) fail(`${name}: larger than ${maxBytes / 1024 / 1024} MiB as JSON`);
     const larger = Buffer.allocUnsafe(Math.min(4 * needed, maxBytes));
     larger.set(this.written());

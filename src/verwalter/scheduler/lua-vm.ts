@@ -27,7 +27,7 @@ export interface LuaVm {
   hook(state: LuaState, instructions: number, look: (state: LuaState) => void): void;
   /** Loads a text or bytecode; leaves the function, or the error message, on the stack. */
   load(chunk: string | Uint8Array, name: string): boolean;
-  /** "file:line: " of the running Lua function; empty outside of one. Allocates nothing. */
+  /** "file:line: " of the scheduler's running function; empty outside of one. Allocates nothing. */
   position(state: LuaState): string;
   /** Erases the VM, so that the next one can use its instance. This must be the last call. */
   release(): void;
@@ -43,15 +43,16 @@ export function readLua(): Uint8Array<ArrayBuffer> {
   return readFileSync(join(packageRoot(), 'dist', 'lua.wasm'));
 }
 
+let given: Uint8Array<ArrayBuffer> | undefined;
 let compiled: WebAssembly.Module | undefined;
 
 /** Call this before the first VM to avoid reading the file, which an upgrade may have replaced. */
 export function useLua(bytes: Uint8Array<ArrayBuffer>): void {
-  compiled = new WebAssembly.Module(bytes);
+  given = bytes;
 }
 
 function compile(): WebAssembly.Module {
-  compiled ??= new WebAssembly.Module(readLua());
+  compiled ??= new WebAssembly.Module(given ?? readLua());
   return compiled;
 }
 
@@ -138,7 +139,8 @@ export function createVm(limits: VmLimits): LuaVm {
         const line = memory().readInt32LE(activation + debugCurrentLine);
         if (line <= 0) continue;
         const start = activation + debugShortSource;
-        return `${memory().toString('utf8', start, memory().indexOf(0, start))}:${line}: `;
+        const file = memory().toString('utf8', start, memory().indexOf(0, start));
+        if (!file.startsWith('sandbox') && file !== '[C]') return `${file}:${line}: `;
       }
       return '';
     },

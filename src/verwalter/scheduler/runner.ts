@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import { failingProgram, threadProgram } from '../../native/thread-program.ts';
-import { defaultLimits, type SchedulerLimits, type SchedulerRequest, type SchedulerRun } from './engine.ts';
-import { readLua } from './lua-vm.ts';
+import { defaultLimits, runIfSmall, type SchedulerLimits, type SchedulerRequest, type SchedulerRun } from './engine.ts';
+import { leastMemoryBytes, readLua, useLua } from './lua-vm.ts';
 import { changeOf } from './repeated-input.ts';
 import type { WorkerAnswer, WorkerParts, WorkerQuestion } from './worker.ts';
 
@@ -17,6 +17,11 @@ export interface RunnerOptions {
   readonly limits?: SchedulerLimits;
   /** How long an idle thread is kept. The default exceeds the usual pause between rounds. */
   readonly idleMs?: number;
+  /**
+   * Rounds that are expected to be short run on the calling thread, which saves the memory of another one. After this
+   * time they are interrupted and repeated in the thread. Default: all rounds run in the thread.
+   */
+  readonly inlineMs?: number;
 }
 
 /** A thread needs about 10 MiB, and followers use it only to check that the scheduler loads. */
@@ -30,7 +35,10 @@ let lua: Uint8Array<ArrayBuffer> | null = null;
 /** Reads the thread's files when the first runner is created. If that fails, each run reports the error. */
 function readThread(url: URL): { readonly program: string; readonly parts: WorkerParts } {
   try {
-    lua ??= readLua();
+    if (lua === null) {
+      lua = readLua();
+      useLua(lua);
+    }
     return { program: threadProgram(url), parts: { lua } };
   } catch (error) {
     return { program: failingProgram(error as Error), parts: { lua: new Uint8Array() } };
@@ -102,9 +110,19 @@ export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
       lastInput = input;
     });
 
+  const inlineMs = Math.min(options.inlineMs ?? 0, limits.timeLimitMs);
+  let isSmall = inlineMs > 0;
+  const anywhere = async (request: SchedulerRequest): Promise<SchedulerRun> => {
+    const inline = isSmall ? runIfSmall(request, inlineMs) : null;
+    if (inline !== null) return inline;
+    const run = await once(request);
+    isSmall = run.ok && run.durationMs < inlineMs / 2 && run.memoryBytes === leastMemoryBytes;
+    return run;
+  };
+
   return {
     run(request) {
-      const result = last.then(() => once(request));
+      const result = last.then(() => anywhere(request));
       last = result;
       return result;
     },

@@ -83,13 +83,18 @@ function func.values(t)
   return out
 end
 func.sorted_pairs = pairs
-function func.copy(value)
-  if raw_type(value) ~= 'table' or value == json.null then return value end
-  value = store_of(value) or value
-  local out = {}
-  for key, item in raw_next, value do out[key] = func.copy(item) end
-  return raw_setmetatable(out, raw_getmetatable(value))
+local null = json.null
+local function copy(t)
+  if t == null then return t end
+  local out, meta = {}, raw_getmetatable(t)
+  if meta then
+    t = store_of(t) or t
+    meta = raw_getmetatable(t)
+  end
+  for key, item in raw_next, t do out[key] = raw_type(item) == 'table' and copy(item) or item end
+  return meta and raw_setmetatable(out, meta) or out
 end
+function func.copy(value) return raw_type(value) == 'table' and copy(value) or value end
 
 local version = {}
 --- Splits a version into numbers and words. Ignores a leading v and all separators.

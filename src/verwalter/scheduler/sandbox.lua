@@ -59,7 +59,21 @@ local none = {}
 local function sorted_keys(t)
   local key = raw_next(t)
   if key == nil then return none end
-  if raw_next(t, key) == nil then return { key } end
+  local second = raw_next(t, key)
+  if second == nil then return { key } end
+  -- Most tables have only strings as keys.
+  if raw_type(key) == 'string' then
+    local names, count = { key, nil, nil, nil }, 1
+    while raw_type(second) == 'string' do
+      count = count + 1
+      names[count] = second
+      second = raw_next(t, second)
+    end
+    if second == nil then
+      raw_sort(names)
+      return names
+    end
+  end
   local integers, strings, floats, others
   local n, s, ascending, no, yes = 0, 0, true, false, false
   while key ~= nil do
@@ -179,7 +193,7 @@ function tostring(value)
 end
 local tostring = tostring
 function string.format(pattern, ...)
-  if raw_type(pattern) == 'string' and find(pattern, '%%[-+ #0-9.]*p') and find(gsub(pattern, '%%%%', ''), '%%[-+ #0-9.]*p') then
+  if raw_type(pattern) == 'string' and find(pattern, 'p', 1, true) and find(pattern, '%%[-+ #0-9.]*p') and find(gsub(pattern, '%%%%', ''), '%%[-+ #0-9.]*p') then
     raw_error("string.format: '%p' shows an address and is not available", 2)
   end
   local n, args = raw_select('#', ...), { ... }
