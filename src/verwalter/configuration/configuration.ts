@@ -27,11 +27,15 @@ export interface ConfigurationOptions {
   readonly onFiles: () => void;
 }
 
+/** On a busy host, even a correct scheduler can exceed its time limit. */
+const retryMs = 10_000;
+
 /** Reads the folder now and after every change. An invalid file keeps its previous value. */
 export function openConfiguration(options: ConfigurationOptions): Configuration {
   const { configDir, runner, setError } = options;
   let sources: SchedulerSources | null = null;
   let triedSources = '';
+  let retryAtMs = Number.POSITIVE_INFINITY;
   let runtime: Metadata = { data: {}, problems: [] };
   let machine: Metadata = { data: {}, problems: [] };
   const goodRuntime: GoodValues = new Map();
@@ -41,7 +45,8 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
   const loadSources = async (): Promise<void> => {
     try {
       const read = readSources(configDir);
-      if (read.hash === triedSources) return;
+      if (read.hash === triedSources && performance.now() < retryAtMs) return;
+      retryAtMs = Number.POSITIVE_INFINITY;
       triedSources = read.hash;
       const run = await runner.run({ sources: read.files, seed: 0, strict: options.strictScheduler });
       if (stopped) return;
@@ -49,6 +54,7 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
       if (stopped || triedSources !== read.hash) return;
       if (refusal !== null) {
         setError('scheduler_load', refusal);
+        if (!run.ok && run.kind === 'time') retryAtMs = performance.now() + retryMs;
       } else {
         sources = read;
         setError('scheduler_load', null);
