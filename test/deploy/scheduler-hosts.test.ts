@@ -85,25 +85,25 @@ describe('placement of apps', { timeout: 60_000 }, () => {
 
   it('keeps a volume on its host through a drain, a loss and a removal, until it is moved or deleted', async () => {
     const shop = await shopWith(withDb('a'));
-    const after = async (change: unknown) => {
+    const dbAfter = async (change: unknown) => {
       await change;
       await shop.settle();
       return shop.hostsOf('db');
     };
     const home = shop.host('h1');
     shop.leader = 'h2';
-    expect(await after(Object.assign(home, { drained: '' }))).toEqual(['h1']);
-    expect(await after(shop.round({ role: 'hosts', action: 'stop-rest', host: 'h1' }))).toEqual([]);
-    expect(await after(Object.assign(home, { drained: undefined }))).toEqual(['h1']);
-    expect(await after(Object.assign(home, { isDead: true }))).toEqual([]);
+    expect(await dbAfter(Object.assign(home, { drained: '' }))).toEqual(['h1']);
+    expect(await dbAfter(shop.round({ role: 'hosts', action: 'stop-rest', host: 'h1' }))).toEqual([]);
+    expect(await dbAfter(Object.assign(home, { drained: undefined }))).toEqual(['h1']);
+    expect(await dbAfter(Object.assign(home, { isDead: true }))).toEqual([]);
     expect(shop.view.warnings).toEqual([expect.stringContaining('stellwerk move shop/db HOST')]);
     // Only its agent may have ended.
     expect(shop.remote('db')).toEqual({ '10.0.0.1': 1 });
-    expect(await after(shop.press('move', { process: 'db', host: 'h3' }))).toEqual(['h3']);
-    expect(await after(shop.press('remove'))).toEqual([]);
+    expect(await dbAfter(shop.press('move', { process: 'db', host: 'h3' }))).toEqual(['h3']);
+    expect(await dbAfter(shop.press('remove'))).toEqual([]);
     expect(shop.state.apps.shop?.doors).toEqual({});
-    expect(await after(shop.deploy(withDb('a')))).toEqual(['h3']);
-    await after(shop.press('remove', { volumes: true }));
+    expect(await dbAfter(shop.deploy(withDb('a')))).toEqual(['h3']);
+    await dbAfter(shop.press('remove', { volumes: true }));
     expect([shop.state.apps.shop?.removed, shop.state.apps.shop?.volumes]).toEqual([true, {}]);
   });
 

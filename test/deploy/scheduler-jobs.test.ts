@@ -34,31 +34,31 @@ async function withJob(at: string) {
     job.starts.add(name);
     return job.ok === null ? { ready: true } : { result: { ok: job.ok, text: 'ended' } };
   };
-  const after = async (minutes: number) => {
+  const startsAfter = async (minutes: number) => {
     shop.nowMs += minutes * 60_000;
     await shop.settle();
     return job.starts.size;
   };
-  return { shop, job, after };
+  return { shop, job, startsAfter };
 }
 
 describe('a job', { timeout: 60_000 }, () => {
   it('makes up a missed start once, unless it is an hour late', async () => {
-    expect(await (await withJob('*/5 * * * *')).after(31)).toBe(1);
-    expect(await (await withJob('5 8 * * *')).after(66)).toBe(0);
+    expect(await (await withJob('*/5 * * * *')).startsAfter(31)).toBe(1);
+    expect(await (await withJob('5 8 * * *')).startsAfter(66)).toBe(0);
   });
 
   it('never runs twice at once, and warns after two failures', async () => {
-    const { shop, job, after } = await withJob('*/5 * * * *');
+    const { shop, job, startsAfter } = await withJob('*/5 * * * *');
     job.ok = null;
-    expect([await after(5), await after(5), await after(5)]).toEqual([1, 1, 1]);
+    expect([await startsAfter(5), await startsAfter(5), await startsAfter(5)]).toEqual([1, 1, 1]);
     job.ok = false;
-    expect(await after(0)).toBe(2);
+    expect(await startsAfter(0)).toBe(2);
     expect(shop.view.warnings).toEqual([expect.stringContaining('has failed 2 times in a row')]);
   });
 
   it.each([0, 1, 2, 3])('starts once if the leader is lost together with its schedule number %i', async (rounds) => {
-    const { shop, after } = await withJob('5 8 * * *');
+    const { shop, startsAfter } = await withJob('5 8 * * *');
     shop.nowMs += 300_000;
     for (let left = rounds; left > 0; left--) await shop.round();
     const known = shop.parents;
@@ -68,18 +68,18 @@ describe('a job', { timeout: 60_000 }, () => {
     for (const name of ['h2', 'h3']) shop.host(name).isStuck = false;
     shop.host('h1').isDead = true;
     Object.assign(shop, { leader: 'h2', parents: known });
-    expect(await after(0)).toBe(1);
+    expect(await startsAfter(0)).toBe(1);
     expect(shop.view.jobs).toMatchObject([{ last: { ok: true } }]);
   });
 
   it('ends the container of a run whose command has disappeared', async () => {
-    const { shop, after } = await withJob('@yearly');
+    const { shop, startsAfter } = await withJob('@yearly');
     const run = (await shop.press('run')) as object;
-    await after(1.5);
+    await startsAfter(1.5);
     await shop.press('keep-run', run);
-    await after(1.5);
+    await startsAfter(1.5);
     expect(shop.hostsOf('run')).toHaveLength(1);
-    await after(1);
+    await startsAfter(1);
     expect(shop.hostsOf('run')).toEqual([]);
   });
 });

@@ -11,7 +11,10 @@ it('loads the scheduler again if it has exceeded its time limit on a busy host',
   const errors: (string | null)[] = [];
   const configuration = openConfiguration({
     configDir,
-    runner: { run: (request) => runScheduler(request, errors.length === 0 ? { ...defaultLimits, timeLimitMs: 1 } : defaultLimits) },
+    runner: {
+      run: (request) =>
+        runScheduler(request, errors.length === 0 ? { ...defaultLimits, timeLimitMs: 1 } : defaultLimits),
+    },
     strictScheduler: false,
     setError: (kind, text) => kind === 'scheduler_load' && errors.push(text),
     onChange() {},

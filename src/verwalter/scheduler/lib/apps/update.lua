@@ -130,6 +130,8 @@ function phases.serve(round, app, update)
       return fail(round, app, update, 'serve', problem)
     end
     show(update, 'serve', text .. '; ' .. problem)
+  elseif has_leftovers(app) then
+    show(update, 'serve', text .. '; old instances still get requests')
   end
   accept(round, app, update)
   return finish(round, app, update, 'done')

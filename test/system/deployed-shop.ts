@@ -1,0 +1,55 @@
+import { afterAll, beforeAll, expect } from 'vitest';
+import { DeployCluster, type StartOptions } from '../../bench/deploy/cluster.ts';
+import type { SampleOptions } from '../../bench/deploy/sample.ts';
+
+export const url = 'http://shop.apps.test/';
+export const patiently = { timeout: 90_000, interval: 100 };
+export const manifestOf = (update = 'watch: 0s', more = '') =>
+  `instances: 3\nmemory: 32Mi\ncheck: /health\ntls: off\nupdate: { ${update} }\n${more}`;
+
+/** Three hosts with the sample as the app shop, for the tests of the current suite. */
+export function deployedShop(options: StartOptions = {}) {
+  let cluster: DeployCluster;
+  const shop = {
+    get cluster() {
+      return cluster;
+    },
+    start(sample: SampleOptions, app = 'shop') {
+      const cwd = cluster.sample(app, { manifest: manifestOf(), ...sample });
+      return cluster.run(['deploy'], { cwd, to: cluster.hosts.map(({ addr }) => addr) });
+    },
+    async deploy(sample: SampleOptions, code = 0, app = 'shop') {
+      const ended = await shop.start(sample, app);
+      expect(ended.code, ended.output).toBe(code);
+      if (process.env.SHOW) console.log(ended.output);
+      return ended.output;
+    },
+    async instances(process = 'web') {
+      const { processes } = await cluster.app('shop');
+      return (
+        processes.find(({ name }) => name === process)?.instances.filter(({ state }) => state !== 'draining') ?? []
+      );
+    },
+    states: async () => (await shop.instances()).map(({ state }) => state),
+    ready: (count = 3) => expect.poll(shop.states, patiently).toEqual(Array(count).fill('ready')),
+    /** A POST never uses a kept connection, which might still lead to an old instance. */
+    async version(host = cluster.entry) {
+      return (await host.http(url, { method: 'POST' })).body;
+    },
+    /** Expects that no request fails meanwhile. */
+    async underLoad(work: () => Promise<unknown>) {
+      const load = cluster.load(url, 90);
+      await work().finally(() => load.stop());
+      expect(load.report.failures).toEqual([]);
+      expect(load.report.sent).toBeGreaterThan(0);
+      return load.report;
+    },
+  };
+  beforeAll(async () => {
+    cluster = new DeployCluster(3);
+    await cluster.start(options);
+    await shop.deploy({});
+  }, 240_000);
+  afterAll(() => cluster?.stop(), 60_000);
+  return shop;
+}
