@@ -16,7 +16,12 @@ export class BuildCache {
     this.#top = join(env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'stellwerk', 'deploy-1');
   }
 
-  folderOf(key: string): string {
+  /** A folder that is replaced periodically, because it would never be unused and would grow without limit. */
+  downloads(): string {
+    return this.#folderOf(`downloads ${Math.floor(Date.now() / keepMs)}`);
+  }
+
+  #folderOf(key: string): string {
     const folder = join(this.#top, digestOf(Buffer.from(key)).slice(0, 32));
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     utimesSync(folder, new Date(), new Date());
@@ -24,7 +29,7 @@ export class BuildCache {
   }
 
   read<T>(key: string): T | null {
-    const file = join(this.folderOf(key), valueFile);
+    const file = join(this.#folderOf(key), valueFile);
     try {
       return JSON.parse(readFileSync(file, 'utf8')) as T;
     } catch {
@@ -33,18 +38,18 @@ export class BuildCache {
   }
 
   write(key: string, value: unknown): void {
-    const file = join(this.folderOf(key), valueFile);
+    const file = join(this.#folderOf(key), valueFile);
     replaceFile(file, JSON.stringify(value), { mode: 0o600, temporary: `${file}.${process.pid}`, durable: false });
   }
 
   /** Computes a value once, also if several commands need it at the same time. `make` gets an empty folder. */
   async once<T>(key: string, tell: (text: string) => void, make: (folder: string) => Promise<T>): Promise<T> {
-    const lock = await lockFile(join(this.folderOf(key), 'lock'), true, tell);
+    const lock = await lockFile(join(this.#folderOf(key), 'lock'), true, tell);
     if (lock.kind === 'failed') throw new Error(lock.problem);
     try {
       const known = this.read<T>(key);
       if (known !== null) return known;
-      const files = join(this.folderOf(key), 'files');
+      const files = join(this.#folderOf(key), 'files');
       rmSync(files, { recursive: true, force: true });
       mkdirSync(files);
       const value = await make(files);

@@ -1,7 +1,9 @@
 import { posix } from 'node:path';
+import { isBelow } from '../../config/paths.ts';
 import type { Release, ReleaseRoute } from '../release.ts';
 import type { Draft } from './image/images.ts';
 import { projectFiles } from './image/project-files.ts';
+import { fromBytes } from './image/tree.ts';
 import { type Declared, routesOf } from './manifest/manifest.ts';
 import { routeText } from './manifest/values.ts';
 import { durationText, type Settings, sizeText } from './settings.ts';
@@ -55,5 +57,8 @@ function staticFolder(context: BuildContext, { tree, source }: Draft, urlPath: s
     tree.addBelow('/work', projectFiles(context, [folder, ...excluded], key));
   }
   if (tree.find(path)?.kind !== 'folder') throw errorAt(key, `${path} is not a folder of the image`);
-  return tree.resolve(path);
+  const real = tree.resolve(path);
+  const link = [...tree.items].find(([each, { kind }]) => kind === 'link' && isBelow(fromBytes(each), real));
+  if (link !== undefined) context.warn(`The router does not serve symbolic links such as ${fromBytes(link[0])}.`);
+  return real;
 }

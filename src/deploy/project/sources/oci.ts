@@ -62,7 +62,7 @@ function unpacked(context: BuildContext, image: string): Promise<Unpacked> {
   const open = async (use: (opened: OpenImage, found: Image) => Promise<Unpacked>): Promise<Unpacked> => {
     const { withImage } = await import('../../../vagga/build/oci/unpack-image.ts');
     const places = { project: project.folder, externalVolumes: new Map(), environment: new Map() };
-    return withImage({ ...places, cache: cache.folderOf('downloads') }, name, null, use);
+    return withImage({ ...places, cache: cache.downloads() }, name, null, use);
   };
   const stats = statSync(path, { throwIfNoEntry: false });
   // Opening an archive reads all of it, so the file is the key.
