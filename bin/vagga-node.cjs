@@ -1,4 +1,4 @@
-// Loads vagga's Node program from a single bundle with a V8 code cache, for a fast start. scripts/vagga-program.mjs
+// Loads vagga's Node program from a bundle with a V8 code cache, for a fast start. scripts/vagga-program.mjs
 // creates both. V8 rejects a cache from another V8 version; the bundle is then compiled again.
 const { readFileSync, renameSync, writeFileSync } = require('node:fs');
 const { join } = require('node:path');
@@ -19,8 +19,14 @@ function read(file, encoding) {
 const source = readFileSync(filename, 'latin1');
 const compiling = process.env.STELLWERK_COMPILE_VAGGA !== undefined;
 const script = new Script(source, { filename, cachedData: compiling ? undefined : read(compiled) });
-script.runInThisContext()(require, filename);
+const program = script.runInThisContext();
+program(require, filename);
 if (compiling) {
+  // The first run ends at the build. The second skips it, so that the code after it is compiled too.
+  process.once('beforeExit', () => {
+    process.argv.splice(2, 0, '--no-version-check');
+    program(require, filename);
+  });
   process.on('exit', () => {
     writeFileSync(`${compiled}.new`, script.createCachedData());
     renameSync(`${compiled}.new`, compiled);

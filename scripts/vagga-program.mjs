@@ -1,7 +1,7 @@
-// Bundles the Node program of vagga into a single file, dist/vagga.cjs, with V8's code cache in dist/vagga.cjs.cache.
+// Bundles the Node program of vagga into dist/vagga.cjs, with V8's code cache in dist/vagga.cjs.cache.
 // This makes it start fast, because users wait for it at the prompt.
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,53 +19,45 @@ const rarelyNeeded = [
   'net',
   'readline',
   'stream',
+  'stream/promises',
+  'timers/promises',
   'tls',
   'tty',
   'v8',
   'zlib',
 ];
 
-/** Loads modules of Node when they are first used instead of at the start. */
-const lazyParts = {
-  name: 'lazy-parts-of-node',
+/** These are three quarters of the code. Each gets its own file, so that a start does not even read them. */
+const rarePackages = ['commander', 'diff', 'docopt', 'log-update', 'tar-stream', 'undici', 'yaml'];
+
+const lazyModules = {
+  name: 'lazy-modules',
   setup(build) {
-    build.onResolve({ filter: new RegExp(`^(node:)?(${rarelyNeeded.join('|')})$`) }, ({ path, namespace }) =>
-      namespace === 'lazy-part'
-        ? { path, external: true }
-        : { path: path.replace(/^node:/, ''), namespace: 'lazy-part' },
+    const filter = new RegExp(`^(node:)?(${[...rarelyNeeded, ...rarePackages].join('|')})$`);
+    build.onResolve({ filter }, ({ path, namespace }) =>
+      namespace === 'lazy' ? { path, external: true } : { path: path.replace(/^node:/, ''), namespace: 'lazy' },
     );
-    build.onLoad({ filter: /.*/, namespace: 'lazy-part' }, ({ path }) => ({
-      contents: getters(Object.keys(require(`node:${path}`)), `node:${path}`),
-      loader: 'js',
+    build.onLoad({ filter: /.*/, namespace: 'lazy' }, ({ path }) => ({
+      contents: lazyModule(
+        rarePackages.includes(path) ? `__filename.replace(/.cjs$/, '-${path}.cjs')` : `'node:${path}'`,
+      ),
     }));
+    build.onEnd(async () => {
+      const { banner, footer, plugins, ...options } = build.initialOptions;
+      const entryPoints = rarePackages.map((name) => ({ in: require.resolve(name), out: `vagga-${name}` }));
+      await build.esbuild.build({ ...options, entryPoints });
+    });
   },
 };
 
-/** Packages that commands rarely need. Their exports are listed because esbuild cannot detect them. */
-const rarePackages = ['commander', 'docopt', 'diff', 'yaml'];
-
-const lazyPackages = {
-  name: 'lazy-packages',
-  setup(build) {
-    build.onResolve({ filter: new RegExp(`^(${rarePackages.join('|')})$`) }, ({ path, namespace }) =>
-      namespace === 'lazy-package' ? undefined : { path, namespace: 'lazy-package' },
-    );
-    build.onLoad({ filter: /.*/, namespace: 'lazy-package' }, ({ path }) => ({
-      contents: getters(Object.keys(require(path)), path),
-      loader: 'js',
-      resolveDir: root,
-    }));
-  },
-};
-
-/** A CommonJS module that loads another one when it is first used. */
-function getters(names, path) {
-  return names
-    .map(
-      (name) =>
-        `Object.defineProperty(exports, '${name}', { enumerable: true, get: () => require('${path}').${name} });`,
-    )
-    .join('\n');
+/**
+ * A CommonJS module that loads another one when an export is first used. The proxy is the prototype, because esbuild
+ * copies the own properties of a module for each importer.
+ */
+function lazyModule(expression) {
+  return `let loaded;
+const get = (_, name) => (name === '__esModule' ? undefined : (loaded ??= require(${expression}))[name]);
+module.exports = Object.create(new Proxy({}, { get }));`;
 }
 
 /** Options for esbuild, in addition to those of the other bundles. */
@@ -75,7 +67,7 @@ export const vaggaProgram = {
   format: 'cjs',
   splitting: false,
   minifyWhitespace: true,
-  plugins: [lazyParts, lazyPackages],
+  plugins: [lazyModules],
   // Called by bin/vagga-node.cjs.
   banner: {
     js: "(function (require, __filename) {const __moduleUrl = require('node:url').pathToFileURL(__filename).href;",
@@ -91,7 +83,7 @@ containers:
   base: { setup: [!Tar { url: ./root.tar }, !Sh "true"], environ: { A: b } }
   c: { setup: [!Container base, !Depends file, !Text { /etc/x: "y" }], volumes: { /data: !Tmpfs { size: 1Mi } } }
 commands:
-  run: !Command { container: c, run: "true", description: nothing, environ: { C: d } }
+  run: !Command { container: c, run: "true", description: nothing, environ: { C: d }, volumes: { /z: !BindRO /volumes/none } }
   list: !Command { container: c, run: [ls, -l], aliases: [l] }
 `;
 
@@ -109,6 +101,9 @@ export async function compileVagga({ folder: installed = root, node = process.ex
     // The containers of this project can never be built, so the command ends at that point, after all earlier code was
     // compiled.
     writeFileSync(join(project, '.vagga', '.roots'), '');
+    // For the run without a version check, which ends at the missing volume and so starts no container.
+    mkdirSync(join(folder, 'built', 'root'), { recursive: true });
+    symlinkSync(join(folder, 'built', 'root'), join(project, '.vagga', 'c'));
     const run = (word, env) =>
       spawnSync(node, [join(installed, 'bin', 'vagga-node.cjs'), word], {
         cwd: project,
