@@ -42,6 +42,12 @@ export function runningContainer(
   name: string,
   host: string | null,
 ): { readonly node: OverviewNode; readonly name: string } | { readonly refusal: string } {
+  // A busy host may have missed the request for its report. Its tree refuses a container that does not run.
+  const named = nodes.find(({ id, hostname }) => host === id || host === hostname);
+  if (named !== undefined && (!named.reachable || named.treeRunning === null)) {
+    const isExact = named.liveness !== 'dead' && /\.\d+$/.test(name);
+    return isExact ? { node: named, name } : { refusal: `${named.hostname} does not answer` };
+  }
   const asked = nodes.filter(({ id, hostname, reachable }) => reachable && [null, id, hostname].includes(host));
   const running = asked.flatMap((node) =>
     node.containers
