@@ -154,7 +154,8 @@ async function settle(
 ): Promise<number> {
   const oldOf = ({ instances }: ProcessView): readonly InstanceView[] =>
     instances.filter((each) => isOld(each) && !['leaving', 'draining', 'lost'].includes(each.state));
-  const isComplete = (each: ProcessView): boolean => each.ready === each.wanted && oldOf(each).length === 0 && each.instances.every(({ state }) => state !== 'leaving');
+  const isComplete = (each: ProcessView): boolean =>
+    each.ready === each.wanted && oldOf(each).length === 0 && each.instances.every(({ state }) => state !== 'leaving');
   const isStuck = ({ unplaced, instances }: ProcessView, { settled }: AppView): boolean =>
     unplaced !== null && settled && instances.every(({ state }) => state !== 'starting');
   const chosen = ({ processes }: AppView): readonly ProcessView[] =>
