@@ -44,7 +44,9 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     const ip = network.ipOf(0);
     const target = { ip: cluster.host(3).ip, port: 80 };
     pebble = await startPebble({ dir, ip, within: network.within(0), target, lifeSeconds: isThorough ? 120 : 86_400 });
-    void cluster.exec(['busybox', 'httpd', '-f', '-p', `${ip}:80`, '-h', mkdtempSync(join(dir, 'empty-'))], { cwd: dir });
+    void cluster.exec(['busybox', 'httpd', '-f', '-p', `${ip}:80`, '-h', mkdtempSync(join(dir, 'empty-'))], {
+      cwd: dir,
+    });
     const names = `${cluster.host(2).ip} shop.test\n${ip} elsewhere.test\n`;
     await cluster.start({ acme: pebble.acme, prepare: (host) => writeFileSync(host.path('hosts'), names) });
     cluster.sample('shop', { manifest: 'http: [shop.test, elsewhere.test, "*.own.test"]\nmemory: 32Mi\n' });
@@ -56,7 +58,10 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
   });
 
   it('orders one certificate, serves it on all hosts and then redirects', async () => {
-    await onAllHosts('https', async (host) => (await host.http('https://shop.test/', { ca: pebble.root })).status === 200);
+    await onAllHosts(
+      'https',
+      async (host) => (await host.http('https://shop.test/', { ca: pebble.root })).status === 200,
+    );
     await onAllHosts('the redirect', async (host) => {
       const { status, headers } = await host.http('http://shop.test/a?b');
       return status === 308 && headers.location === 'https://shop.test/a?b';
@@ -65,7 +70,10 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
   });
 
   it('orders nothing for a name that leads elsewhere, and names both addresses', async () => {
-    const text = await waitFor('the reason', async () => (await certificateOf(cluster.entry, 'elsewhere.test'))?.problem);
+    const text = await waitFor(
+      'the reason',
+      async () => (await certificateOf(cluster.entry, 'elsewhere.test'))?.problem,
+    );
     expect(text).toContain(`leads to ${cluster.network.ipOf(0)}, where another server answers`);
     expect(text).toContain(cluster.host(1).ip);
     expect(pebble.counts().orders).toBe(1);

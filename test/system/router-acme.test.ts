@@ -101,6 +101,7 @@ describe.skipIf(skipped(obstacle === null, 'certificates by ACME', obstacle ?? '
     acme = lasting.acme;
     aheadMs = 61_000;
     expect(others[0]?.views(['shop.test'])).toMatchObject([{ problem: 'it has expired' }]);
+    expect(others.map((other) => other.warnings().length)).toEqual([0, 2]);
     for (const domain of domains) await until(() => isServed(domain, lasting), entries);
     expect([changes, lasting.counts().certificates]).toEqual([1, 2]);
     expect(others[0]?.files()).toEqual(others[1]?.files());

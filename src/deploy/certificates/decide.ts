@@ -48,6 +48,12 @@ export function retryDelayMs(failures: number): number {
   return Math.min(60_000 * 2 ** (failures - 1), 6 * 3_600_000);
 }
 
+/** The text stays the same until the certificate is replaced, so that it causes one alert. */
+export function warningOf({ domain, entry }: Choice, nowMs: number): string | null {
+  if (entry?.issued === undefined || lifeLeft(entry.issued, nowMs) >= left.warn) return null;
+  return `The certificate of ${domain} is valid only until ${new Date(entry.issued.notAfter).toUTCString()}.`;
+}
+
 /** `obstacle`: why this host cannot get or serve the certificate. */
 export function viewOf({ domain, source, entry }: Choice, obstacle: string | null, nowMs: number): CertificateView {
   const issued = entry?.issued;

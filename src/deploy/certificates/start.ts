@@ -8,7 +8,7 @@ import { type Account, accountOf } from './account.ts';
 import { whyNotOrdered } from './authority.ts';
 import { type Records, readCatalog } from './catalog.ts';
 import { copiesIn } from './copies.ts';
-import { type Choice, choose, lifeLeft, type TlsSite, viewOf } from './decide.ts';
+import { type Choice, choose, lifeLeft, type TlsSite, viewOf, warningOf } from './decide.ts';
 import { fileNameOf, type KeyFileOptions, keyFiles } from './key-files.ts';
 import { orderer } from './orderer.ts';
 import { certificateRoutes } from './routes.ts';
@@ -31,6 +31,8 @@ export interface Certificates {
   files(): Readonly<Record<string, string>>;
   thumbprint(): string | null;
   views(domains?: readonly string[]): readonly CertificateView[];
+  /** About certificates that expire soon. Only the leader has them. */
+  warnings(): readonly string[];
   metrics(): readonly OwnMetric[];
   stop(): void;
 }
@@ -119,6 +121,8 @@ export function startCertificates(options: CertificateOptions, isRouterUp: () =>
     files: () => served,
     thumbprint: () => (sites.length === 0 ? null : (account()?.thumbprint ?? null)),
     views,
+    warnings: () =>
+      options.peers.leadership().role === 'leader' ? choices().flatMap((each) => warningOf(each, nowMs()) ?? []) : [],
     metrics: () => choices().flatMap((choice) => metricsOf(choice, nowMs())),
     stop() {
       isStopped = true;

@@ -29,7 +29,7 @@ export interface Router {
   machine(): JsonObject;
   /** Whether nginx answers with the current sites and files. True if this host needs no nginx. */
   isServing(): boolean;
-  /** Of this host's router, as complete sentences. */
+  /** Complete sentences. */
   problems(): readonly string[];
   stop(): void;
 }
@@ -84,7 +84,7 @@ export function startRouter(options: RouterOptions): Router {
       refresh();
       return host?.isServing() ?? true;
     },
-    problems: () => (host === null ? [] : [...routing.problems, host.problem() ?? []].flat()),
+    problems: () => [routing.problems, host?.problem() ?? [], certificates.warnings()].flat(),
     stop() {
       isStopped = true;
       unsubscribe();
