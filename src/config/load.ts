@@ -51,6 +51,9 @@ export function loadConfig<T>(file: string, schema: Schema<T>): LoadedConfig<T> 
   return readConfig(file, bytes, schema);
 }
 
+/** A new buffer of this size for each file would cause frequent full collections. */
+let scratch: Uint8Array | undefined;
+
 /**
  * Returns the content of a file, or an error message. Never blocks on a FIFO, and reads at most one byte more than the
  * size limit of a config. If `follow` is false, the last path component must not be a symbolic link.
@@ -64,12 +67,13 @@ export function readRegularFile(file: string, follow = true): Uint8Array | strin
   }
   try {
     if (!fstatSync(fd).isFile()) return 'not a regular file';
-    const bytes = new Uint8Array(mostFileBytes + 1);
+    scratch ??= new Uint8Array(mostFileBytes + 1);
+    const bytes = scratch;
     let length = 0;
     for (let got = -1; got !== 0 && length < bytes.length; length += got) {
       got = readSync(fd, bytes, length, bytes.length - length, null);
     }
-    return bytes.subarray(0, length);
+    return bytes.slice(0, length);
   } catch (error) {
     return `cannot be read (${(error as NodeJS.ErrnoException).code})`;
   } finally {
