@@ -1,5 +1,6 @@
 # node-gyp builds addon.cc and read_only.cc (bindings.gyp).
-add_library(sync STATIC listing.cc)
+add_library(sync STATIC digests.cc entries.cc listing.cc spans.cc)
+target_link_libraries(sync PUBLIC hash)
 
 if(STELLWERK_TESTS)
   add_unit_tests(sync)

@@ -1,10 +1,10 @@
 // Node-API bindings for the distribution of folders. src/native/sync.ts documents the interface.
 #include "base/failure_object.hpp"
-#include "base/fd.hpp"
-#include "container/kernel.hpp"
-#include "hash/blake2b.hpp"
+#include "sync/entries.hpp"
 #include "sync/listing.hpp"
+#include "sync/spans.hpp"
 
+#include <algorithm>
 #include <cstdio>
 #include <fcntl.h>
 #include <napi.h>
@@ -18,38 +18,158 @@ Napi::Value wrongArguments(Napi::Env env, const char* usage) {
   return env.Undefined();
 }
 
-Napi::Value digestBytes(const Napi::CallbackInfo& info) {
-  if (!info[0].IsBuffer()) {
-    return wrongArguments(info.Env(), "digest(bytes)");
+// A table of src/native/sync.ts. Reading properties of objects would take longer than the system calls.
+class Rows {
+public:
+  // Takes the arguments (root, paths, numbers).
+  Rows(const Napi::CallbackInfo& info, std::size_t pathsPerRow, std::size_t numbersPerRow) {
+    if (!info[0].IsNumber() || !info[1].IsBuffer() || !info[2].IsTypedArray() ||
+        info[2].As<Napi::TypedArray>().TypedArrayType() != napi_float64_array) {
+      return;
+    }
+    const auto paths = info[1].As<Napi::Buffer<char>>();
+    const auto numbers = info[2].As<Napi::Float64Array>();
+    root = info[0].As<Napi::Number>().Int32Value();
+    paths_ = {paths.Data(), paths.Length()};
+    numbers_ = numbers.Data();
+    count = static_cast<std::size_t>(std::count(paths_.begin(), paths_.end(), '\0')) / pathsPerRow;
+    isValid = numbers.ElementLength() == count * numbersPerRow &&
+              std::all_of(numbers_, numbers_ + count * numbersPerRow, [](double each) { return each >= 0 && each < 0x1p53; });
   }
-  const auto bytes = info[0].As<Napi::Buffer<std::uint8_t>>();
-  std::uint8_t digest[32];
-  Blake2b hash(sizeof digest);
-  hash.update({bytes.Data(), bytes.Length()});
-  hash.finish(digest);
+
+  std::string path() {
+    const std::string_view path = paths_.data();
+    paths_.remove_prefix(path.size() + 1);
+    return std::string(".").append(path);
+  }
+  template <class Number> Number number() { return static_cast<Number>(static_cast<std::int64_t>(*numbers_++)); }
+  FileSpan span() { return {path(), number<std::int64_t>(), number<std::uint32_t>()}; }
+  ImageEntry entry() {
+    return {path(), number<bool>(), number<mode_t>(), number<uid_t>(), number<gid_t>(), number<std::int64_t>(),
+            number<std::int64_t>()};
+  }
+  std::vector<FileSpan> spans() {
+    std::vector<FileSpan> all(count);
+    std::generate(all.begin(), all.end(), [&] { return span(); });
+    return all;
+  }
+
+  bool isValid = false;
+  int root = -1;
+  std::size_t count = 0;
+
+private:
+  std::string_view paths_;
+  const double* numbers_ = nullptr;
+};
+
+// Returns the first failure, or a byte for each row: 1 if `each` has returned true.
+template <class Each> Napi::Value forRows(Napi::Env env, const Rows& rows, const Each& each) {
+  if (!rows.isValid) {
+    return wrongArguments(env, "a root and a table");
+  }
+  auto flags = Napi::Uint8Array::New(env, rows.count);
+  for (std::size_t row = 0; row < rows.count; ++row) {
+    const auto result = each();
+    if (!result) {
+      return failureObject(env, result.failure());
+    }
+    if constexpr (std::is_same_v<decltype(each()), Result<bool>>) {
+      flags[row] = result.value();
+    }
+  }
+  return flags;
+}
+
+// Empty unless it is a Buffer.
+std::span<std::uint8_t> bytesOf(Napi::Value value) {
+  if (!value.IsBuffer()) {
+    return {};
+  }
+  const auto buffer = value.As<Napi::Buffer<std::uint8_t>>();
+  return {buffer.Data(), buffer.Length()};
+}
+
+Napi::Value hexOf(Napi::Env env, std::span<const ChunkDigest> digests) {
   std::string hex;
-  for (const std::uint8_t byte : digest) {
-    hex += "0123456789abcdef"[byte >> 4];
-    hex += "0123456789abcdef"[byte & 15];
+  for (const ChunkDigest& digest : digests) {
+    for (const std::uint8_t byte : digest) {
+      hex += "0123456789abcdef"[byte >> 4];
+      hex += "0123456789abcdef"[byte & 15];
+    }
   }
-  return Napi::String::New(info.Env(), hex);
+  return Napi::String::New(env, hex);
+}
+
+Napi::Value digestParts(const Napi::CallbackInfo& info) {
+  if (!info[0].IsBuffer() || !info[1].IsArray()) {
+    return wrongArguments(info.Env(), "digestParts(bytes, sizes)");
+  }
+  const auto sizes = info[1].As<Napi::Array>();
+  Message rest = bytesOf(info[0]);
+  std::vector<Message> parts(sizes.Length());
+  for (std::uint32_t index = 0; index < parts.size(); ++index) {
+    parts[index] = rest.first(std::min<std::size_t>(rest.size(), sizes.Get(index).As<Napi::Number>().Uint32Value()));
+    rest = rest.subspan(parts[index].size());
+  }
+  std::vector<ChunkDigest> digests(parts.size());
+  digestAll(parts, digests.data());
+  return hexOf(info.Env(), digests);
+}
+
+Napi::Value digestRows(const Napi::CallbackInfo& info) {
+  Rows rows(info, 1, 2);
+  if (!rows.isValid || !info[3].IsNumber()) {
+    return wrongArguments(info.Env(), "digestSpans(root, paths, numbers, threads)");
+  }
+  const auto digests = digestSpans(rows.root, rows.spans(), info[3].As<Napi::Number>().Uint32Value());
+  return digests ? hexOf(info.Env(), digests.value()) : failureObject(info.Env(), digests.failure());
+}
+
+// Each row is a span and its position in the bytes.
+template <auto Move> Napi::Value moveRows(const Napi::CallbackInfo& info) {
+  Rows rows(info, 1, 3);
+  const auto bytes = bytesOf(info[3]);
+  return forRows(info.Env(), rows, [&]() -> Result<Done> {
+    const FileSpan span = rows.span();
+    const auto at = rows.number<std::size_t>();
+    if (at + span.size > bytes.size()) {
+      return Failure::of("find a chunk in a piece", "", span.path.c_str(), ERANGE);
+    }
+    return Move(rows.root, span, bytes.data() + at);
+  });
+}
+
+Napi::Value makeFolders(const Napi::CallbackInfo& info) {
+  Rows rows(info, 1, 0);
+  return forRows(info.Env(), rows, [&] { return makeImageFolder(rows.root, rows.path()); });
+}
+
+Napi::Value sealRows(const Napi::CallbackInfo& info) {
+  Rows rows(info, 1, 6);
+  return forRows(info.Env(), rows, [&] { return sealEntry(rows.root, rows.entry()); });
+}
+
+template <auto Adopt> Napi::Value adoptRows(const Napi::CallbackInfo& info) {
+  Rows rows(info, 2, 6);
+  const int donor = info[3].IsNumber() ? info[3].As<Napi::Number>().Int32Value() : -1;
+  return forRows(info.Env(), rows, [&]() -> Result<bool> {
+    const std::string source = rows.path();
+    return Adopt(donor, source, rows.root, rows.entry());
+  });
 }
 
 Napi::Value openBeneath(const Napi::CallbackInfo& info) {
   if (!info[0].IsNumber() || !info[1].IsBuffer() || !info[2].IsNumber()) {
     return wrongArguments(info.Env(), "openBeneath(folder, path, flags)");
   }
-  const auto bytes = info[1].As<Napi::Buffer<char>>();
-  const std::string path(bytes.Data(), bytes.Length());
-  const std::uint64_t flags = info[2].As<Napi::Number>().Uint32Value() | O_CLOEXEC | O_NONBLOCK;
-  Fd file(kernel::openat2(info[0].As<Napi::Number>().Int32Value(), path.c_str(),
-                          {.flags = flags,
-                           .mode = (flags & O_CREAT) != 0 ? 0600u : 0u,
-                           .resolve = kernel::kResolveBeneath | kernel::kResolveNoSymlinks}));
+  const auto path = bytesOf(info[1]);
+  auto file = openInImage(info[0].As<Napi::Number>().Int32Value(), std::string(path.begin(), path.end()),
+                          info[2].As<Napi::Number>().Int32Value());
   if (!file) {
-    return failureObject(info.Env(), Failure::of("open a file of an image", "openat2", path.c_str()));
+    return failureObject(info.Env(), file.failure());
   }
-  return Napi::Number::New(info.Env(), file.release());
+  return Napi::Number::New(info.Env(), file.value().release());
 }
 
 Napi::Value renameFolder(const Napi::CallbackInfo& info) {
@@ -65,11 +185,15 @@ Napi::Value renameFolder(const Napi::CallbackInfo& info) {
   return info.Env().Null();
 }
 
-Napi::Value hasAttributes(const Napi::CallbackInfo& info) {
-  if (!info[0].IsNumber()) {
-    return wrongArguments(info.Env(), "hasAttributes(file)");
-  }
-  return Napi::Boolean::New(info.Env(), flistxattr(info[0].As<Napi::Number>().Int32Value(), nullptr, 0) > 0);
+Napi::Value haveAttributes(const Napi::CallbackInfo& info) {
+  Rows rows(info, 1, 0);
+  return forRows(info.Env(), rows, [&]() -> Result<bool> {
+    const auto file = openInImage(rows.root, rows.path(), O_RDONLY);
+    if (!file) {
+      return file.failure();
+    }
+    return flistxattr(file.value().get(), nullptr, 0) > 0;
+  });
 }
 
 Napi::Value listEntries(const Napi::CallbackInfo& info) {
@@ -88,10 +212,17 @@ Napi::Value listEntries(const Napi::CallbackInfo& info) {
 }
 
 Napi::Object initialise(Napi::Env env, Napi::Object exports) {
-  exports.Set("digest", Napi::Function::New(env, digestBytes));
+  exports.Set("digestParts", Napi::Function::New(env, digestParts));
+  exports.Set("digestSpans", Napi::Function::New(env, digestRows));
+  exports.Set("read", Napi::Function::New(env, moveRows<readSpan>));
+  exports.Set("write", Napi::Function::New(env, moveRows<writeSpan>));
+  exports.Set("makeFolders", Napi::Function::New(env, makeFolders));
+  exports.Set("seal", Napi::Function::New(env, sealRows));
+  exports.Set("link", Napi::Function::New(env, adoptRows<linkEntry>));
+  exports.Set("copy", Napi::Function::New(env, adoptRows<copyEntry>));
   exports.Set("openBeneath", Napi::Function::New(env, openBeneath));
   exports.Set("rename", Napi::Function::New(env, renameFolder));
-  exports.Set("hasAttributes", Napi::Function::New(env, hasAttributes));
+  exports.Set("haveAttributes", Napi::Function::New(env, haveAttributes));
   exports.Set("listTree", Napi::Function::New(env, listEntries));
   return exports;
 }

@@ -9,11 +9,45 @@ export interface Listing {
   readonly lastChangeMs: number;
 }
 
+/** A file or folder. The path starts with a slash, and each character is one byte. */
+export interface NativeEntry {
+  readonly path: string;
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+  readonly mtime: number;
+  /** Absent: a folder. */
+  readonly size?: number;
+}
+
+/** A part of a file. */
+export interface Span {
+  readonly path: string;
+  readonly offset: number;
+  readonly size: number;
+}
+
+export interface BufferSpan extends Span {
+  /** Its position in a buffer. */
+  readonly at: number;
+}
+
+/** Rows of paths, each followed by NUL, and of numbers. One call for many files is several times faster. */
+type Table = [root: number, paths: Buffer, numbers: Float64Array];
+type RowFlags = Uint8Array | NativeFailure;
+
 interface SyncAddon {
-  digest(bytes: Buffer): string;
+  digestParts(bytes: Buffer, sizes: readonly number[]): string;
+  digestSpans(...words: [...Table, threads: number]): string | NativeFailure;
+  read(...words: [...Table, into: Buffer]): RowFlags;
+  write(...words: [...Table, from: Buffer]): RowFlags;
+  makeFolders(...table: Table): RowFlags;
+  seal(...table: Table): RowFlags;
+  link(...words: [...Table, donor: number]): RowFlags;
+  copy(...words: [...Table, donor: number]): RowFlags;
   openBeneath(folder: number, path: Buffer, flags: number): number | NativeFailure;
   rename(from: string, to: string, exchange: boolean): null | NativeFailure;
-  hasAttributes(file: number): boolean;
+  haveAttributes(...table: Table): RowFlags;
   listTree(root: string): Listing | NativeFailure;
 }
 
@@ -29,9 +63,74 @@ function orThrow<T>(result: T | NativeFailure): T {
   throw Object.assign(new Error(result.message), { code: result.code });
 }
 
+function table<Row>(root: number, rows: readonly Row[], add: (row: Row, numbers: number[]) => string): Table {
+  const numbers: number[] = [];
+  const paths = rows.map((row) => add(row, numbers));
+  return [root, Buffer.from([...paths, ''].join('\0'), 'latin1'), new Float64Array(numbers)];
+}
+
+function addPath({ path }: Pick<Span, 'path'>): string {
+  return path;
+}
+
+function addSpan({ path, offset, size }: Span, numbers: number[]): string {
+  numbers.push(offset, size);
+  return path;
+}
+
+function addBufferSpan({ path, offset, size, at }: BufferSpan, numbers: number[]): string {
+  numbers.push(offset, size, at);
+  return path;
+}
+
+function addEntry({ path, mode, uid, gid, mtime, size }: NativeEntry, numbers: number[]): string {
+  numbers.push(size === undefined ? 1 : 0, mode, uid, gid, mtime, size ?? 0);
+  return path;
+}
+
 /** BLAKE2b-256 in hex, as `b2sum -l 256` prints it. */
 export function digestOf(bytes: Buffer): string {
-  return addon().digest(bytes);
+  return digestParts(bytes, [bytes.length]);
+}
+
+/** The digests of consecutive parts, without separators. */
+export function digestParts(bytes: Buffer, sizes: readonly number[]): string {
+  return addon().digestParts(bytes, sizes);
+}
+
+/** A file that is too short gets the digest of the bytes that it has. */
+export function digestSpans(root: number, spans: readonly Span[], threads = 1): readonly string[] {
+  const all = orThrow(addon().digestSpans(...table(root, spans, addSpan), threads));
+  return spans.map((_, index) => all.slice(64 * index, 64 * (index + 1)));
+}
+
+export function readSpans(root: number, spans: readonly BufferSpan[], into: Buffer): void {
+  orThrow(addon().read(...table(root, spans, addBufferSpan), into));
+}
+
+export function writeSpans(root: number, spans: readonly BufferSpan[], from: Buffer): void {
+  orThrow(addon().write(...table(root, spans, addBufferSpan), from));
+}
+
+/** native/sync/entries.hpp describes this and the next two functions. */
+export function makeImageFolders(root: number, folders: readonly NativeEntry[]): void {
+  orThrow(addon().makeFolders(...table(root, folders, addPath)));
+}
+
+export function sealEntries(root: number, entries: readonly NativeEntry[]): void {
+  orThrow(addon().seal(...table(root, entries, addEntry)));
+}
+
+/** Returns the pairs whose source was usable. */
+export function adoptFiles<Pair extends { readonly source: string; readonly file: NativeEntry }>(
+  method: 'link' | 'copy',
+  donor: number,
+  root: number,
+  pairs: readonly Pair[],
+): readonly Pair[] {
+  const rows = table(root, pairs, ({ source, file }, numbers) => `${source}\0${addEntry(file, numbers)}`);
+  const flags = orThrow(addon()[method](...rows, donor));
+  return pairs.filter((_, index) => flags[index] === 1);
 }
 
 /** Follows no symbolic link and never leaves the folder. New files have mode 0600. */
@@ -44,8 +143,9 @@ export function renameAtomically(from: string, to: string, mode: 'exchange' | 'n
   orThrow(addon().rename(from, to, mode === 'exchange'));
 }
 
-export function hasExtendedAttributes(file: number): boolean {
-  return addon().hasAttributes(file);
+/** 1 for each file that has any. */
+export function haveExtendedAttributes(root: number, files: readonly Pick<Span, 'path'>[]): Uint8Array {
+  return orThrow(addon().haveAttributes(...table(root, files, addPath)));
 }
 
 export function listTree(root: string): Listing {

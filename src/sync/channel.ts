@@ -1,5 +1,7 @@
+import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { parseShallowJson } from '../base/shallow-json.ts';
+import { freeNow, takeBuffer } from './buffers.ts';
 
 /**
  * Requests and replies in both directions over one stream. A frame has four 32-bit numbers (kind, request number, length
@@ -45,6 +47,7 @@ const headBytes = 16;
 const mostOpenRequests = 256;
 const leastBytesPerStall = 4_096;
 const pacedBytes = 16 * 1024;
+const largeBytes = 16 * 1024;
 const empty = Buffer.alloc(0);
 
 interface Waiting {
@@ -66,7 +69,7 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
   readonly #timer: NodeJS.Timeout;
   #onClosed: (reason: Error) => void = () => {};
   #reason: Error | null = null;
-  #filling = this.#head;
+  #filling: Buffer = this.#head;
   #filled = 0;
   #sequence = 0;
   #answering = 0;
@@ -85,6 +88,9 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
     stream.on('data', (bytes: Buffer) => {
       try {
         this.#read(bytes);
+        // A socket allocates a buffer for each read.
+        if (bytes.length >= largeBytes && bytes.length === bytes.buffer.byteLength && stream instanceof Socket)
+          freeNow([bytes.buffer]);
       } catch (error) {
         this.close(new Misbehaviour(`invalid message: ${(error as Error).message}`));
       }
@@ -142,13 +148,14 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
       this.#filled += copied;
       if (this.#filled < this.#filling.length) return;
       this.#filled = 0;
-      const [kind = 0, sequence = 0, jsonBytes = 0, bodyBytes = 0] = [0, 4, 8, 12].map((at) =>
-        this.#head.readUInt32BE(at),
-      );
+      const kind = this.#head.readUInt32BE(0);
+      const sequence = this.#head.readUInt32BE(4);
+      const jsonBytes = this.#head.readUInt32BE(8);
+      const bodyBytes = this.#head.readUInt32BE(12);
       if (this.#filling === this.#head) {
         const most = kind === requestKind ? this.#options.mostBytes : (this.#waiting.get(sequence)?.mostBytes ?? 0);
         if (jsonBytes === 0 || jsonBytes + bodyBytes > most) throw new Error('it is unexpected or too long');
-        this.#filling = Buffer.allocUnsafe(jsonBytes + bodyBytes);
+        this.#filling = takeBuffer(jsonBytes + bodyBytes);
       } else {
         const frame = this.#filling;
         this.#filling = this.#head;
@@ -195,12 +202,15 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
     const body = 'data' in message && Buffer.isBuffer(message.data) ? message.data : empty;
     const json = JSON.stringify(body === empty ? message : { ...message, data: true });
     const head = Buffer.allocUnsafe(headBytes + Buffer.byteLength(json));
-    const numbers = [kind, sequence, head.write(json, headBytes), body.length];
-    for (const [index, number] of numbers.entries()) head.writeUInt32BE(number, 4 * index);
+    head.writeUInt32BE(kind, 0);
+    head.writeUInt32BE(sequence, 4);
+    head.writeUInt32BE(head.write(json, headBytes), 8);
+    head.writeUInt32BE(body.length, 12);
     const { pace } = this.#options;
     if (pace === undefined) {
-      const written = this.#write(head);
-      return body.length === 0 ? written : this.#write(body);
+      if (body.length < largeBytes) return this.#write(body.length === 0 ? head : Buffer.concat([head, body]));
+      void this.#write(head);
+      return this.#write(body);
     }
     this.#paced = this.#paced.then(async () => {
       await this.#write(head);

@@ -49,16 +49,22 @@ export interface Report {
   readonly pieces: string | true;
   /** Number of pieces of the image; absent or 0 unless the node is fetching them. */
   readonly count?: number;
+  /** Whether the node is sure that it has placed nothing at the path. Absent: it has not answered. */
+  readonly isVacant?: boolean;
 }
 
 export type PeerProtocol = SourceProtocol & {
   catalog: [Nothing, Catalog];
   tickets: [{ readonly share: string }, { readonly tickets: readonly Signed[] }];
-  /** Also delivers the ticket. */
-  report: [{ readonly ticket: Signed }, Report];
+  /** Also delivers the ticket. The reply waits up to `waitMs` while the node works on the image. */
+  report: [{ readonly ticket: Signed; readonly waitMs?: number }, Report];
+  /** Tells the leader a new digest sooner than gossip does. */
+  announce: [Pick<Peer, 'host' | 'digest'>, Nothing];
+  /** Starts the placer, because an upload will follow. */
+  wake: [Nothing, Nothing];
 };
 
-/** What an uploader asks its node. */
+/** What an uploader asks its node. Each reply but the first waits briefly while nodes work on the image. */
 export type UploadProtocol = { progress: [Nothing, ClusterImage] };
 
 export interface Submission {
@@ -117,8 +123,14 @@ export interface Needs {
 
 /** The placer trusts none of these requests. */
 export type PlacerProtocol = {
-  /** Reads configs and folders again, stores valid tickets and applies the retention rules. */
-  survey: [{ readonly tickets: readonly Signed[]; readonly grants: readonly unknown[] }, Survey];
+  /**
+   * Reads configs and folders again, stores valid tickets and applies the retention rules.
+   * `isQuick`: no watched file has changed, so only the tickets need work.
+   */
+  survey: [
+    { readonly tickets: readonly Signed[]; readonly grants: readonly unknown[]; readonly isQuick?: boolean },
+    Survey,
+  ];
   admit: [Submission & { readonly grants: readonly unknown[] }, Accepted | Refusal];
   clean: [{ readonly plan: boolean }, { readonly lines: readonly CleanLine[] }];
   storeIndex: [ImageRef & Data, Verdict];
@@ -142,6 +154,7 @@ export interface Peer {
   readonly addr: string;
   /** Digest of its catalog. */
   readonly digest: string;
+  readonly isLeader: boolean;
 }
 
 export interface Counts {
@@ -156,7 +169,7 @@ export function noCounts(): Counts {
   return { bytes_received: 0, bytes_sent: 0, bytes_reused: 0, chunks_refused: 0, disk_waits: 0 };
 }
 
-/** The mover sends this to the agent's control loop after each change. */
+/** The mover sends the changed fields to the agent's control loop. The others keep their identity there. */
 export interface Summary extends SyncView, Transfers {
   /** Null until the placer has answered. */
   readonly digest: string | null;
@@ -169,13 +182,15 @@ export type MoverProtocol = {
   peers: [{ readonly peers: readonly Peer[] }, Nothing];
   /** Also starts a survey. */
   grants: [{ readonly grants: readonly unknown[] }, Nothing];
-  submit: [Submission, Admission];
+  wake: PeerProtocol['wake'];
+  /** `absent` names the nodes of the cluster that cannot be asked. */
+  submit: [Submission & { readonly absent: readonly string[] }, Admission];
   image: [{ readonly path: string }, { readonly image: ClusterImage | null }];
   clean: PlacerProtocol['clean'];
   stop: [Nothing, Nothing];
 };
 
-export type AgentProtocol = { summary: [Summary, Nothing] };
+export type AgentProtocol = { summary: [Partial<Summary>, Nothing] };
 
 /** Where the placer finds its configuration. */
 export interface PlacerSettings {

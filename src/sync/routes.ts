@@ -7,6 +7,7 @@ import type { Sync } from './shell.ts';
 
 /** Anybody may present a ticket, and each one costs the placer some time. */
 const mostSubmissions = 16;
+const wakeEveryMs = 3_000;
 
 /** `nodes`: the living nodes whose images this node knows. */
 function viewOf({ shares, problems, ready }: Summary): SyncView & { readonly nodes: readonly string[] } {
@@ -19,6 +20,7 @@ function transfersOf({ transfers, offenders }: Summary): Transfers {
 
 export function syncRoutes(sync: Sync, clusterName: string): readonly Route[] {
   let submissions = 0;
+  let wokenMs = Number.NEGATIVE_INFINITY;
   const withMover = async (use: (mover: Caller<MoverProtocol>) => Promise<HttpReply>): Promise<HttpReply> => {
     const mover = sync.mover();
     if (mover === null) return problem(404, 'this node has no share; see: stellwerk sync --help');
@@ -30,7 +32,11 @@ export function syncRoutes(sync: Sync, clusterName: string): readonly Route[] {
     if (submissions >= mostSubmissions) return problem(503, 'too many uploads are starting; try again');
     submissions += 1;
     try {
-      const admission = await mover.call('submit', { ticket, as: typeof as === 'string' ? as : null });
+      const admission = await mover.call('submit', {
+        ticket,
+        as: typeof as === 'string' ? as : null,
+        absent: sync.absent(),
+      });
       return admission.kind === 'accepted' ? { ...json(admission), principal: admission.signer } : json(admission, 403);
     } finally {
       submissions -= 1;
@@ -45,6 +51,13 @@ export function syncRoutes(sync: Sync, clusterName: string): readonly Route[] {
       access: 'read',
       summary: 'shares of this node, their images and free disk space',
       handle: () => json(viewOf(sync.summary)),
+    },
+    {
+      method: 'GET',
+      path: '/v1/sync/ready',
+      access: 'read',
+      summary: 'the placed images of each living node; on the leader, this is input.images of the scheduler',
+      handle: () => json(sync.summary.ready),
     },
     {
       method: 'GET',
@@ -68,8 +81,18 @@ export function syncRoutes(sync: Sync, clusterName: string): readonly Route[] {
       method: 'GET',
       path: '/v1/sync/ticket',
       access: 'open',
-      summary: 'the name of the cluster, which a ticket must contain',
-      handle: () => json({ cluster: clusterName }),
+      summary: 'the name of the cluster, which a ticket must contain; also starts the placers',
+      handle() {
+        if (performance.now() - wokenMs > wakeEveryMs) {
+          wokenMs = performance.now();
+          // The upload itself reports a failure.
+          sync
+            .mover()
+            ?.call('wake', {})
+            .catch(() => {});
+        }
+        return json({ cluster: clusterName });
+      },
     },
     {
       method: 'POST',

@@ -17,7 +17,7 @@ import { threadStream } from './thread-stream.ts';
 
 export interface SyncOptions {
   readonly settings: MoverSettings;
-  readonly cluster: Pick<Cluster, 'members' | 'announceSync' | 'onChange'>;
+  readonly cluster: Pick<Cluster, 'members' | 'announceSync' | 'onChange' | 'leadership' | 'electionView'>;
   /** The signed grants of `stellwerk allow`. */
   readonly grants: () => readonly unknown[];
   readonly log: (line: string) => void;
@@ -73,6 +73,16 @@ export class Sync {
     if (this.#running !== null) this.#send('grants', { grants: this.#options.grants() });
   }
 
+  /** The nodes that are dead or separated. */
+  absent(): readonly string[] {
+    const { cluster } = this.#options;
+    const members = cluster.members();
+    const dead = members.filter(({ liveness }) => liveness === 'dead').map(({ hostname }) => hostname);
+    // After a restart, this node remembers only how many others there were.
+    const unmet = cluster.electionView().known - 1 - members.length;
+    return unmet > 0 ? [...dead, `${unmet} ${unmet === 1 ? 'node' : 'nodes'} not seen since the start`] : dead;
+  }
+
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
@@ -94,10 +104,19 @@ export class Sync {
 
   #sendPeers(): void {
     if (this.#running === null) return;
-    const peers = this.#options.cluster.members().flatMap(({ hostname, addr, liveness, sync }): readonly Peer[] => {
+    const leadership = this.#options.cluster.leadership();
+    const leaderId = leadership.role === 'follower' ? leadership.leaderId : null;
+    const peers = this.#options.cluster.members().flatMap(({ id, hostname, addr, liveness, sync }): readonly Peer[] => {
       if (sync === undefined || liveness === 'dead') return [];
       const port = Number.parseInt(sync.slice(0, 4), 16);
-      return [{ host: hostname, addr: joinAddr(splitAddr(addr)?.host ?? '', port), digest: sync.slice(4) }];
+      return [
+        {
+          host: hostname,
+          addr: joinAddr(splitAddr(addr)?.host ?? '', port),
+          digest: sync.slice(4),
+          isLeader: id === leaderId,
+        },
+      ];
     });
     this.#send('peers', { peers });
   }
@@ -105,17 +124,19 @@ export class Sync {
   #start(): void {
     const { settings } = this.#options;
     if (settings.port > 65_535) throw new Error(`there is no port ${settings.port}; choose one with --sync-port`);
-    // A small young generation frees the buffers of pieces sooner.
+    // A small young generation keeps the agent small.
     const worker = new Worker(this.#program, {
       eval: true,
       workerData: settings,
       resourceLimits: { maxYoungGenerationSizeMb: 3, maxOldGenerationSizeMb: 512 },
     });
-    const receive = (summary: Summary): object => {
+    let summary = off;
+    const receive = (changes: Partial<Summary>): object => {
       if (this.#running?.worker !== worker) return {};
+      summary = { ...summary, ...changes };
       const isUnused = summary.digest !== null && summary.shares.length === 0;
       if (isUnused) void this.#end();
-      this.#announce(isUnused ? null : (summary.digest ?? starting));
+      if ('digest' in changes) this.#announce(isUnused ? null : (summary.digest ?? starting));
       this.#update(isUnused ? off : summary);
       return {};
     };

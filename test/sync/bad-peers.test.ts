@@ -28,6 +28,8 @@ it.skipIf(cannotSync('peers that send wrong data'))(
         const handlers: Handlers<PeerProtocol> = {
           catalog: () => ({ shares: [], ready: [] }),
           tickets: none,
+          announce: none,
+          wake: none,
           report: () => ({ image: null, pieces: '' }),
           index: kind === 'index' ? () => ({ data: deflateSync('stellwerk-index 2\nd 0755 0 0 0 "/"\n') }) : none,
           offer: kind === 'index' ? none : () => sleep(20, { pieces: [-1, 1e9, ...Array(24).keys()] }),

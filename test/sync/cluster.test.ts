@@ -69,6 +69,15 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     );
   });
 
+  it('get the second image of a push only after the first is ready on all', async () => {
+    await ends(nodes.push(nodes.tree({ file: 4e6 }), '/images/first', `${nodes.tree({ file: 1 })}:/images/second`), 0);
+    const states = async (name: string) => (await nodes.get<ClusterImage>(1, `/v1/sync/image/images/${name}`)).nodes;
+    const signedMs = (await states('second'))[0]!.time;
+    expect((await states('first')).filter(({ state, since }) => state === 'ready' && since <= signedMs)).toHaveLength(
+      5,
+    );
+  });
+
   it('report wrong keys, options and addresses with their exit codes', async () => {
     const root = nodes.tree({ file: 1 });
     await ends(nodes.push(root, '/images/x', '-i', nodes.newKey('stranger')), 1, /may not upload/);
@@ -207,5 +216,35 @@ it.skipIf(cannotSync('sync of an ordinary user'))(
     stream.close();
     rmSync(nodes.path(1, 'sync/configs/images.yaml'));
     await eventually(expectClosed);
+  },
+);
+
+it.skipIf(cannotSync('sync with an absent node'))(
+  'a push does not take the name of an image that only an absent node has placed',
+  async () => {
+    const nodes = await Nodes.create(2);
+    onTestFinished(() => nodes.end());
+    nodes.share('images', `check: [test, -e, ${nodes.dir}/accept]`, [1]);
+    nodes.share('images', '', [2]);
+    await nodes.start();
+    await nodes.settled();
+    const [placed, other] = [nodes.tree({ file: 'placed' }), nodes.tree({ file: 'other' })];
+    await ends(nodes.push(placed, '/images/a'), 1, /ready on 1 of 2/);
+    writeFileSync(join(nodes.dir, 'accept'), '');
+    // A node that starts with a broken config does not know its images.
+    nodes.share('images', 'keep-recent: soon', [2]);
+    await nodes.kill(2).then(() => nodes.start([2]));
+    await ends(nodes.push(other, '/images/a'), 1, /exists with other content/);
+    await nodes.kill(2);
+    nodes.share('images', '', [2]);
+    await eventually(async () => expect(await nodes.get(1, '/v1/sync')).toMatchObject({ nodes: ['node1'] }));
+    await ends(nodes.push(other, '/images/a'), 1, /exists with other content.*no answer from node2/);
+    // After a restart, gossip has no record of the absent node.
+    await nodes.kill(1, 'SIGTERM');
+    await nodes.start([1]);
+    await ends(nodes.push(other, '/images/a'), 1, /exists with other content.*no answer from 1 node/);
+    await nodes.start([2]);
+    await ends(nodes.push(placed, '/images/a', '--wait', '2'), 0);
+    nodes.expectCopies(placed, '/images/a');
   },
 );

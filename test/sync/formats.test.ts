@@ -47,14 +47,14 @@ it('a scan reads only changed files, and a later change ends the upload', async 
         cacheDir: join(dir, 'cache'),
         onRead: (bytes) => read.push(bytes),
       }),
-      read,
+      sizes: read,
     };
   };
   const first = scan();
-  expect(scan()).toMatchObject({ id: first.id, read: [] });
+  expect(scan()).toMatchObject({ id: first.id, sizes: [] });
   writeFileSync(join(root, 'a'), 'AAA');
   utimesSync(join(root, 'a'), 1_700_000_000, 1_700_000_000);
-  expect(scan()).toMatchObject({ id: expect.not.stringContaining(first.id), read: [3] });
+  expect(scan()).toMatchObject({ id: expect.not.stringContaining(first.id), sizes: [3] });
   await expect(
     new Sender(first).handlers.piece({ path: '/s/a', id: first.id, piece: 0, only: null }, Promise.resolve()),
   ).rejects.toThrow(/changed while it was read/);

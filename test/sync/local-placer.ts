@@ -11,6 +11,8 @@ import { type TicketFields, ticketText } from '../../src/sync/trust/ticket.ts';
 import { writeTree } from './trees.ts';
 
 export const ci = generateKey();
+/** The buffer of a reply is used again once it counts as sent. */
+const unsent = new Promise<void>(() => {});
 
 /** A real placer in this process with the share /s and a clock that the test controls. The test acts as the agent. */
 export class LocalPlacer {
@@ -60,7 +62,7 @@ export class LocalPlacer {
   }
 
   async call<M extends keyof PlacerProtocol>(method: M, request: PlacerProtocol[M][0]): Promise<PlacerProtocol[M][1]> {
-    return this.placer.handlers[method](request, Promise.resolve());
+    return this.placer.handlers[method](request, unsent);
   }
 
   survey(...tickets: readonly Signed[]) {
@@ -99,14 +101,14 @@ export class LocalPlacer {
     const ticket = this.ticket(path, { ...scan, mode });
     const admitted = await this.admit(ticket);
     if (admitted.kind === 'refused') throw new Error(admitted.error);
-    await this.call('storeIndex', { ...image, ...(await handlers.index(image, Promise.resolve())) });
+    await this.call('storeIndex', { ...image, ...(await handlers.index(image, unsent)) });
     const send = async (most = Number.POSITIVE_INFINITY) => {
       const needs = await this.call('begin', image);
       if (needs.kind !== 'needs') throw new Error(JSON.stringify(needs));
       let bytes = 0;
       for (const [piece, only] of needs.missing.slice(0, most)) {
         // A new sender has not measured its link, so it does not deflate.
-        const { data } = await new Sender(scan).handlers.piece({ ...image, piece, only }, Promise.resolve());
+        const { data } = await new Sender(scan).handlers.piece({ ...image, piece, only }, unsent);
         const verdict = await this.call('write', { ...image, piece, only, data });
         if (verdict.kind !== 'done') throw new Error(JSON.stringify(verdict));
         bytes += data.length;

@@ -87,6 +87,17 @@ describe('placing', () => {
     expect([describeTree(node.at('a')), describeTree(node.at('b'))]).toEqual([before, describeTree(next)]);
   });
 
+  it('finds files in older images, and links the one with the same path among equal ones', async () => {
+    const node = new LocalPlacer();
+    const same = randomBytes(1000);
+    const root = node.tree({ a: same, 'b "c"': same });
+    chmodSync(join(root, 'a'), 0o700);
+    await node.push(root, '/s/a');
+    await node.push(node.tree({ other: 1 }), '/s/b');
+    expect((await node.push(root, '/s/c')).sent).toBe(0);
+    expect(['a', 'b "c"'].map((name) => statSync(node.at(`c/${name}`)).nlink)).toEqual([2, 2]);
+  });
+
   it('does not inherit a damaged file, and serves nothing through a link in a placed image', async () => {
     const node = new LocalPlacer();
     const root = node.tree({ 'd/file': 'right' });
@@ -351,6 +362,18 @@ describe('cleaning', () => {
     expect((await node.image('/s/b'))?.state).toBe('removed');
   });
 
+  it('keeps an image that has come into use during the upload of its successor', async () => {
+    const node = new LocalPlacer();
+    node.configure(`auto-clean: true\nkeep-min-directories: 1\nkeep-recent: 0s\nkeep-list-file: ${node.dir}/keep`);
+    node.write('keep', '');
+    await node.push(node.tree({ a: 1 }), '/s/a');
+    const { image, send } = await node.begin(node.tree({ b: 1 }), '/s/b');
+    await send();
+    node.write('keep', 'a\nb\n');
+    await node.call('finish', image);
+    expect(visible(node.directory)).toEqual(['a', 'b']);
+  });
+
   it('fetches a deleted image again only if it is named, and delays a removal while it is', async () => {
     const node = new LocalPlacer();
     node.configure(`keep-list-file: ${node.dir}/keep`);
@@ -401,6 +424,28 @@ describe('share configs', () => {
         },
       },
     ]);
+  });
+
+  it.each([
+    ['named keys', '/s/a', 'append', 'append-only: true\nnum-levels: 1\nupload-keys: [anna, build_2]'],
+    ['replacement', '/s/a', 'replace', 'num-levels: 1\nappend-only: false\nupload-keys: [build_2]'],
+    [
+      'master.key and cleaning',
+      '/s/a/1',
+      'append',
+      'num-levels: 2\nappend-only: true\nauto-clean: true\nkeep-recent: 1 min',
+    ],
+  ] as const)('of ciruela with %s accept an upload', async (_, path, mode, config) => {
+    const node = new LocalPlacer();
+    node.write('sync/keys/anna.key', generateKey().line);
+    node.write(
+      config.includes('upload-keys') ? 'sync/keys/build_2.key' : 'sync/master.key',
+      generateKey().line + ci.line,
+    );
+    node.write('sync/configs/s.yaml', `# comment\ndirectory: ${node.directory}\n${config}\n`);
+    // An empty file does not depend on the free space of this host.
+    await node.push(node.tree({ file: '' }), path, mode);
+    expect((await node.survey()).shares).toMatchObject([{ problems: [], images: [{ path, state: 'ready' }] }]);
   });
 
   it('are refused if others may write them or if their folders overlap', () => {

@@ -1,5 +1,6 @@
 import { closeSync, constants, openSync, readSync } from 'node:fs';
-import { digestOf, openBeneath } from '../../native/sync.ts';
+import { digestOf, digestParts, openBeneath, readSpans } from '../../native/sync.ts';
+import { takeBuffer } from '../buffers.ts';
 import { chunkBytes } from './index-text.ts';
 import { type Chunk, sizeOf } from './layout.ts';
 
@@ -42,27 +43,18 @@ export function digestAt(fd: number, offset: number, size: number): string {
 }
 
 export function readChunks(root: number, chunks: readonly Chunk[]): Buffer {
-  const bytes = Buffer.allocUnsafe(sizeOf(chunks));
-  let at = 0;
-  for (const { size, places } of chunks) {
-    const [{ file, offset }] = places;
-    const read = closing(openIn(root, file.path), (fd) => readInto(fd, bytes.subarray(at, at + size), offset));
-    if (read.length < size) throw new Error(`${JSON.stringify(file.path)} is shorter than in the index`);
-    at += size;
-  }
+  let end = 0;
+  const spans = chunks.map(({ size, places }) => {
+    end += size;
+    return { path: places[0].file.path, offset: places[0].offset, size, at: end - size };
+  });
+  const bytes = takeBuffer(end);
+  readSpans(root, spans, bytes);
   return bytes;
 }
 
-/** Splits the bytes into these chunks. Null: they do not match the digests. */
-export function verifiedParts(chunks: readonly Chunk[], bytes: Buffer): ReadonlyMap<Chunk, Buffer> | null {
-  if (bytes.length !== sizeOf(chunks)) return null;
-  const parts = new Map<Chunk, Buffer>();
-  let at = 0;
-  for (const chunk of chunks) {
-    const part = bytes.subarray(at, at + chunk.size);
-    if (digestOf(part) !== chunk.digest) return null;
-    parts.set(chunk, part);
-    at += chunk.size;
-  }
-  return parts;
+/** Whether the bytes are exactly these chunks. */
+export function areChunks(bytes: Buffer, chunks: readonly Chunk[]): boolean {
+  const sizes = chunks.map(({ size }) => size);
+  return bytes.length === sizeOf(chunks) && digestParts(bytes, sizes) === chunks.map(({ digest }) => digest).join('');
 }

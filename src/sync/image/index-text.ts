@@ -39,7 +39,8 @@ export function writeIndex(entries: readonly Entry[]): Buffer {
 }
 
 function lineOf(entry: Entry): string {
-  const [owner, path] = [`${entry.uid} ${entry.gid}`, JSON.stringify(entry.path)];
+  const owner = `${entry.uid} ${entry.gid}`;
+  const path = JSON.stringify(entry.path);
   if (entry.kind === 'link') return `l ${owner} ${JSON.stringify(entry.target)} ${path}\n`;
   const facts = `${entry.mode.toString(8).padStart(4, '0')} ${owner} ${entry.mtime}`;
   if (entry.kind === 'folder') return `d ${facts} ${path}\n`;
@@ -56,15 +57,14 @@ export class InvalidIndex extends Error {}
 /** Accepts only a tree in which every entry is below a folder of the same index. Throws InvalidIndex. */
 export function readIndex(text: Buffer): readonly Entry[] {
   if (text.toString('latin1', 0, header.length) !== header) throw new InvalidIndex('the index has an unknown format');
-  const ends: number[] = [];
-  for (let at = text.indexOf(10, header.length); at >= 0; at = text.indexOf(10, at + 1)) {
-    if (ends.push(at) > mostEntries) throw new InvalidIndex(`the image has more than ${mostEntries} entries`);
-  }
-  if (ends.at(-1) !== text.length - 1) throw new InvalidIndex('the index is incomplete');
+  // One string is much faster to split, and the entries share its memory.
+  const lines = text.toString('latin1', header.length).split('\n', mostEntries + 2);
+  if (lines.length > mostEntries + 1) throw new InvalidIndex(`the image has more than ${mostEntries} entries`);
+  if (lines.pop() !== '' || lines.length === 0) throw new InvalidIndex('the index is incomplete');
   const lastNames = new Map<string, string>();
-  return ends.map((end, index) => {
+  return lines.map((line, index) => {
     try {
-      const entry = readEntry(text.toString('latin1', (ends[index - 1] ?? header.length - 1) + 1, end));
+      const entry = readEntry(line);
       if (index > 0) checkPlace(entry.path, lastNames);
       else if (entry.kind !== 'folder' || entry.path !== '/') throw new Error('expected the root folder');
       if (entry.kind === 'folder') lastNames.set(index === 0 ? '' : entry.path, '');
@@ -75,11 +75,26 @@ export function readIndex(text: Buffer): readonly Entry[] {
   });
 }
 
+/** Calls `found` for the files of an accepted index that have a wanted content: their digests, joined by commas. */
+export function findContents(
+  text: Buffer,
+  wanted: { has(content: string): boolean },
+  found: (content: string, path: string) => void,
+): void {
+  for (const line of text.toString('latin1').split('\n')) {
+    if (line[0] !== 'f') continue;
+    const quote = line.indexOf('"');
+    const content = line.slice(line.lastIndexOf(' ', quote - 2) + 1, quote - 1);
+    if (wanted.has(content)) found(content, readBytes(line.slice(quote)));
+  }
+}
+
 /** `lastNames` maps each folder to the name of its last entry. */
 function checkPlace(path: string, lastNames: Map<string, string>): void {
   const cut = path.lastIndexOf('/');
-  const [parent, name] = [path.slice(0, cut), path.slice(cut + 1)];
-  if (cut < 0 || ['', '.', '..'].includes(name) || name.length > 255) throw new Error('invalid name');
+  const parent = path.slice(0, cut);
+  const name = path.slice(cut + 1);
+  if (cut < 0 || name === '' || name === '.' || name === '..' || name.length > 255) throw new Error('invalid name');
   const last = lastNames.get(parent);
   if (last === undefined) throw new Error('the parent is not a folder of the image');
   if (name <= last) throw new Error('the path is repeated or out of order');
@@ -91,16 +106,21 @@ const folderOrFile = /^([df]) ([01][0-7]{3}) (\d{1,10}) (\d{1,10}) (\d{1,11}) (?
 const link = /^l (\d{1,10}) (\d{1,10}) ("(?:[^"\\]|\\.){1,25000}") (".*")$/;
 
 function readEntry(line: string): Entry {
-  const linked = link.exec(line);
+  const linked = line[0] === 'l' ? link.exec(line) : null;
   if (linked !== null) {
     const [, uid, gid, target = '', path = ''] = linked;
     return { kind: 'link', uid: Number(uid), gid: Number(gid), target: readBytes(target), path: readBytes(path) };
   }
-  const [, type, octal = '', user, group, time, length, list = '', quoted = ''] = folderOrFile.exec(line) ?? [];
-  if (type === undefined || (type === 'f') !== (length !== undefined)) throw new Error('invalid entry');
-  const [mode, uid, gid, mtime] = [Number.parseInt(octal, 8), Number(user), Number(group), Number(time)];
+  // Array patterns would double the time for a large index.
+  const fields = folderOrFile.exec(line);
+  if (fields === null || (fields[1] === 'f') !== (fields[6] !== undefined)) throw new Error('invalid entry');
+  const { 2: octal = '', 3: user, 4: group, 5: time, 6: length, 7: list = '', 8: quoted = '' } = fields;
+  const mode = Number.parseInt(octal, 8);
+  const uid = Number(user);
+  const gid = Number(group);
+  const mtime = Number(time);
   const path = readBytes(quoted);
-  if (type === 'd') return { kind: 'folder', path, mode, uid, gid, mtime };
+  if (length === undefined) return { kind: 'folder', path, mode, uid, gid, mtime };
   const size = Number(length);
   const count = Math.ceil(size / chunkBytes);
   const digests = size > 0 && list.length === count * 65 - 1 ? list.split(',', count) : [];

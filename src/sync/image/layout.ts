@@ -39,7 +39,8 @@ export function layoutOf(entries: readonly Entry[]): Layout {
   const pieces: Chunk[][] = [];
   let filled = pieceBytes;
   for (const file of files) {
-    for (const [index, digest] of file.digests.entries()) {
+    for (let index = 0; index < file.digests.length; index++) {
+      const digest = file.digests[index]!;
       const place = { file, offset: index * chunkBytes };
       const size = Math.min(chunkBytes, file.size - place.offset);
       const known = chunks.get(digest);
@@ -69,6 +70,7 @@ export function sizeOf(parts: readonly { readonly size: number }[]): number {
 export function chunksOf({ pieces }: Layout, piece: number, only: readonly number[] | null): readonly Chunk[] {
   const chunks = Number.isInteger(piece) ? pieces[piece] : undefined;
   if (chunks === undefined) throw new Error('the image has no such piece');
+  if (only === null) return chunks;
   const selected = new Set(only);
-  return only === null ? chunks : chunks.filter((_, index) => selected.has(index));
+  return chunks.filter((_, index) => selected.has(index));
 }

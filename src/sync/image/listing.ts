@@ -16,8 +16,10 @@ export interface Listed {
 export function listedEntries({ entries }: Listing): readonly Listed[] {
   const fields = entries.toString('latin1').split('\0');
   return Array.from({ length: Math.floor(fields.length / 3) }, (_, index) => {
-    const [stamp = '', path = '', target = ''] = fields.slice(3 * index, 3 * index + 3);
-    const [mode = 0, uid = 0, gid = 0, mtime = 0, size = 0] = stamp.split(' ', 5).map(Number);
+    const stamp = fields[3 * index] ?? '';
+    const path = fields[3 * index + 1] ?? '';
+    const target = fields[3 * index + 2] ?? '';
+    const { 0: mode = 0, 1: uid = 0, 2: gid = 0, 3: mtime = 0, 4: size = 0 } = stamp.split(' ', 5).map(Number);
     return { path, target, mode, uid, gid, mtime, size, stamp };
   });
 }

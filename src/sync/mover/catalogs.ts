@@ -1,15 +1,18 @@
 import { isImagePath } from '../image/path.ts';
 import type { Catalog, Peer } from '../protocols.ts';
 import { readTickets } from '../trust/ticket.ts';
-import { type Inventory, shortDigest } from './inventory.ts';
+import { type Inventory, shortDigest, ticketsDigest } from './inventory.ts';
 import type { Peers } from './peers.ts';
 
 const limits = { mostBytes: 32 * 1024 * 1024, timeoutMs: 60_000 };
 const retryMs = 3_000;
+/** Gossip may deliver older digests for this long after a node has announced a new one. */
+const announcedMs = 3_000;
+const mostRemembered = 16;
 
 /**
  * Finds tickets that this node has missed, and which images the peers have. Gossip carries a digest of each node's
- * catalog. Nodes with equal digests exchange nothing.
+ * catalog. Only an unknown digest causes a request, and only to one of the nodes that have it.
  */
 export class Catalogs {
   readonly #peers: Peers;
@@ -17,7 +20,13 @@ export class Catalogs {
   readonly #onChange: () => void;
   /** By address. `state` is what was last compared: the peer's digest and our shares. */
   readonly #known = new Map<string, { readonly catalog: Catalog; readonly state: string }>();
-  readonly #busy = new Set<string>();
+  /** Recent catalogs whose tickets this node has seen, by `state`. */
+  readonly #seen = new Map<string, Catalog>();
+  /** Digests by host name. */
+  readonly #announced = new Map<string, { readonly digest: string; readonly timer: NodeJS.Timeout }>();
+  readonly #busyAddrs = new Set<string>();
+  readonly #busyStates = new Set<string>();
+  #shares = '';
 
   constructor(peers: Peers, inventory: Inventory, onChange: () => void) {
     this.#peers = peers;
@@ -29,44 +38,93 @@ export class Catalogs {
     return this.#known.get(addr)?.catalog;
   }
 
+  /** A peer has sent its digest ahead of gossip. */
+  announced(host: string, digest: string): void {
+    if (!this.#peers.all.some((peer) => peer.host === host)) return;
+    clearTimeout(this.#announced.get(host)?.timer);
+    const timer = setTimeout(() => {
+      this.#announced.delete(host);
+      this.compare();
+    }, announcedMs);
+    this.#announced.set(host, { digest, timer });
+    this.compare();
+  }
+
   compare(): void {
-    const own = this.#inventory.catalog;
+    const { catalog: own, digest: ownDigest } = this.#inventory;
     if (own === null) return;
-    const ownDigest = shortDigest(own);
     const present = new Set(this.#peers.all.map(({ addr }) => addr));
     for (const addr of this.#known.keys()) if (!present.has(addr)) this.#known.delete(addr);
     // A share that is new, has moved or has lost its tickets must be compared again.
     const shares = shortDigest(
       this.#inventory.shares.map(({ name, directory, images }) => [name, directory, images.length > 0]),
     );
+    if (shares !== this.#shares) this.#seen.clear();
+    this.#shares = shares;
+    this.#remember(`${ownDigest} ${shares}`, own);
     for (const peer of this.#peers.all) {
-      const state = `${peer.digest} ${shares}`;
-      if (this.#known.get(peer.addr)?.state === state || this.#busy.has(peer.addr)) continue;
-      if (peer.digest === ownDigest) this.#known.set(peer.addr, { catalog: own, state });
-      else void this.#ask(peer, state);
+      const announced = this.#announced.get(peer.host)?.digest;
+      const state = `${announced ?? peer.digest} ${shares}`;
+      const known = this.#known.get(peer.addr);
+      if (known?.state === state || this.#busyAddrs.has(peer.addr)) continue;
+      const catalog = this.#seen.get(state);
+      // The digest may be outdated, and the scheduler must not stop what runs on an image that is still there.
+      if (catalog !== undefined && !losesImages(known?.catalog, catalog, own))
+        this.#known.set(peer.addr, { catalog, state });
+      else if (!this.#busyStates.has(state)) void this.#ask(peer, state);
     }
+    this.#onChange();
+  }
+
+  #remember(state: string, catalog: Catalog): void {
+    this.#seen.delete(state);
+    this.#seen.set(state, catalog);
+    for (const oldest of [...this.#seen.keys()].slice(0, -mostRemembered)) this.#seen.delete(oldest);
   }
 
   async #ask({ addr }: Peer, state: string): Promise<void> {
-    this.#busy.add(addr);
-    let pauseMs = 100;
+    const shares = this.#shares;
+    const release = (busy: Set<string>, key: string): void => {
+      busy.delete(key);
+      this.compare();
+    };
+    this.#busyAddrs.add(addr);
+    this.#busyStates.add(state);
+    // A slow peer does not hold up the others with the same digest.
+    const patience = setTimeout(release, 1_000, this.#busyStates, state);
     try {
-      const peer = this.#peers.at(addr, 'questions');
-      const { shares, ready } = await peer.call('catalog', {}, limits);
-      const theirs = new Map(shares);
-      for (const [share, digest] of this.#inventory.catalog?.shares ?? []) {
-        if (!theirs.has(share) || theirs.get(share) === digest) continue;
-        this.#inventory.learn(readTickets((await peer.call('tickets', { share }, limits)).tickets));
-      }
-      this.#known.set(addr, { catalog: { shares: [...theirs], ready: ready.filter(isImagePath) }, state });
+      const { catalog, isConsistent } = await this.#fetch(addr);
+      this.#known.set(addr, { catalog, state });
+      if (isConsistent) this.#remember(`${shortDigest(catalog)} ${shares}`, catalog);
+      this.#busyAddrs.delete(addr);
     } catch {
       // The peer is starting or has gone. Gossip reports a lasting failure.
-      pauseMs = retryMs;
+      setTimeout(release, retryMs, this.#busyAddrs, addr);
     }
-    setTimeout(() => {
-      this.#busy.delete(addr);
-      this.compare();
-      this.#onChange();
-    }, pauseMs);
+    clearTimeout(patience);
+    release(this.#busyStates, state);
   }
+
+  /** `isConsistent`: the peer has sent exactly the tickets of its catalog, so the answer holds for other nodes too. */
+  async #fetch(addr: string): Promise<{ readonly catalog: Catalog; readonly isConsistent: boolean }> {
+    const peer = this.#peers.at(addr, 'questions');
+    const { shares, ready } = await peer.call('catalog', {}, limits);
+    const theirs = new Map(shares);
+    let isConsistent = true;
+    for (const [share, digest] of this.#inventory.catalog?.shares ?? []) {
+      if (!theirs.has(share) || theirs.get(share) === digest) continue;
+      const { tickets } = await peer.call('tickets', { share }, limits);
+      isConsistent &&= ticketsDigest(tickets) === theirs.get(share);
+      const stored = new Set(this.#inventory.signedTickets(share).map(({ signature }) => signature));
+      this.#inventory.learn(readTickets(tickets.filter(({ signature }) => !stored.has(signature))));
+    }
+    return { catalog: { shares: [...theirs], ready: ready.filter(isImagePath) }, isConsistent };
+  }
+}
+
+/** Whether a peer seems to have lost an image that this node has. */
+function losesImages(before: Catalog | undefined, after: Catalog, own: Catalog): boolean {
+  if (before === undefined || after === own) return false;
+  const [remaining, here] = [new Set(after.ready), new Set(own.ready)];
+  return before.ready.some((path) => !remaining.has(path) && here.has(path));
 }

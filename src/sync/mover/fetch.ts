@@ -1,7 +1,8 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { inflateSync } from 'node:zlib';
 import { type Env, sample } from '../../base/env.ts';
 import type { ImageState, Progress, TransferView } from '../api.ts';
+import { giveBack } from '../buffers.ts';
 import { type Caller, Misbehaviour } from '../channel.ts';
 import { bitsWhere, hasBit } from '../image/bits.ts';
 import {
@@ -18,6 +19,7 @@ import {
 import { isCount } from '../trust/signature.ts';
 import type { Peers } from './peers.ts';
 import { isStalled, type Swarm, type SwarmEffect, type SwarmEvent, stalledMs, startSwarm, stepSwarm } from './swarm.ts';
+import { Waiters } from './waiters.ts';
 
 export interface FetchContext {
   readonly placer: Caller<PlacerProtocol>;
@@ -25,13 +27,17 @@ export interface FetchContext {
   readonly counts: Counts;
   /** The connected uploaders of the image, by name. */
   uploaders(image: ImageRef): ReadonlyMap<string, Caller<SourceProtocol>>;
+  expectsUploader(image: ImageRef): boolean;
+  /** The node has the index, or more pieces. */
   onPieces(): void;
   /** The placer has placed or refused the image. */
   onEnd(): Promise<void>;
+  onFailure(): Promise<void>;
 }
 
 const retryMs = { disk: 4_000, failure: 1_000 };
 const blameMs = { wrong: 600_000, slow: 20_000 };
+const uploaderMs = 1_000;
 const pieceLimits = { timeoutMs: 600_000 };
 
 function env(): Env {
@@ -52,6 +58,7 @@ export class Fetch {
   readonly #stored: StoredImage;
   readonly #context: FetchContext;
   readonly #bytesFrom = new Map<string, number>();
+  readonly #pauses = new Waiters();
   #status: Pick<Progress, 'state' | 'reason' | 'since'> = { state: 'wanted', reason: null, since: Date.now() };
   #round: Round | null = null;
   #elsewhere: Uint8Array | null = null;
@@ -60,7 +67,6 @@ export class Fetch {
   #missingBytes: number;
   #reusedBytes = 0;
   #rate = { sinceMs: performance.now(), bytes: 0, value: 0 };
-  #wake: () => void = () => {};
 
   constructor(stored: StoredImage, context: FetchContext) {
     this.image = { path: stored.path, id: stored.id };
@@ -98,7 +104,7 @@ export class Fetch {
   }
 
   onUploader(): void {
-    this.#wake();
+    this.#pauses.check();
     this.tick();
   }
 
@@ -151,7 +157,7 @@ export class Fetch {
         await sleep(obstacle?.kind === 'disk' ? retryMs.disk : retryMs.failure);
       } catch (error) {
         this.#set('wanted', `the placer has failed: ${(error as Error).message}`);
-        await this.#context.onEnd();
+        await this.#context.onFailure();
         await sleep(Math.min(60, ++failures) * retryMs.failure);
       }
     }
@@ -162,7 +168,12 @@ export class Fetch {
     const begun = await placer.call('begin', this.image);
     this.#hasIndex = begun.kind !== 'no-index';
     if (this.#isCancelled) return null;
-    if (begun.kind === 'no-index') return (await this.#fetchIndex()) ?? (this.#isCancelled ? null : this.#attempt());
+    if (begun.kind === 'no-index') {
+      const obstacle = await this.#fetchIndex();
+      // Waiting peers get the index before the placer is busy with it.
+      await setImmediate();
+      return obstacle ?? (this.#isCancelled ? null : this.#attempt());
+    }
     if (begun.kind !== 'needs') return begun;
     const result = await this.#fetchPieces(begun);
     if (result instanceof Error) throw result;
@@ -176,8 +187,10 @@ export class Fetch {
   async #fetchIndex(): Promise<Obstacle | null> {
     const { peers, placer } = this.#context;
     const limits = { ...pieceLimits, mostBytes: this.#stored.indexBytes + mostNetworkBytes };
+    if (this.#context.expectsUploader(this.image)) await this.#awaitUploader([], uploaderMs);
     for (const startMs = performance.now(); !this.#isCancelled; ) {
-      for (const name of [...this.#uploaders(), ...sample(env(), peers.trusted(), 3)]) {
+      const uploaders = this.#uploaders();
+      for (const name of [...uploaders, ...sample(env(), peers.trusted(), 3)]) {
         const data = await this.#ask(name, async (source) =>
           Buffer.from((await source.call('index', this.image, limits)).data),
         );
@@ -185,17 +198,19 @@ export class Fetch {
         const verdict = await placer.call('storeIndex', { ...this.image, data });
         if ('reason' in verdict) return verdict;
         this.#hasIndex = verdict.kind === 'done';
+        this.#context.onPieces();
         if (this.#hasIndex) return null;
         peers.blame(name, `sent a wrong index for ${this.image.path}`, blameMs.wrong);
       }
       const waitedMs = performance.now() - startMs;
       if (waitedMs > stalledMs) this.#set('waits: source', 'no reachable node has its index');
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-        setTimeout(resolve, Math.min(15_000, 25 + waitedMs / 8));
-      });
+      await this.#awaitUploader(uploaders, Math.min(15_000, 25 + waitedMs / 8));
     }
     return null;
+  }
+
+  #awaitUploader(known: readonly string[], mostMs: number): Promise<void> {
+    return this.#pauses.until(() => this.#uploaders().some((name) => !known.includes(name)), mostMs);
   }
 
   /** Null: the source has failed. */
@@ -274,6 +289,7 @@ export class Fetch {
       this.#rate.bytes += data.length;
       this.#bytesFrom.set(name, (this.#bytesFrom.get(name) ?? 0) + data.length);
     }
+    giveBack(data);
     return verdict;
   }
 }

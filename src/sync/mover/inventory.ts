@@ -3,6 +3,7 @@ import { type FSWatcher, statSync, watch } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { shareOf } from '../image/path.ts';
 import type { Catalog, StoredImage, StoredShare } from '../protocols.ts';
+import type { Signed } from '../trust/signature.ts';
 import { isNews, readTickets, type Ticket } from '../trust/ticket.ts';
 import type { PlacerLink } from './placer-link.ts';
 
@@ -10,6 +11,7 @@ const retryMs = 3_000;
 /** Editors and `rm -r` change a folder in several steps. */
 const settleMs = 300;
 const mostRefused = 1_000;
+const never = Number.POSITIVE_INFINITY;
 
 /** A ticket from a peer that the placer has not stored. */
 export interface Unstored {
@@ -24,24 +26,33 @@ export function shortDigest(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 12);
 }
 
+export function ticketsDigest(tickets: readonly Signed[]): string {
+  return shortDigest(
+    tickets.map(({ signature, text }) => [signature, text]).sort(([a = ''], [b = '']) => (a < b ? -1 : 1)),
+  );
+}
+
 /** The mover's copy of the placer's state. It asks the placer again only after a change. */
 export class Inventory {
   shares: readonly StoredShare[] = [];
   images: ReadonlyMap<string, StoredImage> = new Map();
   /** Null until the placer has answered. */
   catalog: Catalog | null = null;
+  digest: string | null = null;
   problem: string | null = null;
   /** By signature and text. Refused tickets are presented again, because the config or the time may change. */
   readonly unstored = new Map<string, Unstored>();
-  readonly #placer: PlacerLink;
+  readonly #placer: Pick<PlacerLink, 'call' | 'grants'>;
   readonly #onChange: () => void;
   #watchers: readonly FSWatcher[] = [];
   #timer: NodeJS.Timeout | undefined;
+  #dueMs = never;
   #settling: NodeJS.Timeout | undefined;
   #running: Promise<void> = Promise.resolve();
+  #isNextQuick = true;
   #next: Promise<void> | null = null;
 
-  constructor(placer: PlacerLink, onChange: () => void) {
+  constructor(placer: Pick<PlacerLink, 'call' | 'grants'>, onChange: () => void) {
     this.#placer = placer;
     this.#onChange = onChange;
   }
@@ -54,6 +65,10 @@ export class Inventory {
     return readTickets(this.images.get(path)?.tickets ?? []);
   }
 
+  signedTickets(share: string): readonly Signed[] {
+    return this.shares.find(({ name }) => name === share)?.images.flatMap(({ tickets }) => tickets) ?? [];
+  }
+
   unstoredAs(ticket: Ticket): Unstored | undefined {
     return this.unstored.get(keyOf(ticket));
   }
@@ -61,7 +76,7 @@ export class Inventory {
   learn(tickets: readonly Ticket[]): void {
     const news = tickets.filter((ticket) => this.unstoredAs(ticket) === undefined && this.#isNews(ticket));
     for (const ticket of news) this.unstored.set(keyOf(ticket), { ticket, since: Date.now(), refusal: null });
-    if (news.length > 0) void this.refresh();
+    if (news.length > 0) void this.refresh('quick');
   }
 
   #isNews(ticket: Ticket): boolean {
@@ -69,16 +84,17 @@ export class Inventory {
   }
 
   /** Resolves after a survey that has started after this call. Never rejects. */
-  refresh(): Promise<void> {
+  refresh(depth: 'full' | 'quick' = 'full'): Promise<void> {
+    this.#isNextQuick = depth === 'quick' && this.problem === null && (this.#next === null || this.#isNextQuick);
     this.#next ??= this.#running.then(() => {
       this.#next = null;
-      this.#running = this.#survey();
+      this.#running = this.#survey(this.#isNextQuick);
       return this.#running;
     });
     return this.#next;
   }
 
-  async #survey(): Promise<void> {
+  async #survey(isQuick: boolean): Promise<void> {
     clearTimeout(this.#timer);
     const presented = [...this.unstored];
     const startMs = Date.now();
@@ -87,6 +103,7 @@ export class Inventory {
       const survey = await this.#placer.call('survey', {
         tickets: presented.map(([, { ticket }]) => ticket.signed),
         grants: this.#placer.grants,
+        isQuick,
       });
       this.#take(survey.shares);
       for (const [index, [key, entry]] of presented.entries()) {
@@ -101,7 +118,10 @@ export class Inventory {
     } catch (error) {
       this.problem = `the placer does not work: ${(error as Error).message}`;
     }
-    if (againMs !== null) this.#timer = setTimeout(() => this.refresh(), againMs);
+    // A quick survey does not postpone the next full one.
+    const nowMs = performance.now();
+    this.#dueMs = Math.min(isQuick ? this.#dueMs : never, nowMs + (againMs ?? never));
+    if (this.#dueMs !== never) this.#timer = setTimeout(() => this.refresh(), Math.max(0, this.#dueMs - nowMs));
     this.#onChange();
   }
 
@@ -113,12 +133,10 @@ export class Inventory {
     this.shares = shares;
     this.images = new Map(all.map((image) => [image.path, image]));
     this.catalog = {
-      shares: shares.map(({ name, images }) => [
-        name,
-        shortDigest(images.flatMap(({ tickets }) => tickets.map(({ signature }) => signature)).sort()),
-      ]),
+      shares: shares.map(({ name }) => [name, ticketsDigest(this.signedTickets(name))]),
       ready: [...remaining, ...all.filter(({ isPlaced }) => isPlaced).map(({ path }) => path)].sort(),
     };
+    this.digest = shortDigest(this.catalog);
   }
 
   /** False: a path cannot be watched. `sinceMs`: when the placer has begun to read these paths. */

@@ -14,29 +14,34 @@ import {
   noCounts,
   type Peer,
   type PeerProtocol,
+  type Refusal,
   type Report,
   type SourceProtocol,
-  type Submission,
   type Summary,
   type UploadProtocol,
 } from '../protocols.ts';
 import { readTicket, type Ticket } from '../trust/ticket.ts';
 import { Catalogs } from './catalogs.ts';
 import { Fetches } from './fetches.ts';
-import { Inventory, shortDigest, type Unstored } from './inventory.ts';
+import { Inventory, type Unstored } from './inventory.ts';
 import { Peers } from './peers.ts';
 import { PlacerLink } from './placer-link.ts';
 import { Port } from './port.ts';
 import { copiesIn, readReport, viewOfTicket } from './reports.ts';
+import { Summaries } from './summaries.ts';
 import { pacer, Supply } from './supply.ts';
+import { Waiters } from './waiters.ts';
 
-const reportLimits = { timeoutMs: 3_000 };
-const noAnswer = 'no answer';
+const answerMs = 3_000;
+const mostReportWaitMs = 1_000;
+/** In a larger cluster, the transfer takes longer than the start of a placer. */
+const mostWoken = 8;
 
 /** Connects the parts of the mover: it moves tickets and pieces between uploaders, peers and the placer. */
 export class Mover {
   readonly #settings: MoverSettings;
-  readonly #publish: (summary: Summary) => void;
+  readonly #summaries: Summaries;
+  readonly #reports = new Waiters();
   readonly #counts = noCounts();
   readonly #uploaders = new Map<
     string,
@@ -52,21 +57,35 @@ export class Mover {
   readonly #pace: ReturnType<typeof pacer> | undefined;
   #connections = 0;
   #ticking: NodeJS.Timeout | undefined;
-  #publishing: NodeJS.Timeout | undefined;
+  #announced: string | null = null;
 
-  constructor(settings: MoverSettings, publish: (summary: Summary) => void) {
+  constructor(settings: MoverSettings, publish: (changes: Partial<Summary>) => void) {
     this.#settings = settings;
-    this.#publish = publish;
+    this.#summaries = new Summaries(
+      {
+        digest: () => this.#inventory.digest,
+        shares: () => this.#shareViews(),
+        problems: () => [this.#inventory.problem ?? [], ...this.#port.problems.values()].flat(),
+        transfers: () => [...this.#fetches.running.values()].map((fetch) => fetch.view()),
+        offenders: () => this.#peers.offenders(),
+        ready: () => this.#ready(),
+        counts: () => this.#counts,
+      },
+      publish,
+    );
     this.#pace = settings.upRate === null ? undefined : pacer(settings.upRate, () => performance.now());
     this.#placer = new PlacerLink(settings);
     this.#peers = new Peers(settings.keys[0]);
     this.#inventory = new Inventory(this.#placer, () => {
       this.#fetches.update(this.#inventory.images);
       this.#supply.restock();
+      this.#announce();
+      this.#reports.check();
       this.#catalogs.compare();
-      this.#changed();
+      this.#summaries.touch('digest', 'shares', 'problems', 'transfers', 'offenders', 'counts');
+      this.#keepTicking();
     });
-    this.#catalogs = new Catalogs(this.#peers, this.#inventory, () => this.#changed());
+    this.#catalogs = new Catalogs(this.#peers, this.#inventory, () => this.#summaries.touch('ready'));
     this.#supply = new Supply(
       this.#placer,
       (image) => (this.#isComplete(image) ? () => true : (this.#fetches.of(image)?.holdings() ?? null)),
@@ -82,13 +101,15 @@ export class Mover {
             ticket.path === path && ticket.id === id ? [[name, channel]] : [],
           ),
         ),
+      expectsUploader: (image) => this.#port.hasInvited(image),
       onPieces: () => this.#supply.restock(),
-      onEnd: () => this.#inventory.refresh(),
+      onEnd: () => this.#inventory.refresh('quick'),
+      onFailure: () => this.#inventory.refresh(),
     });
     this.#port = new Port(
       settings,
       (socket, ticket) => void (ticket === null ? this.#servePeer(socket) : this.#serveUploader(socket, ticket)),
-      () => this.#changed(),
+      () => this.#summaries.touch('problems'),
     );
   }
 
@@ -96,12 +117,15 @@ export class Mover {
     peers: ({ peers }) => {
       this.#peers.all = peers;
       this.#catalogs.compare();
-      this.#changed();
       return {};
     },
     grants: ({ grants }) => {
       this.#placer.grants = grants;
       return this.#inventory.refresh().then(() => ({}));
+    },
+    wake: () => {
+      for (const { addr } of this.#peers.all.slice(0, mostWoken)) this.#tell(addr, 'wake', {});
+      return this.#wake();
     },
     submit: (submission) => this.#submit(submission),
     image: async ({ path }) => {
@@ -114,18 +138,40 @@ export class Mover {
     stop: () => this.#placer.stop().then(() => ({})),
   };
 
+  #wake(): Nothing {
+    void this.#inventory.refresh('quick');
+    return {};
+  }
+
+  /** These messages only save time, so a failure does not matter. */
+  #tell<M extends 'wake' | 'announce'>(addr: string, method: M, request: PeerProtocol[M][0]): void {
+    this.#peers
+      .at(addr, 'questions')
+      .call(method, request)
+      .catch(() => {});
+  }
+
+  /** The scheduler may be waiting for an image. */
+  #announce(): void {
+    const { digest } = this.#inventory;
+    const leader = this.#peers.all.find(({ isLeader }) => isLeader);
+    if (digest !== null && digest !== this.#announced && leader !== undefined)
+      this.#tell(leader.addr, 'announce', { host: this.#settings.hostname, digest });
+    this.#announced = digest;
+  }
+
   /** No timer runs while nothing is transferred. */
-  #changed(): void {
-    this.#publishing ??= setTimeout(() => {
-      this.#publishing = undefined;
-      this.#publish(this.#summary());
-    }, 20);
+  #keepTicking(): void {
     if (this.#fetches.running.size + this.#connections === 0) return;
     this.#ticking ??= setTimeout(() => {
       this.#ticking = undefined;
-      for (const fetch of this.#fetches.running.values()) fetch.tick();
-      this.#fetches.update(this.#inventory.images);
-      this.#changed();
+      if (this.#fetches.running.size > 0) {
+        for (const fetch of this.#fetches.running.values()) fetch.tick();
+        this.#fetches.update(this.#inventory.images);
+        this.#summaries.touch('shares', 'transfers');
+      }
+      this.#summaries.touch('offenders', 'counts');
+      this.#keepTicking();
     }, 1_000);
   }
 
@@ -136,20 +182,28 @@ export class Mover {
 
   async #servePeer(socket: TLSSocket): Promise<void> {
     const inventory = this.#inventory;
+    const supply = this.#supply.handlers();
     const handlers: Handlers<PeerProtocol> = {
-      ...this.#supply.handlers(),
+      ...supply,
+      index: async (image, sent) => {
+        if (this.#port.hasInvited(image)) await this.#supply.awaitIndex(image);
+        return supply.index(image, sent);
+      },
+      wake: () => this.#wake(),
+      announce: ({ host, digest }) => {
+        this.#catalogs.announced(host, String(digest).slice(0, 12));
+        return {};
+      },
       catalog: () => inventory.catalog ?? Promise.reject(new Error('this node is starting')),
-      tickets: ({ share }) => ({
-        tickets: inventory.shares.find(({ name }) => name === share)?.images.flatMap(({ tickets }) => tickets) ?? [],
-      }),
+      tickets: ({ share }) => ({ tickets: inventory.signedTickets(share) }),
       report: (request) => {
         const ticket = readTicket(request.ticket);
         if (ticket === null) throw new Error('the ticket is malformed');
-        return this.#report(ticket);
+        return this.#report(ticket, Math.min(mostReportWaitMs, Number(request.waitMs) || 0));
       },
     };
     this.#connections += 1;
-    this.#changed();
+    this.#keepTicking();
     await new Channel<Nothing, PeerProtocol>(socket, handlers, { mostBytes: 256 * 1024, pace: this.#pace }).closed;
     this.#connections -= 1;
   }
@@ -157,9 +211,16 @@ export class Mover {
   /** An uploader can only ask for the progress of its own ticket. It cannot read any content. */
   async #serveUploader(socket: TLSSocket, ticket: Ticket): Promise<void> {
     const name = `uploader ${joinAddr(socket.remoteAddress ?? '', socket.remotePort ?? 0)}`;
+    let firstMs: number | null = null;
+    const progress = (): Promise<ClusterImage> => {
+      // The first reports decide which pieces the uploader must send, so they do not wait.
+      const waitMs = firstMs === null ? 0 : Math.min(mostReportWaitMs, 200 + (performance.now() - firstMs) / 10);
+      firstMs ??= performance.now();
+      return this.#gather(ticket, waitMs);
+    };
     const channel = new Channel<SourceProtocol, UploadProtocol>(
       socket,
-      { progress: () => this.#gather(ticket) },
+      { progress },
       { mostBytes: mostNetworkBytes, stallMs: 20_000 },
     );
     this.#uploaders.set(name, { ticket, channel });
@@ -169,7 +230,7 @@ export class Mover {
     this.#uploaders.delete(name);
   }
 
-  async #submit(submission: Submission): Promise<Admission> {
+  async #submit(submission: MoverProtocol['submit'][0]): Promise<Admission> {
     const ticket = readTicket(submission.ticket);
     if (ticket === null) return { kind: 'refused', error: 'the ticket is malformed or has no ssh-ed25519 signature' };
     const verdict = await this.#placer.call('admit', {
@@ -178,21 +239,31 @@ export class Mover {
       grants: this.#placer.grants,
     });
     if (verdict.kind === 'refused' && verdict.isUnfinished !== true) return verdict;
-    await this.#inventory.refresh();
+    await this.#inventory.refresh(verdict.kind === 'accepted' ? 'quick' : 'full');
     if (verdict.kind === 'accepted')
       return { ...verdict, port: this.#settings.port, secret: this.#port.invite(ticket) };
-    return { ...verdict, isUnfinished: await this.#isUnfinished(ticket.path) };
+    return this.#judgeTakeover(verdict, ticket.path, submission.absent);
   }
 
-  /** Whether all nodes confirm that they have never placed anything at this path. */
-  async #isUnfinished(path: string): Promise<boolean> {
-    const [ticket] = this.#inventory.ticketsOf(path).slice(-1);
-    const catalogs = [this.#inventory.catalog, ...this.#peers.all.map(({ addr }) => this.#catalogs.of(addr))];
-    if (ticket === undefined || catalogs.some((catalog) => catalog?.ready.includes(path) !== false)) return false;
-    const { nodes } = await this.#gather(ticket);
-    return nodes.every(
-      ({ state, reason }) =>
-        (isPending(state) || state === 'refused') && state !== 'placing' && !reason?.startsWith(noAnswer),
+  /** A name may be taken over only if every node of the cluster confirms that it has placed nothing there. */
+  async #judgeTakeover({ kind, error }: Refusal, path: string, absent: readonly string[]): Promise<Refusal> {
+    const ticket = this.#inventory.ticketsOf(path).at(-1);
+    if (ticket === undefined || !this.#isVacant(path)) return { kind, error };
+    const reports = await this.#reportsOfPeers(ticket, 0);
+    if (!this.#isVacant(path) || reports.some(({ isVacant }) => isVacant === false)) return { kind, error };
+    const silent = [...reports.filter(({ isVacant }) => isVacant === undefined).map(({ host }) => host), ...absent];
+    if (silent.length === 0) return { kind, error, isUnfinished: true };
+    const doubt = `No reachable node has placed it, but there is no answer from ${silent.join(', ')}`;
+    return { kind, error: `${error}. ${doubt}. To give it up: stellwerk sync remove ${path}` };
+  }
+
+  #isVacant(path: string): boolean {
+    const { catalog, problem, shares, images } = this.#inventory;
+    const isUnusable = shares.some(({ name, directory }) => name === shareOf(path) && directory === null);
+    if (catalog === null || problem !== null || isUnusable) return false;
+    const image = images.get(path);
+    return (
+      image === undefined || (!image.isPlaced && !['placing', 'removed'].includes(this.#fetches.view(image).state))
     );
   }
 
@@ -200,8 +271,13 @@ export class Mover {
     return viewOfTicket(ticket, refusal === null ? 'wanted' : 'refused', refusal ?? this.#inventory.problem, since);
   }
 
-  #report(ticket: Ticket): Report {
+  async #report(ticket: Ticket, waitMs: number): Promise<Report> {
     this.#inventory.learn([ticket]);
+    await this.#reports.until(() => !isPending(this.#stateOf(ticket).image?.state ?? 'removed'), waitMs);
+    return { ...this.#stateOf(ticket), isVacant: this.#isVacant(ticket.path) };
+  }
+
+  #stateOf(ticket: Ticket): Report {
     const unstored = this.#inventory.unstoredAs(ticket);
     if (unstored !== undefined) return { image: this.#unstoredView(unstored), pieces: '' };
     const image = this.#inventory.images.get(ticket.path);
@@ -213,10 +289,18 @@ export class Mover {
     };
   }
 
-  async #reportOf({ addr }: Peer, ticket: Ticket): Promise<Report> {
+  #reportsOfPeers(ticket: Ticket, waitMs: number): Promise<readonly (Peer & Report)[]> {
+    return Promise.all(
+      this.#peers.all.map(async (peer) => ({ ...peer, ...(await this.#reportOf(peer, ticket, waitMs)) })),
+    );
+  }
+
+  async #reportOf({ addr }: Peer, ticket: Ticket, waitMs: number): Promise<Report> {
     try {
       return readReport(
-        await this.#peers.at(addr, 'questions').call('report', { ticket: ticket.signed }, reportLimits),
+        await this.#peers
+          .at(addr, 'questions')
+          .call('report', { ticket: ticket.signed, waitMs }, { timeoutMs: waitMs + answerMs }),
         ticket.path,
       );
     } catch (error) {
@@ -224,19 +308,17 @@ export class Mover {
       return {
         image: lacksShare
           ? null
-          : viewOfTicket(ticket, 'wanted', `${noAnswer} from ${addr}: ${(error as Error).message}`, ticket.time),
+          : viewOfTicket(ticket, 'wanted', `no answer from ${addr}: ${(error as Error).message}`, ticket.time),
         pieces: '',
       };
     }
   }
 
   /** Asks all nodes. This also tells them about a new ticket, sooner than gossip does. */
-  async #gather(ticket: Ticket): Promise<ClusterImage> {
-    const others = await Promise.all(
-      this.#peers.all.map(async (peer) => ({ ...peer, ...(await this.#reportOf(peer, ticket)) })),
-    );
+  async #gather(ticket: Ticket, waitMs = 0): Promise<ClusterImage> {
+    const [others] = await Promise.all([this.#reportsOfPeers(ticket, waitMs), this.#report(ticket, waitMs)]);
     const trusted = others.filter(({ addr }) => this.#peers.isTrusted(addr));
-    const own = { host: this.#settings.hostname, ...this.#report(ticket) };
+    const own = { host: this.#settings.hostname, ...this.#stateOf(ticket) };
     const nodes = [own, ...others].flatMap(({ host, image }) => (image === null ? [] : [{ host, ...image }]));
     const fetch = this.#fetches.of(ticket);
     const count = own.count || Math.max(0, ...trusted.map((report) => report.count ?? 0));
@@ -249,36 +331,35 @@ export class Mover {
     return {
       path: ticket.path,
       ticket: ticket.signed,
-      nodes: nodes.sort((a, b) => a.host.localeCompare(b.host, 'en', { numeric: true })),
+      nodes: nodes.sort((a, b) => (sortKey(a.host) < sortKey(b.host) ? -1 : 1)),
       safe,
     };
   }
 
-  #summary(): Summary {
-    const { shares, catalog, problem, unstored } = this.#inventory;
+  #shareViews(): readonly ShareView[] {
+    const { shares, unstored } = this.#inventory;
     const refused = [...unstored.values()]
       .filter(({ refusal }) => refusal !== null)
       .map((each) => this.#unstoredView(each));
+    return shares.map((share) => ({
+      ...share,
+      images: [
+        ...share.images.map((image) => this.#fetches.view(image)),
+        ...refused.filter(({ path }) => shareOf(path) === share.name),
+      ].sort((a, b) => b.time - a.time),
+    }));
+  }
+
+  #ready(): Summary['ready'] {
     const catalogs = [
-      [this.#settings.hostname, catalog] as const,
+      [this.#settings.hostname, this.#inventory.catalog] as const,
       ...this.#peers.all.map(({ host, addr }) => [host, this.#catalogs.of(addr)] as const),
     ];
-    return {
-      digest: catalog === null ? null : shortDigest(catalog),
-      shares: shares.map(
-        (share): ShareView => ({
-          ...share,
-          images: [
-            ...share.images.map((image) => this.#fetches.view(image)),
-            ...refused.filter(({ path }) => shareOf(path) === share.name),
-          ].sort((a, b) => b.time - a.time),
-        }),
-      ),
-      problems: [...(problem === null ? [] : [problem]), ...this.#port.problems.values()],
-      transfers: [...this.#fetches.running.values()].map((fetch) => fetch.view()),
-      offenders: this.#peers.offenders(),
-      ready: Object.fromEntries(catalogs.flatMap(([host, each]) => (each ? [[host, each.ready]] : []))),
-      counts: this.#counts,
-    };
+    return Object.fromEntries(catalogs.flatMap(([host, each]) => (each ? [[host, each.ready]] : [])));
   }
+}
+
+/** Puts node2 before node10. A collator would load its tables during the first upload. */
+function sortKey(host: string): string {
+  return host.replace(/\d+/g, (digits) => digits.padStart(10, '0'));
 }

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { createServer, type TLSSocket } from 'node:tls';
 import { joinAddr } from '../../base/address.ts';
 import { sharedKey, tlsServerOptions } from '../../http/peer-tls.ts';
-import type { MoverSettings } from '../protocols.ts';
+import type { ImageRef, MoverSettings } from '../protocols.ts';
 import type { Ticket } from '../trust/ticket.ts';
 
 const secretMs = 60_000;
@@ -50,6 +50,10 @@ export class Port {
       });
       server.listen(port, host);
     }
+  }
+
+  hasInvited({ path, id }: ImageRef): boolean {
+    return [...this.#keys.values()].some(({ ticket }) => ticket?.path === path && ticket.id === id);
   }
 
   /** Returns a short-lived secret in hex with which the uploader of this ticket can connect. */

@@ -15,8 +15,8 @@ export function viewOfTicket(
 }
 
 /** Limits a peer's report to the expected types and sizes. Throws if it is not a report at all. */
-export function readReport({ image, pieces, count: pieceCount }: Report, path: string): Report {
-  if (image === null) return { image, pieces: '' };
+export function readReport({ image, pieces, count: pieceCount, isVacant }: Report, path: string): Report {
+  if (image === null) return { image, pieces: '', isVacant: isVacant === true };
   const text = (value: unknown, most: number): string => String(value).slice(0, most);
   const count = (value: unknown): number => (isCount(value, 8e15) ? value : 0);
   return {
@@ -34,6 +34,7 @@ export function readReport({ image, pieces, count: pieceCount }: Report, path: s
     },
     pieces: pieces === true || String(pieces),
     count: Math.min(count(pieceCount), 8 * String(pieces).length),
+    isVacant: isVacant === true,
   };
 }
 

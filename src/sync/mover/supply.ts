@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { giveBack } from '../buffers.ts';
 import type { Caller, Handlers } from '../channel.ts';
 import type { Counts, Data, ImageRef, PlacerProtocol, SourceProtocol } from '../protocols.ts';
 import { offerPieces, offerWaitMs } from './stock.ts';
+import { Waiters } from './waiters.ts';
 
 const mostAtOnce = 8;
 /** Shorter than the time after which an asker considers the connection stalled. */
@@ -18,7 +20,7 @@ export class Supply {
   readonly #holdings: Holdings;
   readonly #counts: Counts;
   readonly #passedOn = new Map<string, Map<number, number>>();
-  readonly #askers = new Set<() => void>();
+  readonly #askers = new Waiters();
   readonly #queue = new Set<() => void>();
   #sending = 0;
 
@@ -42,6 +44,7 @@ export class Supply {
       void sent.then(() => this.#endTurn());
       const reply = await read();
       this.#counts.bytes_sent += reply.data.length;
+      void sent.then(() => giveBack(reply.data));
       return reply;
     };
     return {
@@ -51,28 +54,25 @@ export class Supply {
     };
   }
 
-  /** Call this when the node has more pieces. */
+  /** Call this when the node has more pieces, or another index. */
   restock(): void {
-    for (const ask of [...this.#askers]) ask();
+    this.#askers.check();
   }
 
-  #offer(request: ImageRef & Data): Promise<{ readonly pieces: readonly number[] }> {
+  /** Resolves when the node has the index, or after a short time. */
+  awaitIndex(image: ImageRef): Promise<void> {
+    return this.#askers.until(() => this.#holdings(image) !== null, offerWaitMs);
+  }
+
+  async #offer(request: ImageRef & Data): Promise<{ readonly pieces: readonly number[] }> {
     const wanted = request.data.subarray(0, mostWantedBytes);
-    return new Promise((resolve) => {
-      const answer = (pieces: readonly number[]): void => {
-        clearTimeout(timer);
-        this.#askers.delete(ask);
-        resolve({ pieces });
-      };
-      const ask = (): void => {
-        const has = this.#holdings(request);
-        const pieces = has === null ? [] : offerPieces(this.#countsOf(request.id), has, wanted, Math.random);
-        if (pieces.length > 0) answer(pieces);
-      };
-      const timer = setTimeout(answer, offerWaitMs, []);
-      this.#askers.add(ask);
-      ask();
-    });
+    let pieces: readonly number[] = [];
+    await this.#askers.until(() => {
+      const has = this.#holdings(request);
+      if (has !== null) pieces = offerPieces(this.#countsOf(request.id), has, wanted, Math.random);
+      return pieces.length > 0;
+    }, offerWaitMs);
+    return { pieces };
   }
 
   #countsOf(id: string): Map<number, number> {

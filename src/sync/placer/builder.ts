@@ -1,13 +1,14 @@
 import { lstatSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { closing, openFolder, readChunks } from '../image/files.ts';
-import { InvalidIndex, readIndex } from '../image/index-text.ts';
+import { InvalidIndex } from '../image/index-text.ts';
 import { chunksOf, type Layout } from '../image/layout.ts';
 import type { ImageRef, Needs, Obstacle, PieceRef } from '../protocols.ts';
 import { runCheck } from './check.ts';
 import { hasContent } from './existing-folder.ts';
 import { flushTree, isDiskFull } from './folders.ts';
 import { type Donor, Incoming } from './incoming.ts';
-import type { Judged, Keeper } from './keeper.ts';
+import type { Judged, Keeper, UsageAge } from './keeper.ts';
 import { layoutProblem } from './rules.ts';
 
 const mostDonors = 32;
@@ -31,8 +32,8 @@ export class Builder {
     this.keeper = keeper;
   }
 
-  apply(): void {
-    const remaining = new Set(this.keeper.apply().map((image) => this.keeper.store.incomingOf(image)));
+  apply(usage: UsageAge): void {
+    const remaining = new Set(this.keeper.apply(usage).map((image) => this.keeper.store.incomingOf(image)));
     for (const { incoming } of this.#builds.values()) if (!remaining.has(incoming.tree)) this.#end(incoming);
   }
 
@@ -74,7 +75,7 @@ export class Builder {
       if (isDiskFull(error)) return { kind: 'disk', reason };
       if (!(error instanceof Refused || error instanceof InvalidIndex)) throw error;
       record.refusal = { id: ticket.id, time: ticket.time, reason, atMs: this.keeper.nowMs() };
-      this.apply();
+      this.apply('recent');
       return { kind: 'refused', reason };
     }
   }
@@ -102,7 +103,7 @@ export class Builder {
       const problem = layoutProblem(layout, ticket, keeper.authority.share);
       if (problem !== null) throw new Refused(problem);
       const incoming = new Incoming(tree, layout, () => keeper.authority.share);
-      build = { incoming, prepared: incoming.prepare(this.#donors(image, layout)) };
+      build = { incoming, prepared: incoming.prepare(this.#donors(image)) };
       build.prepared.catch(() => this.#end(incoming));
       this.#builds.set(tree, build);
     }
@@ -110,25 +111,24 @@ export class Builder {
     return build;
   }
 
-  #donors({ path }: ImageRef, layout: Layout): readonly Donor[] {
+  #donors({ path, id }: ImageRef): readonly Donor[] {
     const { store, judged, authority } = this.keeper;
+    const nearness = ({ ticket }: Judged): number =>
+      Number(ticket.path === path) + Number(dirname(ticket.path) === dirname(path));
     const donors = [...judged.values()]
       .filter(({ record }) => record.placed !== undefined)
-      .sort((a, b) => b.ticket.time - a.ticket.time)
+      .sort((a, b) => nearness(b) - nearness(a) || b.ticket.time - a.ticket.time)
       .filter(({ isUrgent }, index) => isUrgent || index < mostDonors)
       .map(
         ({ ticket, record }): Donor => ({
           folder: store.folderOf(ticket.path),
           mayLink: authority.share.appendOnly,
-          entries() {
-            const text = store.indexes.text(record.placed?.id ?? '');
-            return text === null ? [] : readIndex(text);
-          },
+          index: () => store.indexes.text(record.placed?.id ?? ''),
         }),
       );
     const folder = store.folderOf(path);
     const isFolder = store.isForeign(path) && lstatSync(folder).isDirectory();
-    return isFolder ? [{ folder, mayLink: false, entries: () => layout.entries }, ...donors] : donors;
+    return isFolder ? [{ folder, mayLink: false, index: () => store.indexes.text(id) }, ...donors] : donors;
   }
 
   async write(piece: PieceRef, bytes: Buffer): Promise<boolean> {
@@ -163,13 +163,13 @@ export class Builder {
     }
     const failure = await runCheck(authority.share.check, incoming.tree);
     if (failure !== null) throw new Refused(failure);
-    await flushTree(incoming.tree, incoming.layout.entries);
+    await flushTree(incoming.tree, incoming.unflushed());
     // A newer ticket may have arrived in the meantime.
     if (this.#builds.get(incoming.tree)?.incoming !== incoming) throw new Error('the image is no longer wanted');
     try {
       store.place(image, this.#wanted(image).record, nowMs());
     } finally {
-      this.apply();
+      this.apply('recent');
     }
   }
 }

@@ -1,6 +1,6 @@
 import { closeSync, constants } from 'node:fs';
 import { listTree } from '../../native/sync.ts';
-import { closing, openFolder, openIn } from '../image/files.ts';
+import { openFolder } from '../image/files.ts';
 import type { Entry } from '../image/index-text.ts';
 import { listedEntries } from '../image/listing.ts';
 import { wrongChunks } from './incoming.ts';
@@ -17,10 +17,9 @@ export async function hasContent(folder: string, entries: readonly Entry[]): Pro
     const { path, mode, size, target } = found[index]!;
     if (path !== entry.path || (mode & constants.S_IFMT) !== types[entry.kind]) return false;
     if (entry.kind === 'link' && target !== entry.target) return false;
-    if (entry.kind !== 'file') continue;
-    const fd = closing(openFolder(folder), (root) => openIn(root, path));
-    const wrong = await wrongChunks(fd, entry).finally(() => closeSync(fd));
-    if (size !== entry.size || wrong.size > 0) return false;
+    if (entry.kind === 'file' && size !== entry.size) return false;
   }
-  return true;
+  const root = openFolder(folder);
+  const files = entries.filter((entry) => entry.kind === 'file');
+  return (await wrongChunks(() => root, files).finally(() => closeSync(root))).size === 0;
 }

@@ -16,6 +16,7 @@ import {
 } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { workOn } from '../../base/at-once.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import { renameAtomically } from '../../native/sync.ts';
 import { closing, openFolder, openIn } from '../image/files.ts';
@@ -60,10 +61,11 @@ export async function flushTree(tree: string, entries: readonly Entry[]): Promis
     await promisify(execFile)('/bin/sync', ['-f', tree]);
     return;
   }
-  for (const { path } of entries.filter(({ kind }) => kind !== 'link')) {
+  // Concurrent calls share a commit of the journal.
+  await workOn(entries, 8, async ({ path }) => {
     const fd = closing(openFolder(tree), (root) => openIn(root, path));
     await promisify(fsync)(fd).finally(() => closeSync(fd));
-  }
+  });
 }
 
 export function inodeOf(path: string): string | null {

@@ -1,40 +1,50 @@
 import {
   chmodSync,
   closeSync,
-  constants,
-  copyFileSync,
   existsSync,
-  fchmodSync,
-  fchownSync,
-  fstatSync,
-  ftruncateSync,
-  futimesSync,
   lchownSync,
-  linkSync,
   lstatSync,
   mkdirSync,
-  type Stats,
   symlinkSync,
+  truncateSync,
   unlinkSync,
-  writeSync,
 } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { groupBy } from '../../base/group-by.ts';
-import { closing, digestAt, openFolder, openIn, pathIn, readChunks, verifiedParts } from '../image/files.ts';
-import { chunkBytes, type Entry, type FileEntry, type FolderEntry } from '../image/index-text.ts';
+import {
+  adoptFiles,
+  type BufferSpan,
+  digestSpans,
+  makeImageFolders,
+  sealEntries,
+  writeSpans,
+} from '../../native/sync.ts';
+import { areChunks, openFolder, pathIn, readChunks } from '../image/files.ts';
+import { chunkBytes, type Entry, type FileEntry, findContents } from '../image/index-text.ts';
 import { type Chunk, chunksOf, isHole, type Layout, type Place, sizeOf } from '../image/layout.ts';
+import { batchesOf, spansOf } from '../image/spans.ts';
 import type { Needs, PieceRef } from '../protocols.ts';
 import type { Share } from './config.ts';
-import { expectSpace, isDiskFull, isRoot, letOthersRun } from './folders.ts';
+import { codeOf, expectSpace, isRoot, letOthersRun } from './folders.ts';
 
 /** A folder whose files may be reused. */
 export interface Donor {
   readonly folder: string;
   readonly mayLink: boolean;
-  entries(): readonly Entry[];
+  index(): Buffer | null;
+}
+
+interface Match {
+  /** Path in the donor. */
+  readonly source: string;
+  readonly file: FileEntry;
 }
 
 const blockBytes = 4_096;
-const writing = constants.O_WRONLY | constants.O_CREAT;
+/** For hashing. They inherit the placer's low priority. */
+const threads = Math.min(4, availableParallelism());
+/** Indexes of donors are searched up to this size, plus the size of the files that are still missing. */
+const leastSearchedBytes = 64 * 1024;
 
 /**
  * Builds one image in a folder that only the placer can enter. There is no journal: after a restart, the files that
@@ -44,8 +54,12 @@ export class Incoming {
   readonly tree: string;
   readonly layout: Layout;
   readonly #share: () => Share;
-  /** Offsets of the chunks that each file lacks. A complete file has its attributes and is not in the map. */
-  readonly #gaps = new Map<FileEntry, Set<number>>();
+  /**
+   * Offsets of the chunks that each file lacks; null: all except holes. A complete file has its attributes and is not
+   * in the map.
+   */
+  readonly #gaps = new Map<FileEntry, Set<number> | null>();
+  readonly #linked = new Set<Entry>();
   #fd: number | null = null;
   #isClosed = false;
   #reusedBytes = 0;
@@ -80,20 +94,25 @@ export class Incoming {
   async prepare(donors: readonly Donor[]): Promise<void> {
     const isResumed = existsSync(this.tree);
     if (!isResumed) mkdirSync(this.tree, 0o700);
-    for (const entry of this.layout.entries) {
+    for (const folders of batchesOf(this.layout.entries.filter((entry) => entry.kind === 'folder'))) {
       await letOthersRun();
-      const exists = entry.path === '/' || (isResumed && existsSync(this.#pathOf(entry)));
-      if (entry.kind === 'file') {
-        this.#forget(entry);
-        if (exists) await this.#resume(entry);
-      } else if (entry.kind === 'folder' && exists) chmodSync(this.#pathOf(entry), 0o700);
-      else if (entry.kind === 'folder') {
-        expectSpace(this.tree, blockBytes, 0);
-        mkdirSync(this.#pathOf(entry), 0o700);
-      }
+      if (!isResumed) expectSpace(this.tree, folders.length * blockBytes, 0);
+      makeImageFolders(this.#root, folders);
     }
-    for (const donor of donors) if (this.#gaps.size > 0 && existsSync(donor.folder)) await this.#reuse(donor);
-    for (const chunk of this.layout.pieces.flat()) {
+    for (const file of this.layout.files) this.#gaps.set(file, null);
+    if (isResumed) await this.#resume(this.layout.files);
+    let searchedBytes = 0;
+    for (const donor of donors) {
+      const missing = [...this.#gaps.keys()].filter(({ size }) => size > 0);
+      // A few changed files arrive sooner than the indexes of all other images are read.
+      if (missing.length === 0 || searchedBytes > leastSearchedBytes + sizeOf(missing)) break;
+      await letOthersRun();
+      const index = existsSync(donor.folder) ? donor.index() : null;
+      if (index === null) continue;
+      searchedBytes += index.length;
+      await this.#reuse(donor, matchesIn(index, missing));
+    }
+    for (const chunk of this.layout.pieces.flatMap((chunks) => chunks.filter(({ places }) => places.length > 1))) {
       const present = chunk.places.find((place) => !this.#lacks(place));
       if (present === undefined || !this.#isMissing(chunk)) continue;
       await letOthersRun();
@@ -101,93 +120,78 @@ export class Incoming {
     }
   }
 
-  #forget(file: FileEntry): void {
-    const offsets = new Set<number>();
-    for (const [index, digest] of file.digests.entries()) if (!isHole(digest)) offsets.add(index * chunkBytes);
-    this.#gaps.set(file, offsets);
+  #gapsOf(file: FileEntry): Set<number> {
+    let gaps = this.#gaps.get(file);
+    if (gaps === null) {
+      gaps = new Set();
+      for (let index = 0; index < file.digests.length; index++)
+        if (!isHole(file.digests[index]!)) gaps.add(index * chunkBytes);
+      this.#gaps.set(file, gaps);
+    }
+    return gaps ?? new Set();
   }
 
-  #lacks({ file, offset }: Place): boolean {
-    return this.#gaps.get(file)?.has(offset) === true;
-  }
+  readonly #lacks = ({ file, offset }: Place): boolean => {
+    const gaps = this.#gaps.get(file);
+    return gaps === null || gaps?.has(offset) === true;
+  };
 
   #isMissing({ places }: Chunk): boolean {
-    return places.some((place) => this.#lacks(place));
+    return places.some(this.#lacks);
   }
 
-  /** Keeps the correct chunks of an existing file, or removes the file. */
-  async #resume(file: FileEntry): Promise<void> {
-    const path = this.#pathOf(file);
-    const stats = lstatSync(path);
-    // A hard link shares its content and attributes with a placed image, so it must never be changed.
-    const isShared = stats.nlink > 1;
-    if (stats.isFile() && (!isShared || hasAttributes(stats, file))) {
-      if (!isShared) chmodSync(path, 0o600);
-      const fd = openIn(this.#root, file.path, isShared ? constants.O_RDONLY : constants.O_RDWR);
-      try {
-        if (!isShared) ftruncateSync(fd, file.size);
-        const gaps = await wrongChunks(fd, file);
-        if (gaps.size === 0) {
-          if (!isShared) setAttributes(fd, file);
-          this.#gaps.delete(file);
-          return;
-        }
-        if (!isShared && ![...gaps].some((offset) => isHole(file.digests[offset / chunkBytes] ?? ''))) {
-          this.#gaps.set(file, gaps);
-          return;
-        }
-      } finally {
-        closeSync(fd);
-      }
+  /** Keeps the correct chunks of the files that exist, or removes these files. */
+  async #resume(files: readonly FileEntry[]): Promise<void> {
+    const own: FileEntry[] = [];
+    for (const file of files) {
+      await letOthersRun();
+      const path = this.#pathOf(file);
+      const stats = lstatSync(path, { throwIfNoEntry: false });
+      if (stats === undefined) continue;
+      // A hard link shares its content and attributes with a placed image, so it must never be changed.
+      if (stats.isFile() && stats.nlink === 1) {
+        chmodSync(path, 0o600);
+        if (stats.size !== file.size) truncateSync(path, file.size);
+        own.push(file);
+      } else unlinkSync(path);
     }
-    unlinkSync(this.#pathOf(file));
+    const wrong = await wrongChunks(() => this.#root, own);
+    for (const [file, gaps] of wrong) {
+      if ([...gaps].some((offset) => isHole(file.digests[offset / chunkBytes] ?? ''))) unlinkSync(this.#pathOf(file));
+      else this.#gaps.set(file, gaps);
+    }
+    await this.#sealMany(own.filter((file) => !wrong.has(file)));
   }
 
-  async #reuse({ folder, mayLink, entries }: Donor): Promise<void> {
-    const contentOf = ({ digests }: FileEntry): string => digests.join();
-    const wanted = new Map(
-      groupBy(
-        [...this.#gaps.keys()].filter(({ size }) => size > 0),
-        contentOf,
-      ),
-    );
-    const root = openFolder(folder);
+  async #reuse({ folder, mayLink }: Donor, matches: readonly Match[]): Promise<void> {
+    const donor = openFolder(folder);
+    const adopt = (method: 'link' | 'copy', some: readonly Match[]): readonly FileEntry[] =>
+      adoptFiles(method, donor, this.#root, some).map(({ file }) => file);
     try {
-      for (const old of entries()) {
-        if (old.kind !== 'file') continue;
-        for (const file of wanted.get(contentOf(old)) ?? []) {
-          await letOthersRun();
-          if (!this.#adopt(root, old, file, mayLink)) break;
-          await this.#resume(file);
-          if (this.#gaps.has(file)) break;
-          this.#reusedBytes += file.size;
-        }
-        wanted.delete(contentOf(old));
+      for (const batch of batchesOf(matches, ({ file }) => file.size)) {
+        await letOthersRun();
+        for (const { file } of batch) this.#gaps.set(file, null);
+        const linked = mayLink ? adopt('link', batch) : [];
+        for (const file of linked) this.#linked.add(file);
+        const rest = batch.filter(({ file }) => !this.#linked.has(file));
+        if (rest.length > 0) this.#expectSpace(sizeOf(rest.map(({ file }) => file)));
+        await this.#verifyAdopted([...linked, ...adopt('copy', rest)]);
       }
     } finally {
-      closeSync(root);
+      closeSync(donor);
     }
   }
 
-  /** Links or copies a file without verifying it. False: the old file is unusable. */
-  #adopt(donor: number, old: FileEntry, file: FileEntry, mayLink: boolean): boolean {
-    const path = this.#pathOf(file);
-    try {
-      return closing(openIn(donor, old.path), (fd) => {
-        const stats = fstatSync(fd);
-        if (!stats.isFile() || stats.size !== file.size) return false;
-        if (existsSync(path)) unlinkSync(path);
-        this.#forget(file);
-        if (mayLink && hasAttributes(stats, file) && link(pathIn(`/proc/self/fd/${donor}`, old.path), path, stats))
-          return true;
-        this.#expectSpace(file.size);
-        copyFileSync(`/proc/self/fd/${fd}`, path, constants.COPYFILE_FICLONE | constants.COPYFILE_EXCL);
-        return true;
-      });
-    } catch (error) {
-      if (isDiskFull(error)) throw error;
-      return false;
+  async #verifyAdopted(files: readonly FileEntry[]): Promise<void> {
+    const wrong = await wrongChunks(() => this.#root, files);
+    for (const file of files) {
+      if (wrong.has(file)) this.#linked.delete(file);
+      else {
+        this.#gaps.delete(file);
+        this.#reusedBytes += file.size;
+      }
     }
+    if (wrong.size > 0) await this.#resume([...wrong.keys()]);
   }
 
   /** Throws if the rest does not fit on the disk. */
@@ -195,12 +199,17 @@ export class Incoming {
     const missing: Needs['missing'][number][] = [];
     let missingBytes = 0;
     for (const [piece, chunks] of this.layout.pieces.entries()) {
-      const only = chunks.flatMap((chunk, index) => (this.#isMissing(chunk) ? [index] : []));
+      const only: number[] = [];
+      chunks.forEach((chunk, index) => {
+        if (!this.#isMissing(chunk)) return;
+        only.push(index);
+        missingBytes += chunk.size;
+      });
       if (only.length > 0) missing.push([piece, only.length === chunks.length ? null : only]);
-      missingBytes += sizeOf(chunksOf(this.layout, piece, only));
     }
     let blocks = 0;
-    for (const [{ size }, gaps] of this.#gaps) blocks += Math.ceil(Math.min(size, gaps.size * chunkBytes) / blockBytes);
+    for (const file of this.#gaps.keys())
+      blocks += Math.ceil(Math.min(file.size, this.#gapsOf(file).size * chunkBytes) / blockBytes);
     if (blocks > 0) this.#expectSpace(blocks * blockBytes);
     return { kind: 'needs', pieces: this.layout.pieces.length, missing, missingBytes, reusedBytes: this.#reusedBytes };
   }
@@ -211,27 +220,35 @@ export class Incoming {
   }
 
   #store(chunks: readonly Chunk[], bytes: Buffer): boolean {
-    const parts = verifiedParts(chunks, bytes);
-    if (parts === null) return false;
+    if (!areChunks(bytes, chunks)) return false;
     this.#expectSpace(bytes.length);
-    for (const [{ places }, part] of parts) {
-      for (const { file, offset } of places) {
-        const gaps = this.#gaps.get(file);
-        if (gaps?.has(offset) !== true) continue;
-        closing(openIn(this.#root, file.path, writing), (fd) => {
-          for (let at = 0; at < part.length; ) at += writeSync(fd, part, at, part.length - at, offset + at);
-          gaps.delete(offset);
-          if (gaps.size === 0) this.#seal(fd, file);
-        });
-      }
+    const spans: (BufferSpan & Place)[] = [];
+    let at = 0;
+    for (const { places, size } of chunks) {
+      for (const { file, offset } of places.filter(this.#lacks))
+        spans.push({ path: file.path, offset, size, at, file });
+      at += size;
     }
+    writeSpans(this.#root, spans, bytes);
+    const complete: FileEntry[] = [];
+    for (const { file, offset } of spans) {
+      const gaps = this.#gapsOf(file);
+      if (gaps.delete(offset) && gaps.size === 0) complete.push(file);
+    }
+    this.#seal(complete);
     return true;
   }
 
-  #seal(fd: number, file: FileEntry): void {
-    if (isHole(file.digests.at(-1) ?? '')) ftruncateSync(fd, file.size);
-    setAttributes(fd, file);
-    this.#gaps.delete(file);
+  #seal(files: readonly FileEntry[]): void {
+    sealEntries(this.#root, files);
+    for (const file of files) this.#gaps.delete(file);
+  }
+
+  async #sealMany(files: readonly FileEntry[]): Promise<void> {
+    for (const batch of batchesOf(files)) {
+      await letOthersRun();
+      this.#seal(batch);
+    }
   }
 
   read({ piece, only }: PieceRef): Buffer {
@@ -242,62 +259,69 @@ export class Incoming {
 
   /** Creates links last, so that nothing is ever written through one. `mtime` is for the root folder. */
   async complete(mtime: number): Promise<void> {
-    if ([...this.#gaps.values()].some(({ size }) => size > 0)) throw new Error('the image is incomplete');
-    for (const file of this.#gaps.keys()) {
+    const { entries } = this.layout;
+    const rest = [...this.#gaps.keys()];
+    if (rest.some((file) => this.#gapsOf(file).size > 0)) throw new Error('the image is incomplete');
+    await this.#sealMany(rest);
+    for (const link of entries.filter((entry) => entry.kind === 'link')) {
       await letOthersRun();
-      closing(openIn(this.#root, file.path, writing), (fd) => this.#seal(fd, file));
+      const path = this.#pathOf(link);
+      if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) unlinkSync(path);
+      symlinkSync(Buffer.from(link.target, 'latin1'), path);
+      if (isRoot) lchownSync(path, link.uid, link.gid);
     }
     // Children come before their folder, whose mode may forbid changes.
-    for (const entry of this.layout.entries.toReversed()) {
-      if (entry.kind === 'file') continue;
+    for (const folders of batchesOf(entries.filter((entry) => entry.kind === 'folder').reverse())) {
       await letOthersRun();
-      if (entry.kind === 'link') {
-        const path = this.#pathOf(entry);
-        if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) unlinkSync(path);
-        symlinkSync(Buffer.from(entry.target, 'latin1'), path);
-        if (isRoot) lchownSync(path, entry.uid, entry.gid);
-      } else {
-        closing(openIn(this.#root, entry.path), (fd) =>
-          setAttributes(fd, entry.path === '/' ? { ...entry, mtime } : entry),
-        );
-      }
+      sealEntries(
+        this.#root,
+        folders.map((folder) => (folder.path === '/' ? { ...folder, mtime } : folder)),
+      );
     }
   }
-}
 
-/** An ordinary user must be able to read what it serves, and to move the root folder. */
-function modeOf({ kind, path, mode }: FileEntry | FolderEntry): number {
-  return isRoot ? mode : mode | (kind === 'file' ? 0o400 : path === '/' ? 0o700 : 0o500);
-}
-
-function setAttributes(fd: number, entry: FileEntry | FolderEntry): void {
-  if (isRoot) fchownSync(fd, entry.uid, entry.gid);
-  fchmodSync(fd, modeOf(entry));
-  futimesSync(fd, entry.mtime, entry.mtime);
-}
-
-function hasAttributes({ size, mode, uid, gid, mtimeMs }: Stats, file: FileEntry): boolean {
-  const isOwned = !isRoot || (uid === file.uid && gid === file.gid);
-  return isOwned && size === file.size && (mode & 0o7777) === modeOf(file) && mtimeMs === file.mtime * 1000;
-}
-
-export async function wrongChunks(fd: number, { digests, size }: FileEntry): Promise<Set<number>> {
-  const offsets = new Set<number>();
-  for (const [index, digest] of digests.entries()) {
-    if (index > 0) await letOthersRun();
-    if (digestAt(fd, index * chunkBytes, size) !== digest) offsets.add(index * chunkBytes);
+  /** The entries that may not be on the disk yet. A link of either kind gets there with its folder. */
+  unflushed(): readonly Entry[] {
+    return this.layout.entries.filter((entry) => entry.kind !== 'link' && !this.#linked.has(entry));
   }
-  return offsets;
 }
 
-/** False across devices, if the file has too many links, or if it was exchanged after `stats` were read. */
-function link(from: Buffer, to: Buffer, stats: Stats): boolean {
-  try {
-    linkSync(from, to);
-  } catch {
-    return false;
+/** Of several sources, the one with the same path is most likely to have the attributes that a hard link needs. */
+function matchesIn(index: Buffer, files: readonly FileEntry[]): readonly Match[] {
+  const wanted = groupBy(files, ({ digests }) => (digests.length === 1 ? digests[0]! : digests.join()));
+  const sources = new Map<string, string[]>();
+  findContents(
+    index,
+    wanted,
+    (content, path) => void (sources.get(content)?.push(path) ?? sources.set(content, [path])),
+  );
+  const matches: Match[] = [];
+  sources.forEach((paths, content) => {
+    const several = paths.length > 1 ? new Set(paths) : null;
+    for (const file of wanted.get(content) ?? [])
+      matches.push({ source: several?.has(file.path) ? file.path : paths[0]!, file });
+  });
+  return matches;
+}
+
+/** Offsets by file. After a read error, the chunks that were read together count as wrong. */
+export async function wrongChunks(
+  root: () => number,
+  files: readonly FileEntry[],
+): Promise<ReadonlyMap<FileEntry, Set<number>>> {
+  const wrong = new Map<FileEntry, Set<number>>();
+  for (const spans of batchesOf(spansOf(files), ({ size }) => size)) {
+    await letOthersRun();
+    let digests: readonly string[] = [];
+    try {
+      digests = digestSpans(root(), spans, threads);
+    } catch (error) {
+      if (codeOf(error) !== 'EIO') throw error;
+    }
+    spans.forEach(({ file, offset }, index) => {
+      if (digests[index] !== file.digests[offset / chunkBytes])
+        wrong.set(file, (wrong.get(file) ?? new Set<number>()).add(offset));
+    });
   }
-  if (lstatSync(to).ino === stats.ino) return true;
-  unlinkSync(to);
-  return false;
+  return wrong;
 }

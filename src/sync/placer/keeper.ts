@@ -21,10 +21,20 @@ const cleanEveryMs = 600_000;
 /** Shorter than the idle time of the placer, which holds the only copy of an unsaved ledger. */
 const saveAgainMs = 5_000;
 
+const recentMs = 10_000;
+
+/** Reading all configs of lithos is slow. An upload may use a recent result, but a removal never does. */
+export type UsageAge = 'current' | 'recent';
+
 export interface Judged extends Decision {
   readonly record: PathRecord;
   readonly keep: string | null;
   readonly isUrgent: boolean;
+}
+
+/** A removed image that is still in use. */
+function lingers({ record: { placed, tickets }, state }: Judged): boolean {
+  return placed !== undefined && tickets[0]?.mode === 'remove' && state !== 'ready';
 }
 
 /** Applies the decisions about one share to its files. */
@@ -37,6 +47,7 @@ export class Keeper {
   againMs: number | null = null;
   readonly #settings: PlacerSettings;
   readonly nowMs: () => number;
+  #applied: { readonly usage: Usage; readonly readMs: number } | null = null;
 
   constructor(share: Share, settings: PlacerSettings, nowMs: () => number) {
     this.store = new Store(share);
@@ -56,6 +67,11 @@ export class Keeper {
     for (const { name, time } of valid) newest.set(name, Math.max(time, newest.get(name) ?? 0));
     this.authority = { share, clusterName, grants: valid.filter(({ name, time }) => time === newest.get(name)) };
     this.store.reconcile(this.nowMs());
+  }
+
+  /** False: `judged` is still empty. */
+  get hasApplied(): boolean {
+    return this.#applied !== null;
   }
 
   /** The ticket must be valid. */
@@ -104,13 +120,25 @@ export class Keeper {
       }));
   }
 
+  /** Sets `judged`. */
+  #judgeAgain(age: UsageAge): Usage {
+    const former = this.#applied;
+    if (age === 'recent' && former !== null && this.nowMs() - former.readMs < recentMs) {
+      this.judged = this.#judge(former.usage);
+      if (![...this.judged.values()].some((each) => each.discard !== null || lingers(each))) return former.usage;
+    }
+    const usage = this.#usage();
+    this.#applied = { usage, readMs: this.nowMs() };
+    this.judged = this.#judge(usage);
+    return usage;
+  }
+
   /** Returns the images whose incoming trees remain. */
-  apply(): readonly ImageRef[] {
+  apply(age: UsageAge): readonly ImageRef[] {
     const { store } = this;
     const { share } = this.authority;
-    const usage = this.#usage();
+    const usage = this.#judgeAgain(age);
     const problems = share.autoClean ? usage.kept.problems.map((problem) => `no image is removed: ${problem}`) : [];
-    this.judged = this.#judge(usage);
     const discarded = [...this.judged].filter(([, { discard }]) => discard !== null);
     for (const [path, { record }] of discarded) {
       try {
@@ -125,8 +153,6 @@ export class Keeper {
     const images = incoming.map(({ ticket }) => ticket);
     store.keepOnly(images);
     void store.old.sweep(this.nowMs());
-    const lingers = ({ record: { placed, tickets }, state }: Judged): boolean =>
-      placed !== undefined && tickets[0]?.mode === 'remove' && state !== 'ready';
     const waits = !store.old.isEmpty || all.some((each) => lingers(each) || this.servesRefused(each));
     this.againMs = waits ? oldTreeMs : share.autoClean ? cleanEveryMs : null;
     try {

@@ -1,4 +1,5 @@
 import { dirname, join } from 'node:path';
+import { giveBack } from '../buffers.ts';
 import type { Handlers } from '../channel.ts';
 import { shareOf } from '../image/path.ts';
 import type {
@@ -36,7 +37,7 @@ export class Placer {
   }
 
   readonly handlers: Handlers<PlacerProtocol> = {
-    survey: ({ tickets, grants }) => this.#survey(tickets, grants),
+    survey: (request) => this.#survey(request),
     admit: (submission) => {
       this.#configure(submission.grants);
       return this.#admit(submission);
@@ -45,13 +46,14 @@ export class Placer {
       this.#configure(this.#grants);
       const lines = [...this.#builders.values()].flatMap(({ keeper }) => keeper.plan());
       if (!plan) {
-        this.#apply();
+        for (const [name, builder] of this.#builders) this.#isolated(name, () => builder.apply('current'));
         await this.sweep();
       }
       return { lines };
     },
     storeIndex: (image) => this.#verdict(image, (builder) => builder.storeIndex(image, image.data)),
-    write: (piece) => this.#verdict(piece, (builder) => builder.write(piece, piece.data)),
+    write: (piece) =>
+      this.#verdict(piece, (builder) => builder.write(piece, piece.data)).finally(() => giveBack(piece.data)),
     begin: async (image) => {
       const builder = this.#builder(image);
       return (await builder.attempt(image, () => builder.begin(image))) ?? { kind: 'no-index' };
@@ -61,7 +63,11 @@ export class Placer {
       return builder.attempt(image, () => builder.finish(image).then(() => ({ kind: 'done' }) as const));
     },
     index: (image) => ({ data: this.#builder(image).index(image) }),
-    piece: async (piece) => ({ data: await this.#builder(piece).read(piece) }),
+    piece: async (piece, sent) => {
+      const data = await this.#builder(piece).read(piece);
+      void sent.then(() => giveBack(data));
+      return { data };
+    },
   };
 
   /** Stops all builds. A later request resumes them. */
@@ -126,10 +132,6 @@ export class Placer {
     }
   }
 
-  #apply(): void {
-    for (const [name, builder] of this.#builders) this.#isolated(name, () => builder.apply());
-  }
-
   /** Returns the ticket, or why it is invalid. */
   #verify(signed: unknown): Ticket | string {
     const ticket = readTicket(signed);
@@ -150,19 +152,24 @@ export class Placer {
     const refusal = uploadRefusal(ticket, store.ledger.paths.get(ticket.path)?.tickets ?? [], authority, this.#nowMs());
     if (refusal !== null) return refusal;
     builder.keeper.add(ticket);
-    builder.apply();
+    builder.apply('recent');
     return { kind: 'accepted', signer: signerText(ticket, authority) };
   }
 
-  #survey(tickets: readonly unknown[], grants: readonly unknown[]): Survey {
-    this.#configure(grants);
+  #survey({ tickets, grants, isQuick = false }: PlacerProtocol['survey'][0]): Survey {
+    if (!isQuick || tickets.length > 0 || this.#configs.size === 0) this.#configure(grants);
+    const changed = new Set<string>();
     const refusals = tickets.map((signed) => {
       const ticket = this.#verify(signed);
       if (typeof ticket === 'string') return ticket;
       this.#builder(ticket).keeper.add(ticket);
+      changed.add(shareOf(ticket.path));
       return null;
     });
-    this.#apply();
+    for (const [name, builder] of this.#builders) {
+      if (!isQuick || changed.has(name) || !builder.keeper.hasApplied)
+        this.#isolated(name, () => builder.apply(isQuick ? 'recent' : 'current'));
+    }
     const keepers = [...this.#builders.values()].map(({ keeper }) => keeper);
     const delays = [
       ...keepers.flatMap(({ againMs }) => againMs ?? []),

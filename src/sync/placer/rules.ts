@@ -82,7 +82,8 @@ export function uploadRefusal(
 
 export function layoutProblem({ bytes, entries }: Layout, ticket: Ticket, { owners, name }: Share): string | null {
   if (bytes !== ticket.bytes) return `the ticket says ${ticket.bytes} bytes, but the index has ${bytes}`;
-  const foreign = entries.find(({ uid, gid }) => [uid, gid].some((id) => id !== 0 && !inRanges(owners, id)));
+  const isForeign = (id: number): boolean => id !== 0 && !inRanges(owners, id);
+  const foreign = entries.find(({ uid, gid }) => isForeign(uid) || isForeign(gid));
   if (foreign === undefined) return null;
   return `${JSON.stringify(foreign.path)} belongs to ${foreign.uid}:${foreign.gid}; add these ids to owners of /${name}, or use --owners root`;
 }

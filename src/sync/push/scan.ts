@@ -1,11 +1,13 @@
 import { constants, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { replaceFile } from '../../base/replace-file.ts';
-import { digestOf, hasExtendedAttributes, type Listing, listTree } from '../../native/sync.ts';
-import { closing, digestAt, openFolder, openIn } from '../image/files.ts';
-import { chunkBytes, type Entry, mostEntries, writeIndex } from '../image/index-text.ts';
-import type { Chunk } from '../image/layout.ts';
+import { digestOf, digestSpans, haveExtendedAttributes, type Listing, listTree } from '../../native/sync.ts';
+import { closing, openFolder } from '../image/files.ts';
+import { type Entry, mostEntries, writeIndex } from '../image/index-text.ts';
+import { type Chunk, sizeOf } from '../image/layout.ts';
 import { type Listed, listedEntries } from '../image/listing.ts';
+import { batchesOf, spansOf } from '../image/spans.ts';
 import { mostIndexBytes } from '../trust/ticket.ts';
 
 export interface ScanOptions {
@@ -52,14 +54,17 @@ export function scanFolder(root: string, options: ScanOptions): Scan {
   const build = (): ReturnType<typeof buildIndex> =>
     buildIndex(root, listing, new Map(readCache<Content>(cache, 'files')), options);
   const unchanged = new Map(readCache<ScanFacts>(cache, 'tree')).get(state);
-  if (unchanged !== undefined) return { ...unchanged, root, index: () => build().text };
+  if (unchanged !== undefined) {
+    let built: Buffer | undefined;
+    return { ...unchanged, root, index: () => (built ??= build().text) };
+  }
   const { facts, text, contents } = build();
   if (!listTree(root).entries.equals(listing.entries))
     throw new Error(`${root} changed while it was read; push it again`);
   writeCache(
     cache,
     'files',
-    [...contents].filter(([stamp]) => Number(stamp.split(' ').at(-1)) / 1e6 < settledMs),
+    [...contents].filter(([stamp]) => Number(stamp.slice(stamp.lastIndexOf(' '))) / 1e6 < settledMs),
   );
   if (listing.lastChangeMs < settledMs) writeCache(cache, 'tree', [[state, facts]]);
   return { ...facts, root, index: () => text };
@@ -73,10 +78,13 @@ function buildIndex(
 ): { readonly facts: ScanFacts; readonly text: Buffer; readonly contents: ReadonlyMap<string, Content> } {
   const counts = { bytes: 0, files: 0, special: 0, setId: 0, withAttributes: 0, private: 0 };
   const contents = new Map<string, Content>();
-  const entryOf = (folder: number, listed: Listed): readonly Entry[] => {
+  const all = listedEntries(listing);
+  const unknown = all.filter(({ mode, stamp }) => (mode & constants.S_IFMT) === constants.S_IFREG && !known.has(stamp));
+  const read = closing(openFolder(root), (folder) => readContents(folder, unknown, options));
+  const entryOf = (listed: Listed): readonly Entry[] => {
     const { path, size, stamp, target } = listed;
     const type = listed.mode & constants.S_IFMT;
-    const [uid, gid] = options.owners === 'keep' ? [listed.uid, listed.gid] : [0, 0];
+    const { uid, gid } = options.owners === 'keep' ? listed : { uid: 0, gid: 0 };
     if (type === constants.S_IFLNK) return [{ kind: 'link', path, uid, gid, target }];
     if (type !== constants.S_IFDIR && type !== constants.S_IFREG) {
       counts.special += 1;
@@ -87,16 +95,14 @@ function buildIndex(
     if ((listed.mode & 0o6000) !== 0) counts.setId += 1;
     if (uid === 0 && gid === 0 && (mode & 0o004) === 0) counts.private += 1;
     if (type === constants.S_IFDIR) return [{ kind: 'folder', path, mode, uid, gid, mtime }];
-    const content = known.get(stamp) ?? closing(openIn(folder, path), (fd) => readContent(fd, size, options));
+    const content = known.get(stamp) ?? read.get(listed)!;
     contents.set(stamp, content);
     counts.files += 1;
     counts.bytes += size;
     if (content[1]) counts.withAttributes += 1;
     return [{ kind: 'file', path, mode, uid, gid, mtime, size, digests: content[0] }];
   };
-  const entries = closing(openFolder(root), (folder) =>
-    listedEntries(listing).flatMap((each) => entryOf(folder, each)),
-  );
+  const entries = all.flatMap(entryOf);
   const text = writeIndex(entries);
   if (entries.length > mostEntries || text.length > mostIndexBytes) {
     throw new Error(`${root} is too large: an image has at most ${mostEntries} entries and an index of 256 MiB`);
@@ -104,12 +110,17 @@ function buildIndex(
   return { facts: { ...counts, id: digestOf(text), indexBytes: text.length }, text, contents };
 }
 
-function readContent(fd: number, size: number, { onRead }: ScanOptions): Content {
-  const digests = Array.from({ length: Math.ceil(size / chunkBytes) }, (_, index) => {
-    onRead?.(Math.min(chunkBytes, size - index * chunkBytes));
-    return digestAt(fd, index * chunkBytes, size);
-  });
-  return [digests, hasExtendedAttributes(fd)];
+function readContents(root: number, files: readonly Listed[], { onRead }: ScanOptions): ReadonlyMap<Listed, Content> {
+  const flags = haveExtendedAttributes(root, files);
+  const contents = new Map<Listed, [string[], boolean]>(files.map((file, index) => [file, [[], flags[index] === 1]]));
+  const threads = availableParallelism();
+  for (const spans of batchesOf(spansOf(files), ({ size }) => size)) {
+    digestSpans(root, spans, threads).forEach(
+      (digest, index) => void contents.get(spans[index]!.file)?.[0].push(digest),
+    );
+    onRead?.(sizeOf(spans));
+  }
+  return contents;
 }
 
 function readCache<T>(cache: string | null, kind: string): readonly (readonly [string, T])[] {

@@ -1,7 +1,8 @@
 import { promisify } from 'node:util';
 import { deflate, deflateSync } from 'node:zlib';
+import { giveBack } from '../buffers.ts';
 import type { Handlers } from '../channel.ts';
-import { closing, openFolder, readChunks, verifiedParts } from '../image/files.ts';
+import { areChunks, closing, openFolder, readChunks } from '../image/files.ts';
 import { readIndex } from '../image/index-text.ts';
 import { chunksOf, type Layout, layoutOf } from '../image/layout.ts';
 import type { PieceRef, SourceProtocol } from '../protocols.ts';
@@ -31,9 +32,14 @@ export class Sender {
   }
 
   readonly handlers: Handlers<SenderProtocol> = {
-    index: () => ({ data: this.#count(deflateSync(this.#content().index(), fast)) }),
-    piece: async (request) => {
+    index: (_, sent) => {
+      // Uses the time in which the node looks for files to reuse. `piece` reports a failure.
+      sent.then(() => this.#pieces()).catch(() => {});
+      return { data: this.#count(deflateSync(this.#content().index(), fast)) };
+    },
+    piece: async (request, sent) => {
       const plain = this.#read(request);
+      void sent.then(() => giveBack(plain));
       const deflated = this.#shouldDeflate(plain);
       return { data: this.#count(deflated ? await promisify(deflate)(plain, fast) : plain), deflated };
     },
@@ -49,13 +55,17 @@ export class Sender {
     return data;
   }
 
+  #pieces(): Layout {
+    this.#layout ??= layoutOf(readIndex(this.#content().index()));
+    return this.#layout;
+  }
+
   #read({ piece, only }: PieceRef): Buffer {
-    const { root, index } = this.#content();
-    this.#layout ??= layoutOf(readIndex(index()));
-    const chunks = chunksOf(this.#layout, piece, only);
+    const { root } = this.#content();
+    const chunks = chunksOf(this.#pieces(), piece, only);
     try {
       const bytes = this.#content().read?.(chunks) ?? closing(openFolder(root), (folder) => readChunks(folder, chunks));
-      if (verifiedParts(chunks, bytes) === null) throw new Error('a file has other content');
+      if (!areChunks(bytes, chunks)) throw new Error('a file has other content');
       return bytes;
     } catch (error) {
       this.failure = new PushFailure(

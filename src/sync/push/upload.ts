@@ -123,6 +123,7 @@ class Upload {
     const startMs = performance.now();
     for (let movedMs = startMs; ; ) {
       signal.throwIfAborted();
+      const askedMs = performance.now();
       const image = await gate.progress({});
       if (this.#sender.failure !== null) throw this.#sender.failure;
       const { nodes, safe } = image;
@@ -138,7 +139,8 @@ class Upload {
       const givesUp = performance.now() - movedMs > stuckMs;
       if (outcome.kind === 'failed' || (givesUp && isHopeless)) throw new PushFailure('refused', this.#shortfall(''));
       if (givesUp && targets.length > 1) throw new Error('it does not take the image');
-      await sleep(Math.min(400, 20 + (performance.now() - startMs) / 20));
+      // The node delays its answer while there is work, so this pauses only if nothing happens.
+      await sleep(Math.max(0, askedMs + Math.min(400, (askedMs - startMs) / 10) - performance.now()));
     }
   }
 }

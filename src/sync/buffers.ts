@@ -1,0 +1,41 @@
+import { MessageChannel, type MessagePort } from 'node:worker_threads';
+
+/**
+ * Memory for pieces. V8 collects its whole heap after every few dozen new buffers of this size, and the kernel clears
+ * each of their pages. Together that costs more than encryption and hashing.
+ */
+
+/** The largest piece with its request. */
+const pooledBytes = 1_296 * 1024;
+const leastPooledBytes = 128 * 1024;
+const mostSpare = 16;
+const keepMs = 3_000;
+
+const lent = new WeakSet<ArrayBufferLike>();
+const spare: ArrayBufferLike[] = [];
+let timer: NodeJS.Timeout | undefined;
+let closedPort: MessagePort | undefined;
+
+/** Not initialised. A buffer that is never given back is collected as usual. */
+export function takeBuffer(bytes: number): Buffer {
+  if (bytes < leastPooledBytes || bytes > pooledBytes) return Buffer.allocUnsafe(bytes);
+  const memory = spare.pop() ?? Buffer.allocUnsafeSlow(pooledBytes).buffer;
+  lent.add(memory);
+  return Buffer.from(memory, 0, bytes);
+}
+
+/** Nothing may use any part of the buffer afterwards. Ignores buffers from other sources. */
+export function giveBack({ buffer }: Buffer): void {
+  if (!lent.delete(buffer) || spare.length >= mostSpare) return;
+  spare.push(buffer);
+  timer = timer?.refresh() ?? setTimeout(() => freeNow(spare.splice(0)), keepMs).unref();
+}
+
+/** Does not wait for a collection. Node.js 20 has no ArrayBuffer.transfer(), but a closed port drops what it gets. */
+export function freeNow(memories: readonly ArrayBufferLike[]): void {
+  if (closedPort === undefined) {
+    closedPort = new MessageChannel().port1;
+    closedPort.close();
+  }
+  closedPort.postMessage(null, memories as ArrayBuffer[]);
+}
