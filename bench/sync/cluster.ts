@@ -145,6 +145,16 @@ export class SyncCluster {
     }
   }
 
+  /** Waits for the election. */
+  async leader(): Promise<number> {
+    let leader = 0;
+    await this.#until(1, 'has no leader', async () => {
+      leader = Number((await this.get<{ readonly leaderId: string | null }>(1, '/v1/election')).leaderId);
+      return leader > 0;
+    });
+    return leader;
+  }
+
   async #until(node: number, failure: string, holds: () => Promise<boolean>): Promise<void> {
     for (const endMs = Date.now() + 90_000; !(await holds().catch(() => false)); await sleep(100)) {
       if (Date.now() < endMs && this.#agents.get(node)?.exitCode === null) continue;

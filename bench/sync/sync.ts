@@ -1,20 +1,29 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PeerRecord } from '../../src/cluster/peer-record.ts';
+import { workOn } from '../../src/base/at-once.ts';
+import type { Summary } from '../../src/sync/protocols.ts';
+import { scanFolder } from '../../src/sync/push/scan.ts';
+import { findSigner } from '../../src/sync/push/signer.ts';
+import { upload } from '../../src/sync/push/upload.ts';
 import { itself, Peers } from '../peers.ts';
 import { messageOf, need } from '../programs.ts';
 import { type BenchRow, benchRow, failedRow, median, type OwnFigure } from '../row.ts';
 import { SyncCluster } from './cluster.ts';
+import { watchGossip } from './gossip.ts';
 import { Network } from './network.ts';
 import { rsyncSeconds } from './rsync.ts';
 
 const nodes = Number(process.env.SYNC_NODES ?? 20);
-const mbit = Number(process.env.SYNC_MBIT ?? 100);
+/** All nodes share the processors of this host. One core handles about this much traffic besides the agents' other work. */
+const mbitPerCore = 120;
+const mbit = Number(process.env.SYNC_MBIT ?? Math.min(100, Math.ceil((mbitPerCore * availableParallelism()) / nodes)));
 const imageBytes = Number(process.env.SYNC_MB ?? 500) * 1e6;
+/** Smaller on a slow link, but with enough pieces to keep all nodes busy. */
+const swarmBytes = Number(process.env.SYNC_MB ?? Math.min(500, 8 * mbit)) * 1e6;
 const fileBytes = 50_000;
 const files = imageBytes / fileBytes;
 
@@ -30,8 +39,10 @@ export async function measure(): Promise<readonly BenchRow[]> {
   for (const program of ['ip', 'tc', 'ssh-keygen']) need(program);
   const parts = {
     swarm: () => inLab(nodes, mbit, 'memory', swarm),
+    deploy: () => inLab(3, 1000, 'disk', deploy),
     single: () => inLab(1, 1000, 'memory', single),
     large: () => inLab(1, 10_000, 'disk', large),
+    limit: () => inLab(2, 100, 'memory', limit),
     idle: () => inLab(3, 1000, 'memory', idle),
   };
   const rows: BenchRow[] = [];
@@ -61,7 +72,8 @@ async function inLab(
     const cluster = new SyncCluster({ dir, nodes: count, port: 8379, network });
     undo.push(() => cluster.stop());
     cluster.share('images');
-    await cluster.start();
+    // If all start at once, their schedulers exceed the time limit for loading.
+    await workOn(cluster.all, availableParallelism(), (node) => cluster.start([node]));
     await cluster.settled();
     return await work({ cluster, network, source: join(dir, 'source') });
   } finally {
@@ -107,61 +119,39 @@ async function push(
   };
 }
 
-/** Samples what four nodes know of their peers until the work ends. */
-async function watchGossip(
-  cluster: SyncCluster,
-  work: Promise<unknown>,
-): Promise<{ readonly p99: number; readonly disturbances: number }> {
-  const [trips, suspected, epochs] = [new Map<string, number>(), new Set<string>(), new Set<number>()];
-  const startMs = Date.now();
-  const ended = work.then(() => true);
-  do {
-    for (const node of cluster.all.slice(0, 4)) {
-      for (const { id, liveness, last_roundtrip: trip } of (
-        await cluster.get<{ readonly peers: readonly PeerRecord[] }>(node, '/all_peers')
-      ).peers) {
-        if (trip !== null && trip[1] > startMs) trips.set(`${node} ${id} ${trip[1]}`, trip[2]);
-        if (liveness !== 'alive') suspected.add(id);
-      }
-    }
-    epochs.add((await cluster.get<{ readonly epoch: number }>(1, '/v1/election')).epoch);
-  } while (!(await Promise.race([ended, sleep(1_000)])));
-  const sorted = [...trips.values()].sort((a, b) => a - b);
-  return {
-    p99: sorted[Math.floor(0.99 * sorted.length)] ?? Number.NaN,
-    disturbances: suspected.size + epochs.size - 1,
-  };
-}
-
 async function swarm(lab: Lab): Promise<readonly BenchRow[]> {
   const { cluster, network, source } = lab;
   const peers = new Peers();
   const rsync = async (name: string, ...more: readonly string[]): Promise<void> => {
-    for (const node of [1, 2])
-      await peers.measure(
-        name,
-        async () => nodes * (await rsyncSeconds(network, cluster.dir, node, source, name, more)),
-      );
+    await peers.measure(name, async () => nodes * (await rsyncSeconds(network, cluster.dir, 1, source, name, more)));
   };
-  writeFiles(source, files, fileBytes);
+  writeFiles(source, swarmBytes / fileBytes, fileBytes);
   await rsync('v1');
+  await cluster.leader();
   const atRest = await watchGossip(cluster, sleep(10_000));
   const pushing = push(lab, 'v1');
   const [first, gossip] = await Promise.all([pushing, watchGossip(cluster, pushing)]);
-  writeFiles(source, files, fileBytes, 20);
+  writeFiles(source, swarmBytes / fileBytes, fileBytes, 20);
   const next = await push(lab, 'v2');
   await rsync('v2', '--link-dest=../v1');
   const busy = ({ busy: share }: typeof first): string => `processors ${Math.round(100 * share)} % busy`;
-  const ready = own(`${imageBytes / 1e6} MB on ${nodes} nodes, ${mbit} Mbit/s (${busy(first)})`, first.seconds, 's');
-  const serial = 'rsync to one node after another (two measured)';
+  const ready = own(`${swarmBytes / 1e6} MB on ${nodes} nodes, ${mbit} Mbit/s (${busy(first)})`, first.seconds, 's');
+  const serial = 'rsync to one node after another (one measured)';
   return [
     benchRow(
-      { ...ready, peer: 'one copy over one link, computed', peerValue: (8 * imageBytes) / (mbit * 1e6) },
+      { ...ready, peer: 'one copy over one link, computed', peerValue: (8 * swarmBytes) / (mbit * 1e6) },
       { maxRatio: 1.4 },
+    ),
+    benchRow(
+      own(
+        'processor time of the host for each MB and node',
+        (1e9 * first.busy * first.seconds * availableParallelism()) / (swarmBytes * nodes),
+        'ms',
+      ),
     ),
     peers.row(ready, 'v1', itself, { maxRatio: 0.071 }, serial),
     benchRow(
-      { ...own('sent by the uploader', first.bytes / 1e6, 'MB'), peer: 'the image', peerValue: imageBytes / 1e6 },
+      { ...own('sent by the uploader', first.bytes / 1e6, 'MB'), peer: 'the image', peerValue: swarmBytes / 1e6 },
       { maxRatio: 1.05 },
     ),
     peers.row(
@@ -175,7 +165,7 @@ async function swarm(lab: Lab): Promise<readonly BenchRow[]> {
       {
         ...own('sent for the next version', next.bytes / 1e6, 'MB'),
         peer: 'the changed files',
-        peerValue: imageBytes / 20e6,
+        peerValue: swarmBytes / 20e6,
       },
       { maxRatio: 1.1 },
     ),
@@ -187,8 +177,52 @@ async function swarm(lab: Lab): Promise<readonly BenchRow[]> {
       },
       { maxValue: 50 },
     ),
-    benchRow(own('suspicions and elections during the transfer', gossip.disturbances, 'events'), { maxValue: 0 }),
+    benchRow(own('suspicions, elections and late scans during the transfer', gossip.disturbances, 'events'), {
+      maxValue: 0,
+    }),
   ];
+}
+
+/** The uploads of a deployment, from the scan until the leader knows that all nodes have both images. */
+async function deploy({ cluster, source }: Lab): Promise<readonly BenchRow[]> {
+  const release = join(cluster.dir, 'release');
+  const scanning = { owners: 'root', latest: null, cacheDir: join(cluster.dir, 'cache') } as const;
+  const common = {
+    mode: 'append',
+    targets: [cluster.addr(1)],
+    sign: findSigner(cluster.keyFile, {}),
+    wait: 3,
+  } as const;
+  const leader = await cluster.leader();
+  const isKnown = async (path: string): Promise<boolean> => {
+    const ready = await cluster.get<Summary['ready']>(leader, '/v1/sync/ready');
+    return cluster.all.every((node) => ready[`node${node}`]?.includes(path));
+  };
+  let version = 0;
+  const once = async (): Promise<number> => {
+    version += 1;
+    for (const root of [source, release]) writeFiles(root, 1, 2_000);
+    const [startMs, signal] = [performance.now(), AbortSignal.timeout(30_000)];
+    for (const [name, root] of Object.entries({ app: source, release }))
+      await upload({
+        ...common,
+        path: `/images/${name}-${version}`,
+        scan: scanFolder(root, scanning),
+        signal,
+        onEvent() {},
+      });
+    while (!(await isKnown(`/images/release-${version}`))) await sleep(10, null, { signal });
+    return performance.now() - startMs;
+  };
+  const series = async (placers: string, rounds: number, pauseMs: number): Promise<BenchRow> => {
+    const all: number[] = [];
+    while (all.length < rounds) all.push(await sleep(pauseMs).then(once));
+    const figure = `1 of 3 000 files (60 MB) changed, then an image of one file, 3 nodes, ${placers}`;
+    return benchRow(own(figure, median(all), 'ms'), { maxValue: 1_000 });
+  };
+  writeFiles(source, 3_000, 20_000);
+  await once();
+  return [await series('running placers', 7, 1_000), await series('placers start', 3, 11_800)];
 }
 
 async function single(lab: Lab): Promise<readonly BenchRow[]> {
@@ -252,6 +286,18 @@ async function large(lab: Lab): Promise<readonly BenchRow[]> {
       maxValue: 100,
     }),
   ];
+}
+
+async function limit(lab: Lab): Promise<readonly BenchRow[]> {
+  const { cluster, network, source } = lab;
+  await cluster.kill(1, 'SIGTERM');
+  await cluster.start([1], ['--sync-up', '4M']);
+  await cluster.settled();
+  writeFiles(source, 60, 1e6);
+  const sentAfter = (ms: number): Promise<number> => sleep(ms).then(() => network.sentBytes(1));
+  const [first, last] = await Promise.all([sentAfter(4_000), sentAfter(14_000), push(lab, 'limited')]);
+  const rate = own('sent by a node with --sync-up, over 10 s', (last - first) / 1e7, 'MB/s');
+  return [benchRow({ ...rate, peer: 'the limit', peerValue: 4 }, { maxRatio: 1.05 })];
 }
 
 /** The mover is the only thread of these agents with nice 10. */

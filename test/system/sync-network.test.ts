@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { watchGossip } from '../../bench/sync/gossip.ts';
 import { Network } from '../../bench/sync/network.ts';
 import { seeded } from '../../src/base/random.ts';
 import { cannotSync, ends, eventually, Nodes } from '../sync/nodes.ts';
@@ -27,6 +28,12 @@ describe.skipIf(cannotSync('sync over faulty networks', true, 'ip'))('three node
     const sent = () => network.sentBytes(0) - before;
     return { sent, passes: (bytes: number) => eventually(() => expect(sent()).toBeGreaterThan(bytes)) };
   };
+
+  it('neither suspect each other nor elect during a transfer at full speed', async () => {
+    await nodes.leader();
+    const push = ends(nodes.push(nodes.tree({ a: 50e6 }), '/images/busy'), 0);
+    expect(await watchGossip(nodes, push)).toMatchObject({ disturbances: 0 });
+  });
 
   it.each(['agent', 'placer', 'uploader'])(
     'resume after the %s is killed',
@@ -97,5 +104,14 @@ describe.skipIf(cannotSync('sync over faulty networks', true, 'ip'))('three node
     await ends(nodes.remove('/images/split', '--wait', '3'), 0);
     await ends(nodes.push(right, '/images/split', '--wait', '3'), 0);
     nodes.expectCopies(right, '/images/split');
+  });
+
+  it('send no more than --sync-up allows', async () => {
+    await nodes.kill(1, 'SIGTERM').then(() => nodes.start([1], ['--sync-up', '2M']));
+    const [before, startMs] = [network.sentBytes(1), performance.now()];
+    await ends(nodes.push(nodes.tree({ a: 8e6 }), '/images/limited', '--wait', '3'), 0);
+    const sent = network.sentBytes(1) - before;
+    expect(sent).toBeGreaterThan(8e6);
+    expect((1000 * sent) / (performance.now() - startMs)).toBeLessThan(1.05 * 2e6);
   });
 });
