@@ -28,7 +28,7 @@ const schema = record('share config', {
   'num-levels': optional(nullable(integer({ min: 0, max: 16 })), null),
   'append-only': optional(boolean, true),
   'upload-keys': optional(list(fileName), []),
-  'grant-keys': optional(list(fileName), []),
+  'grant-keys': optional(list(fileName), [] as readonly string[]),
   // Accepted for configs of ciruela. No command downloads images.
   'download-keys': optional(list(fileName), []),
   'auto-clean': optional(boolean, false),
