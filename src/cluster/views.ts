@@ -1,8 +1,8 @@
-import { mayRest } from './gossip/rest.ts';
 import { knownSize, neededVotes, peersAreFresh, visibleSize } from './election/quorum.ts';
 import type { Role } from './election/state.ts';
 import { addressesOf } from './gossip/addresses.ts';
 import type { GossipConfig } from './gossip/config.ts';
+import { mayRest } from './gossip/rest.ts';
 import type { GossipState, Peer } from './gossip/state.ts';
 import { type Leadership, leadershipOf } from './leadership.ts';
 import type { Liveness, NodeRecord, ScheduleStamp } from './member.ts';

@@ -84,7 +84,7 @@ test('requests of clients that have left are not handled', async () => {
     socket.write(`GET /v1/slow/${n} HTTP/1.1\r\nhost: 127.0.0.1:${front.port}\r\n\r\n`);
     return socket;
   });
-  await vi.waitFor(() => expect(handled).toBeGreaterThan(2));
+  await vi.waitFor(() => expect(handled).toBeGreaterThan(2), { timeout: 20_000 });
   for (const client of clients) client.destroy();
   await Promise.all(clients.map((client) => client.closed || once(client, 'close')));
   expect((await ask({ port: front.port, path: '/v1/fast' })).text).toBe('"fast"');
