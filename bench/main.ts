@@ -152,10 +152,10 @@ async function measureAll({ names, asJson }: Choice): Promise<Run> {
       if (!asJson) process.stdout.write(`${lineOf({ ...row, busy })}\n`);
     }
     // After each benchmark, so that an interrupted run keeps its results.
-    file = storeRun(join(packageRoot(), 'bench', 'results'), run);
+    if (rows.some(({ value }) => value !== null)) file = storeRun(join(packageRoot(), 'bench', 'results'), run);
   }
   if (asJson) process.stdout.write(`${JSON.stringify(rows, null, 2)}\n`);
-  process.stderr.write(`bench: stored in ${file}\n`);
+  if (file !== '') process.stderr.write(`bench: stored in ${file}\n`);
   process.exitCode = rows.some(({ failure }) => failure !== null) ? 1 : 0;
   return run;
 }
