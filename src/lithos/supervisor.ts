@@ -25,6 +25,7 @@ import type { Listeners } from './listeners.ts';
 import { type Metric, type MetricsFile, metricsOf, openMetrics, type Totals } from './metrics.ts';
 import { oomKillsOf } from './oom-kills.ts';
 import { reapOrphans } from './orphans.ts';
+import { slicedQueue } from './sliced-queue.ts';
 import { readyInstance } from './start-instance.ts';
 import {
   findKnot,
@@ -99,6 +100,10 @@ export interface Supervisor extends Pick<DoorNetwork, 'putDoors' | 'putChecks'> 
 /** A knot writes its status within milliseconds of its start. A cgroup empties equally fast after an exit. */
 const busyTickMs = 50;
 const idleTickMs = 1_000;
+/** Files, logs and cgroups of all instances are examined at each idle tick, but not at each busy one. */
+const choresMs = 900;
+/** Many starts at once must not delay requests, or the shutting of a door. */
+const startSliceMs = 20;
 /** How long a tree waits for knots that its predecessor started just before exiting. */
 const unclearMs = 1_000;
 /** The longest time that a busy host needs to start a container. */
@@ -130,6 +135,9 @@ export function supervisor(options: SupervisorOptions): Supervisor {
   const placed = (instance: DesiredInstance): DesiredInstance =>
     withAddress(instance, network.addressOf(instance.name));
   const measureVolumes = volumeMeter();
+  const enqueue = slicedQueue(startSliceMs, () => performance.now());
+  let choresAtMs = 0;
+  let tickAtMs = 0;
   let reloads = 0;
   let orphans = 0;
   let written = '';
@@ -165,7 +173,10 @@ export function supervisor(options: SupervisorOptions): Supervisor {
   const perform = (effect: Effect): void => {
     switch (effect.kind) {
       case 'start':
-        start(effect.instance);
+        enqueue(() => {
+          if (!closed) start(effect.instance);
+          schedule();
+        });
         return;
       case 'stop':
         stop(effect.name);
@@ -338,11 +349,14 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     timer = null;
     if (closed) return;
     readReports();
-    followFiles(
-      [...state.instances.values()].flatMap((each) => (each.knot && each.desired ? [placed(each.desired)] : [])),
-    );
-    lookForKills();
-    limitLogs();
+    if (performance.now() >= choresAtMs) {
+      choresAtMs = performance.now() + choresMs;
+      followFiles(
+        [...state.instances.values()].flatMap((each) => (each.knot && each.desired ? [placed(each.desired)] : [])),
+      );
+      lookForKills();
+      limitLogs();
+    }
     lookAgain();
     dispatch({ kind: 'tick', nowMs: nowMs() });
     for (const leaf of cgroupsToRemove) if (cgroups?.remove(leaf) !== false) cgroupsToRemove.delete(leaf);
@@ -403,6 +417,9 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     const busy = unreported || cgroupsToRemove.size > 0;
     const deadline = nextDeadlineMs(state);
     const wait = busy ? busyTickMs : Math.min(idleTickMs, Math.max(1, (deadline ?? Number.POSITIVE_INFINITY) - now));
+    // Frequent events must not keep postponing the tick.
+    if (timer !== null && tickAtMs <= performance.now() + wait) return;
+    tickAtMs = performance.now() + wait;
     if (timer !== null) clearTimeout(timer);
     timer = setTimeout(tick, wait);
   };

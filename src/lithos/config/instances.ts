@@ -225,7 +225,7 @@ function planInstance(
     ...mounts.problems,
     ...files.problems,
     ...ports.problems,
-    ...viewProblems(container, mounts, identity, value.volumes.keys()),
+    ...(index === 0 ? viewProblems(container, mounts, identity, value.volumes.keys()) : []),
     ...pidProblems(container),
   ];
   if (problems.length > 0) return { problems };

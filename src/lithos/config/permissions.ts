@@ -1,11 +1,12 @@
 // The parts of process and container configs that a sandbox has to allow.
+
+import type { LoadedConfig } from '../../config/load.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { NetworkWish } from '../desired.ts';
 import { closedNetworks, contains, parseNetwork } from '../doors/networks.ts';
 import type { LoadedContainer } from './container.ts';
-import type { ProcessConfig } from './process.ts';
-import type { LoadedConfig } from '../../config/load.ts';
 import { patternOf } from './pattern.ts';
+import type { ProcessConfig } from './process.ts';
 import type { SandboxConfig } from './sandbox.ts';
 
 interface Entry {

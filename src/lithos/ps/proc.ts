@@ -52,7 +52,7 @@ export function msOfTicks(ticks: number): number {
 export function openProc(root: string): Proc {
   const read = (...path: readonly string[]): string | null => {
     try {
-      return readFileSync(join(root, ...path), 'utf8');
+      return readFileSync(`${root}/${path.join('/')}`, 'utf8');
     } catch {
       return null;
     }
