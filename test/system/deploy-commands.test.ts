@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clusterObstacle, DeployCluster, type RunOptions } from '../../bench/deploy/cluster.ts';
 import { stellwerk } from '../../bench/deploy/host.ts';
@@ -11,7 +12,7 @@ import type { AuditEntry } from '../../src/http/audit.ts';
 import { missingPrograms, skipped } from '../skipped.ts';
 import { until } from '../until.ts';
 
-const obstacle = clusterObstacle() ?? missingPrograms('sshd', 'ssh-keygen');
+const obstacle = clusterObstacle() ?? missingPrograms('sshd', 'ssh-keygen', 'openssl');
 const shopUrl = 'http://shop.apps.test/';
 /** Runs its arguments in a terminal of 31 rows and 97 columns. */
 const inTerminal = [
@@ -144,7 +145,10 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       const deployed = deployShop('v3', 3).finally(() => {
         isDeployed = true;
       });
-      await Promise.all([deployed, until(() => send().then(() => isDeployed))]);
+      const keepSending = async (): Promise<void> => {
+        while (!isDeployed) await Promise.all([send(), sleep(20)]);
+      };
+      await Promise.all([deployed, keepSending()]);
       const lines = (): LogLine[] =>
         following
           .output()
@@ -218,6 +222,18 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       );
       await run(0, 'allow anna --remove');
       expect(await run(1, 'status', anna)).toContain('does not know this login');
+    });
+
+    it('certificate installs, lists and removes a certificate', async () => {
+      const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out cert.pem';
+      await ends(
+        0,
+        cluster.exec(`openssl ${request} -subj /CN=own.test -addext subjectAltName=DNS:own.test`.split(' ')),
+      );
+      expect(await run(0, 'certificate own.test cert.pem key.pem')).toContain('own.test: own certificate until');
+      expect(JSON.parse(await run(0, 'certificate own.test --json'))).toMatchObject({ source: 'own' });
+      await run(0, 'certificate own.test --remove');
+      await run(1, 'certificate own.test');
     });
 
     it('remove frees names and doors, and keeps volumes for the next deployment', async () => {

@@ -2,6 +2,7 @@ import { appOfSandbox } from '../../deploy/names.ts';
 import type { PeerClient } from '../../http/peer-http.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { type LogAnswer, type LogLine, type LogNote, mostLines } from './api.ts';
+import { holdBack } from './hold-back.ts';
 import { type LogName, nearestNames } from './name.ts';
 import { inOrder, type OwnAnswer, type OwnLogs, type OwnQuestion } from './own-logs.ts';
 
@@ -101,8 +102,11 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
     follow(question, reader) {
       const followed = new Map<string, Followed>();
       const startMs = Date.now();
-      // An instance of an app may start on any host. Asking all hosts in each round also keeps their lines in order.
+      // An instance of an app may start on any host.
       const isApp = appOfSandbox(question.name.sandbox) !== null;
+      const release = holdBack(isApp ? timeoutMs : 0);
+      /** By host: when its last answered request was sent. */
+      const readMs = new Map<string, number>();
       let over = false;
       let waiting: HostAnswer[] = [];
       let sentMs = Date.now();
@@ -126,11 +130,11 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
 
       const round = (): void => {
         const now = Date.now();
-        if (waiting.some(({ answer, notes }) => notes.length > 0 || (answer?.lines.length ?? 0) > 0)) {
-          reader.send(merged(waiting, Number.POSITIVE_INFINITY));
-          sentMs = now;
-        } else if (now - sentMs > aliveMs) {
-          reader.send({ lines: [], notes: [] });
+        const answering = hosts(question.host).filter(({ id }) => followed.get(id)?.isMissing === false);
+        const { lines: fresh, notes } = merged(waiting, Number.POSITIVE_INFINITY);
+        const lines = release(fresh, Math.min(...answering.map(({ id }) => readMs.get(id) ?? startMs)), now);
+        if (lines.length > 0 || notes.length > 0 || now - sentMs > aliveMs) {
+          reader.send({ lines, notes });
           sentMs = now;
         }
         waiting = [];
@@ -143,6 +147,7 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
           // From a host that has not answered yet, request everything since the reader connected.
           void ask(host, { name: question.name, lines: mostLines, since: startMs, after: places, follow: true }).then(
             (answered) => {
+              readMs.set(host.id, now);
               if (!over) note(answered);
             },
           );
@@ -176,7 +181,7 @@ interface Followed {
 /** Poll intervals: one for hosts with matching containers, one for hosts that have none or do not answer. */
 const busyMs = 500;
 const idleMs = 5_000;
-/** A line waits for at most two rounds. */
+/** A line waits for up to three rounds if all hosts answer in time. */
 const appMs = 300;
 /** Readers treat a longer silence as a lost connection. */
 const aliveMs = 3_000;
