@@ -56,7 +56,7 @@ export interface KeptRelease {
 export interface UpdateState
   extends Omit<UpdateView, 'failure' | 'successor'>,
     Partial<Pick<UpdateView, 'failure' | 'successor'>> {
-  readonly phase?: 'backing' | 'prepare' | 'first' | 'watch' | 'rest' | 'serve' | 'back';
+  readonly phase?: 'backing' | 'prepare' | 'first' | 'switch' | 'watch' | 'rest' | 'serve' | 'back';
   /** When the phase began. */
   readonly entered: number;
 }

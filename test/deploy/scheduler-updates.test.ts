@@ -72,6 +72,13 @@ describe('an update', { timeout: 60_000 }, () => {
     expect(shop.hostsOf('db')).toEqual(home);
   });
 
+  it('does not stop a changed database for a release that does not start', async () => {
+    const shop = await shopWith(withDb('a'));
+    shop.behave = (image) => (image === 'b' ? {} : ready);
+    expect(await shop.deploy(withDb('b', {}, 'pg2'))).toMatchObject({ outcome: 'failed' });
+    for (const each of shop.history) expect(each).toContain('db-r1');
+  });
+
   it('replaces one instance at a time on full hosts', async () => {
     const shop = await shopWith(releaseOf('a'), 3, roomForOne);
     expect(await shop.deploy(releaseOf('b'))).toMatchObject({ outcome: 'done' });

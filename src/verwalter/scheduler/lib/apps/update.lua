@@ -1,5 +1,5 @@
---- Takes an app from one release to another, or back. The phases are backing, prepare, first, watch, rest and serve.
--- This step only changes the phase. apps/wanted derives the instances from it.
+--- Takes an app from one release to another, or back. The phases are backing, prepare, first, switch, watch, rest and
+-- serve. This step only changes the phase. apps/wanted derives the instances from it.
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
@@ -8,6 +8,7 @@ local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local router = require 'stellwerk/apps/router'
 local verdict = require 'stellwerk/apps/verdict'
+local wanted = require 'stellwerk/apps/wanted'
 local updates = {}
 
 local prepare_ms, serve_ms, back_ms, old_files_ms = 600000, 30000, 120000, 3600000
@@ -85,8 +86,15 @@ end
 
 function phases.first(round, app, update)
   local is_ready, has_failed = await_start(round, app, update)
-  return is_ready and enter(round, update, 'watch') or has_failed
+  if not is_ready then return has_failed end
+  for _, goal in pairs(wanted.goals(round, app)) do
+    if goal.is_deferred then return enter(round, update, 'switch') end
+  end
+  return enter(round, update, 'watch')
 end
+
+--- Replaces the processes that stop first.
+phases.switch = phases.first
 
 function phases.watch(round, app, update)
   local found = verdict.of_watch(round, app, update)

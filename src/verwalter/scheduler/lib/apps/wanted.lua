@@ -38,8 +38,12 @@ function wanted.goals(round, app)
       -- Migrations need their database.
       local is_backing = process.image ~= spec.image or #process.volumes > 0 and not wanted.is_routed(spec, name)
       goals[name] = old or is_backing and new or nil
-    elseif update.phase == 'rest' or not old or wanted.stops_first(process) or wanted.stops_first(old.program) then
+    elseif update.phase == 'rest' or not old then
       goals[name] = new
+    elseif wanted.stops_first(process) or wanted.stops_first(old.program) then
+      -- A release that does not even start must not interrupt the database.
+      old.is_deferred = not releases.alike(old.spec, spec, name)
+      goals[name] = update.phase == 'first' and old or new
     elseif new.count > 0 and not releases.alike(old.spec, spec, name) then
       old.canary, new.count = new, 1
     end
