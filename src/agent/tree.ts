@@ -39,8 +39,9 @@ export function treeOf(masterFile: string): TreeAccess {
     return path;
   };
   const connected = (): TreeClient => treeClient(socket(), answerTimeoutMs);
+  const client = (): TreeClient => treeClient(socket(), patientTimeoutMs);
   return {
-    client: () => treeClient(socket(), patientTimeoutMs),
+    client,
     async status() {
       try {
         const status = await connected().status();
@@ -51,7 +52,7 @@ export function treeOf(masterFile: string): TreeAccess {
         throw error;
       }
     },
-    restart: async (name, by) => connected().restart(name, by),
-    exec: async (name, by) => connected().exec(name, by),
+    restart: async (name, by) => client().restart(name, by),
+    exec: async (name, by) => client().exec(name, by),
   };
 }

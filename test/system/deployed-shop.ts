@@ -15,8 +15,9 @@ export function deployedShop(options: StartOptions = {}) {
       return cluster;
     },
     start(sample: SampleOptions, app = 'shop') {
-      const cwd = cluster.sample(app, { manifest: manifestOf(), ...sample });
-      return cluster.run(['deploy'], { cwd, to: cluster.hosts.map(({ addr }) => addr) });
+      const manifest = `cluster: [${cluster.hosts.map(({ addr }) => addr).join(', ')}]\n${sample.manifest ?? manifestOf()}`;
+      const cwd = cluster.sample(app, { ...sample, manifest });
+      return cluster.run(['deploy'], { cwd, to: [] });
     },
     async deploy(sample: SampleOptions, code = 0, app = 'shop') {
       const ended = await shop.start(sample, app);

@@ -1,5 +1,6 @@
 import { availableParallelism, totalmem } from 'node:os';
-import { repeat } from '../../base/repeat.ts';
+import { repeater } from '../../deploy/repeater.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import { AppHost } from '../../deploy/host/app-host.ts';
@@ -50,6 +51,7 @@ export interface Apps {
 }
 
 const idleMs = 10_000;
+const burstMs = 5;
 
 /** Connects deployed apps with the scheduler, the tree, sync and the router. */
 export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
@@ -83,7 +85,9 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     own: async () => ({ volumes: await tree.client().volumes(), refused: refusedOf(host.status) }),
   });
 
-  const loop = repeat(async () => {
+  const loop = repeater(async () => {
+    // Changes come in bursts, and verwalter must not be called from its own listeners.
+    await sleep(burstMs);
     const current = settings();
     const pass = current && (await host.pass(current, Date.now()));
     const scheduler = verwalter.schedulerKind();
@@ -101,6 +105,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     }
     return pass?.pauseMs ?? idleMs;
   }, warn);
+  loop.wake();
   stops.push(
     () => router.stop(),
     () => host.stop(),
