@@ -1,5 +1,4 @@
 import { availableParallelism, totalmem } from 'node:os';
-import { repeater } from '../../deploy/repeater.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { Cluster } from '../../cluster/shell.ts';
@@ -8,6 +7,7 @@ import { FactExchange } from '../../deploy/host/exchange.ts';
 import type { HostFacts } from '../../deploy/host/facts.ts';
 import { clusterNotes, refusedOf } from '../../deploy/host/notes.ts';
 import { type HostSettings, hostSettingsOf } from '../../deploy/host-settings.ts';
+import { repeater } from '../../deploy/repeater.ts';
 import { startRouter } from '../../deploy/router/start.ts';
 import type { RouterRole } from '../../deploy/sites.ts';
 import { appsStateOf } from '../../deploy/state.ts';
