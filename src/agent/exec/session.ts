@@ -75,6 +75,7 @@ export function hostSession(tree: HostTree, { name, principal }: ExecRequest, ou
     opened.on('error', () => opened.destroy());
     if (isOver) return void opened.destroy();
     socket = opened;
+    ignoreWriteErrors(opened);
     for (const frame of room.empty()) opened.write(frame);
     opened.on('data', (piece: Buffer) => {
       for (const frame of read(piece)) {
@@ -108,6 +109,16 @@ export function hostSession(tree: HostTree, { name, principal }: ExecRequest, ou
       socket?.destroy();
     },
   };
+}
+
+/**
+ * The knot closes its end as soon as it has sent the result. A write after that would destroy the socket before the
+ * result is read. Reading detects the end of the connection as well.
+ */
+function ignoreWriteErrors(socket: Socket): void {
+  const [write, writev] = [socket._write.bind(socket), socket._writev?.bind(socket)];
+  socket._write = (chunk, encoding, done) => write(chunk, encoding, () => done());
+  if (writev !== undefined) socket._writev = (chunks, done) => writev(chunks, () => done());
 }
 
 /** Another host, and how its agent is reached. */
