@@ -110,6 +110,12 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     await shows(section('Log'), /web\.\d r1\s+GET order-17/);
   });
 
+  it('drops old rows of a full log instead of rewriting all rows', async () => {
+    const oldest = await section('Lines').locator('tbody tr').first().elementHandle();
+    for (let line = 0; line < 100; line++) await cluster.host(2).http(`${url}?id=${line}`);
+    await expect.poll(() => oldest?.isVisible(), patience).toBe(false);
+  });
+
   it('follows an update, rolls back and deploys again', async () => {
     await Promise.all([deploy({ version: 'v2' }), shows(section('Update'), 'r2 is under way')]);
     await shows(section('Update'), /r2 is complete.*start.*watch/s);

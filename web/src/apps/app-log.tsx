@@ -4,15 +4,12 @@ import { Lines, Notes } from '../container-log/lines.tsx';
 import { useLog } from '../container-log/use-log.ts';
 import { Link } from '../link.tsx';
 
-const shownLines = 200;
+const shownLines = 100;
 
 export function AppLog({ app }: { app: string }) {
   const name = sandboxOf(app);
   const { lines, notes, problem } = useLog({ name, host: null });
-  const shown = useMemo(
-    () => lines?.slice(-shownLines).map((line) => ({ ...line, instance: shortName(line.instance) })),
-    [lines],
-  );
+  const shown = useMemo(() => lines?.slice(-shownLines), [lines]);
   return (
     <section class="app-log" aria-label="Log">
       <div class="bar">
@@ -21,13 +18,13 @@ export function AppLog({ app }: { app: string }) {
       </div>
       {problem !== null && <p class="trouble">{problem}</p>}
       <Notes notes={notes} />
-      {shown !== undefined && <Lines lines={shown} follows />}
+      {shown !== undefined && <Lines lines={shown} follows nameOf={shortName} />}
     </section>
   );
 }
 
 /** `app@shop/web-r7-2.0` → `web.2 r7` */
-function shortName(container: string | null): string | null {
-  const instance = parseInstance(container?.replace(/^.*\/|\.0$/g, '') ?? '');
+function shortName(container: string): string {
+  const instance = parseInstance(container.replace(/^.*\/|\.0$/g, ''));
   return instance === null ? container : `${instance.process}.${instance.index} r${instance.release}`;
 }

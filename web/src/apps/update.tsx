@@ -38,7 +38,7 @@ export function Update({ update: { release, outcome, steps, failure }, now }: { 
       </ol>
       {failure !== null && (
         <p class="trouble">
-          {failure.text}{' '}
+          {failure.text !== failed?.text && `${failure.text} `}
           {failure.container !== undefined && failure.host !== undefined && (
             <Link href={containerLogHref(failure.container, failure.host)}>Show its output</Link>
           )}

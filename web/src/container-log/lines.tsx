@@ -1,5 +1,5 @@
 import './container-log.css';
-import { useLayoutEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import type { LogLine, LogNote } from '../../../src/agent/logs/api.ts';
 
 export function Notes({ notes }: { notes: readonly LogNote[] }) {
@@ -17,7 +17,14 @@ export function Notes({ notes }: { notes: readonly LogNote[] }) {
 /** A scroll position this close to the end counts as the end. */
 const nearEndPx = 40;
 
-export function Lines({ lines, follows }: { lines: readonly LogLine[]; follows: boolean }) {
+interface Props {
+  readonly lines: readonly LogLine[];
+  readonly follows: boolean;
+  /** Shortens the names of instances. */
+  readonly nameOf?: (instance: string) => string;
+}
+
+export function Lines({ lines, follows, nameOf = String }: Props) {
   const box = useRef<HTMLElement>(null);
   const atEnd = useRef(true);
   useLayoutEffect(() => {
@@ -46,17 +53,28 @@ export function Lines({ lines, follows }: { lines: readonly LogLine[]; follows: 
           </tr>
         </thead>
         <tbody>
-          {lines.map(({ time, host, instance, text }, index) => (
-            <tr key={`${index}`}>
-              <td class="muted">{time === null ? '' : timeOf(time)}</td>
-              <td class="muted">{host}</td>
-              <td class="muted">{instance ?? ''}</td>
-              <td class="text">{plain(text)}</td>
-            </tr>
+          {lines.map((line) => (
+            <Row key={line} line={line} nameOf={nameOf} />
           ))}
         </tbody>
       </table>
     </section>
+  );
+}
+
+/** Each line is rendered once. Otherwise every new line of a full log would rewrite all rows. */
+function Row({ line, nameOf }: { line: LogLine; nameOf: (instance: string) => string }) {
+  const { time, host, instance, text } = line;
+  return useMemo(
+    () => (
+      <tr>
+        <td class="muted">{time === null ? '' : timeOf(time)}</td>
+        <td class="muted">{host}</td>
+        <td class="muted">{instance === null ? '' : nameOf(instance)}</td>
+        <td class="text">{plain(text)}</td>
+      </tr>
+    ),
+    [line],
   );
 }
 
