@@ -194,7 +194,9 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     await inspect('failed');
     await page.getByRole('link', { name: 'Show its output' }).click();
     await shows(section('Lines'), /-r3-/);
-    expect(watched.complaints).toEqual([]);
+    // Chromium ignores this header without TLS. The 401 is that of the login page.
+    const complaints = watched.complaints.filter((text) => !text.includes('Cross-Origin-Opener-Policy'));
+    expect(complaints).toEqual([expect.stringContaining('401')]);
   });
 
   it('says so if there is no such app', async () => {
