@@ -21,7 +21,8 @@ export function Jobs({ jobs, now }: { jobs: readonly JobView[]; now: number }) {
 }
 
 export function NextRun({ job, now }: { job: JobView; now: number }) {
-  return job.running ? <b>running now</b> : <Moment ms={job.next} now={now} />;
+  if (job.running) return <b>running now</b>;
+  return job.next !== null && job.next <= now + 1000 ? <span>due</span> : <Moment ms={job.next} now={now} />;
 }
 
 export function LastRun({ job: { last }, now }: { job: JobView; now: number }) {
