@@ -118,7 +118,7 @@ describe.skipIf(noCluster)('on three hosts', () => {
     cluster = new DeployCluster(3);
     return cluster.start();
   }, slow.timeout);
-  afterAll(() => cluster?.stop());
+  afterAll(() => cluster?.stop(), slow.timeout);
 
   describe('a lithos image', () => {
     const manifest = 'memory: 16Mi\nsecrets: [KEY]\nupdate: {watch: 0s}\n';
@@ -255,7 +255,7 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
         app,
         file: 'notes.py',
         damage,
-        complaint: /python\/prepare.*"missing" does not exist/s,
+        complaint: /"missing" does not exist.*r3 was not deployed/s,
       });
       await expectPage(app, '- Migrated\n- Buy milk');
       expect(await containersOf(app, 'db')).toEqual(database);

@@ -71,7 +71,9 @@ export class UpdatePrinter {
       return missing.length === 0 ? exits.fine : exits.partly;
     }
     const verdict = `r${release} was not deployed`;
-    if (failure?.container !== undefined) {
+    const isLogPrinted = this.#prepareLog.lines > 0 && failure?.container === this.#prepare?.container;
+    if (isLogPrinted) end(`${verdict}: prepare has failed. Its output is above.`);
+    else if (failure?.container !== undefined) {
       await this.#printFailure(verdict, { ...failure, container: failure.container });
       end(`All of it:  stellwerk logs ${app} --release r${release}`);
     } else if (successor !== null) end(`${verdict}: r${successor.release} by ${successor.by} has replaced it.`);
