@@ -13,6 +13,7 @@
 #include <charconv>
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/socket.h>
 #include <signal.h>
 
 namespace stellwerk::knot {
@@ -305,6 +306,15 @@ private:
       pollfd waiting = {.fd = client_.fd(), .events = POLLOUT, .revents = 0};
       poll(&waiting, 1, static_cast<int>(until - now));
       client_.flush();
+    }
+    // The client closes first. Otherwise a late acknowledgement fails with EPIPE, and it drops the unread exit status.
+    shutdown(client_.fd(), SHUT_WR);
+    for (std::uint64_t now = steadyMs(); client_.isOpen() && now < until; now = steadyMs()) {
+      pollfd waiting = {.fd = client_.fd(), .events = POLLIN, .revents = 0};
+      poll(&waiting, 1, static_cast<int>(until - now));
+      client_.receive();
+      while (client_.next()) {
+      }
     }
   }
 
