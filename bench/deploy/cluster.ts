@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -60,9 +60,12 @@ export class DeployCluster {
   readonly home = join(this.dir, 'home');
   readonly #commands: ChildProcess[] = [];
   readonly #loads: Load[] = [];
+  readonly #isInMemory: boolean;
 
   /** Creates the network. Call `stop` even if `start` fails. */
-  constructor(hosts = 3) {
+  constructor(hosts = 3, storage: 'disk' | 'memory' = 'disk') {
+    this.#isInMemory = storage === 'memory';
+    if (this.#isInMemory) execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', this.dir]);
     chmodSync(this.dir, 0o755);
     this.network = new Network(hosts);
     this.hosts = Array.from({ length: hosts }, (_, index) => new Host(index + 1, this));
@@ -173,6 +176,7 @@ export class DeployCluster {
     await Promise.all(this.#loads.map((load) => load.stop()));
     await Promise.all(this.hosts.map((host) => host.switchOff()));
     this.network.remove();
+    if (this.#isInMemory && process.env.KEEP_NODES === undefined) execFileSync('umount', ['-l', this.dir]);
     if (process.env.KEEP_NODES === undefined) rmSync(this.dir, { recursive: true, force: true });
     const hierarchies = findHierarchies(
       readFileSync('/proc/self/mountinfo', 'utf8'),

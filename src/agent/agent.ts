@@ -48,7 +48,7 @@ import { restartRoutes } from './restart-routes.ts';
 import { agentRoutes } from './routes.ts';
 import { startSync } from './sync-part.ts';
 import { peopleOf } from './token-holders.ts';
-import { treeOf } from './tree.ts';
+import { directSwitch, treeOf } from './tree.ts';
 import { verwalterMetrics } from './verwalter-metrics.ts';
 
 /** Half of the page's period: a node that answers later is shown as not reachable. */
@@ -140,6 +140,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     recordKeep: options.recordKeep,
     strictSchedule: options.strictSchedule,
     strictScheduler: options.strictScheduler,
+    directSwitch: options.useSudo ? undefined : directSwitch(options.lithosMaster),
     lithosSwitch: [
       process.execPath,
       join(packageRoot(), 'bin', 'stellwerk.js'),

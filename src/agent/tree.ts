@@ -1,3 +1,6 @@
+import { patternOf } from '../lithos/config/pattern.ts';
+import { switchConfig } from '../lithos/switch.ts';
+import type { DirectSwitch } from '../verwalter/render/role-job.ts';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatProblem } from '../config/problem.ts';
@@ -54,5 +57,22 @@ export function treeOf(masterFile: string): TreeAccess {
     },
     restart: async (name, by) => client().restart(name, by),
     exec: async (name, by) => client().exec(name, by),
+  };
+}
+
+/**
+ * Starting `lithos switch` would be the slowest part of each step of a deployment. For a sandbox of a pattern it checks
+ * only that sandbox, which is short enough for the control loop.
+ */
+export function directSwitch(master: string): DirectSwitch {
+  return async (sandbox, file) => {
+    if (patternOf(sandbox) === null) return null;
+    const parts: string[] = [];
+    const stream = { write: (text: string) => parts.push(text) };
+    const code = await switchConfig(
+      { sandbox, file, master, verbose: false, plan: false },
+      { stdout: stream, stderr: stream },
+    );
+    return { ok: code === 0, problem: code === 0 ? '' : 'refused', output: parts.join('') };
   };
 }

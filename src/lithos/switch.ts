@@ -20,29 +20,31 @@ export interface SwitchOptions {
   readonly plan: boolean;
 }
 
+type Output = Readonly<Record<'stdout' | 'stderr', { write(text: string): unknown }>>;
+
 /** Exit code 0: the new config is in place; 1: nothing was changed. */
-export async function switchConfig(options: SwitchOptions): Promise<number> {
+export async function switchConfig(options: SwitchOptions, output: Output = process): Promise<number> {
   const { sandbox, file, master: masterFile, verbose } = options;
   const { problems, warnings } = checkAll(masterFile, { alternate: { sandbox, file: resolve(file) } });
   if (problems.length > 0) {
-    for (const problem of problems) process.stderr.write(`${formatProblem(problem)}\n`);
-    process.stderr.write(`lithos switch: nothing was changed\n`);
+    for (const problem of problems) output.stderr.write(`${formatProblem(problem)}\n`);
+    output.stderr.write(`lithos switch: nothing was changed\n`);
     return 1;
   }
   const only = patternOf(sandbox) === null ? undefined : sandbox;
-  if (only !== undefined) for (const each of warnings) process.stderr.write(`warning: ${formatProblem(each)}\n`);
+  if (only !== undefined) for (const each of warnings) output.stderr.write(`warning: ${formatProblem(each)}\n`);
   const loaded = loadMaster(resolve(masterFile));
   if (loaded.kind === 'refused') return 1;
-  if (options.plan) return tellPlan(loaded.master, sandbox, resolve(file));
+  if (options.plan) return tellPlan(loaded.master, sandbox, resolve(file), output);
   const target = targetOf(loaded.master, sandbox);
   if (target === null) return 1;
   try {
     replaceDurably(file, target, sandbox);
   } catch (error) {
-    process.stderr.write(`lithos switch: ${error instanceof Error ? error.message : String(error)}\n`);
+    output.stderr.write(`lithos switch: ${error instanceof Error ? error.message : String(error)}\n`);
     return 1;
   }
-  return tell(loaded.master, verbose, only);
+  return tell(loaded.master, verbose, only, output);
 }
 
 function targetOf(master: MasterConfig, sandbox: string): string | null {
@@ -57,7 +59,7 @@ function replaceDurably(file: string, target: string, sandbox: string): void {
 }
 
 /** Compares with the tree's current desired state. If no tree runs, all instances count as new. */
-async function tellPlan(master: MasterConfig, sandbox: string, file: string): Promise<number> {
+async function tellPlan(master: MasterConfig, sandbox: string, file: string, output: Output): Promise<number> {
   const { instances } = loadOneSandbox(master, sandbox, {
     starter: treeStarter(master),
     alternate: { sandbox, file },
@@ -70,7 +72,7 @@ async function tellPlan(master: MasterConfig, sandbox: string, file: string): Pr
       wanted.filter(({ name }) => name.startsWith(`${sandbox}/`)).map((each) => [each.name, each.instanceJson]),
     );
   } catch (error) {
-    process.stderr.write(`warning: ${error instanceof Error ? error.message : String(error)}\n`);
+    output.stderr.write(`warning: ${error instanceof Error ? error.message : String(error)}\n`);
   }
   const names = [...new Set([...now.keys(), ...next.keys()])].sort();
   let changes = 0;
@@ -78,20 +80,20 @@ async function tellPlan(master: MasterConfig, sandbox: string, file: string): Pr
     const [before, after] = [now.get(name), next.get(name)];
     if (before === after) continue;
     changes += 1;
-    process.stdout.write(`${before === undefined ? 'start  ' : after === undefined ? 'stop   ' : 'replace'} ${name}\n`);
+    output.stdout.write(`${before === undefined ? 'start  ' : after === undefined ? 'stop   ' : 'replace'} ${name}\n`);
   }
-  process.stdout.write(`${changes} of ${names.length} instances would change\n`);
+  output.stdout.write(`${changes} of ${names.length} instances would change\n`);
   return 0;
 }
 
 /** A missing tree is only a warning, because the tree reads the file when it starts. */
-async function tell(master: MasterConfig, verbose: boolean, only: string | undefined): Promise<number> {
+async function tell(master: MasterConfig, verbose: boolean, only: string | undefined, output: Output): Promise<number> {
   try {
     const { changed } = await treeClient(join(master.runtimeDir, 'tree.sock')).reload(only);
-    process.stdout.write(`${changed.length} instance${changed.length === 1 ? '' : 's'} changed\n`);
-    if (verbose) for (const name of changed) process.stdout.write(`  ${name}\n`);
+    output.stdout.write(`${changed.length} instance${changed.length === 1 ? '' : 's'} changed\n`);
+    if (verbose) for (const name of changed) output.stdout.write(`  ${name}\n`);
   } catch (error) {
-    process.stderr.write(`warning: ${error instanceof Error ? error.message : String(error)}\n`);
+    output.stderr.write(`warning: ${error instanceof Error ? error.message : String(error)}\n`);
   }
   return 0;
 }

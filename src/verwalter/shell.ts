@@ -104,6 +104,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
     storageDir,
     logDir,
     lithosSwitch: options.lithosSwitch,
+    directSwitch: options.directSwitch,
     logKeep: options.logKeep ?? defaultLogKeep,
     ...(options.dryRun === undefined ? {} : { dryRun: options.dryRun }),
     ...(options.useSudo === undefined ? {} : { useSudo: options.useSudo }),

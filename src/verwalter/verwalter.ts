@@ -1,3 +1,4 @@
+import type { DirectSwitch } from './render/role-job.ts';
 import type { ActionRequest, DeskReply } from './actions/action-desk.ts';
 import type { Json, JsonObject } from './canonical.ts';
 import type { QueuedAction, State } from './decide/state.ts';
@@ -31,6 +32,7 @@ export interface VerwalterOptions {
   readonly version: string;
   /** [node, stellwerk.js, 'lithos', 'switch', '--master', FILE]. SANDBOX and FILE are appended. */
   readonly lithosSwitch: readonly [string, ...string[]];
+  readonly directSwitch?: DirectSwitch | undefined;
   readonly roundIntervalMs?: number;
   readonly schedulerLimits?: SchedulerLimits;
   /** The scheduler may not write to globals. */

@@ -1,5 +1,6 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { freemem } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clusterObstacle, DeployCluster } from '../../bench/deploy/cluster.ts';
@@ -115,7 +116,8 @@ async function changeBreakAndRollBack({ app, file, options = [], damage, code = 
 
 describe.skipIf(noCluster)('on three hosts', () => {
   beforeAll(() => {
-    cluster = new DeployCluster(3);
+    // Deleting twelve copies of Debian from a disk can take minutes.
+    cluster = new DeployCluster(3, freemem() > 16 * 2 ** 30 ? 'memory' : 'disk');
     return cluster.start();
   }, slow.timeout);
   afterAll(() => cluster?.stop(), slow.timeout);

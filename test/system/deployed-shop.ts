@@ -22,7 +22,6 @@ export function deployedShop(options: StartOptions = {}) {
     async deploy(sample: SampleOptions, code = 0, app = 'shop') {
       const ended = await shop.start(sample, app);
       expect(ended.code, ended.output).toBe(code);
-      if (process.env.SHOW) console.log(ended.output);
       return ended.output;
     },
     async instances(process = 'web') {

@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseJson } from '../canonical.ts';
 import { replaceDurably } from './file-journal.ts';
@@ -25,7 +25,9 @@ export function saveRecords(storageDir: string, records: Iterable<RoleRecord>): 
     const stored = [...records]
       .filter((record) => record.touched)
       .map(({ role, template, variables }) => ({ role, template, variables }));
-    replaceDurably(fileOf(storageDir), Buffer.from(JSON.stringify(stored)), 0o600);
+    const [file, bytes] = [fileOf(storageDir), Buffer.from(JSON.stringify(stored))];
+    // Most schedules change no role of this node, and the control loop would wait for the disk.
+    if (!existsSync(file) || !readFileSync(file).equals(bytes)) replaceDurably(file, bytes, 0o600);
     return null;
   } catch (error) {
     return (error as Error).message;

@@ -14,7 +14,7 @@ import { expand, innerCommands, type RenderCommand } from './render-command.ts';
 import { loadRecords, saveRecords } from './render-records.ts';
 import { initialRenderState, type RenderEffect, type RenderEvent, type RenderResult } from './render-state.ts';
 import { renderStep } from './render-step.ts';
-import type { RoleTools } from './role-job.ts';
+import type { DirectSwitch, RoleTools } from './role-job.ts';
 import { runRole } from './run-role.ts';
 import { type RenderSandbox, readSandbox } from './sandbox.ts';
 import { readTemplateTree, type TemplateTree } from './template-tree.ts';
@@ -26,6 +26,7 @@ export interface RendererOptions {
   readonly storageDir: string;
   readonly logDir: string;
   readonly lithosSwitch: readonly [string, ...string[]];
+  readonly directSwitch?: DirectSwitch | undefined;
   readonly machine: (role: string) => JsonObject;
   readonly logKeep: LogKeep;
   /** Render templates and log the commands, but write, run and persist nothing. */
@@ -83,6 +84,7 @@ export interface Renderer {
   stop(): Promise<void>;
 }
 
+const mostTrees = 32;
 const keptLogLines = 1000;
 const idAlphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 const deploymentIdLength = 24;
@@ -105,6 +107,8 @@ export function startRenderer(options: RendererOptions): Renderer {
   const logs = renderLogs(options, () => state.deploymentId);
   /** Render the same templates that were last fingerprinted. */
   let tree: TemplateTree | null = null;
+  /** By folder, because compiling costs far more than reading. */
+  const trees = new Map<string, TemplateTree>();
   const sandboxes = new Map<string, readonly string[]>();
   let underWay: Promise<void> = Promise.resolve();
   let retryTimer: NodeJS.Timeout | undefined;
@@ -135,7 +139,10 @@ export function startRenderer(options: RendererOptions): Renderer {
   const look = (plan: PlannedRole, schedule: Schedule): void => {
     const machine = options.machine(plan.role);
     try {
-      tree = readTemplateTree(templateFolder(options.configDir, plan.template));
+      const folder = templateFolder(options.configDir, plan.template);
+      tree = readTemplateTree(folder, trees.get(folder));
+      if (trees.size >= mostTrees && !trees.has(folder)) trees.clear();
+      trees.set(folder, tree);
       sandboxes.set(plan.role, sandboxesIn(tree, { role: plan.role, node: options.hostname }));
       const content = tree.usesFullSchedule ? `${tree.hash} ${schedule.hash}` : tree.hash;
       dispatch({ kind: 'looked', fingerprint: fingerprintOf(plan, content, machine), error: null });
@@ -337,6 +344,7 @@ async function renderPlan(
     configDir,
     storageDir,
     lithosSwitch,
+    directSwitch: options.directSwitch,
     sandbox,
     signal,
     redact,

@@ -1,3 +1,4 @@
+import type { CommandResult } from './process.ts';
 import type { JsonObject } from '../canonical.ts';
 import type { RenderSandbox } from './sandbox.ts';
 import type { TemplateTree } from './template-tree.ts';
@@ -14,6 +15,9 @@ export interface RoleJob {
   readonly tree: TemplateTree;
 }
 
+/** Does the work of `lithosSwitch` in this process. Null: not for this sandbox. */
+export type DirectSwitch = (sandbox: string, file: string) => Promise<CommandResult | null>;
+
 export interface RoleTools {
   readonly configDir: string;
   /** Mode 0700, because rendered files may contain secrets. */
@@ -22,6 +26,7 @@ export interface RoleTools {
   readonly storageDir: string;
   /** Command that validates and installs a lithos process config. SANDBOX and FILE are appended. */
   readonly lithosSwitch: readonly [string, ...string[]];
+  readonly directSwitch?: DirectSwitch | undefined;
   /** Start programs as root through sudo(8), unless we are already root. */
   readonly useSudo: boolean;
   readonly sandbox: RenderSandbox;

@@ -1,5 +1,5 @@
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, statSync } from 'node:fs';
-import { basename, dirname, isAbsolute, join, normalize, relative } from 'node:path';
+import { basename, dirname, isAbsolute, join, normalize, relative, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { accountOf, groupOf } from './account.ts';
 import { asRoot, sudo } from './as-root.ts';
@@ -277,7 +277,9 @@ async function switchLithos(sandbox: string, src: string, run: Run): Promise<Fai
   const { tools } = run;
   if (!sandboxPattern.test(sandbox)) return { code: 20, error: `!Lithos ${sandbox}: not the name of a sandbox` };
   const kept = keptProcessConfig(sandbox, tools);
-  const result = await start([...lithosProgram(tools), sandbox, src], run, { asUser: false });
+  const direct = await tools.directSwitch?.(sandbox, resolve(tools.configDir, src));
+  if (direct) tools.log(`!Lithos ${sandbox}: ${direct.output.trimEnd()}`);
+  const result = direct ?? (await start([...lithosProgram(tools), sandbox, src], run, { asUser: false }));
   if (!result.ok) return { code: 20, error: `!Lithos ${sandbox}: ${result.problem}${refusalOf(result)}` };
   if (!run.switched.has(sandbox)) run.switched.set(sandbox, readIfThere(kept));
   try {

@@ -21,8 +21,8 @@ export interface TemplateTree {
 const maxTemplateBytes = 4 * 1024 * 1024;
 const maxDepth = 16;
 
-/** Throws FileError or TemplateError. Runs no commands. */
-export function readTemplateTree(folder: string): TemplateTree {
+/** Throws FileError or TemplateError. Runs no commands. Returns `last` if the files have not changed. */
+export function readTemplateTree(folder: string, last?: TemplateTree): TemplateTree {
   const sources: Record<string, string> = {};
   const renders: { path: string; text: string }[] = [];
   const everything: [string, string][] = [];
@@ -57,6 +57,8 @@ export function readTemplateTree(folder: string): TemplateTree {
     if (error instanceof FileError) throw error;
     throw new FileError({ file: folder, line: 0, text: (error as Error).message });
   }
+  const hash = hashText(JSON.stringify(everything));
+  if (hash === last?.hash) return last;
   const renderFiles = renders.map(({ path, text }) => {
     const file = join(folder, path);
     const parsed = parseRenderFile(file, text);
@@ -76,6 +78,6 @@ export function readTemplateTree(folder: string): TemplateTree {
     templates: compileTemplates(sources),
     renderFiles,
     usesFullSchedule: Object.values(sources).some((text) => text.includes('full_schedule')),
-    hash: hashText(JSON.stringify(everything)),
+    hash,
   };
 }
