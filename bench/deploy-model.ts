@@ -1,20 +1,19 @@
 import type { AppFacts, InstanceFacts, RequestCounts } from '../src/deploy/host/facts.ts';
-import type { Release, ReleaseProcess } from '../src/deploy/release.ts';
+import type { Program, Release, ReleaseProcess } from '../src/deploy/release.ts';
 import { type AppsState, appsOf, appsStateOf } from '../src/deploy/state.ts';
 import type { JsonObject } from '../src/verwalter/canonical.ts';
 import { runInput } from '../src/verwalter/round/round.ts';
 import { runScheduler } from '../src/verwalter/scheduler/engine.ts';
 import { includedScheduler } from '../src/verwalter/scheduler/library.ts';
 
+export function programOf(image: string): Program {
+  return { image, config: '/config/web.yaml', memory: 2 ** 29, cpu: 0.1, reaches: [], labels: {} };
+}
+
 export function processOf(image: string, more: Partial<ReleaseProcess> = {}): ReleaseProcess {
   const update = { watchMs: 10_000, readyWithinMs: 60_000, drainMs: 30_000, order: 'start-first' } as const;
   return {
-    image,
-    config: '/config/web.yaml',
-    memory: 2 ** 29,
-    cpu: 0.1,
-    reaches: [],
-    labels: {},
+    ...programOf(image),
     port: 'find',
     check: '/',
     volumes: [],

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { processOf, releaseOf } from '../../bench/deploy-model.ts';
+import { programOf, releaseOf } from '../../bench/deploy-model.ts';
 import { checkConfigDir } from '../../src/verwalter/configuration/check.ts';
 import { writeDefaults } from '../../src/verwalter/configuration/defaults.ts';
 import { readSources } from '../../src/verwalter/scheduler/sources.ts';
@@ -209,7 +209,7 @@ describe('the included scheduler', { timeout: 120_000 }, () => {
           else if (each === 'plain') await shop.round(shop.upload(releaseOf(id)));
           else
             await shop.round(
-              shop.upload(withDb(id, { prepare: processOf(id), shell: processOf(id) }, `pg${index % 2}`)),
+              shop.upload(withDb(id, { prepare: programOf(id), shell: programOf(id) }, `pg${index % 2}`)),
             );
           await shop.round();
           expect(new Set(shop.hostsOf('db')).size).toBe(shop.hostsOf('db').length);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { processOf, releaseOf } from '../../bench/deploy-model.ts';
+import { programOf, releaseOf } from '../../bench/deploy-model.ts';
 import { result } from '../verwalter/in-sandbox.ts';
 import { ready, shopWith } from './scheduled.ts';
 
@@ -27,7 +27,7 @@ describe('cron', () => {
 });
 
 async function withJob(at: string) {
-  const shop = await shopWith(releaseOf('a', { jobs: { report: { ...processOf('a'), at } }, shell: processOf('a') }));
+  const shop = await shopWith(releaseOf('a', { jobs: { report: { ...programOf('a'), at } }, shell: programOf('a') }));
   const job = { starts: new Set<string>(), ok: true as boolean | null };
   shop.behave = (_, name) => {
     if (!name.includes('report')) return ready;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { processOf, releaseOf } from '../../bench/deploy-model.ts';
+import { processOf, programOf, releaseOf } from '../../bench/deploy-model.ts';
 import { keepLists } from '../../src/deploy/host/images.ts';
 import type { JsonObject } from '../../src/verwalter/canonical.ts';
 import { ready, Shop, shopWith, web, withDb } from './scheduled.ts';
@@ -53,11 +53,11 @@ describe('an update', { timeout: 60_000 }, () => {
     const shop = new Shop(3);
     shop.behave = (image, name) =>
       name.includes('prepare') ? { result: { ok: image !== 'c', text: 'ended' } } : ready;
-    await shop.deploy(withDb('a', { prepare: processOf('a') }));
+    await shop.deploy(withDb('a', { prepare: programOf('a') }));
     expect([...new Set(shop.history.flat())]).toEqual(['db-r1', 'prepare-r1', 'web-r1']);
-    await shop.deploy(withDb('b', { prepare: processOf('b') }));
+    await shop.deploy(withDb('b', { prepare: programOf('b') }));
     expect(shop.running()).toEqual(['db-r1', 'web-r2', 'web-r2']);
-    expect(await shop.deploy(withDb('c', { prepare: processOf('c') }))).toMatchObject({ outcome: 'failed' });
+    expect(await shop.deploy(withDb('c', { prepare: programOf('c') }))).toMatchObject({ outcome: 'failed' });
     expect(shop.history.flat()).not.toContain('web-r3');
     expect(await shop.press('rollback')).toMatchObject({ release: 1, note: expect.stringContaining('not undone') });
   });
@@ -77,6 +77,27 @@ describe('an update', { timeout: 60_000 }, () => {
     shop.behave = (image) => (image === 'b' ? {} : ready);
     expect(await shop.deploy(withDb('b', {}, 'pg2'))).toMatchObject({ outcome: 'failed' });
     for (const each of shop.history) expect(each).toContain('db-r1');
+  });
+
+  it('waits for the end of an instance with a volume whose host was lost meanwhile', async () => {
+    const shop = await shopWith(withDb('a'));
+    shop.leader = 'h2';
+    await shop.press('restart', { process: 'db' });
+    shop.host('h1').isDead = true;
+    await shop.settle();
+    shop.host('h1').isDead = false;
+    shop.history = [];
+    await shop.settle();
+    expect(shop.history.some((each) => !each.includes('db-r1'))).toBe(true);
+    expect(shop.hostsOf('db')).toEqual(['h1']);
+  });
+
+  it('refuses a job that would make later rounds fail', async () => {
+    const shop = new Shop(1);
+    const report = { ...programOf('a'), at: '@daily', volumes: 5 };
+    expect(await shop.round(shop.upload(releaseOf('a', { jobs: { report } })))).toEqual([
+      { error: 'The release is invalid at "jobs.report.volumes".' },
+    ]);
   });
 
   it('replaces one instance at a time on full hosts', async () => {

@@ -26,7 +26,7 @@ end
 local function kept_release(round, app, number)
   local release = releases.find(app, number)
   local spec = release and (releases.spec(app, number) or releases.file(round, app.name, release.id))
-  if spec then return spec end
+  if spec and not shape.problem(spec) then return spec end
   local kept = func.map(func.filter(app.releases, function(each) return each.served end), function(each) return 'r' .. each.number end)
   return nil, refusal('%s has no release r%s. It has: %s.', app.name, tostring(number), kept[1] and table.concat(kept, ', ') or 'none')
 end

@@ -64,7 +64,9 @@ function instances.observe(round, app)
     local reported, is_gone = host.facts and host.facts.instances, false
     instance.lost = not host.alive and (instance.lost or round.now) or nil
     if instance.lost then
-      instance.ready, is_gone = nil, instance.leaving
+      -- It may still use its volume when the host returns, and its successor must wait for that.
+      local has_volume = not app.removing and place.home(app, instances.program(app, instance)) == host.name
+      instance.ready, is_gone = nil, instance.leaving and not has_volume
     elseif reported then
       local facts = reported[app.name .. '/' .. name]
       is_gone = not facts and instance.stopping and host.facts.applied.roles >= instance.stopping.serial

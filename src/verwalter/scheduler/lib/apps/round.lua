@@ -59,7 +59,7 @@ function rounds.begin(input)
     local known = before[name]
     host.stopped = host.drained and known and known.stopped
     -- A host that has not reported to this leader keeps its router.
-    if host.facts or known then
+    if host.facts or known and not host.has_reported then
       local facts = host.facts or known
       state.hosts[name], count = { address = facts.address, router = facts.router, stopped = host.stopped }, count + 1
     end
