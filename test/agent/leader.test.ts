@@ -59,7 +59,8 @@ function cluster(leader: Leader) {
         : leader === name
           ? { role: 'leader', epoch: 1 }
           : { role: 'follower', epoch: 1, leaderId: leader, schedule: null };
-    const verwalter: Pick<Verwalter, 'act' | 'actionState' | 'decideHeld'> = {
+    const verwalter: Pick<Verwalter, 'schedule' | 'act' | 'actionState' | 'decideHeld'> = {
+      schedule: () => null,
       async act({ value, wait, deadlineMs, sender, idempotencyKey }) {
         if (leadership.role === 'follower') return { leader: addrs[leadership.leaderId as Name] };
         if (leadership.role === 'none') return { status: 503, value: { error: 'no leader' } };
