@@ -1,5 +1,14 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { freemem } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -51,6 +60,7 @@ async function copy(app: string, ...containers: readonly string[]): Promise<void
   const filter = (file: string): boolean => basename(file) !== '.vagga';
   cpSync(join(packageRoot(), 'examples/deploy', app), path(app), { recursive: true, filter });
   if (containers.length === 0) return;
+  mkdirSync(join(cluster.dir, 'cache'), { recursive: true });
   const env = { VAGGA_SETTINGS: `cache-dir: ${join(cluster.dir, 'cache')}`, ...process.env };
   const words = [...stellwerk.slice(1), 'vagga', '_build', ...containers];
   // One at a time, so that all share the layer of Debian.
