@@ -1,12 +1,12 @@
-import { patternOf } from '../lithos/config/pattern.ts';
-import { switchConfig } from '../lithos/switch.ts';
-import type { DirectSwitch } from '../verwalter/render/role-job.ts';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatProblem } from '../config/problem.ts';
 import { TreeBusy, type TreeClient, treeClient } from '../lithos/client.ts';
 import { loadMaster } from '../lithos/config/master.ts';
+import { patternOf } from '../lithos/config/pattern.ts';
 import type { TreeStatus } from '../lithos/status.ts';
+import { switchConfig } from '../lithos/switch.ts';
+import type { DirectSwitch } from '../verwalter/render/role-job.ts';
 
 /** The tree of this host, as far as an agent uses it. */
 export type HostTree = Pick<TreeClient, 'status' | 'restart' | 'exec'>;

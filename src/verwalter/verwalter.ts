@@ -1,4 +1,3 @@
-import type { DirectSwitch } from './render/role-job.ts';
 import type { ActionRequest, DeskReply } from './actions/action-desk.ts';
 import type { Json, JsonObject } from './canonical.ts';
 import type { QueuedAction, State } from './decide/state.ts';
@@ -6,6 +5,7 @@ import type { LogKeep } from './log/retention.ts';
 import type { Leadership, MetricSource, PeerHttp, Peers, ScheduleStamp } from './ports.ts';
 import type { RecordKeep } from './recording/record-keep.ts';
 import type { RoleStatus } from './render/renderer.ts';
+import type { DirectSwitch } from './render/role-job.ts';
 import type { Counts } from './round/counts.ts';
 import type { RoundSummary } from './round/round.ts';
 import type { Schedule } from './schedule/schedule.ts';

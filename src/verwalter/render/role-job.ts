@@ -1,5 +1,5 @@
-import type { CommandResult } from './process.ts';
 import type { JsonObject } from '../canonical.ts';
+import type { CommandResult } from './process.ts';
 import type { RenderSandbox } from './sandbox.ts';
 import type { TemplateTree } from './template-tree.ts';
 
