@@ -33,4 +33,12 @@ inline std::vector<std::string> stringsOf(const Napi::Value& value) {
   return strings;
 }
 
+inline std::vector<int> integersOf(const Napi::Array& list) {
+  std::vector<int> integers;
+  for (std::uint32_t index = 0; index < list.Length(); index++) {
+    integers.push_back(list.Get(index).ToNumber().Int32Value());
+  }
+  return integers;
+}
+
 } // namespace stellwerk

@@ -102,11 +102,7 @@ Napi::Value notifyWithFds(const Napi::CallbackInfo& info) {
   }
   const std::string path = info[0].As<Napi::String>().Utf8Value();
   std::string text = info[1].As<Napi::String>().Utf8Value();
-  std::vector<int> fds;
-  const auto list = info[2].As<Napi::Array>();
-  for (std::uint32_t index = 0; index < list.Length(); index++) {
-    fds.push_back(list.Get(index).ToNumber().Int32Value());
-  }
+  const std::vector<int> fds = integersOf(info[2].As<Napi::Array>());
 
   sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = {}};
   if (path.empty() || path.size() >= sizeof address.sun_path) {

@@ -5,6 +5,7 @@
 #include "container/listening.hpp"
 #include "container/replace.hpp"
 #include "container/sockets.hpp"
+#include "container/spawn.hpp"
 
 #include <cmath>
 #include <fcntl.h>
@@ -131,6 +132,21 @@ Napi::Value makeFolder(const Napi::CallbackInfo& info) {
   return done ? Napi::Boolean::New(info.Env(), true) : wrapFailure(info.Env(), done.failure());
 }
 
+Napi::Value spawnProgram(const Napi::CallbackInfo& info) {
+  std::vector<std::string> words = stringsOf(info[0]);
+  if (words.empty() || !info[1].IsArray()) {
+    return refuse(info, "spawnDetached: expected words, fds");
+  }
+  auto spawned = spawnDetached(std::move(words), integersOf(info[1].As<Napi::Array>()));
+  if (!spawned) {
+    return wrapFailure(info.Env(), spawned.failure());
+  }
+  auto object = Napi::Object::New(info.Env());
+  object.Set("pid", spawned.value().pid);
+  object.Set("pidfd", spawned.value().pidfd.release());
+  return object;
+}
+
 } // namespace
 
 void exportTreeCalls(Napi::Env env, Napi::Object exports) {
@@ -140,7 +156,7 @@ void exportTreeCalls(Napi::Env env, Napi::Object exports) {
   } table[] = {{"listen", listenOn},       {"ownSockets", ownSockets},   {"takeSockets", takeSockets},
                {"replaceImage", replace},  {"replaceOnCrash", onCrash},  {"keepFd", keepFd},
                {"unblockSignals", unblock}, {"reap", reap},             {"openSyslog", openLog},      {"syslog", writeLog},
-               {"makeFolder", makeFolder}};
+               {"makeFolder", makeFolder}, {"spawnDetached", spawnProgram}};
   for (const auto& row : table) {
     exports.Set(row.name, Napi::Function::New(env, row.call));
   }

@@ -1,4 +1,3 @@
-import { spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { containerAddon, isFailure, type ListeningSocket } from '../native/container.ts';
 import { nativeFile } from '../native/load.ts';
@@ -42,19 +41,9 @@ export function startKnot(
 ): Spawned {
   const messages = openSync(messagesFile, 'a', 0o640);
   try {
-    const child = spawn(knotProgram(), ['--plan', plan], {
-      detached: true,
-      stdio: ['ignore', messages, messages, ...fds],
-      env: {},
-      cwd: '/',
-    });
-    // The error event arrives too late to be returned, but would crash this process without a listener.
-    child.on('error', () => {});
-    const { pid } = child;
-    if (pid === undefined)
-      return { kind: 'failed', message: `${knotProgram()}: cannot be spawned (processes or files at their limit?)` };
-    child.once('exit', (exitCode) => ended(exitCode));
-    return { kind: 'spawned', knot: { pid, signal: (name) => child.kill(name) } };
+    const child = containerAddon().spawnDetached([knotProgram(), '--plan', plan], [messages, messages, ...fds]);
+    if (isFailure(child)) return { kind: 'failed', message: child.message };
+    return { kind: 'spawned', knot: watchKnot(child.pid, child.pidfd, ended) };
   } finally {
     closeSync(messages);
   }
@@ -76,16 +65,16 @@ export function adoptKnot(
     addon.closeFd(pidfd);
     return null;
   }
-  void addon.waitPidfd(pidfd).then(() => {
-    addon.closeFd(pidfd);
-    ended();
-  });
   const sockets = addon.takeSockets(pid, pidfd);
-  const knot: Knot = {
-    pid,
-    signal(name) {
-      addon.pidfdSendSignal(pidfd, signalNumbers[name]);
-    },
-  };
-  return { knot, sockets: isFailure(sockets) ? [] : sockets };
+  return { knot: watchKnot(pid, pidfd, ended), sockets: isFailure(sockets) ? [] : sockets };
+}
+
+/** Takes ownership of the pidfd. */
+function watchKnot(pid: number, pidfd: number, ended: (exitCode: number | null) => void): Knot {
+  const addon = containerAddon();
+  void addon.waitPidfd(pidfd).then(({ exitCode }) => {
+    addon.closeFd(pidfd);
+    ended(exitCode);
+  });
+  return { pid, signal: (name) => void addon.pidfdSendSignal(pidfd, signalNumbers[name]) };
 }

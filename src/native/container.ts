@@ -242,6 +242,11 @@ export interface ContainerAddon {
    * Resolves when the process behind the pidfd has ended. Both fields are null if it was not a child of this process.
    */
   waitPidfd(pidfd: number): Promise<ExitStatus>;
+  /** Starts a program of the host in a new session. `fds` become its descriptors from 1 on (container/spawn.hpp). */
+  spawnDetached(
+    words: readonly string[],
+    fds: readonly number[],
+  ): { readonly pid: number; readonly pidfd: number } | NativeFailure;
   pidfdOpen(pid: number): number | NativeFailure;
   pidfdSendSignal(pidfd: number, signal: number): true | NativeFailure;
   closeFd(fd: number): void;
