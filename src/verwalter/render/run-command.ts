@@ -277,9 +277,7 @@ async function switchLithos(sandbox: string, src: string, run: Run): Promise<Fai
   const { tools } = run;
   if (!sandboxPattern.test(sandbox)) return { code: 20, error: `!Lithos ${sandbox}: not the name of a sandbox` };
   const kept = keptProcessConfig(sandbox, tools);
-  const direct = await tools.directSwitch?.(sandbox, resolve(tools.configDir, src));
-  if (direct) tools.log(`!Lithos ${sandbox}: ${direct.output.trimEnd()}`);
-  const result = direct ?? (await start([...lithosProgram(tools), sandbox, src], run, { asUser: false }));
+  const result = await switchSandbox(sandbox, src, run);
   if (!result.ok) return { code: 20, error: `!Lithos ${sandbox}: ${result.problem}${refusalOf(result)}` };
   if (!run.switched.has(sandbox)) run.switched.set(sandbox, readIfThere(kept));
   try {
@@ -295,7 +293,14 @@ async function switchLithos(sandbox: string, src: string, run: Run): Promise<Fai
 export async function switchBack(sandbox: string, bytes: Buffer, run: Run): Promise<CommandResult> {
   const kept = keptProcessConfig(sandbox, run.tools);
   replaceDurably(kept, bytes, 0o600);
-  return start([...lithosProgram(run.tools), sandbox, kept], run, { asUser: false });
+  return switchSandbox(sandbox, kept, run);
+}
+
+async function switchSandbox(sandbox: string, file: string, run: Run): Promise<CommandResult> {
+  const { tools } = run;
+  const direct = await tools.directSwitch?.(sandbox, resolve(tools.configDir, file));
+  if (direct) tools.log(`!Lithos ${sandbox}: ${direct.output.trimEnd()}`);
+  return direct ?? start([...lithosProgram(tools), sandbox, file], run, { asUser: false });
 }
 
 function readIfThere(file: string): Buffer | null {
