@@ -10,6 +10,7 @@ const longestTimerMs = 3_600_000;
 export function hurryRounds(verwalter: Verwalter, sync: Pick<Sync, 'onChange' | 'summary'>): () => void {
   let images = sync.summary.ready;
   let actionId = 0;
+  let lastWake: number | undefined;
   let timer: NodeJS.Timeout | undefined;
   function look(): void {
     clearTimeout(timer);
@@ -23,8 +24,14 @@ export function hurryRounds(verwalter: Verwalter, sync: Pick<Sync, 'onChange' | 
     // The watcher of the folder would notice a new release only after the action that names it.
     if (hasNewImages) verwalter.rereadMetadata();
     if (isDue) verwalter.hurry();
-    const waitMs = (state.wake ?? 0) - Date.now();
-    if (waitMs > 0) timer = setTimeout(() => verwalter.hurry(), Math.min(waitMs, longestTimerMs)).unref();
+    // The time may have passed during the round that set it.
+    if (state.wake === undefined || state.wake === lastWake) return;
+    const waitMs = state.wake - Date.now();
+    if (waitMs > 0) timer = setTimeout(look, Math.min(waitMs, longestTimerMs)).unref();
+    else {
+      lastWake = state.wake;
+      verwalter.hurry();
+    }
   }
   const subscriptions = [verwalter, sync].map((source) => source.onChange(() => queueMicrotask(look)));
   return () => {
@@ -34,18 +41,20 @@ export function hurryRounds(verwalter: Verwalter, sync: Pick<Sync, 'onChange' | 
 }
 
 /**
- * Whether a leader with the included scheduler should let another host lead. In version 0.1.0 only hosts with a
- * scheduler file could lead, and clusters may rely on that. Hosts of that version report no facts.
+ * The ids of the hosts to which a leader with the included scheduler should give way. In version 0.1.0 only hosts with
+ * a scheduler file could lead, and clusters may rely on that. Hosts of that version do not report whether they have
+ * one, so each gets one chance: `declined` names those that did not take it.
  */
-export function hasBetterLeader(
+export function betterLeaders(
   members: readonly Member[],
   hosts: Readonly<Record<string, JsonObject>>,
   schedule: JsonObject | undefined,
-): boolean {
+  declined: ReadonlySet<string>,
+): readonly string[] {
   const roles = Object.values(isObject(schedule?.roles) ? schedule.roles : {});
   const hasOtherRoles = roles.some((role) => !isObject(role) || !String(role.template).startsWith('stellwerk/'));
-  return members.some(
-    ({ liveness, hostname, schedule: held }) =>
-      liveness === 'alive' && (hosts[hostname]?.own_scheduler ?? (hasOtherRoles && held !== null)) === true,
-  );
+  return members.flatMap(({ id, liveness, hostname, schedule: held }) => {
+    const hasScheduler = hosts[hostname]?.own_scheduler ?? (hasOtherRoles && held !== null && !declined.has(id));
+    return liveness === 'alive' && hasScheduler === true ? [id] : [];
+  });
 }

@@ -22,7 +22,7 @@ import type { Stops } from '../daemon.ts';
 import type { AppsFacts } from '../problems/facts.ts';
 import type { RecordStore } from '../records/store.ts';
 import type { TreeAccess } from '../tree.ts';
-import { hasBetterLeader, hurryRounds } from './rounds.ts';
+import { betterLeaders, hurryRounds } from './rounds.ts';
 import { appRoutes } from './routes.ts';
 import { secretRoutes } from './secrets.ts';
 
@@ -85,6 +85,16 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     own: async () => ({ volumes: await tree.client().volumes(), refused: refusedOf(host.status) }),
   });
 
+  const declined = new Set<string>();
+  function giveWay(): void {
+    const leadership = peers.leadership();
+    if (leadership.role === 'follower') declined.delete(leadership.leaderId);
+    if (verwalter.status().phase !== 'leading') return;
+    const better = betterLeaders(peers.members(), exchange.all(), verwalter.schedule()?.data, declined);
+    for (const id of better) declined.add(id);
+    if (better.length > 0) verwalter.standAside();
+  }
+
   const loop = repeater(async () => {
     // Changes come in bursts, and verwalter must not be called from its own listeners.
     await sleep(burstMs);
@@ -96,13 +106,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       own_scheduler: scheduler === 'own' && !options.neverLeader,
       apps: pass?.facts,
     });
-    if (
-      scheduler === 'included' &&
-      verwalter.status().phase === 'leading' &&
-      hasBetterLeader(peers.members(), exchange.all(), verwalter.schedule()?.data)
-    ) {
-      verwalter.standAside();
-    }
+    if (scheduler === 'included') giveWay();
     return pass?.pauseMs ?? idleMs;
   }, warn);
   loop.wake();

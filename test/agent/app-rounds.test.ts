@@ -1,0 +1,34 @@
+import { afterEach, expect, it, vi } from 'vitest';
+import { betterLeaders, hurryRounds } from '../../src/agent/apps/rounds.ts';
+import type { Sync } from '../../src/sync/shell.ts';
+import type { Member } from '../../src/verwalter/ports.ts';
+import type { Verwalter } from '../../src/verwalter/verwalter.ts';
+
+afterEach(() => void vi.useRealTimers());
+
+it.each([-5, 300])('starts one round for a wake time that is %i ms away', async (awayMs) => {
+  vi.useFakeTimers();
+  const state = { 'stellwerk/apps': { apps: {}, hosts: {}, wake: Date.now() + awayMs } };
+  const listeners: (() => void)[] = [];
+  const onChange = (listener: () => void) => listeners.push(listener);
+  const hurry = vi.fn(() => listeners[0]?.());
+  const leader = {
+    schedule: () => ({ data: { state } }),
+    status: () => ({ phase: 'leading' }),
+    pendingActions: () => [],
+  };
+  hurryRounds({ ...leader, onChange, hurry } as unknown as Verwalter, { onChange, summary: {} } as unknown as Sync);
+  listeners[0]?.();
+  await vi.advanceTimersByTimeAsync(0);
+  expect(hurry).toHaveBeenCalledTimes(awayMs < 0 ? 1 : 0);
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(hurry).toHaveBeenCalledTimes(1);
+});
+
+it('gives way only once to a host of version 0.1.0, which may have no scheduler', () => {
+  const members = [{ id: 'a', hostname: 'web1', liveness: 'alive', schedule: {} }] as Member[];
+  const schedule = { roles: { web: { template: 'web/v1' } } };
+  expect(betterLeaders(members, {}, schedule, new Set())).toEqual(['a']);
+  expect(betterLeaders(members, {}, schedule, new Set('a'))).toEqual([]);
+  expect(betterLeaders(members, { web1: { own_scheduler: true } }, schedule, new Set('a'))).toEqual(['a']);
+});
