@@ -97,6 +97,40 @@ sock_filter jump(std::uint16_t test, std::uint32_t value, std::uint8_t yes, std:
 // Both architectures are little-endian, so the low half of an argument comes first.
 constexpr std::size_t argument(int index) { return offsetof(seccomp_data, args) + 8 * static_cast<std::size_t>(index); }
 
+// The sorted numbers at which the verdict changes. Numbers before the first one are allowed.
+std::vector<std::uint32_t> boundsOf(std::vector<std::uint32_t> numbers) {
+  std::sort(numbers.begin(), numbers.end());
+  std::vector<std::uint32_t> bounds;
+  for (const std::uint32_t number : numbers) {
+    if (!bounds.empty() && bounds.back() == number) {
+      bounds.back() += 1;
+    } else {
+      bounds.insert(bounds.end(), {number, number + 1});
+    }
+  }
+  return bounds;
+}
+
+static_assert(2 * std::size(kDenied) < 255, "a jump skips at most 255 instructions");
+
+// Appends a binary search with one jump for each bound from `first` to `last`. It continues at the position `refusal`
+// for a denied call, and after that position otherwise. The kernel runs a new filter once for every system call, so a
+// linear search would delay each start.
+void addSearch(std::vector<sock_filter>& filter, std::span<const std::uint32_t> bounds, std::size_t first,
+               std::size_t last, std::size_t refusal) {
+  if (first == last) {
+    return;
+  }
+  const std::size_t middle = (first + last) / 2;
+  const std::size_t next = filter.size() + 1;
+  const auto toVerdict = [&](std::size_t passed) { return refusal + (passed % 2 == 0 ? 1 : 0) - next; };
+  const std::size_t above = middle + 1 == last ? toVerdict(last) : middle - first;
+  const std::size_t below = middle == first ? toVerdict(first) : 0;
+  filter.push_back(jump(BPF_JGE, bounds[middle], static_cast<std::uint8_t>(above), static_cast<std::uint8_t>(below)));
+  addSearch(filter, bounds, first, middle, refusal);
+  addSearch(filter, bounds, middle + 1, last, refusal);
+}
+
 } // namespace
 
 std::span<const DeniedCall> deniedCalls() noexcept { return kDenied; }
@@ -124,12 +158,15 @@ std::vector<sock_filter> defaultFilter(std::span<const std::string> allowed) {
   if (denied(kClone3Name)) {
     add({jump(BPF_JEQ, kClone3, 0, 1), answer(errorReturn(ENOSYS))});
   }
+  std::vector<std::uint32_t> numbers;
   for (const DeniedCall& call : kDenied) {
-    if (!denied(call.name)) {
-      continue;
+    if (denied(call.name)) {
+      numbers.push_back(call.number);
     }
-    filter.push_back(jump(BPF_JEQ, call.number, 0, 1));
-    filter.push_back(answer(errorReturn(EPERM)));
+  }
+  if (const auto bounds = boundsOf(std::move(numbers)); !bounds.empty()) {
+    addSearch(filter, bounds, 0, bounds.size(), filter.size() + bounds.size());
+    add({answer(errorReturn(EPERM))});
   }
   if (denied(kNewUserName)) {
     // args[0] holds the flags on both architectures.

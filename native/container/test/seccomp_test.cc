@@ -1,5 +1,6 @@
 #include "container/seccomp.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <gtest/gtest.h>
 #include <linux/audit.h>
@@ -57,6 +58,14 @@ std::uint32_t verdict(std::uint32_t number, std::uint64_t first = 0, std::uint64
 TEST(Seccomp, DeniesEveryListedCall) {
   for (const DeniedCall& call : deniedCalls()) {
     EXPECT_EQ(verdict(call.number), kEperm) << call.name;
+  }
+}
+
+TEST(Seccomp, DeniesNoOtherCall) {
+  for (std::uint32_t number = 0; number < 1024; number++) {
+    const bool isListed =
+        std::ranges::any_of(deniedCalls(), [&](const DeniedCall& call) { return call.number == number; });
+    EXPECT_EQ(verdict(number) == kEperm, isListed) << number;
   }
 }
 
