@@ -69,9 +69,9 @@ def repeat(place, count, closer):
     print(json.dumps(answers))
 
 
-def hold(place):
+def hold(place, source=''):
     """Sends the lines of its input, and prints what arrives."""
-    client = socket.create_connection(address(place))
+    client = socket.create_connection(address(place), source_address=(source, 0))
 
     def send():
         while data := os.read(0, 99):

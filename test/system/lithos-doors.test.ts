@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import type { DoorTable } from '../../src/lithos/doors/api.ts';
+import { type DoorTable, repeatableSource } from '../../src/lithos/doors/api.ts';
 import { sealSecret } from '../../src/lithos/secrets/secret.ts';
 import type { ContainerStatus } from '../../src/lithos/status.ts';
 import { missingPrograms, skipped } from '../skipped.ts';
@@ -30,8 +30,8 @@ function putDoors(host: DoorHost, count: number, more: Partial<DoorTable> = {}):
   return host.client().putDoors({ version: 'v1', address: host.address, hosts: [other], doors, ...more });
 }
 
-async function hold(from: DoorHost | ContainerStatus, who: string): Promise<Background> {
-  const held = net.background(from, 'hold', shop);
+async function hold(from: DoorHost | ContainerStatus, who: string, ...source: string[]): Promise<Background> {
+  const held = net.background(from, 'hold', shop, ...source);
   await held.prints(who);
   return held;
 }
@@ -219,6 +219,27 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
     await putDoors(a, 1, { lost: [b.address] });
     for (const each of held) await each.prints('ECONNABORTED');
     expect(ask(a, shop)).toEqual([refused]);
+    kill((await b.instance('shop/web')).pid);
+  });
+
+  it('aborts only repeatable requests if a host is silent for a moment', async () => {
+    await b.app('shop', { web: { door } });
+    await b.instance('shop/web');
+    await putDoors(a, 1);
+    const [other, repeatable, idle] = [
+      await hold(a, 'web'),
+      await hold(a, 'web', repeatableSource),
+      await hold(a, 'web', repeatableSource),
+    ];
+    net.ip(net.world, 'link set h2 nomaster');
+    try {
+      for (const each of [other, repeatable]) each.child.stdin?.write('request');
+      await repeatable.prints('ECONNABORTED');
+    } finally {
+      net.ip(net.world, 'link set h2 master lan');
+    }
+    await other.prints('request');
+    await echoes(idle, 'later');
     kill((await b.instance('shop/web')).pid);
   });
 

@@ -110,8 +110,8 @@ export class AppHost {
   #follow(state: AppsState | null, hash: string, nowMs: number): void {
     const { peers } = this.#options;
     const dead = peers.members().filter(({ liveness }) => liveness === 'dead');
-    const alive = new Set(peers.members().flatMap(({ liveness, hostname }) => (liveness === 'dead' ? [] : [hostname])));
     if (hash === this.#schedule.hash && dead.length + this.#dead.size === 0) return;
+    const alive = new Set(peers.members().flatMap(({ liveness, hostname }) => (liveness === 'dead' ? [] : [hostname])));
     if (hash !== this.#schedule.hash) this.#schedule = { hash, sinceMs: nowMs };
     // A reinstalled host is a new member with the name of a dead one.
     this.#dead = new Map(

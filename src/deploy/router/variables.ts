@@ -1,4 +1,4 @@
-import { doorAddress, fallbackAddresses } from '../../lithos/doors/api.ts';
+import { doorAddress, fallbackAddresses, repeatableSource } from '../../lithos/doors/api.ts';
 import type { JsonObject } from '../../verwalter/canonical.ts';
 import { anyDomain } from './names.ts';
 import type { NginxFeatures } from './nginx.ts';
@@ -23,7 +23,12 @@ export function routerVariables(routing: Routing, { features, certificates, thum
     ...features,
     version: routing.version,
     thumbprint,
-    addresses: { first: doorAddress, second: fallbackAddresses[0], third: fallbackAddresses[1] },
+    addresses: {
+      first: doorAddress,
+      second: fallbackAddresses[0],
+      third: fallbackAddresses[1],
+      repeatable: repeatableSource,
+    },
     doors: [...doors].sort((a, b) => a - b),
     servers: [...(hasDefault ? [] : [unknownNames]), ...routing.servers].map(({ domain, redirect, locations }) => ({
       domain,

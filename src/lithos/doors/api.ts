@@ -8,6 +8,12 @@ export const doorAddress = '10.82.0.1';
  */
 export const fallbackAddresses = ['10.82.0.2', '10.82.0.3'] as const;
 
+/**
+ * The router connects from this address for requests that it can repeat. The tree aborts such a connection as soon as
+ * its target stops acknowledging, which is several seconds before gossip declares a host dead.
+ */
+export const repeatableSource = fallbackAddresses[0];
+
 export const doorPorts = { first: 20_000, last: 24_999 } as const;
 
 /** PUT /v1/doors of tree.sock. It replaces the previous table and outlives the tree. */

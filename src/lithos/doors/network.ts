@@ -17,6 +17,7 @@ import { resolversOf } from './resolvers.ts';
 import { liveHosts, refusedSet, rulesetOf } from './ruleset.ts';
 import { type Run, watchRun } from './run.ts';
 import { readSavedDoors, saveDoors } from './saved.ts';
+import { stalledAborter, stalledLookMs } from './stalled.ts';
 
 export interface DoorNetworkOptions {
   readonly runtimeDir: string;
@@ -73,6 +74,8 @@ export function doorNetwork({ runtimeDir, log, nowMs, drained }: DoorNetworkOpti
   let isChanged = true;
   let inspectAtMs = 0;
   let timer: NodeJS.Timeout | undefined;
+  let stalledTimer: NodeJS.Timeout | undefined;
+  const abortStalled = stalledAborter();
 
   function update(name: string, change: Partial<Lease>): void {
     const before = leases.get(name);
@@ -103,6 +106,7 @@ export function doorNetwork({ runtimeDir, log, nowMs, drained }: DoorNetworkOpti
       host.apply(rulesetOf({ ...state, resolvers }));
       saveDoors(file, { ...state, cursor, hasAgent: verdicts !== null });
       enableForwarding(uplinks, links());
+      watchStalled(table?.doors.some(({ remote }) => Object.keys(remote).length > 0) === true);
       isChanged = false;
       status = { version: table?.version ?? null, problem: null };
     } catch (error) {
@@ -110,6 +114,20 @@ export function doorNetwork({ runtimeDir, log, nowMs, drained }: DoorNetworkOpti
       if (message !== status.problem) log.error(`door-network: ${message}`);
       status = { ...status, problem: message };
     }
+  }
+
+  function watchStalled(hasRemote: boolean): void {
+    clearInterval(stalledTimer);
+    if (!hasRemote) return;
+    stalledTimer = setInterval(() => {
+      try {
+        abortStalled();
+      } catch (error) {
+        // The kernel lacks a feature. The next change of the doors tries again.
+        watchStalled(false);
+        log.warn(`door-network: ${(error as Error).message}`);
+      }
+    }, stalledLookMs);
   }
 
   function writeOrThrow(): void {
@@ -290,6 +308,7 @@ export function doorNetwork({ runtimeDir, log, nowMs, drained }: DoorNetworkOpti
     close() {
       isEnabled = false;
       clearTimeout(timer);
+      watchStalled(false);
     },
   };
 }

@@ -1,12 +1,14 @@
 // Lists and resets TCP sockets (sock_diag(7)). Each read of /proc/PID/net/tcp would walk all connections of the machine.
 import { type Addr, addressText } from '../../base/address.ts';
-import { flags, hostWord, ipv4Family, message, tcpProtocol, valueAt } from './message.ts';
+import { addressBytes, attribute, flags, hostWord, ipv4Family, message, tcpProtocol, valueAt } from './message.ts';
 import type { Netlink } from './socket.ts';
 
 export interface TcpSocket {
   readonly local: Addr;
   readonly peer: Addr;
   readonly isIpv6Only: boolean;
+  /** Consecutive timeouts without an acknowledgement. A peer that only does not read causes none. */
+  readonly timeouts: number;
   /** struct inet_diag_msg. */
   readonly raw: Buffer;
 }
@@ -23,18 +25,31 @@ const masks = {
 const idBytes = 48;
 const answerBytes = 72;
 const ipv6OnlyAttribute = 11;
+const filterAttribute = 1;
+const sourceCondition = 7;
+const retransmitTimer = 1;
 
 function request(family: number, mask: number, id: Buffer): Buffer {
   return Buffer.concat([Buffer.of(family, tcpProtocol, 0, 0), hostWord(mask), id]);
 }
 
-export function tcpSockets(netlink: Netlink, which: keyof typeof masks): readonly TcpSocket[] {
-  return [ipv4Family, ipv6Family].flatMap((family) => {
-    const asked = message(types.byFamily, flags.dump, request(family, masks[which], Buffer.alloc(idBytes)));
+/** One inet_diag_bc_op with an inet_diag_hostcond for any port. A jump beyond the end rejects the socket. */
+function sourceFilter(address: string): Buffer {
+  const operation = Buffer.of(sourceCondition, 16, 20, 0);
+  const condition = Buffer.of(ipv4Family, 32, 0, 0, 0xff, 0xff, 0xff, 0xff);
+  return attribute(filterAttribute, Buffer.concat([operation, condition, addressBytes(address)]));
+}
+
+/** With `source`, the kernel lists only the sockets with this local IPv4 address. */
+export function tcpSockets(netlink: Netlink, which: keyof typeof masks, source?: string): readonly TcpSocket[] {
+  const filters = source === undefined ? [] : [sourceFilter(source)];
+  return (source === undefined ? [ipv4Family, ipv6Family] : [ipv4Family]).flatMap((family) => {
+    const asked = message(types.byFamily, flags.dump, request(family, masks[which], Buffer.alloc(idBytes)), ...filters);
     return netlink.ask('list sockets (kernel module tcp_diag)', asked).map((raw) => ({
       local: { host: hostAt(raw, 8), port: raw.readUInt16BE(4) },
       peer: { host: hostAt(raw, 24), port: raw.readUInt16BE(6) },
       isIpv6Only: valueAt(raw.subarray(answerBytes), ipv6OnlyAttribute)[0] === 1,
+      timeouts: raw[2] === retransmitTimer ? raw.readUInt8(3) : 0,
       raw,
     }));
   });
