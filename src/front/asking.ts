@@ -176,10 +176,11 @@ export function asking({ post, mostKeptBytes, ...deskOptions }: AskingOptions): 
           return reply;
         };
         const together = async (): Promise<Reply> => {
-          const { reply, cancel, isFirst } = answers.get(keyOf(at, request), () => ask(at, request, how));
+          const { reply, cancel, isFirst, reuse } = answers.get(keyOf(at, request), () => ask(at, request, how));
           onGone(cancel);
           const found = await reply;
-          return isFirst || !isPersonal(found) ? found : alone();
+          if (isPersonal(found)) return isFirst ? found : alone();
+          return 'answer' in found ? { ...found, answer: { ...found.answer, reuse } } : found;
         };
         const found = await (shared && !changes ? together() : alone());
         // A client that changes something must see the change in its next request.

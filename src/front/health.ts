@@ -7,6 +7,8 @@ export interface HealthBook {
   beat(told: readonly Told[]): void;
   /** Null: no answer for this path yet. */
   answer(path: string): HttpReply | null;
+  /** Returns a function that tells whether the current answers are still valid. */
+  validity(): () => boolean;
 }
 
 /** The control loop reports once a second. A scan of a large host or a long render may delay it. */
@@ -23,6 +25,10 @@ export function healthBook(nowMs: () => number = () => performance.now()): Healt
     beat(told) {
       answers = new Map(told.map((each) => [each.path, each]));
       beatMs = nowMs();
+    },
+    validity() {
+      const current = answers;
+      return () => answers === current && nowMs() - beatMs <= longestSilenceMs;
     },
     answer(path) {
       const known = answers.get(path);

@@ -3,7 +3,7 @@ export interface SharedAnswers<Reply> {
    * Returns the answer to a question that was asked since the last change, or calls `ask`. If all clients that wait for
    * the answer leave, calls `cancel` of the result of `ask`.
    */
-  get(key: string, ask: () => Asked<Reply>): Asked<Reply> & { readonly isFirst: boolean };
+  get(key: string, ask: () => Asked<Reply>): Shared<Reply>;
   /** From now on, questions need a new answer. */
   changed(): void;
   /** Number of questions that shared an answer. */
@@ -13,6 +13,12 @@ export interface SharedAnswers<Reply> {
 export interface Asked<Reply> {
   readonly reply: Promise<Reply>;
   cancel(): void;
+}
+
+export interface Shared<Reply> extends Asked<Reply> {
+  readonly isFirst: boolean;
+  /** Counts one more question that shares the answer. Returns false instead if the answer is outdated. */
+  reuse(): boolean;
 }
 
 export interface SharedAnswersOptions<Reply> {
@@ -93,6 +99,11 @@ export function sharedAnswers<Reply>({
       return {
         isFirst,
         reply: found.asked.reply,
+        reuse() {
+          if (entries.get(key) !== found || found.madeMs === null || nowMs() - found.madeMs > longestMs) return false;
+          shared += 1;
+          return true;
+        },
         cancel() {
           if (left) return;
           left = true;

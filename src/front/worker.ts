@@ -1,8 +1,9 @@
 import { parentPort, workerData } from 'node:worker_threads';
+import { errorOf, writtenAnswer } from '../http/answer.ts';
 import { backendStatus } from '../http/choose-backend.ts';
 import { ListenError } from '../http/listen-error.ts';
 import type { PeerStream } from '../http/peer-streams.ts';
-import type { Route } from '../http/route.ts';
+import type { HttpReply, HttpRequest, Route } from '../http/route.ts';
 import { type HttpLimits, type HttpServer, startHttp } from '../http/server.ts';
 import { type AskingOptions, asking } from './asking.ts';
 import type { FrontData } from './front.ts';
@@ -103,18 +104,28 @@ process.on('uncaughtException', (error) => {
   void (server?.stop(0) ?? Promise.resolve()).finally(() => setTimeout(() => process.exit(1), 10));
 });
 
-function counted<Asked extends { readonly path: string }, Reply>(handle: (asked: Asked) => Reply | Promise<Reply>) {
-  return async (asked: Asked): Promise<Reply> => {
+function counted(handle: Route['handle']): Route['handle'] {
+  return async (asked) => {
     const begin = performance.now();
     requests += 1;
     try {
-      return await handle(asked);
+      const reply = await handle(asked);
+      if (!('answer' in reply) || reply.answer.reuse === undefined) return reply;
+      const { reuse } = reply.answer;
+      return { ...reply, answer: { ...reply.answer, reuse: () => reuse() && ++answered > 0 } };
     } finally {
       requests -= 1;
       answered += 1;
       slow.note(asked.path, performance.now() - begin);
     }
   };
+}
+
+function healthReply(path: string, { wanted = { format: 'json', bySuffix: false } }: HttpRequest): HttpReply | null {
+  const reply = health.answer(path);
+  if (reply === null || 'file' in reply) return reply;
+  const answer = { ...writtenAnswer(reply, wanted, path), reuse: health.validity() };
+  return { status: reply.status, answer, error: errorOf(reply), action: null };
 }
 
 async function serve(): Promise<void> {
@@ -125,11 +136,7 @@ async function serve(): Promise<void> {
     if (local !== undefined) return { ...local, handle: counted(local.handle) };
     const how = { shared, ...(rank === undefined ? {} : { rank }) };
     const asked = (owner === 'reader' && ofReader !== null ? ofReader : ofControl).route(facts, at, how);
-    if (told)
-      return {
-        ...facts,
-        handle: (request: Parameters<typeof asked.handle>[0]) => health.answer(facts.path) ?? asked.handle(request),
-      };
+    if (told) return { ...facts, handle: (request) => healthReply(facts.path, request) ?? asked.handle(request) };
     return { ...asked, handle: counted(asked.handle) };
   });
   const streams = data.streams.map(({ facts, owner, at, most }) =>

@@ -5,6 +5,7 @@ import { type Proof, proofHeaders, proveReply } from './cluster-auth.ts';
 import { fileAnswer, heldBytes } from './file-answer.ts';
 import { contentTypeOf, formatAccepted, written } from './format.ts';
 import type { Format } from './format-name.ts';
+import type { RecentAnswers } from './recent-answers.ts';
 import { type HttpReply, type HttpRequest, problem, type Route, type WantedForm } from './route.ts';
 import type { Router } from './router.ts';
 import { setCookie } from './session.ts';
@@ -59,6 +60,7 @@ export interface Parts {
   readonly router: Router;
   readonly files: StaticFiles | null;
   readonly audit: Audit;
+  readonly recent: RecentAnswers;
 }
 
 /** How much of a body is read. The larger limit of a route applies only to requests with a valid token. */
@@ -70,10 +72,26 @@ export function mostBodyBytes({ access, router }: Pick<Parts, 'access' | 'router
   return decision.kind === 'granted' && decision.grant !== null ? wanted : bodyLimits.bytes;
 }
 
-function askedOf(incoming: Incoming, access: Access, body: Uint8Array, route?: Route): Asked {
-  const { method, path, queryText, host, origin, remoteAddress, encrypted, authorization, cookie, proof } = incoming;
-  const target = queryText === '' ? path : `${path}?${queryText}`;
-  const signed = { method, target, host, body };
+function targetOf({ path, queryText }: Incoming): string {
+  return queryText === '' ? path : `${path}?${queryText}`;
+}
+
+const noBytes = new Uint8Array();
+
+/** The answer to an equal request, if it is still valid and this client may have it. */
+export function repeatedAnswer(recent: RecentAnswers, incoming: Incoming): Answer | null {
+  if (incoming.method !== 'GET' || incoming.contentLength !== '') return null;
+  return recent.find(targetOf(incoming), incoming, (route) => askedOf(incoming, 'read', noBytes, route));
+}
+
+function askedOf(
+  incoming: Incoming,
+  access: Access,
+  body: Uint8Array,
+  route?: Pick<Route, 'byRole' | 'localAlways'>,
+): Asked {
+  const { method, host, origin, remoteAddress, encrypted, authorization, cookie, proof } = incoming;
+  const signed = { method, target: targetOf(incoming), host, body };
   // Spreading `incoming` would take longer than the decision.
   return {
     host,
@@ -93,7 +111,7 @@ function askedOf(incoming: Incoming, access: Access, body: Uint8Array, route?: R
 }
 
 /** Turns a request into its answer; null if the client has left. */
-export function answerer({ access, router, files, audit }: Parts) {
+export function answerer({ access, router, files, audit, recent }: Parts) {
   return async (
     incoming: Incoming,
     bodyRead: Promise<Body>,
@@ -157,7 +175,8 @@ export function answerer({ access, router, files, audit }: Parts) {
     if (body.kind === 'tooLarge') return refuse(413, tooLarge(most));
     if (body.kind === 'tooSlow') return refuse(408, `the body took longer than ${bodyLimits.ms / 1000} s`);
 
-    const decision = access.decide(askedOf(incoming, route.access, body.bytes, route), Date.now());
+    const asked = askedOf(incoming, route.access, body.bytes, route);
+    const decision = access.decide(asked, Date.now());
     principal = decision.principal;
     if (decision.kind === 'refused') return refuseAccess(decision);
     const takesForm = route.form === true;
@@ -193,7 +212,12 @@ export function answerer({ access, router, files, audit }: Parts) {
     });
     if ('json' in reply && reply.principal !== undefined) principal = reply.principal;
     note(reply.status, errorOf(reply), actionOf(reply));
-    if (!('file' in reply)) return finished(writtenAnswer(reply, wanted, path), decision, incoming);
+    if (!('file' in reply)) {
+      const answer = writtenAnswer(reply, wanted, path);
+      if (method === 'GET' && route.access === 'read' && decision.kind === 'granted')
+        recent.keep(asked, incoming, decision, answer);
+      return finished(answer, decision, incoming);
+    }
     const ofFile = [['content-type', headerSafe(reply.contentType)], ...fileHeaders] as const;
     return finished(await fileAnswer(reply.file, ofFile, incoming), decision, incoming);
   };

@@ -56,7 +56,7 @@ export function respond(
 }
 
 /** The part of an answer that fits into the kernel's buffer even if the client does not read. */
-const smallBytes = 16 * 1024;
+export const smallBytes = 16 * 1024;
 
 function isAscii(text: string): boolean {
   return /^[\0-\x7f]*$/.test(text);

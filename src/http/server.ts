@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { joinAddr } from '../base/address.ts';
 import { accessControl, type OpenReaders } from './access.ts';
-import { answerer, bodyLimits, fromReply, type Incoming, mostBodyBytes } from './answer.ts';
+import { answerer, bodyLimits, fromReply, type Incoming, mostBodyBytes, repeatedAnswer } from './answer.ts';
 import type { Audit } from './audit.ts';
 import type { HttpApp, Listener, Request, Response } from './backend.ts';
 import { readBody, swallowMs } from './body.ts';
@@ -14,6 +14,7 @@ import { openNodeApp } from './node-backend.ts';
 import { type PeerStream, servePeerStreams } from './peer-streams.ts';
 import { type PeerTlsPort, tlsPortOf, tlsServerOptions } from './peer-tls.ts';
 import type { PeerTlsMode } from './peer-tls-mode.ts';
+import { recentAnswers } from './recent-answers.ts';
 import { respond } from './respond.ts';
 import { json, problem, type Route, type Stream } from './route.ts';
 import { router } from './router.ts';
@@ -126,12 +127,8 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
   });
   const all = [...sessionRoutes(access), ...options.routes];
   const routes = router([indexRoute(all, [...streams, ...peerStreams]), ...all]);
-  const answer = answerer({
-    access,
-    router: routes,
-    files: filesOf(options),
-    audit,
-  });
+  const recent = recentAnswers(access);
+  const answer = answerer({ access, router: routes, files: filesOf(options), audit, recent });
   const software: Answer['headers'] = options.software === undefined ? [] : [['server', options.software]];
 
   const app = backend.open();
@@ -156,6 +153,12 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
 
   const serve = (from: HttpApp, res: Response, req: Request): void => {
     const incoming = copyRequest(req, from.remoteAddress(res), from === tlsApp);
+    const repeated = stopping ? null : repeatedAnswer(recent, incoming);
+    if (repeated !== null) {
+      const headers = software.length === 0 ? repeated.headers : [...software, ...repeated.headers];
+      void respond(res, incoming.method, { status: repeated.status, headers, body: repeated.body }, () => {});
+      return;
+    }
     let gone = false;
     const goneListeners: (() => void)[] = [];
     const onGone = (listener: () => void) => goneListeners.push(listener);
@@ -294,8 +297,6 @@ function isWildcard(host: string): boolean {
 }
 
 function copyRequest(req: Request, remoteAddress: string, encrypted: boolean): Incoming {
-  const date = req.getHeader(proofHeaders.date);
-  const nonce = req.getHeader(proofHeaders.nonce);
   const mac = req.getHeader(proofHeaders.mac);
   return {
     method: req.getCaseSensitiveMethod().toUpperCase(),
@@ -317,7 +318,8 @@ function copyRequest(req: Request, remoteAddress: string, encrypted: boolean): I
     deadline: req.getHeader('x-deadline'),
     remoteAddress,
     encrypted,
-    proof: mac === '' ? null : { date, nonce, mac },
+    proof:
+      mac === '' ? null : { date: req.getHeader(proofHeaders.date), nonce: req.getHeader(proofHeaders.nonce), mac },
   };
 }
 

@@ -5,6 +5,8 @@ export interface Answer {
   readonly body: Buffer | string | StreamedBody;
   /** Closes the connection, because the rest of the request is not worth reading. */
   readonly close?: boolean;
+  /** Present if an equal request may get this answer again without its handler. Returns false once it is outdated. */
+  readonly reuse?: () => boolean;
 }
 
 /** A body that is read while it is being sent. */

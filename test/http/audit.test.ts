@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { accessControl } from '../../src/http/access.ts';
 import { answerer, type Incoming } from '../../src/http/answer.ts';
 import type { AuditEntry } from '../../src/http/audit.ts';
+import { recentAnswers } from '../../src/http/recent-answers.ts';
 import { json, type Route } from '../../src/http/route.ts';
 import { router } from '../../src/http/router.ts';
 import { keptToken } from '../../src/http/token.ts';
@@ -17,15 +18,17 @@ const route = (method: Route['method'], path: string, access: Route['access']): 
 /** Sends a request from 10.0.0.9 to an agent whose address is 10.0.0.1. */
 const ask = async (more: Partial<Incoming>) => {
   const audited: AuditEntry[] = [];
+  const access = accessControl({
+    host: '10.0.0.1',
+    ownAuthority: () => '10.0.0.1:8379',
+    tokens: [keptToken('secret')],
+    hostNames: [],
+    clusterKeys: [Buffer.alloc(32, 1)],
+    openTo: 'local',
+  });
   const answer = answerer({
-    access: accessControl({
-      host: '10.0.0.1',
-      ownAuthority: () => '10.0.0.1:8379',
-      tokens: [keptToken('secret')],
-      hostNames: [],
-      clusterKeys: [Buffer.alloc(32, 1)],
-      openTo: 'local',
-    }),
+    access,
+    recent: recentAnswers(access),
     router: router([
       route('POST', '/v1/action', 'act'),
       route('POST', '/v1/query', 'read'),
