@@ -220,6 +220,8 @@ export async function measure(): Promise<readonly BenchRow[]> {
   const runner = startRunner({
     workerUrl: pathToFileURL(join(packageRoot(), 'dist', 'scheduler-worker.cjs')),
     limits,
+    // As in the agent.
+    inlineMs: 100,
   });
   try {
     const first = await lap(runner, clusterOf(large), {});

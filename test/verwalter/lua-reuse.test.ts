@@ -45,6 +45,25 @@ describe('the VM after a round', () => {
     expect(stateOf(newVm())).toEqual(fresh);
   });
 
+  it('that has grown is reused until a round needs less, and then holds the same bytes', () => {
+    const largeVm = (): LuaVm => createVm({ memoryBytes: 2 * leastMemoryBytes, onRefused: () => {} });
+    const fill = (vm: LuaVm): Buffer => {
+      vm.load('leak = ("x"):rep(6e6)', '=test');
+      expect(vm.api.lua_pcallk(vm.state, 0, 0, 0, 0, 0)).toBe(0);
+      return createHash('sha256').update(vm.bytes()).digest();
+    };
+    const first = largeVm();
+    const bytes = fill(first);
+    expect(first.bytes().length).toBeGreaterThan(leastMemoryBytes);
+    first.release();
+    const second = largeVm();
+    expect(second.api === first.api).toBe(true);
+    expect(fill(second)).toEqual(bytes);
+    second.release();
+    largeVm().release();
+    expect(largeVm().bytes().length).toBe(leastMemoryBytes);
+  });
+
   it('is given to only one caller', () => {
     newVm().release();
     const first = newVm();

@@ -20,7 +20,7 @@ export interface LuaInstance {
   /** The current memory. Each growth replaces the object. */
   bytes(): Buffer;
   setLimits(limits: VmLimits): void;
-  /** Restores the state of a new instance. Returns false if the memory has grown, because it cannot shrink. */
+  /** Restores the state of a new instance. Returns false if its memory, which cannot shrink, is larger than needed. */
   reset(): boolean;
 }
 
@@ -109,8 +109,8 @@ export function instantiate(module: WebAssembly.Module): LuaInstance {
       limits = next;
     },
     reset() {
-      if (buffer.length !== initial.bytes) return false;
-      restoreMemory();
+      const usedBytes = restoreMemory(buffer);
+      if (buffer.length > initial.bytes && usedBytes <= buffer.length - growByBytes) return false;
       api.stackRestore(initial.stack);
       functions.clear();
       limits = noGrowth;

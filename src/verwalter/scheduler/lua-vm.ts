@@ -64,11 +64,14 @@ const debugBytes = 108;
 const debugCurrentLine = 24;
 const debugShortSource = 44;
 
-/** Reused, because V8 counts 16 MiB for each new instance and runs a full garbage collection after four of them. */
+/**
+ * Reused, because V8 counts 16 MiB for each new instance and runs a full garbage collection after four of them. A large
+ * round would also spend a fifth of its time on page faults.
+ */
 let spare: LuaInstance | undefined;
 
 export function createVm(limits: VmLimits): LuaVm {
-  const instance = spare ?? instantiate(compile());
+  const instance = spare !== undefined && spare.bytes().length <= limits.memoryBytes ? spare : instantiate(compile());
   spare = undefined;
   instance.setLimits(limits);
   const { api, state, functions, bytes: memory } = instance;
