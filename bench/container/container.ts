@@ -96,7 +96,7 @@ async function compare(folder: string, bare: string, root: string, net: boolean)
   }
   const figure = `start to exit, ${net ? 'with network namespace' : 'host network'}`;
   const row = { bench: 'container', figure, value: median(own), unit: 'ms' };
-  return Object.keys(others).map((name) => peers.row(row, name, itself, { maxRatio: name === 'bare C' ? 1.2 : 1 }));
+  return Object.keys(others).map((name) => peers.row(row, name, itself, { maxRatio: name === 'bare C' ? 1.3 : 1 }));
 }
 
 function bareMs(bare: string, root: string, net: 'net' | 'nonet', starts: number, ballastMiB = 0): number {

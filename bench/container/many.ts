@@ -46,10 +46,12 @@ async function withTree(dir: string, root: string): Promise<{ readonly eachMs: n
   const tree = spawn(process.execPath, [...lithos, 'tree', '-C', master], { stdio: 'inherit' });
   const exited = once(tree, 'exit');
   const client = treeClient(join(dir, 'run/tree.sock'), limitMs);
-  const untilRunning = async (wanted: number): Promise<void> => {
-    for (const end = performance.now() + limitMs; performance.now() < end && tree.exitCode === null; await sleep(100)) {
+  /** Returns when the last container started. Asking often would slow down the tree. */
+  const untilRunning = async (wanted: number): Promise<number> => {
+    for (const end = performance.now() + limitMs; performance.now() < end && tree.exitCode === null; await sleep(500)) {
       const status = await client.status().catch(() => null);
-      if (status?.containers.filter(({ phase }) => phase === 'running').length === wanted) return;
+      const running = status?.containers.filter(({ phase }) => phase === 'running');
+      if (running?.length === wanted) return Math.max(...running.map(({ startedAtMs }) => startedAtMs ?? Number.NaN));
     }
     throw new Error(`the tree does not run ${wanted} containers`);
   };
@@ -58,10 +60,9 @@ async function withTree(dir: string, root: string): Promise<{ readonly eachMs: n
     write(join(dir, 'processes/box.yaml'), {
       sleep: { image: basename(root), config: '/sleep.yaml', instances: count },
     });
-    const begin = performance.now();
+    const begin = Date.now();
     await client.reload();
-    await untilRunning(count);
-    const eachMs = (performance.now() - begin) / count;
+    const eachMs = ((await untilRunning(count)) - begin) / count;
     return { eachMs, psMs: median([1, 2, 3].map(() => spawnMs(process.execPath, [...lithos, 'ps', '-C', master]))) };
   } finally {
     tree.kill('SIGTERM');

@@ -1,4 +1,4 @@
-import { closeSync, fchmodSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, fchmodSync, fsyncSync, lstatSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 interface Replacement {
@@ -19,7 +19,7 @@ export function replaceFile(
   { mode, temporary, durable }: Replacement,
 ): void {
   const bytes = typeof content === 'string' ? Buffer.from(content) : content;
-  rmSync(temporary, { force: true });
+  removeFile(temporary);
   try {
     const fd = openSync(temporary, 'wx', mode);
     try {
@@ -36,6 +36,11 @@ export function replaceFile(
     throw error;
   }
   if (durable) syncFolder(dirname(path));
+}
+
+/** Does nothing if the file is missing. In that case rmSync() alone would create an Error, which takes ten times as long. */
+export function removeFile(path: string): void {
+  if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) rmSync(path, { force: true });
 }
 
 /** A created, removed or renamed entry is durable only after its folder was synced. */

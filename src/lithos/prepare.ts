@@ -1,5 +1,6 @@
-import { chmodSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { replaceFile } from '../base/replace-file.ts';
 import { containerAddon, isFailure } from '../native/container.ts';
 import { symlinkBetween } from './config/mounts.ts';
 import type { DesiredInstance, Preparation } from './desired.ts';
@@ -27,11 +28,7 @@ function prepare(preparation: Preparation): string | null {
     case 'file': {
       const { path, mode } = preparation;
       // Another running container may have the old file mounted. Renaming leaves that file intact.
-      const next = `${path}.new`;
-      rmSync(next, { force: true });
-      writeFileSync(next, contentOf(preparation), { flag: 'wx' });
-      chmodSync(next, mode);
-      renameSync(next, path);
+      replaceFile(path, contentOf(preparation), { mode, temporary: `${path}.new`, durable: false });
       return null;
     }
     case 'mount-point':

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { replaceFile } from '../base/replace-file.ts';
+import { removeFile, replaceFile } from '../base/replace-file.ts';
 import { containerAddon, isFailure } from '../native/container.ts';
 import { writeDefinition } from './definition.ts';
 import type { DesiredInstance } from './desired.ts';
@@ -27,7 +27,7 @@ export function writeInstance(
   more: readonly string[] = [],
 ): string {
   mkdirSync(dir, { recursive: true, mode: 0o755 });
-  rmSync(join(dir, 'status'), { force: true });
+  removeFile(join(dir, 'status'));
   const words = ['state-dir', dir, ...cgroups.flatMap((cgroup) => ['cgroup', cgroup]), ...more, ...instance.planWords];
   const plan = join(dir, 'plan');
   put(plan, words.join('\0'), 0o600);

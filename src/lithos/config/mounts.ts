@@ -277,7 +277,9 @@ export function symlinkBetween(base: string, path: string): string | null {
     if (part === '') continue;
     at = join(at, part);
     try {
-      if (lstatSync(at).isSymbolicLink()) return at;
+      const stats = lstatSync(at, { throwIfNoEntry: false });
+      if (stats === undefined) return null;
+      if (stats.isSymbolicLink()) return at;
     } catch {
       return null;
     }

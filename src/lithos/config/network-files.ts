@@ -103,8 +103,21 @@ function hostsLines(
   return lines.map((line) => `${line}\n`).join('');
 }
 
-/** The first address that others can reach, IPv4 before IPv6; 127.0.1.1 (hosts(5) of Debian) on a host without any. */
+let knownAddress: string | undefined;
+
+/** Lists the interfaces once for all instances of a reload, because each container may add one. */
 function ownAddress(): string {
+  if (knownAddress === undefined) {
+    knownAddress = firstAddress();
+    queueMicrotask(() => {
+      knownAddress = undefined;
+    });
+  }
+  return knownAddress;
+}
+
+/** The first address that others can reach, IPv4 before IPv6; 127.0.1.1 (hosts(5) of Debian) on a host without any. */
+function firstAddress(): string {
   const all = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
   const outer = all.filter(({ internal, address }) => !internal && !address.startsWith('fe80:'));
   return (outer.find(({ family }) => family === 'IPv4') ?? outer[0])?.address ?? '127.0.1.1';
