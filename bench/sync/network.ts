@@ -23,6 +23,8 @@ export class Network {
           `ip -n ${name} addr add ${this.ipOf(host)}/24 dev eth0`,
           `ip -n ${name} link set eth0 up`,
           `ip -n ${name} link set lo up`,
+          // The default of Debian's kernel, whatever this one has.
+          `ip -n ${name} route change ${this.#prefix}.0/24 dev eth0 congctl cubic`,
         );
         if (mbit !== undefined) this.limit(host, mbit);
       }
@@ -45,7 +47,7 @@ export class Network {
     return ['nsenter', `--net=/run/netns/${this.#nameOf(host)}`];
   }
 
-  /** In both directions, with a queue of 10 ms. */
+  /** In both directions. The queue holds one burst and 10 ms. */
   limit(host: number, mbit: number): void {
     const shape = `root tbf rate ${mbit}mbit burst ${Math.max(128, mbit)}k latency 10ms`;
     run(
