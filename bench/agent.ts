@@ -96,12 +96,15 @@ async function measureAs(role: Role): Promise<readonly BenchRow[]> {
       for (const [name, monitor] of monitors) {
         await peers.attempt(name, () => ofPeers.set(name, monitor.cpuUs()));
       }
-      await sleep(measuredMs);
+      const memories: Memory[] = [];
+      while (memories.length < measuredMs / periodMs) memories.push(await sleep(periodMs).then(() => memoryOf(agent)));
+      memories.sort((a, b) => a.all - b.all);
       const cpuShare = (us: number): number => us / 1000 / measuredMs;
       const status = await agentStatus();
       const own = {
         cpuShare: cpuShare(cpuUsOf(agent) - before),
-        memory: memoryOf(agent),
+        // The median, because the heap grows and shrinks between garbage collections.
+        memory: memories[memories.length >> 1]!,
         metrics: status.health.series,
       };
       if (own.metrics < programs * countersEach) throw new Error(`the agent knows ${own.metrics} metrics only`);

@@ -19,11 +19,11 @@ import { rsyncSeconds } from './rsync.ts';
 
 const nodes = Number(process.env.SYNC_NODES ?? 20);
 /** All nodes share the processors of this host. One core handles about this much traffic besides the agents' other work. */
-const mbitPerCore = 120;
+const mbitPerCore = 240;
 const mbit = Number(process.env.SYNC_MBIT ?? Math.min(100, Math.ceil((mbitPerCore * availableParallelism()) / nodes)));
 const imageBytes = Number(process.env.SYNC_MB ?? 500) * 1e6;
 /** Smaller on a slow link, but with enough pieces to keep all nodes busy. */
-const swarmBytes = Number(process.env.SYNC_MB ?? Math.min(500, 8 * mbit)) * 1e6;
+const swarmBytes = Number(process.env.SYNC_MB ?? Math.min(500, 12.5 * mbit)) * 1e6;
 const fileBytes = 50_000;
 const files = imageBytes / fileBytes;
 

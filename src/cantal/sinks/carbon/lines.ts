@@ -2,8 +2,9 @@ import type { Labels } from '../../query/dataset.ts';
 import { meanGrowth } from '../../query/fold.ts';
 import type { SeriesSource } from '../../query/source.ts';
 import type { GroupedProcess, Moment } from '../moment.ts';
+import { blocksOf } from './blocks.ts';
 import type { CarbonConfig } from './config.ts';
-import { cleaned, level, line } from './path.ts';
+import { cleaned, level } from './path.ts';
 import { pathTable } from './path-table.ts';
 
 /**
@@ -15,8 +16,6 @@ const processRates: Readonly<Record<string, string>> = {
   read_bytes: 'read_bps',
   write_bytes: 'write_bps',
 };
-
-const linesPerBlock = 200;
 
 /** The lines for a receiver at one moment, joined into blocks; empty until there are two samples. */
 export function carbonLines(moment: Moment, sink: CarbonConfig): readonly string[] {
@@ -47,19 +46,6 @@ export function carbonLines(moment: Moment, sink: CarbonConfig): readonly string
     if (value !== null) sums[slot] = (sums[slot] || 0) + value;
   });
   return blocksOf(table.paths, sums, seconds);
-}
-
-/** Joins lines early. Thousands of single strings would survive until they are sent, and make the heap grow. */
-function blocksOf(paths: readonly string[], values: Float64Array, seconds: number): readonly string[] {
-  const blocks: string[] = [];
-  for (let first = 0; first < paths.length; first += linesPerBlock) {
-    const block = paths
-      .slice(first, first + linesPerBlock)
-      .map((path, at) => line(path, values[first + at] ?? Number.NaN, seconds) ?? '')
-      .join('');
-    if (block !== '') blocks.push(block);
-  }
-  return blocks;
 }
 
 function addProcesses(rows: readonly GroupedProcess[], root: string, add: (path: string, value: number) => void): void {
