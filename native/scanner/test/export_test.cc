@@ -49,7 +49,9 @@ void readAll(SharedScan& shared, std::uint64_t& answers) {
   ASSERT_TRUE(exportExposition(scan, {true, true}, all).bytes.ends_with("# EOF\n"));
   const SnapshotView view = scan.publication().snapshot();
   const std::vector<std::uint64_t> before(view.memory->values.get(), view.memory->values.get() + view.count);
-  for (const ProcessRow& row : *scan.publication().processes()) {
+  // A range-for would not keep the pointer alive.
+  const auto processes = scan.publication().processes();
+  for (const ProcessRow& row : *processes) {
     ASSERT_EQ(row.name, "web");
   }
   ASSERT_GT(scan.publication().health().scans, 0u);
