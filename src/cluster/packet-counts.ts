@@ -7,6 +7,7 @@ export type Refusal =
   | 'damaged'
   /** Another machine has this machine's id. */
   | 'own-id'
+  | 'other-datacenter'
   | 'replayed'
   | 'earlier-life'
   /** An election packet of a node that gossip does not know yet. */
@@ -51,6 +52,7 @@ export function packetCounter(): PacketCounter {
     mac: 0,
     damaged: 0,
     'own-id': 0,
+    'other-datacenter': 0,
     replayed: 0,
     'earlier-life': 0,
     'unknown-sender': 0,

@@ -31,6 +31,7 @@ import { createSeal } from './wire/authenticate.ts';
 import { isNodeId, roomForAddrs, type Text, textProblem } from './wire/bounds.ts';
 import { decode } from './wire/decode.ts';
 import { encode } from './wire/encode.ts';
+import { datacenterHash } from './wire/envelope.ts';
 import { split } from './wire/split.ts';
 
 /** Time and randomness. Tests replace them. */
@@ -59,6 +60,8 @@ export interface ClusterOptions {
   readonly name: string;
   /** Packets of clusters with other names are dropped. */
   readonly clusterName: string;
+  /** The initial name for setDatacenter(). */
+  readonly datacenter?: string | undefined;
   /** The first key signs, all keys are accepted. Without a key, damaged packets are detected, but anybody can join. */
   readonly keys: readonly Uint8Array[];
   /** "ip:port" of nodes through which to join. */
@@ -94,6 +97,8 @@ export interface Cluster {
   scanned(tookMs: number): void;
   /** Sets whether this node holds connections to the others for queries about the whole cluster. */
   announceRemote(on: boolean): void;
+  /** Packets from data centres with other names are dropped. Null: all are accepted. */
+  setDatacenter(name: string | null): void;
   /** Sets the field `sync` of this node's record. */
   announceSync(sync: string | null): void;
   /** False: this node could not do a leader's work. It steps down if it leads, and does not lead until this is true. */
@@ -169,6 +174,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
   const outdatedListeners = new Set<(addr: string) => void>();
   let stopped = false;
   let sequence = 0;
+  let datacenter = options.datacenter === undefined ? undefined : datacenterHash(options.datacenter);
   let timer: NodeJS.Timeout | undefined;
   let rememberTimer: NodeJS.Timeout | undefined;
   let notifying = false;
@@ -236,7 +242,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
 
   function send(addr: string, packet: Packet): void {
     sequence += 1;
-    const encoded = encode({ sender: id, life: memory.life, counter: sequence, packet });
+    const encoded = encode({ sender: id, life: memory.life, counter: sequence, datacenter, packet });
     if (encoded.kind === 'too-long') {
       const parts = split(packet);
       if (parts === null) throw new RangeError(`a ${packet.message.kind} of ${encoded.bytes} bytes cannot be split`);
@@ -269,6 +275,10 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       // machine.
       if (life !== memory.life) twins.seen(id, addr, clock.nowMs());
       refuse('own-id', addr, null);
+      return;
+    }
+    if (datacenter !== undefined && (decoded.envelope.datacenter ?? datacenter) !== datacenter) {
+      refuse('other-datacenter', addr, null);
       return;
     }
     const verdict = replays.check(sender, life, number, clock.nowMs());
@@ -355,6 +365,9 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       step({ kind: 'scanned', tookMs });
     },
     announceRemote: (on) => step({ kind: 'remote', on }),
+    setDatacenter(name) {
+      datacenter = name === null ? undefined : datacenterHash(name);
+    },
     announceSync: (sync) => step({ kind: 'sync', sync }),
     mayLead: (allowed) => step({ kind: 'willing', willing: allowed }),
     addHost(addr) {
@@ -415,6 +428,8 @@ function refusalLine(reason: Refusal): string | null {
       return 'signed with another key, or damaged';
     case 'other-cluster':
       return 'of a cluster with another name';
+    case 'other-datacenter':
+      return 'of another data centre: link data centres with stellwerk link instead of joining them';
     case 'unknown-format':
       return 'of another version of the packet format';
     case 'damaged':

@@ -157,9 +157,11 @@ const enveloped = (gossip: fc.Arbitrary<GossipMessage>): fc.Arbitrary<Envelope> 
         fc.record({ channel: fc.constant('election' as const), message: anyElection }),
       ),
       stranger: anyId,
+      site: fc.oneof(fc.constant({}), fc.record({ datacenter: fc.integer({ min: 1, max: 0xffff_ffff }) })),
     })
-    .map(({ stranger, ...rest }) => ({
+    .map(({ stranger, site, ...rest }) => ({
       ...rest,
+      ...site,
       sender: rest.packet.channel === 'gossip' ? rest.packet.me.id : stranger,
     }));
 

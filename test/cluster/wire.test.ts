@@ -89,7 +89,13 @@ describe('encode and decode', () => {
         report: { peers: 1, scanMs: null },
         message: { kind: 'ping-request', seq: incarnation, target, targetAddr: addr, news: [rumour, rumour] },
       };
-      const whole: Envelope = { sender: me.id, life: incarnation, counter: incarnation, packet: asked };
+      const whole: Envelope = {
+        sender: me.id,
+        life: incarnation,
+        counter: incarnation,
+        datacenter: 0xffff_ffff,
+        packet: asked,
+      };
       expect(encode(whole).kind).toBe('too-long');
       expect(fitting(whole).map((packet) => packet.message.kind)).toEqual(['news', 'news', 'ping-request']);
     },

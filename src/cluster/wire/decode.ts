@@ -80,7 +80,8 @@ function readEnvelope(reader: Reader): Envelope {
     field(reader, 'me', () => packet.me.id === sender || refuse('not the sender'));
     field(reader, 'me.liveness', () => packet.me.liveness === 'alive' || refuse('nobody says that of itself'));
   }
-  return { sender, life, counter, packet };
+  const datacenter = field(reader, 'datacenter', () => wire.datacenter());
+  return { sender, life, counter, ...(datacenter === 0 ? {} : { datacenter }), packet };
 }
 
 function readPacket(reader: Reader, wire: WireEnvelope): Packet {

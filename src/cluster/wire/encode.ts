@@ -39,7 +39,7 @@ export type Encoded =
  * Encodes the body of a datagram. Throws a RangeError if a value is out of range (bounds.ts). The state machines never
  * create such values, and no input from outside can cause them.
  */
-export function encode({ sender, life, counter, packet }: Envelope): Encoded {
+export function encode({ sender, life, counter, datacenter = 0, packet }: Envelope): Encoded {
   const builder = new Builder(1_024);
   const me = packet.channel === 'gossip' ? record(builder, packet.me) : 0;
   const [type, message] =
@@ -52,6 +52,7 @@ export function encode({ sender, life, counter, packet }: Envelope): Encoded {
   WireEnvelope.addMessageType(builder, type);
   WireEnvelope.addMessage(builder, message);
   if (packet.channel === 'gossip') WireEnvelope.addReport(builder, report(builder, packet.report));
+  WireEnvelope.addDatacenter(builder, datacenter);
   WireEnvelope.finishEnvelopeBuffer(builder, WireEnvelope.endEnvelope(builder));
   const body = builder.asUint8Array();
   return body.length > mostBodyBytes ? { kind: 'too-long', bytes: body.length } : { kind: 'body', body };

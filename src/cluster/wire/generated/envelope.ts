@@ -75,8 +75,16 @@ report(obj?:Report):Report|null {
   return offset ? (obj || new Report()).__init(this.bb_pos + offset, this.bb!) : null;
 }
 
+/**
+ * A hash of the name of the sender's data centre; 0: it has none.
+ */
+datacenter():number {
+  const offset = this.bb!.__offset(this.bb_pos, 18);
+  return offset ? this.bb!.readUint32(this.bb_pos + offset) : 0;
+}
+
 static startEnvelope(builder:flatbuffers.Builder) {
-  builder.startObject(7);
+  builder.startObject(8);
 }
 
 static addSender(builder:flatbuffers.Builder, senderOffset:flatbuffers.Offset) {
@@ -105,6 +113,10 @@ static addMessage(builder:flatbuffers.Builder, messageOffset:flatbuffers.Offset)
 
 static addReport(builder:flatbuffers.Builder, reportOffset:flatbuffers.Offset) {
   builder.addFieldStruct(6, reportOffset, 0);
+}
+
+static addDatacenter(builder:flatbuffers.Builder, datacenter:number) {
+  builder.addFieldInt32(7, datacenter, 0);
 }
 
 static endEnvelope(builder:flatbuffers.Builder):flatbuffers.Offset {
