@@ -46,6 +46,7 @@ const hour = 3_600_000;
 function planOf(nodes: number, hours: number): Plan {
   return {
     start: 1_799_971_200_000,
+    datacenters: new Map(),
     metrics: new Map([
       ['errors', { tag: 'Constant', value: { value: 1, noise: 1 } }],
       ['requests', { tag: 'Load', value: { base: 1000, peak: 30_000, peakAt: 14 * hour, noise: 0.1 } }],

@@ -1,8 +1,8 @@
+import { eventQueue } from '../src/base/event-queue.ts';
 import { seeded } from '../src/base/random.ts';
 import type { NodeState } from '../src/cluster/node.ts';
 import { acquaint } from '../src/sim/acquainted.ts';
 import { rough } from '../src/sim/network.ts';
-import { eventQueue } from '../src/sim/queue.ts';
 import { world } from '../src/sim/world.ts';
 import { type BenchRow, benchRow, median } from './row.ts';
 

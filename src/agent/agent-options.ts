@@ -22,6 +22,10 @@ export interface AgentOptions {
   readonly join: readonly JoinTarget[];
   readonly network: NetworkKind;
   readonly peerTls: PeerTlsMode;
+  readonly datacenter?: string;
+  readonly datacenterJoin: readonly JoinTarget[];
+  readonly datacenterKeyFile?: string;
+  readonly datacenterPort?: number;
   readonly configDir: string;
   readonly carbonDir: string;
   readonly storageDir: string;

@@ -27,6 +27,8 @@ import { type Apps, startApps } from './apps/start.ts';
 import { startCantalPart } from './cantal-part.ts';
 import { commonOptionsOf } from './common-options.ts';
 import { exitCodes, type Running, runDaemon, type Stops } from './daemon.ts';
+import { datacenterRoutes } from './datacenters/routes.ts';
+import { type DatacenterPart, startDatacenters } from './datacenters/start.ts';
 import { drainedNodes, drainRoutes } from './drain.ts';
 import { execStreams } from './exec/streams.ts';
 import { readIdentity } from './identity.ts';
@@ -104,6 +106,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       sinksDir: options.carbonDir,
       cluster: {
         name: clusterName,
+        datacenter: options.datacenter,
         join: options.join,
         network: options.network,
         storageDir,
@@ -120,7 +123,13 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   const records = startRecords({ storageDir, keys: identity.keys, cluster, http }, ends);
   const sync = startSync(options, identity, cluster, records, ends);
 
+  const datacenters: DatacenterPart = startDatacenters(
+    { options, cluster, remote, records, http, connector: part.connector, keys: identity.keys },
+    ends,
+  );
+
   const verwalter = startVerwalter({
+    datacenters,
     peers: cluster,
     metrics: remote,
     peerHttp: http,
@@ -149,6 +158,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     log: warn,
   });
   stops.push(() => verwalter.stop());
+  datacenters.serve(verwalter);
   const snapshots = snapshotStore({ storageDir, nowMs: Date.now, onProblem: warn });
   stops.push(snapshotRendered(verwalter, snapshots));
 
@@ -168,6 +178,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       treeStatus: tree.status,
       sync: () => sync.summary,
       apps: apps.facts,
+      datacenters: datacenters.ownView,
       clusterName,
       storageDir,
       intervalMs: options.interval,
@@ -257,6 +268,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
         configDir: options.configDir,
         nowMs: Date.now,
       }),
+      ...datacenterRoutes(datacenters, records, options),
       ...peopleRoutes({ records, hasKey: identity.keys.length > 0, nowMs: Date.now }),
       ...drainRoutes({ records, peers: cluster, nowMs: Date.now }),
       ...removalRoutes({
@@ -282,14 +294,20 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       }),
     ],
     streams: [liveStream(overview), containerLogStream(logs), graphql.stream, exec.stream, syncStream(sync)],
-    peerStreams: [exec.peerStream],
+    peerStreams: [exec.peerStream, datacenters.peerStream],
     onChange(listener) {
       const subscriptions = [verwalter.onChange(listener), sync.onChange(listener), records.onChange(listener)];
       return () => {
         for (const end of subscriptions) end();
       };
     },
-    metrics: () => [...schedulingMetrics(), ...syncMetrics(sync.summary, Date.now()), ...apps.metrics()],
+    metrics: () => [
+      ...schedulingMetrics(),
+      ...syncMetrics(sync.summary, Date.now()),
+      ...apps.metrics(),
+      ...datacenters.metrics(),
+    ],
+    status: () => ({ datacenter: datacenters.name() }),
     people: peopleOf(records, identity.keys),
     frontends: { folder: join(options.configDir, 'frontend'), defaultName: options.defaultFrontend },
     audit(entry) {
@@ -305,6 +323,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     reload() {
       part.reload();
       sync.reload();
+      datacenters.reload();
       verwalter.rereadMetadata();
     },
   };

@@ -72,6 +72,7 @@ export interface CantalPartOptions {
 
 export interface ClusterPartOptions {
   readonly name: string;
+  readonly datacenter?: string | undefined;
   readonly join: readonly JoinTarget[];
   readonly network: NetworkKind;
   /** Folder that stores the known peers across restarts; null: they are not stored. */
@@ -85,8 +86,10 @@ export interface MoreToServe {
   readonly routes: readonly Route[];
   readonly streams: readonly Stream[];
   readonly peerStreams?: readonly PeerStream[];
-  /** Metrics of the other parts of the agent. Called after each scan; must always return the same names. */
+  /** Metrics of the other parts of the agent. Called after each scan; those without labels must always have the same names. */
   readonly metrics?: () => readonly OwnMetric[];
+  /** Further fields of GET /status. */
+  readonly status?: () => object;
   readonly audit?: Audit;
   /** Users whose tokens are accepted in addition to those of the token file. */
   readonly people?: People;
@@ -277,7 +280,7 @@ export async function startCantalPart(
         host,
         port,
         alsoLocalhost: options.bindLocalhost,
-        routes: all.map((route) => (route.path === '/status' ? withCounts(route, () => server, link) : route)),
+        routes: all.map((route) => (route.path === '/status' ? withCounts(route, () => server, link, more) : route)),
         streams: [queryStream(cantal, cost), graphqlStream(graphql), ...more.streams],
         peerStreams: [...(remote === null ? [] : [remote.stream]), ...(more.peerStreams ?? [])],
         staticDir: join(packageRoot(), 'dist', 'web'),
@@ -345,7 +348,7 @@ export async function startCantalPart(
 }
 
 /** Adds the HTTP counters and the state of TLS to the agent's status. */
-function withCounts(route: Route, front: () => Front, link: PeerLink): Route {
+function withCounts(route: Route, front: () => Front, link: PeerLink, more: MoreToServe): Route {
   return {
     ...route,
     async handle(request) {
@@ -353,13 +356,13 @@ function withCounts(route: Route, front: () => Front, link: PeerLink): Route {
       if (!('json' in reply)) return reply;
       const peerTls = link.status(front().peerTls());
       const added = { http: front().counts(), ...(peerTls === null ? {} : { peer_tls: peerTls }) };
-      return { ...reply, json: { ...(reply.json as object), ...added } };
+      return { ...reply, json: { ...(reply.json as object), ...added, ...more.status?.() } };
     },
   };
 }
 
 async function startNode(
-  { name: clusterName, join: targets, network, storageDir, allowMinority, election }: ClusterPartOptions,
+  { name: clusterName, datacenter, join: targets, network, storageDir, allowMinority, election }: ClusterPartOptions,
   own: Pick<Identity, 'id' | 'hostname' | 'name' | 'keys'> & { readonly host: string; readonly port: number },
   { stops, warn }: Pick<Stops, 'stops' | 'warn'>,
 ): Promise<Cluster> {
@@ -373,6 +376,7 @@ async function startNode(
     name,
     keys,
     clusterName,
+    datacenter,
     storageDir,
     allowMinority,
     join: targets.flatMap((target) => (target.kind === 'address' ? [target.addr] : [])),

@@ -10,6 +10,7 @@ import type { AgentOptions } from './agent-options.ts';
 import {
   collectLabels,
   collectTargets,
+  datacenterName,
   keepHistory,
   logKeep,
   machineId,
@@ -104,6 +105,22 @@ export function agentCommand(): Command {
     )
     .addOption(networkOption())
     .addOption(peerTlsOption())
+    .option('--datacenter <name>', 'name of this data centre; takes precedence over stellwerk link', datacenterName)
+    .option(
+      '--datacenter-join <target>',
+      'nodes of other data centres, in the forms of --join; may be repeated',
+      collectTargets,
+      [],
+    )
+    .option(
+      '--datacenter-key-file <file>',
+      'file with the keys of all data centres, like the cluster keys; SIGHUP reloads it',
+    )
+    .option(
+      '--datacenter-port <n>',
+      'TCP port for other data centres, open only if this one has a name; 0: none (default: the port plus 4)',
+      number('datacenter-port', 0, 65_535),
+    )
     .option('--config-dir <dir>', 'folder of the scheduler, templates and runtime metadata', '/etc/verwalter')
     .option(
       '--carbon-dir <dir>',

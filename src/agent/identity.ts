@@ -63,7 +63,7 @@ export function shortHostname(): string {
   return hostnameOfSystem().split('.')[0] ?? 'localhost';
 }
 
-function isLoopback(host: string): boolean {
+export function isLoopback(host: string): boolean {
   return host === 'localhost' || (isIP(host) === 4 && host.startsWith('127.')) || host === '::1';
 }
 

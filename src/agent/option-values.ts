@@ -4,6 +4,7 @@ import { type JoinTarget, parseJoin } from '../cluster/discovery.ts';
 import { networks } from '../cluster/network-timing.ts';
 import { parseHumanDuration } from '../config/duration.ts';
 import { parseInteger } from '../config/number-text.ts';
+import { siteNamePattern, siteNameRule } from '../datacenters/report.ts';
 import { peerTlsModes } from '../http/peer-tls-mode.ts';
 import { defaultLogKeep, type LogKeep } from '../verwalter/log/retention.ts';
 import { parseRecordKeep, type RecordKeep } from '../verwalter/recording/record-keep.ts';
@@ -60,6 +61,11 @@ export function machineId(text: string): string {
   const id = text.toLowerCase();
   if (/^[0-9a-f]{32}$/.test(id)) return id;
   throw new InvalidArgumentError('A machine id is 32 hex digits.');
+}
+
+export function datacenterName(text: string): string {
+  if (siteNamePattern.test(text)) return text;
+  throw new InvalidArgumentError(siteNameRule);
 }
 
 export type ProcessMetrics = boolean | 'by-name';

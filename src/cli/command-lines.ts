@@ -88,6 +88,8 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('./operate/drain.ts')).undrainCommand();
     case 'forget':
       return (await import('./operate/forget.ts')).forgetCommand();
+    case 'link':
+      return (await import('./operate/link.ts')).linkCommand();
     case 'backup':
       return (await import('./operate/backup.ts')).backupCommand();
     case 'restore':

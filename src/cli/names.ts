@@ -28,6 +28,7 @@ export const summaries = {
   drain: 'empty a node before maintenance',
   undrain: 'give a drained node work again',
   forget: 'remove a node from the cluster',
+  link: 'link this cluster to other data centres',
   backup: 'save configuration, keys, schedules and state of this host in one file',
   restore: 'restore a backup, on the same or another host',
   doctor: 'check this host and the installation',

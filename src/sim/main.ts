@@ -1,6 +1,8 @@
 import { fileURLToPath } from 'node:url';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { mostSites } from './datacenters/faults.ts';
+import { playSeeds } from './datacenters/seeds.ts';
 import { describeFailure, type RunOptions, type RunResult, replayCommand, runSeed } from './runs.ts';
 import { leastNodes, mostNodes, type Sizes } from './sizes.ts';
 import { summaryOf } from './summary.ts';
@@ -12,6 +14,7 @@ interface SimOptions {
   readonly minutes: number;
   readonly jobs: number;
   readonly withSchedules: boolean;
+  readonly datacenters?: Sizes;
   readonly replay?: number;
 }
 
@@ -45,6 +48,12 @@ function sizes(text: string): Sizes {
   throw new InvalidArgumentError(`A number of nodes or a range as 3-101, from 2 to ${largestCluster}.`);
 }
 
+function siteCounts(text: string): Sizes {
+  const counts = sizes(text);
+  if (counts.to <= mostSites) return counts;
+  throw new InvalidArgumentError(`A number of data centres or a range, from 2 to ${mostSites}.`);
+}
+
 function command(): Command {
   return new Command('npm run sim --')
     .description(
@@ -63,11 +72,24 @@ function command(): Command {
     .option('--minutes <n>', 'virtual time under faults, before all heals', whole(1, 600), 1)
     .option('--jobs <n>', 'threads', whole(1, 256), 1)
     .option('--with-schedules', 'verwalter’s part too: schedules are made, fetched, merged; ten times slower', false)
+    .addOption(
+      new Option(
+        '--datacenters <n or a-b>',
+        'linked data centres of 1 to 5 nodes with the default policy, on one thread',
+      )
+        .argParser(siteCounts)
+        .conflicts(['nodes', 'minutes', 'jobs', 'withSchedules']),
+    )
     .option('--replay <seed>', 'one seed only, with its plan and digest', whole(0, 4_294_967_295));
 }
 
 async function main(): Promise<number> {
   const options = command().parse().opts<SimOptions>();
+  if (options.datacenters !== undefined) {
+    const from = options.replay ?? options.from;
+    const end = from + (options.replay === undefined ? options.seeds : 1);
+    return playSeeds(from, end, options.datacenters, (line) => process.stdout.write(`${line}\n`)) === 0 ? 0 : 1;
+  }
   const run: RunOptions = {
     nodes: options.nodes,
     faultsForMs: options.minutes * 60_000,

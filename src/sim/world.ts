@@ -1,4 +1,5 @@
 import type { Env } from '../base/env.ts';
+import { eventQueue } from '../base/event-queue.ts';
 import { type Random, seeded } from '../base/random.ts';
 import { type ElectionConfig, election as electionDefaults } from '../cluster/election/config.ts';
 import { type GossipConfig, lan } from '../cluster/gossip/config.ts';
@@ -6,7 +7,6 @@ import { type NodeEffect, type NodeEvent, nodeWakeMs, startNode, stepNode } from
 import { checker } from './invariants.ts';
 import type { Call, Machine, PacketThere, SimNode, World, WorldOptions } from './model.ts';
 import { network, rough } from './network.ts';
-import { eventQueue } from './queue.ts';
 
 const wholeNode: Machine = { start: startNode, step: stepNode, wakeMs: nodeWakeMs };
 

@@ -1,3 +1,6 @@
+import type { Output } from '../datacenters/report.ts';
+import type { JsonObject } from './canonical.ts';
+
 /** Interfaces to the components that verwalter uses. The agent wires them up, so they do not import each other. */
 
 /** Identifies the newest schedule of a node in pings, pongs and votes. */
@@ -63,6 +66,14 @@ export interface MetricSource {
     readonly byHost: Readonly<Record<string, Readonly<Record<string, Dataset>>>>;
     readonly missing: readonly string[];
   }>;
+}
+
+/** The links to other data centres. */
+export interface Datacenters {
+  /** `input.datacenters`; undefined if this data centre has no name. */
+  input(): JsonObject | undefined;
+  /** Gets the requests and grants of each round whose schedule is published. */
+  publish(output: Output): void;
 }
 
 /** HTTP to another agent, authenticated with the cluster key. */

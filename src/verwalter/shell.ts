@@ -246,6 +246,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
         drained: options.drained?.() ?? {},
         images: options.images?.(),
         hostFacts: options.hosts?.(),
+        datacenters: options.datacenters?.input(),
         lastKnown: state.lastKnown,
         lastRound,
         strictScheduler: options.strictScheduler ?? false,
@@ -262,6 +263,8 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
         if (unasked.length > 0)
           log(`scheduler: answers to actions that it was not given: ${unasked.slice(0, 10).join(', ')}`);
         dispatch({ kind: 'round-done', round, data: outcome.data, hash: outcome.hash, answers: outcome.answers });
+        // The guard may hold the schedule back, and other data centres must not rely on instances that do not run.
+        if (state.lastKnown?.hash === outcome.hash) options.datacenters?.publish(outcome.datacenters);
       } else {
         // Logs each error once, because a failed round is repeated every second.
         if (state.errors.scheduler !== outcome.error) logTail(result.log);
@@ -370,7 +373,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
       if (main === undefined) return null;
       return main === includedScheduler ? 'included' : 'own';
     },
-    hurry: () => dispatch({ kind: 'ready' }),
+    hurry: (kind = 'ready') => dispatch({ kind }),
     standAside() {
       if (state.sitsOutUntilMs !== null) return;
       log('this node has only the included scheduler, so it lets a node with a scheduler file lead');

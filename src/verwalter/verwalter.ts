@@ -2,7 +2,7 @@ import type { ActionRequest, DeskReply } from './actions/action-desk.ts';
 import type { Json, JsonObject } from './canonical.ts';
 import type { QueuedAction, State } from './decide/state.ts';
 import type { LogKeep } from './log/retention.ts';
-import type { Leadership, MetricSource, PeerHttp, Peers, ScheduleStamp } from './ports.ts';
+import type { Datacenters, Leadership, MetricSource, PeerHttp, Peers, ScheduleStamp } from './ports.ts';
 import type { RecordKeep } from './recording/record-keep.ts';
 import type { RoleStatus } from './render/renderer.ts';
 import type { DirectSwitch } from './render/role-job.ts';
@@ -18,6 +18,7 @@ export interface VerwalterOptions {
   readonly peers: Peers;
   readonly metrics: MetricSource;
   readonly peerHttp: PeerHttp;
+  readonly datacenters?: Datacenters;
   readonly configDir: string;
   readonly storageDir: string;
   readonly logDir: string;
@@ -126,8 +127,8 @@ export interface Verwalter {
   rereadMetadata(): void;
   /** Null: no scheduler has loaded. */
   schedulerKind(): 'included' | 'own' | null;
-  /** Starts a round with the reason `ready`, if this node leads. */
-  hurry(): void;
+  /** Starts a round early, if this node leads. The default reason is `ready`. */
+  hurry(reason?: 'ready' | 'datacenters'): void;
   /** Steps down for a minute, in favour of a node with its own scheduler. */
   standAside(): void;
   /** Called after each change of schedule, leadership, render or errors. Returns a function that unsubscribes. */

@@ -33,10 +33,10 @@ describe('each example', () => {
   it.each(names.map(({ name }) => name))('%s gives the same bytes while nothing changes', async (name) => {
     const round = start(name);
     const quiet = { node1: {}, node2: {}, node3: {} };
-    await round({ seconds: 0, alive: three, metrics: quiet });
-    const second = await round({ seconds: 5, alive: three, metrics: quiet });
-    const third = await round({ seconds: 10, alive: three, metrics: quiet });
-    expect(third.hash).toBe(second.hash);
+    // two-sites starts its total in two steps.
+    for (const seconds of [0, 5]) await round({ seconds, alive: three, metrics: quiet });
+    const settled = await round({ seconds: 10, alive: three, metrics: quiet });
+    expect((await round({ seconds: 15, alive: three, metrics: quiet })).hash).toBe(settled.hash);
   });
 });
 

@@ -16,6 +16,7 @@ const pages: Readonly<Record<string, ReturnType<typeof lazyPage>>> = {
   '/alerts': lazyPage(async () => (await import('./alerts/alerts-page.tsx')).AlertsPage),
   '/apps': lazyPage(async () => (await import('./apps/apps-page.tsx')).AppsPage),
   '/app': lazyPage(async () => (await import('./apps/app-page.tsx')).AppPage),
+  '/datacenters': lazyPage(async () => (await import('./datacenters/datacenters-page.tsx')).DatacentersPage),
   '/roles': lazyPage(async () => (await import('./verwalter/roles/roles-page.tsx')).RolesPage),
   '/role': lazyPage(async () => (await import('./verwalter/roles/role-page.tsx')).RolePage),
   '/services': lazyPage(async () => (await import('./verwalter/roles/services-page.tsx')).ServicesPage),

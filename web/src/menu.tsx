@@ -8,8 +8,10 @@ import { useScheduler } from './served.ts';
 /** The sections about the cluster, then those about this host. */
 export function Menu({ path }: { path: string }) {
   const scheduler = useScheduler();
+  const isLinked = typeof useStatus().value?.datacenter === 'string';
+  const offered = sections.filter(({ pages }) => isLinked || pages[0].path !== '/datacenters');
   const entries = (shown: (section: Section) => boolean) =>
-    sections.filter(shown).map((section) => (
+    offered.filter(shown).map((section) => (
       <li key={section.title}>
         <Link href={section.pages[0].path} current={section === sectionOf(path)}>
           {section.title}

@@ -13,6 +13,7 @@ export interface Section {
 
 export const sections: readonly Section[] = [
   { title: 'Cluster', scope: 'scheduler', pages: [{ path: '/', title: 'Cluster' }] },
+  { title: 'Data centres', scope: 'scheduler', pages: [{ path: '/datacenters', title: 'Data centres' }] },
   { title: 'Apps', scope: 'scheduler', pages: [{ path: '/apps', title: 'Apps' }] },
   { title: 'Alerts', scope: 'cluster', pages: [{ path: '/alerts', title: 'Alerts' }] },
   {

@@ -15,7 +15,7 @@ import { alertRoutes } from './routes.ts';
 import { activeSilences } from './silence.ts';
 
 export interface AlertingOptions
-  extends Pick<WatchOptions, 'id' | 'hostname' | 'verwalter' | 'treeStatus' | 'sync' | 'apps'> {
+  extends Pick<WatchOptions, 'id' | 'hostname' | 'verwalter' | 'treeStatus' | 'sync' | 'apps' | 'datacenters'> {
   readonly part: CantalPart;
   readonly records: RecordStore;
   readonly clusterName: string | null;

@@ -1,5 +1,6 @@
 import { appFindings } from './apps.ts';
 import { clockFindings, goneFindings, leaderFindings, noteFindings, twinFindings, versionFindings } from './cluster.ts';
+import { datacenterFindings } from './datacenters.ts';
 import type { ClusterFacts, NodeFacts } from './facts.ts';
 import type { Finding } from './problem.ts';
 import { receiverFindings } from './receivers.ts';
@@ -23,6 +24,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   alertFindings,
   syncFindings,
   appFindings,
+  datacenterFindings,
 ];
 
 /** Checks of the cluster, which every node runs. */

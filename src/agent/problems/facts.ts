@@ -1,6 +1,7 @@
 import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
+import type { DatacentersView } from '../../datacenters/api.ts';
 import type { AppsState } from '../../deploy/state.ts';
 import type { ContainerStatus } from '../../lithos/status.ts';
 import type { SyncView } from '../../sync/api.ts';
@@ -18,6 +19,8 @@ export interface NodeFacts {
   /** Absent: the agent only monitors. */
   readonly sync?: SyncView | undefined;
   readonly apps?: AppsFacts | undefined;
+  /** Only the node that keeps the links lists other sites. */
+  readonly datacenters?: Pick<DatacentersView, 'sites' | 'problems'> | undefined;
   readonly alerts: {
     readonly results: readonly RuleResult[];
     readonly mistakes: readonly ConfigProblem[];

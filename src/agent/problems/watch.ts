@@ -11,7 +11,7 @@ import type { NodeAlerts } from '../alerts/decide.ts';
 import { type Silence, silencedUntil } from '../alerts/silence.ts';
 import { NoMaster } from '../tree.ts';
 import { clusterFindings, nodeFindings } from './checks.ts';
-import type { AppsFacts, TreeFacts } from './facts.ts';
+import type { AppsFacts, NodeFacts, TreeFacts } from './facts.ts';
 import { type Memory, remember } from './memory.ts';
 import { type Finding, type Problem, readProblems, sortProblems } from './problem.ts';
 import { type AskedNode, reportFindings } from './reports.ts';
@@ -30,6 +30,7 @@ export interface WatchOptions {
   readonly treeStatus: (() => Promise<TreeStatus>) | null;
   readonly sync?: () => SyncView;
   readonly apps?: () => AppsFacts;
+  readonly datacenters?: () => NodeFacts['datacenters'];
   readonly rules: Pick<RuleRunner, 'config' | 'results'>;
   readonly alertFailures: () => ReadonlyMap<string, string>;
   readonly silences: () => readonly Silence[];
@@ -75,6 +76,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
       receivers: options.receivers(),
       sync: options.sync?.(),
       apps: options.apps?.(),
+      datacenters: options.datacenters?.(),
       alerts: { results: rules.results(), mistakes: rules.config().problems, failures: options.alertFailures() },
     });
 

@@ -1,12 +1,14 @@
 import { Command } from 'commander';
 import type { Overview } from '../../agent/api.ts';
 import { withNotes } from '../../base/command-notes.ts';
+import { type DatacentersView, datacentersPath, type SiteView } from '../../datacenters/api.ts';
 import type { Cluster } from '../apps/connection.ts';
 import { type MeasuredApp, measuredApps } from '../apps/requests.ts';
 import { type AppOptions, onCluster, withAppOptions } from '../apps/session.ts';
 import { appLines, hasProblem, releaseLines } from '../apps/status-text.ts';
 import { watch } from '../apps/watch.ts';
 import { accepted, exits } from './connection.ts';
+import { datacenterLines } from './datacenter-lines.ts';
 import { clusterText, plainText, problemLines } from './status-text.ts';
 
 interface StatusOptions extends AppOptions {
@@ -34,7 +36,7 @@ export function statusCommand(): Command {
   return withNotes(command, {
     exitStatus: [
       ['0', 'there are no problems'],
-      ['1', 'there are problems, or the agent refused the request'],
+      ['1', 'there are problems here or in a linked data centre, or the agent refused the request'],
       ['2', 'wrong options'],
       ['3', 'no agent answered'],
     ],
@@ -47,7 +49,11 @@ async function statusOf(
   app: string | null,
   json: boolean,
 ): Promise<{ readonly text: string; readonly isFine: boolean }> {
-  const overview = accepted(await cluster.get('/v1/overview')) as Overview;
+  const [reply, datacenters] = await Promise.all([
+    cluster.get('/v1/overview'),
+    app === null ? datacentersOf(cluster) : null,
+  ]);
+  const overview = accepted(reply) as Overview;
   // Version 0.1.0 does not list problems.
   if (!Array.isArray(overview.problems))
     throw new Error(
@@ -55,9 +61,25 @@ async function statusOf(
     );
   const apps = await measuredApps(cluster, app, 60);
   return {
-    text: json ? `${JSON.stringify({ ...summaryOf(overview), apps })}\n` : textOf(overview, apps, app === null),
-    isFine: overview.problems.length === 0 && !apps.some(hasProblem),
+    text: json
+      ? `${JSON.stringify({ ...summaryOf(overview), apps, ...(datacenters === null ? {} : { datacenters }) })}\n`
+      : textOf(overview, apps, app === null) +
+        plainText(datacenters === null ? [] : ['', ...datacenterLines(datacenters)]),
+    isFine: overview.problems.length === 0 && !apps.some(hasProblem) && !datacenters?.sites.some(needsAttention),
   };
+}
+
+/** Null if the cluster is not linked, or the agent is too old. */
+async function datacentersOf(cluster: Cluster): Promise<DatacentersView | null> {
+  const { status, value } = await cluster.get(datacentersPath);
+  const view = value as DatacentersView | null;
+  return status === 200 && typeof view?.self === 'string' && Array.isArray(view.sites) ? view : null;
+}
+
+/** The problems of this data centre are in the overview. */
+function needsAttention({ state, figures }: SiteView): boolean {
+  if (state !== 'reachable' || figures === null) return state !== 'here' && state !== 'reachable';
+  return figures.errors > 0 || figures.nodes.alive < figures.nodes.known;
 }
 
 function textOf(overview: Overview, apps: readonly MeasuredApp[], isWhole: boolean): string {

@@ -59,7 +59,7 @@ export function addTimeTravelCommands(command: Command): void {
     .requiredOption('--config-dir <dir>', 'configuration folder with the scheduler and runtime metadata')
     .option('--nodes <n>', 'number of nodes; their names are node001, node002 and so on', whole(1, 10_000), 10)
     .option('--hours <h>', 'simulated hours', within(0, 10_000), 1)
-    .option('--plan <file>', 'YAML file with metrics, crashes, partitions and actions (docs/verwalter-time-travel.md)')
+    .option('--plan <file>', 'YAML file with metrics, data centres, faults and actions (docs/verwalter-time-travel.md)')
     .option('--seed <n>', 'seed of the random numbers; the same seed gives the same result', whole(0, 2 ** 32), 1)
     .option('--record <dir>', 'folder for recordings of the runs, for replay')
     .option('--json', 'print the whole simulation as JSON', false)

@@ -18,19 +18,23 @@ export interface Held {
 /** A normal off-peak scale-down stops less than half. Anything larger deserves a review. */
 export const defaultMaxShrink = 0.5;
 
-/** Instances of all daemons on all nodes, as the nodes will see them. */
-export function countInstances(data: JsonObject): number {
-  let sum = 0;
+/** Instances of the daemons of each role on all nodes, as the nodes will see them. */
+export function instancesByRole(data: JsonObject): ReadonlyMap<string, number> {
+  const sums = new Map<string, number>();
   for (const host of Object.keys(isObject(data.nodes) ? data.nodes : {})) {
-    for (const { daemons } of rolesOfNode(data, host).values()) {
+    for (const [role, { daemons }] of rolesOfNode(data, host)) {
       if (!isObject(daemons)) continue;
       for (const daemon of Object.values(daemons)) {
         const count = isObject(daemon) ? daemon.instances : undefined;
-        if (typeof count === 'number' && count > 0) sum += count;
+        if (typeof count === 'number' && count >= 0) sums.set(role, (sums.get(role) ?? 0) + count);
       }
     }
   }
-  return sum;
+  return sums;
+}
+
+export function countInstances(data: JsonObject): number {
+  return [...instancesByRole(data).values()].reduce((sum, count) => sum + count, 0);
 }
 
 interface Hashed {

@@ -45,7 +45,7 @@ export const tellFirstMs = 1500;
 export const storeSize = 8;
 export const poisonAfter = 3;
 
-export type RoundReason = 'timer' | 'action' | 'runtime' | 'scheduler' | 'peers' | 'ready';
+export type RoundReason = 'timer' | 'action' | 'runtime' | 'scheduler' | 'peers' | 'ready' | 'datacenters';
 
 export interface QueuedAction {
   readonly id: number;
@@ -161,6 +161,8 @@ export type Event =
   | { readonly kind: 'cluster'; readonly leadership: Leadership; readonly members: readonly Member[] }
   /** The facts of a host have changed, or an update of an app can proceed for another reason. */
   | { readonly kind: 'ready' }
+  /** The state, a request or a grant of another data centre has changed. */
+  | { readonly kind: 'datacenters' }
   /** Another node should lead. */
   | { readonly kind: 'stand-aside' }
   | { readonly kind: 'changed'; readonly reason: 'runtime' | 'scheduler' }

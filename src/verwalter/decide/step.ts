@@ -42,7 +42,8 @@ function take(state: State, event: Event, env: Env): Step {
     case 'changed':
       return nothing(hurry(event.reason === 'runtime' ? newRuntime(state) : schedulerLoaded(state), event.reason, env));
     case 'ready':
-      return nothing(hurry(state, 'ready', env));
+    case 'datacenters':
+      return nothing(hurry(state, event.kind, env));
     case 'stand-aside':
       return nothing(sitOut(state, env));
     case 'action':

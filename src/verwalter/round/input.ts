@@ -19,6 +19,7 @@ export interface InputParts {
   readonly images?: Readonly<Record<string, readonly string[]>> | undefined;
   /** Capacity, labels and instances, by hostname. */
   readonly hosts?: JsonObject | undefined;
+  readonly datacenters?: JsonObject | undefined;
   readonly metrics: JsonObject;
   readonly metricsCollectedAtMs: number | null;
   readonly metricsMissing: readonly string[];
@@ -56,6 +57,7 @@ export function schedulerInput(parts: InputParts): JsonObject {
   if (Object.keys(drained).length > 0) input.drained = drained;
   if (Object.keys(images).length > 0) input.images = images;
   if (parts.hosts !== undefined) input.hosts = parts.hosts;
+  if (parts.datacenters !== undefined) input.datacenters = parts.datacenters;
   // Uses the known hashes of the parents, because their data is most of the input.
   input.seed = seedOf({ ...input, parents: parts.parents.map((parent) => parent.hash) });
   return input;

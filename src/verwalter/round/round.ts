@@ -1,3 +1,4 @@
+import { type Output, readOutput } from '../../datacenters/report.ts';
 import { isObject, type JsonObject } from '../canonical.ts';
 import type { Effect } from '../decide/state.ts';
 import type { Member, Peers } from '../ports.ts';
@@ -28,6 +29,7 @@ export interface RoundResult extends RoundSummary {
         readonly data: JsonObject;
         readonly hash: string;
         readonly answers: Readonly<Record<string, unknown>>;
+        readonly datacenters: Output;
         readonly warnings: readonly string[];
       }
     | { readonly ok: false; readonly error: string };
@@ -45,6 +47,7 @@ export interface RoundParts {
   readonly drained: Readonly<Record<string, string>>;
   readonly images?: Readonly<Record<string, readonly string[]>> | undefined;
   readonly hostFacts?: JsonObject | undefined;
+  readonly datacenters?: JsonObject | undefined;
   readonly lastKnown: Schedule | null;
   readonly lastRound: RoundSummary | null;
   readonly strictScheduler: boolean;
@@ -68,6 +71,7 @@ export async function performRound(parts: RoundParts): Promise<RoundResult> {
     drained: parts.drained,
     images: parts.images,
     hosts: parts.hostFacts,
+    datacenters: parts.datacenters,
     metrics: metrics.metrics,
     metricsCollectedAtMs: metrics.collectedAtMs,
     metricsMissing: metrics.missing,
@@ -107,8 +111,12 @@ export async function runInput(
     const log = `${run.log}\n${run.message}\n${run.traceback}`;
     return { ...done, log, outcome: { ok: false, error: run.message } };
   }
-  const output = checkOutput(run.text ?? '', hosts, { warnings: run.warnings, strict: parts.strictSchedule });
-  return { ...done, log: run.log, outcome: output.ok ? { ...output, answers: run.answers } : output };
+  const { output: datacenters, problems } = readOutput(run.datacenters);
+  const output = checkOutput(run.text ?? '', hosts, {
+    warnings: [...run.warnings, ...problems],
+    strict: parts.strictSchedule,
+  });
+  return { ...done, log: run.log, outcome: output.ok ? { ...output, answers: run.answers, datacenters } : output };
 }
 
 /** Short names of the leader and its peers in the input. */

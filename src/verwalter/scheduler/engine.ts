@@ -49,6 +49,8 @@ export type SchedulerRun =
       readonly warnings: readonly string[];
       /** Answers to actions by id. */
       readonly answers: Readonly<Record<string, unknown>>;
+      /** The field `datacenters` of the result, not yet checked. */
+      readonly datacenters?: unknown;
       readonly durationMs: number;
       readonly times: RoundTimes;
       /** Size of the VM's memory, which never shrinks during a round. */
@@ -179,25 +181,27 @@ function runOnce(
     api.lua_pushboolean(state, request.input === undefined ? 0 : 1);
     api.lua_pushinteger(state, BigInt(Math.trunc(request.seed)));
     const limitMs = isSearch ? 2 * searchMs : limits.timeLimitMs;
-    const status = withTimeLimit(limitMs, () => api.lua_pcallk(state, 3, 3, 0, 0, 0));
+    const status = withTimeLimit(limitMs, () => api.lua_pcallk(state, 3, 4, 0, 0, 0));
     if (status === null)
       return failure('time', `${exceeded(interruptedAt(vm, running))}${isSearch ? ' within one library call' : ''}`);
     if (status === luaErrorMemory) return memoryFailure();
     if (status !== 0) return failure('run', textAt(vm, -1));
-    const kind = textAt(vm, -3);
+    const kind = textAt(vm, -4);
     if (kind === 'load' || kind === 'run' || kind === 'output') {
-      const message = textAt(vm, -2);
-      return message === 'not enough memory' ? memoryFailure() : failure(kind, message, textAt(vm, -1));
+      const message = textAt(vm, -3);
+      return message === 'not enough memory' ? memoryFailure() : failure(kind, message, textAt(vm, -2));
     }
-    const hasText = api.lua_type(state, -2) === luaType.string;
-    const answers = textAt(vm, -1);
+    const hasText = api.lua_type(state, -3) === luaType.string;
+    const answers = textAt(vm, -2);
+    const datacenters = textAt(vm, -1);
     const durationMs = nowMs() - started;
     return {
       ok: true,
-      text: hasText ? textAt(vm, -2) : undefined,
+      text: hasText ? textAt(vm, -3) : undefined,
       log: log.text(),
       warnings: warnings.sort(),
       answers: answers === '' ? {} : (JSON.parse(answers) as Record<string, unknown>),
+      ...(datacenters === '' ? {} : { datacenters: JSON.parse(datacenters) as unknown }),
       durationMs,
       times: { ...times, lua: durationMs - times.vm - times.input - times.output },
       memoryBytes: vm.bytes().length,

@@ -18,6 +18,11 @@ import wanted from './lib/apps/wanted.lua';
 import apps from './lib/apps.lua';
 import cron from './lib/cron.lua';
 import daily from './lib/daily.lua';
+import borrow from './lib/datacenters/borrow.lua';
+import cover from './lib/datacenters/cover.lua';
+import lend from './lib/datacenters/lend.lua';
+import verdicts from './lib/datacenters/verdicts.lua';
+import datacenters from './lib/datacenters.lua';
 import explain from './lib/explain.lua';
 import health from './lib/health.lua';
 import hold from './lib/hold.lua';
@@ -48,11 +53,13 @@ const appSteps = {
   verdict,
   wanted,
 };
+const datacenterSteps = { borrow, cover, lend, verdicts };
 const modules = {
   api,
   apps,
   cron,
   daily,
+  datacenters,
   explain,
   health,
   hold,
@@ -70,6 +77,7 @@ const modules = {
 export const library: Readonly<Record<string, string>> = Object.fromEntries([
   ...Object.entries(modules).map(([name, text]) => [`stellwerk/${name}.lua`, text]),
   ...Object.entries(appSteps).map(([name, text]) => [`stellwerk/apps/${name}.lua`, text]),
+  ...Object.entries(datacenterSteps).map(([name, text]) => [`stellwerk/datacenters/${name}.lua`, text]),
 ]);
 
 /** The main.lua of a configuration without one. */

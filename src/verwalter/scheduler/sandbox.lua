@@ -384,6 +384,7 @@ local function be_strict()
 end
 
 local function call(main, input)
+  local is_linked = raw_type(input) == 'table' and input.datacenters ~= nil
   local results = raw_pack(main.scheduler(input))
   local first, second = results[1], results[2]
   -- Keep this text even on failure. With a nil result, it explains why there is no schedule.
@@ -405,11 +406,12 @@ local function call(main, input)
     return 'output', "invalid return value: the table's field actions is a " .. raw_type(answers) .. ', not a table'
   end
   if first.log ~= nil then host_note(tostring(first.log)) end
-  local done, text, answer_text = raw_xpcall(function()
-    return host_encode(schedule, 'schedule', true), host_encode(json.object(func.copy(answers or {})), 'actions', true)
+  local done, text, answer_text, datacenters_text = raw_xpcall(function()
+    return host_encode(schedule, 'schedule', true), host_encode(json.object(func.copy(answers or {})), 'actions', true),
+      is_linked and first.datacenters and host_encode(first.datacenters, 'datacenters', true) or nil
   end, handler)
   if not done then return 'output', 'invalid return value: ' .. (raw_type(text) == 'table' and text.message or tostring(text)) end
-  return nil, text, answer_text
+  return nil, text, answer_text, datacenters_text
 end
 
 -- A round is short and its VM is discarded. Collect garbage only when the heap has grown ninefold since the last
@@ -417,7 +419,7 @@ end
 raw_collectgarbage('setpause', 900)
 
 --- Returns: kind of failure or nil; JSON text of the schedule, or the failure's message; JSON text of the answers, or the
---- traceback.
+--- traceback; JSON text for other data centres.
 return function(be_strict_at_once, with_input, seed)
   raw_randomseed(seed)
   _VERWALTER_ERRORS = {}
@@ -438,7 +440,7 @@ return function(be_strict_at_once, with_input, seed)
   local input
   local thread = coroutine_create(function() return raw_xpcall(call, handler, main, input) end)
   input = host_input(json.null, read_array, thread)
-  local alive, success, kind, text, more = coroutine_resume(thread)
+  local alive, success, kind, text, more, datacenters = coroutine_resume(thread)
   if not alive then
     local problem = handler(success)
     return 'run', problem.message, problem.traceback
@@ -450,5 +452,5 @@ return function(be_strict_at_once, with_input, seed)
     if raw_type(kind) == 'string' then return 'run', kind end
     return 'run', kind.message, kind.traceback
   end
-  return kind, text, more
+  return kind, text, more, datacenters
 end

@@ -21,14 +21,14 @@ export interface ClusterView {
 /** Gossip takes a few seconds to declare a node dead. */
 const noticedAfterMs = 5000;
 
-export function virtualNodes(count: number): readonly VirtualNode[] {
+export function virtualNodes(count: number, site: string | null = null): readonly VirtualNode[] {
   return Array.from({ length: count }, (_, index) => ({
     id: (index + 1).toString(16).padStart(32, '0'),
-    hostname: `node${String(index + 1).padStart(Math.max(3, String(count).length), '0')}`,
+    hostname: `${site === null ? '' : `${site}-`}node${String(index + 1).padStart(Math.max(3, String(count).length), '0')}`,
   }));
 }
 
-function during(event: { readonly at: number; readonly for: number }, atMs: number): boolean {
+export function during(event: { readonly at: number; readonly for: number }, atMs: number): boolean {
   return atMs >= event.at && atMs < event.at + event.for;
 }
 
@@ -36,6 +36,7 @@ function during(event: { readonly at: number; readonly for: number }, atMs: numb
 function awaySince(node: VirtualNode, events: readonly PlanEvent[], atMs: number, count: number): number | null {
   let since: number | null = null;
   for (const { tag, value } of events) {
+    if (tag === 'Site' && during(value, atMs)) return value.at;
     if (tag !== 'Crash' && tag !== 'Partition') continue;
     if (!during(value, atMs)) continue;
     const named = tag === 'Crash' ? value.node === node.hostname : value.nodes.includes(node.hostname);

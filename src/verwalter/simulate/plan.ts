@@ -1,7 +1,8 @@
 import { parseDuration } from '../../config/duration.ts';
 import { list, mapping, optional, record, required } from '../../config/record.ts';
-import { checked, decimal, matching, scalar, type ValueOf } from '../../config/schema.ts';
+import { boolean, checked, decimal, integer, matching, scalar, type ValueOf } from '../../config/schema.ts';
 import { tagged } from '../../config/tagged.ts';
+import { siteNamePattern } from '../../datacenters/report.ts';
 import { parseJson } from '../canonical.ts';
 
 // The scenario of a simulation. docs/verwalter-time-travel.md shows a complete plan.
@@ -13,6 +14,7 @@ const duration = scalar('a duration such as 2h, 30m or 1d12h', (text) => {
 const amount = decimal({ min: 0, max: 1e12 });
 const share = decimal({ min: 0, max: 1 }, 'a share');
 const hostname = matching(/^[a-z0-9][a-z0-9-]{0,62}$/, 'a short host name');
+const site = matching(siteNamePattern, 'the name of a data centre');
 const name = matching(/^.{1,200}$/, 'a name');
 const instant = scalar('a time such as 2027-01-15T00:00:00Z', (text) => {
   const ms = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d)?Z$/.test(text) ? Date.parse(text) : Number.NaN;
@@ -32,8 +34,13 @@ const json = checked(
 /** 2027-01-15, a Friday, at midnight. */
 const defaultStartMs = 1_799_971_200_000;
 
-export const planSchema = record('a simulation plan', {
+const planFields = record('a simulation plan', {
   start: optional(instant, defaultStartMs),
+  /** Each one is a cluster with the same configuration. Empty: one cluster without links. */
+  datacenters: optional(
+    mapping(site, record('a data centre', { nodes: required(integer({ min: 1, max: 10_000 })) })),
+    new Map(),
+  ),
   /** By rule id, as in the schedule's query_metrics. */
   metrics: optional(
     mapping(
@@ -72,6 +79,7 @@ export const planSchema = record('a simulation plan', {
           at: required(duration),
           for: required(duration),
           factor: required(amount),
+          datacenter: optional(site, null),
         }),
         Metric: record('a change of a metric', {
           at: required(duration),
@@ -80,13 +88,53 @@ export const planSchema = record('a simulation plan', {
           rule: required(name),
           value: required(amount),
         }),
-        Action: record('an action', { at: required(duration), action: required(json) }),
+        Action: record('an action', {
+          at: required(duration),
+          action: required(json),
+          datacenter: optional(site, null),
+        }),
+        Link: record('a fault of a link', {
+          at: required(duration),
+          for: required(duration),
+          from: required(site),
+          to: required(site),
+          'one-way': optional(boolean, false),
+          /** Without `delay` and `loss`, the link is cut. */
+          delay: optional(duration, null),
+          loss: optional(share, null),
+        }),
+        /** All nodes of the data centre lose power. */
+        Site: record('a loss of a data centre', {
+          at: required(duration),
+          for: required(duration),
+          datacenter: required(site),
+        }),
+        Skew: record('a wrong clock', {
+          at: required(duration),
+          for: required(duration),
+          datacenter: required(site),
+          ahead: optional(duration, 0),
+          behind: optional(duration, 0),
+        }),
       }),
     ),
     [],
   ),
 });
 
-export type Plan = ValueOf<typeof planSchema>;
+export const planSchema = checked(planFields, (plan) => {
+  const named = plan.events.flatMap(({ value }) => {
+    if ('from' in value) return [value.from, value.to];
+    return 'datacenter' in value ? (value.datacenter ?? []) : [];
+  });
+  const unknown = named.find((each) => !plan.datacenters.has(each));
+  return unknown === undefined
+    ? { value: plan }
+    : { problem: `an event names ${unknown}, which is not in datacenters` };
+});
+
+export const emptyPlan: Plan = { start: defaultStartMs, datacenters: new Map(), metrics: new Map(), events: [] };
+
+export type Plan = ValueOf<typeof planFields>;
 export type PlanEvent = Plan['events'][number];
 export type MetricModel = Plan['metrics'] extends ReadonlyMap<string, infer Model> ? Model : never;

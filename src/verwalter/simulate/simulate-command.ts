@@ -9,7 +9,7 @@ import { countsText, movesSummary, moveTable } from '../schedule/move-table.ts';
 import { startRunner } from '../scheduler/runner.ts';
 import { readSources } from '../scheduler/sources.ts';
 import type { PlanEvent } from './plan.ts';
-import { planSchema } from './plan.ts';
+import { emptyPlan, planSchema } from './plan.ts';
 import { type Happening, type Simulated, simulate } from './simulate.ts';
 
 export interface SimulateCommandOptions {
@@ -45,16 +45,20 @@ export async function simulateCommand(
   const metadata = readMetadata(join(options.configDir, 'runtime'));
   for (const problem of metadata.problems) complain(`${problemText(problem)}\n`);
   let clock = 0;
-  const recorder =
-    options.record === undefined
-      ? null
-      : openRecorder({
-          dir: options.record,
-          keep: { ms: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY },
-          nowMs: () => clock,
-          setError: (text) => text !== null && complain(`${text}\n`),
-          log: (line) => complain(`${line}\n`),
-        });
+  const { record: folder } = options;
+  const names = [...(plan?.value.datacenters.keys() ?? [])];
+  const recorders = new Map(
+    (folder === undefined ? [] : names.length > 0 ? names : [null]).map((site) => [
+      site,
+      openRecorder({
+        dir: join(folder ?? '', site ?? ''),
+        keep: { ms: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY },
+        nowMs: () => clock,
+        setError: (text) => text !== null && complain(`${text}\n`),
+        log: (line) => complain(`${line}\n`),
+      }),
+    ]),
+  );
   const runner = startRunner(workerUrl === undefined ? {} : { workerUrl });
   const started = performance.now();
   const told: Happening[] = [];
@@ -67,15 +71,11 @@ export async function simulateCommand(
       sources,
       runtime: metadata.data,
       runner,
-      ...(recorder === null
-        ? {}
-        : {
-            async record(round) {
-              clock = round.timestamp;
-              recorder.record(round);
-              await recorder.written();
-            },
-          }),
+      async record(round, site) {
+        clock = round.timestamp;
+        recorders.get(site)?.record(round);
+        await recorders.get(site)?.written();
+      },
       progress(done, all) {
         if (done % 100 === 0) progress?.(`${done} of ${all} rounds`);
       },
@@ -95,12 +95,10 @@ export async function simulateCommand(
       }
     }
   } finally {
-    await recorder?.stop();
+    for (const recorder of recorders.values()) await recorder.stop();
     await runner.stop();
   }
 }
-
-const emptyPlan = { start: 1_799_971_200_000, metrics: new Map(), events: [] } as const;
 
 /** `d hh:mm:ss` since the beginning. */
 function clockText(ms: number): string {
@@ -111,12 +109,14 @@ function clockText(ms: number): string {
 }
 
 function happeningText(happening: Happening): string {
-  const at = clockText(happening.atMs);
+  const at = clockText(happening.atMs) + (happening.datacenter === undefined ? '' : `  ${happening.datacenter}`);
   switch (happening.kind) {
     case 'event':
       return `${at}  ${eventText(happening.event, happening.ends)}\n`;
     case 'leader':
       return `${at}  ${happening.hostname === null ? 'no node is left to lead' : `${happening.hostname} leads`}\n`;
+    case 'changes':
+      return happening.changes.map((change) => `${at}  ${change}\n`).join('');
     case 'failed':
       return `${at}  round ${happening.round} failed: ${happening.error}\n`;
     case 'moves': {
@@ -136,11 +136,21 @@ function eventText(event: PlanEvent, ends: boolean): string {
     case 'Partition':
       return `${ends ? 'the partition heals' : 'a partition'}: ${event.value.nodes.join(', ')}`;
     case 'Load':
-      return ends ? 'the load is as it was' : `the load is ${event.value.factor} times as high`;
+      return `the load${event.value.datacenter === null ? '' : ` of ${event.value.datacenter}`} is ${ends ? 'as it was' : `${event.value.factor} times as high`}`;
     case 'Metric':
       return `${event.value.rule} of ${event.value.node} is ${ends ? 'as it was' : event.value.value}`;
     case 'Action':
       return `action ${JSON.stringify(event.value.action)}`;
+    case 'Link': {
+      const { from, to, oneWay, delay, loss } = event.value;
+      const faults = [delay === null ? [] : `${delay} ms of delay`, loss === null ? [] : `${100 * loss} % loss`].flat();
+      const state = faults.length === 0 ? 'is cut' : `has ${faults.join(' and ')}`;
+      return `the link ${oneWay ? `from ${from} to` : `between ${from} and`} ${to} ${ends ? 'is as it was' : state}`;
+    }
+    case 'Site':
+      return `${event.value.datacenter} ${ends ? 'has power again' : 'loses power'}`;
+    case 'Skew':
+      return `the clocks of ${event.value.datacenter} are ${ends ? 'right' : 'wrong'}`;
     default:
       return event satisfies never;
   }

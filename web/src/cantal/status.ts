@@ -11,6 +11,8 @@ export interface Status extends NotRead {
   readonly name?: string;
   /** Absent if this agent is not in a cluster. */
   readonly cluster_name?: string | null;
+  /** Null: it is not linked to other data centres. */
+  readonly datacenter?: string | null;
   readonly startup_time: number;
   readonly current_time: number;
   readonly boot_time: number;

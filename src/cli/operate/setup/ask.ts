@@ -24,6 +24,11 @@ function askLine(question: string, echo: boolean): Promise<string> {
   });
 }
 
+/** Asks for a secret, or reads it from standard input if that is not a terminal. */
+export async function askSecret(question: string): Promise<string> {
+  return process.stdin.isTTY === true ? askLine(question, false) : (await readAll(process.stdin)).trim();
+}
+
 const damaged = 'this is not a complete invitation: it has six groups of five letters and digits';
 const mostTries = 3;
 

@@ -1,0 +1,4 @@
+templates:
+  processes: processes.yaml.hbs
+commands:
+  - !Lithos { sandbox: batch, src: "{{ files.processes }}" }

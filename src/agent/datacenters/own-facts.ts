@@ -1,0 +1,60 @@
+import type { Remote } from '../../cantal/remote/remote.ts';
+import type { Cluster } from '../../cluster/shell.ts';
+import type { SiteFigures } from '../../datacenters/report.ts';
+import type { OwnFacts } from '../../datacenters/state.ts';
+import { verdictsOf } from '../../datacenters/verdicts.ts';
+import { instancesByRole } from '../../verwalter/decide/guard.ts';
+import type { Verwalter } from '../../verwalter/verwalter.ts';
+import { usageOf, usageRules } from './usage.ts';
+
+const queryMs = 2_000;
+
+/** Collects what the node that keeps the links knows about its own site. */
+export class OwnSite {
+  /** Null until verwalter has started. */
+  verwalter: Pick<Verwalter, 'schedule' | 'status' | 'hurry'> | null = null;
+  readonly #cluster: Cluster;
+  #usage: Pick<SiteFigures, 'cpu' | 'memory'> = { cpu: null, memory: null };
+  /** Counting is slow for a large schedule. */
+  #counted: { readonly hash: string | undefined; readonly roles: SiteFigures['roles'] } = {
+    hash: undefined,
+    roles: {},
+  };
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  async measure(remote: Pick<Remote, 'queryByHost'>): Promise<void> {
+    this.#usage = usageOf((await remote.queryByHost(usageRules, queryMs)).byHost);
+  }
+
+  lost(): readonly string[] {
+    return verdictsOf(this.verwalter?.schedule()?.data).lost;
+  }
+
+  facts(forgotten: readonly string[]): OwnFacts {
+    const schedule = this.verwalter?.schedule();
+    if (schedule?.hash !== this.#counted.hash) {
+      const roles = [...instancesByRole(schedule?.data ?? {})].map(([role, instances]) => [role, { instances }]);
+      this.#counted = { hash: schedule?.hash, roles: Object.fromEntries(roles) };
+    }
+    const members = this.#cluster.members();
+    const living = members.filter(({ liveness }) => liveness !== 'dead');
+    const leads = this.#cluster.leadership().role === 'leader';
+    const { errors = {}, failedRoles = [] } = this.verwalter?.status() ?? {};
+    return {
+      leads,
+      members: new Set(members.map(({ id }) => id)),
+      figures: {
+        leader: leads ? this.#cluster.self.hostname : '',
+        nodes: { known: members.length + 1, alive: living.length + 1 },
+        ...this.#usage,
+        errors: living.reduce((sum, member) => sum + member.errors, Object.keys(errors).length + failedRoles.length),
+        roles: this.#counted.roles,
+      },
+      expected: verdictsOf(schedule?.data).expected,
+      forgotten,
+    };
+  }
+}

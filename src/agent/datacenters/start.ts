@@ -1,0 +1,190 @@
+import { version } from '../../base/version.ts';
+import type { Remote } from '../../cantal/remote/remote.ts';
+import type { Cluster } from '../../cluster/shell.ts';
+import type { DatacentersView } from '../../datacenters/api.ts';
+import { LinkPort } from '../../datacenters/port.ts';
+import { relay, relayedStream } from '../../datacenters/relay.ts';
+import { keeperOf, LinkKeeper } from '../../datacenters/shell.ts';
+import { targetResolver } from '../../datacenters/targets.ts';
+import type { PeerConnector } from '../../http/peer-connector.ts';
+import type { PeerClient } from '../../http/peer-http.ts';
+import type { PeerStream } from '../../http/peer-streams.ts';
+import type { OwnMetric } from '../../native/scanner.ts';
+import type { JsonObject } from '../../verwalter/canonical.ts';
+import type { Datacenters } from '../../verwalter/ports.ts';
+import type { Stops } from '../daemon.ts';
+import type { RecordStore } from '../records/store.ts';
+import { openToAll } from '../secret-files.ts';
+import { linkMetrics } from './metrics.ts';
+import { OwnSite } from './own-facts.ts';
+import { type LinkOptions, linkPortOf, linkRecord, optionSettings, readStored, storedSettings } from './settings.ts';
+import { usageEveryMs } from './usage.ts';
+
+export interface DatacenterSources {
+  readonly options: LinkOptions;
+  readonly cluster: Cluster;
+  readonly remote: Pick<Remote, 'queryByHost'>;
+  readonly records: Pick<RecordStore, 'get' | 'onChange'>;
+  readonly http: Pick<PeerClient, 'getJson'>;
+  readonly connector: PeerConnector | undefined;
+  /** The cluster keys. */
+  readonly keys: readonly Uint8Array[];
+}
+
+export interface DatacenterPart extends Datacenters {
+  name(): string | null;
+  serve(verwalter: OwnSite['verwalter']): void;
+  /** Lists no site unless this node keeps the links. */
+  ownView(): DatacentersView;
+  /** Asks the node that keeps the links. */
+  view(): Promise<DatacentersView>;
+  metrics(): readonly OwnMetric[];
+  readonly peerStream: PeerStream;
+  /** Reads the key file again. */
+  reload(): void;
+}
+
+export const keeperPath = '/v1/peer/datacenters';
+const askMs = 700;
+const mostViewBytes = 4 * 1024 * 1024;
+const factsEveryMs = 5_000;
+
+/** Links this site to others while it has a name. Throws if the options are invalid. */
+export function startDatacenters(sources: DatacenterSources, { stops, warn }: Stops): DatacenterPart {
+  const { options, cluster, records, keys, connector } = sources;
+  const site = new OwnSite(cluster);
+  const resolve = targetResolver();
+  let byOptions = optionSettings(options);
+  let stored = readStored(null);
+  let settings = byOptions;
+  let keeper: LinkKeeper | null = null;
+  /** Null: this node, or nobody. */
+  let keeperAddr: string | null = null;
+  let targetProblems: readonly string[] = [];
+  const unsafe = options.datacenterKeyFile === undefined ? null : openToAll(options.datacenterKeyFile);
+  if (unsafe !== null) warn(unsafe);
+
+  const port = new LinkPort({
+    host: options.host,
+    port: linkPortOf(options),
+    log: warn,
+    accept: (socket) => (keeperAddr === null ? accept(socket) : relay(socket, { addr: keeperAddr, keys, connector })),
+  });
+
+  function accept(stream: Parameters<LinkKeeper['accept']>[0]): void {
+    if (keeper === null) stream.destroy();
+    else keeper.accept(stream);
+  }
+
+  function configure(): void {
+    stored = readStored(records.get(linkRecord));
+    settings = byOptions ?? storedSettings(stored);
+    cluster.setDatacenter(settings?.name ?? null);
+    if (settings === null) port.close();
+    else port.open(settings.keys, settings.keySource);
+    chooseKeeper();
+    findTargets();
+  }
+
+  function chooseKeeper(): void {
+    if (keeper !== null && keeper.links.self.site !== settings?.name) stopKeeper();
+    if (settings === null) return;
+    const { id: node } = cluster.self;
+    const leadership = cluster.leadership();
+    const leads = leadership.role === 'leader';
+    const leaderId = leadership.role === 'follower' ? leadership.leaderId : leads ? node : null;
+    const living = cluster.members().filter(({ liveness }) => liveness === 'alive');
+    const keeperId = keeperOf(leaderId, [node, ...living.map(({ id }) => id)]);
+    keeperAddr = cluster.members().find(({ id }) => id === keeperId)?.addr ?? null;
+    if (keeperId !== node) stopKeeper();
+    else if (keeper === null) {
+      const onChange = (): void => site.verwalter?.hurry('datacenters');
+      const self = { site: settings.name, node, version };
+      keeper = new LinkKeeper({ self, facts: site.facts(stored.forgotten), port, onChange });
+      findTargets();
+    } else if (keeper.links.facts.leads !== leads) tellFacts();
+  }
+
+  function stopKeeper(): void {
+    keeper?.stop();
+    keeper = null;
+  }
+
+  function tellFacts(): void {
+    keeper?.step({ kind: 'facts', facts: site.facts(stored.forgotten) });
+  }
+
+  function findTargets(): void {
+    const [asking, wanted] = [keeper, settings];
+    if (asking === null || wanted === null) return;
+    void resolve(wanted.targets).then(({ addrs, problems }) => {
+      if (settings !== wanted) return;
+      targetProblems = problems;
+      asking.step({ kind: 'targets', targets: addrs });
+    });
+  }
+
+  function measure(): void {
+    if (keeper === null || keeper.links.sites.size === 0) return;
+    site.measure(sources.remote).catch((error: Error) => warn(`datacenters: CPU and memory: ${error.message}`));
+  }
+
+  function ownView(): DatacentersView {
+    const { sites = [], deals = [], problems = [] } = keeper?.view(site.lost()) ?? {};
+    const own = [...(keeper === null ? [] : targetProblems), ...(port.problem === null ? [] : [port.problem])];
+    return { self: settings?.name ?? null, sites, deals, problems: [...problems, ...own], refused: port.refused };
+  }
+
+  const timers = [
+    setInterval(tellFacts, factsEveryMs).unref(),
+    setInterval(() => {
+      configure();
+      measure();
+    }, usageEveryMs).unref(),
+  ];
+  const subscriptions = [cluster.onChange(chooseKeeper), records.onChange(configure)];
+  stops.push(() => {
+    for (const timer of timers) clearInterval(timer);
+    for (const end of subscriptions) end();
+    stopKeeper();
+    port.close();
+  });
+  configure();
+
+  return {
+    name: () => settings?.name ?? null,
+    serve(verwalter) {
+      site.verwalter = verwalter;
+    },
+    input() {
+      chooseKeeper();
+      tellFacts();
+      return keeper?.input() as JsonObject | undefined;
+    },
+    publish(output) {
+      tellFacts();
+      keeper?.step({ kind: 'output', output });
+    },
+    ownView,
+    async view() {
+      const own = ownView();
+      if (settings === null || keeperAddr === null) return own;
+      try {
+        return (await sources.http.getJson(keeperAddr, keeperPath, askMs, mostViewBytes)) as DatacentersView;
+      } catch (error) {
+        const problem = `the node that keeps the links does not answer: ${(error as Error).message}`;
+        return { ...own, problems: [problem, ...own.problems] };
+      }
+    },
+    metrics: () => (keeper === null ? [] : linkMetrics(keeper)),
+    peerStream: relayedStream(accept),
+    reload() {
+      try {
+        byOptions = optionSettings(options);
+      } catch (error) {
+        warn(`${(error as Error).message}; the previous keys stay in use`);
+      }
+      configure();
+    },
+  };
+}

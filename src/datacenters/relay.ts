@@ -1,0 +1,60 @@
+// Any node accepts connections from other sites, and passes their bytes to the node that keeps the links.
+import { Duplex } from 'node:stream';
+import { openPeerSocket, type PeerSocketOptions } from '../http/peer-socket.ts';
+import type { PeerStream } from '../http/peer-streams.ts';
+
+const path = '/v1/peer/datacenter-link';
+/** The limit of peer-streams.ts. */
+const mostChunkBytes = 16 * 1024;
+const openMs = 5_000;
+
+export function relay(socket: Duplex, keeper: Pick<PeerSocketOptions, 'addr' | 'keys' | 'connector'>): void {
+  const timer = setTimeout(() => socket.destroy(), openMs);
+  const peer = openPeerSocket(
+    { ...keeper, path, maxMessageBytes: 4 * mostChunkBytes },
+    {
+      opened() {
+        clearTimeout(timer);
+        socket.on('data', (chunk: Buffer) => {
+          for (let at = 0; at < chunk.length; at += mostChunkBytes) peer.send(chunk.subarray(at, at + mostChunkBytes));
+        });
+      },
+      message: (body) => void socket.write(body),
+      lost() {
+        socket.end();
+        setTimeout(() => socket.destroy(), openMs).unref();
+      },
+    },
+  );
+  socket.once('close', () => {
+    clearTimeout(timer);
+    peer.close();
+  });
+}
+
+/** The other end of relay(). `accept` destroys the stream if this node does not keep the links. */
+export function relayedStream(accept: (stream: Duplex) => void): PeerStream {
+  return {
+    path,
+    summary: 'a connection that another agent has accepted from another data centre',
+    open(peer) {
+      const stream = new Duplex({
+        read() {},
+        write(chunk: Buffer, _encoding, done) {
+          peer.send(chunk);
+          done();
+        },
+        final(done) {
+          peer.close('closed');
+          done();
+        },
+        destroy(error, done) {
+          peer.close('closed');
+          done(error);
+        },
+      });
+      accept(stream);
+      return { receive: (bytes) => void stream.push(bytes), drained() {}, leave: () => void stream.destroy() };
+    },
+  };
+}
