@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 
 /** Below the ports that the kernel assigns to clients, which could otherwise take one between two starts of a server. */
-const [first, count] = [20_000, 3_000];
-/** An agent also listens on its port plus 2 and plus 3. */
-const distance = 4;
+const [first, count] = [20_000, 2_400];
+/** An agent also listens on its port plus 2, 3 and 4. */
+const distance = 5;
 
 /** Finds free ports, and keeps other tests from using them until this process ends. */
 export async function freePorts(wanted: number): Promise<readonly number[]> {

@@ -22,6 +22,7 @@ const packages = {
   gpgconf: 'gnupg',
   ip: 'iproute2',
   nft: 'nftables',
+  nginx: 'nginx-light',
   nsenter: 'util-linux',
   openssl: 'openssl',
   pebble: 'pebble',
@@ -33,6 +34,8 @@ const packages = {
   'ssh-keygen': 'openssh-client',
   sshd: 'openssh-server',
   unshare: 'util-linux',
+  vde_plug: 'vdeplug',
+  wirefilter: 'vde-wirefilter',
 } as const;
 
 /** Which of the programs are missing, and how to install them; null: none. */

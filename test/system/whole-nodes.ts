@@ -38,9 +38,16 @@ export interface WholeNodes {
   /** The folder that containers of the node see as /node. */
   stateDir(number: number): string;
   storageDir(number: number): string;
-  /** Starts the node: init, tree and agent. */
-  boot(number: number): Promise<void>;
+  /** Starts the node: init, these programs, tree and agent. */
+  boot(number: number, programs?: readonly (readonly string[])[]): Promise<void>;
   startAgent(number: number): void;
+  /** Starts a further program on the node. It ends with the node. */
+  run(number: number, words: readonly string[]): void;
+  /** Runs `stellwerk WORDS` on the node with the token. */
+  command(number: number, words: readonly string[], input?: string): Promise<Ran>;
+  /** The network namespace of a node; 0: that of the bridge. */
+  namespace(number: number): string;
+  address(number: number): string;
   /** Kills only the agent. */
   killAgent(number: number): Promise<void>;
   /** Ends all processes of the node at once and disconnects its network. */
@@ -59,6 +66,11 @@ export interface WholeNodes {
   leftovers(): readonly string[];
 }
 
+export interface Ran {
+  readonly code: number;
+  readonly output: string;
+}
+
 export interface HttpAnswer {
   readonly status: number;
   readonly body: unknown;
@@ -71,6 +83,10 @@ export interface WholeNodesOptions {
   /** Fills the image folder below images/, apart from mount points. */
   readonly image: (root: string) => void;
   readonly sandboxes: readonly string[];
+  /** Further lines of each sandbox config. */
+  readonly sandboxLines?: string;
+  /** One of several sites: its nodes are NAME1 … in 10.78.NUMBER.0/24, and the namespace of the bridge is their router. */
+  readonly site?: { readonly name: string; readonly number: number };
   /** Further options for each agent. */
   readonly agentOptions: readonly string[];
   /** The stellwerk.js of a node; default: that of this checkout. */
@@ -87,7 +103,7 @@ const childrenOf = (pid: number): number[] =>
   readSafe(`/proc/${pid}/task/${pid}/children`).split(' ').filter(Boolean).map(Number);
 
 export function wholeNodes(options: WholeNodesOptions): WholeNodes {
-  const { count, prefix, image, sandboxes, agentOptions, programOf = () => program } = options;
+  const { count, prefix, image, sandboxes, agentOptions, site, programOf = () => program } = options;
   const dir = mkdtempSync(join(tmpdir(), 'whole-'));
   const numbers = Array.from({ length: count }, (_, index) => index + 1);
   const token = randomBytes(16).toString('hex');
@@ -97,22 +113,26 @@ export function wholeNodes(options: WholeNodesOptions): WholeNodes {
   writeFileSync(tokenFile, `${token}\n`, { mode: 0o600 });
   const configDir = join(dir, 'config');
   const hub = `${prefix}-hub`;
-  const namespace = (number: number): string => `${prefix}-${number}`;
-  const name = (number: number): string => `n${number}`;
+  const namespace = (number: number): string => (number === 0 ? hub : `${prefix}-${number}`);
+  const name = (number: number): string => `${site?.name ?? 'n'}${number}`;
   const folder = (number: number, ...parts: string[]): string => join(dir, name(number), ...parts);
-  const address = (number: number): string => `10.78.1.${number}`;
+  const address = (number: number): string => `10.78.${site?.number ?? 1}.${number}`;
   const ip = (...words: string[]): void => void execFileSync('ip', words);
   /** The process unshare(1) is the parent of the init, and kills it when it is killed itself. */
   const power = new Map<number, { readonly outside: ChildProcess; readonly init: number }>();
   const agents = new Map<number, ChildProcess>();
 
-  const link = (number: number, state: 'up' | 'down'): void =>
+  const link = (number: number, state: 'up' | 'down'): void => {
     ip('-n', namespace(number), 'link', 'set', 'eth0', state);
+    if (site !== undefined && state === 'up')
+      ip('-n', namespace(number), 'route', 'replace', 'default', 'via', address(254));
+  };
 
   const makeNetwork = (): void => {
     ip('netns', 'add', hub);
     ip('-n', hub, 'link', 'add', 'br0', 'type', 'bridge');
     ip('-n', hub, 'link', 'set', 'br0', 'up');
+    if (site !== undefined) ip('-n', hub, 'address', 'add', `${address(254)}/24`, 'dev', 'br0');
     for (const number of numbers) {
       ip('netns', 'add', namespace(number));
       ip('-n', namespace(number), 'link', 'set', 'lo', 'up');
@@ -156,7 +176,7 @@ uid-map: [{inside: 0, outside: 231000, count: 65536}]
 gid-map: [{inside: 0, outside: 231000, count: 65536}]
 readonly-paths: { /usr: /usr, /node: ${folder(number, 'state')} }
 executable-paths: [/usr]
-`,
+${options.sandboxLines ?? ''}`,
       );
       writeFileSync(folder(number, 'lithos', 'processes', `${sandbox}.yaml`), '{}\n');
     }
@@ -238,9 +258,10 @@ executable-paths: [/usr]
     name,
     stateDir: (number) => folder(number, 'state'),
     storageDir: (number) => folder(number, 'storage'),
-    async boot(number) {
+    async boot(number, programs = []) {
       await turnOn(number);
       link(number, 'up');
+      for (const words of programs) nodes.run(number, words);
       const master = folder(number, 'lithos', 'master.yaml');
       start(number, 'tree.stderr', [process.execPath, programOf(number), 'lithos', 'tree', '-C', master]);
       nodes.startAgent(number);
@@ -248,7 +269,14 @@ executable-paths: [/usr]
     },
     startAgent(number) {
       const words = [
-        ...['--host', '0.0.0.0', '--port', String(port), '--machine-id', number.toString(16).padStart(32, '0')],
+        ...[
+          '--host',
+          '0.0.0.0',
+          '--port',
+          String(port),
+          '--machine-id',
+          (256 * (site?.number ?? 0) + number).toString(16).padStart(32, '0'),
+        ],
         ...['--hostname', name(number), '--cluster-name', prefix, '--cluster-key-file', key, '--token-file', tokenFile],
         ...numbers.slice(0, 3).flatMap((other) => ['--join', `${address(other)}:${port}`]),
         ...['--config-dir', configDir, '--carbon-dir', folder(number, 'carbon')],
@@ -257,6 +285,25 @@ executable-paths: [/usr]
       ];
       agents.set(number, start(number, 'agent.stderr', [process.execPath, programOf(number), 'agent', ...words]));
     },
+    run: (number, words) => void start(number, 'others.stderr', words),
+    command(number, words, input = '') {
+      const all = [
+        `--net=/run/netns/${namespace(number)}`,
+        process.execPath,
+        program,
+        ...words,
+        '--token-file',
+        tokenFile,
+      ];
+      return new Promise((resolve) => {
+        const child = execFile('nsenter', all, (error, stdout, stderr) =>
+          resolve({ code: Number(error?.code ?? 0), output: stdout + stderr }),
+        );
+        child.stdin?.end(input);
+      });
+    },
+    namespace,
+    address,
     async killAgent(number) {
       const agent = agents.get(number);
       if (agent === undefined) return;
