@@ -24,6 +24,10 @@ const benches: Readonly<Record<string, Entry>> = {
     about: 'container start beside the bare C program, bubblewrap, runc and crun',
     load: () => import('./container/container.ts'),
   },
+  datacenters: {
+    about: 'two sites 300 ms apart: traffic, cuts, lending and takeover, beside serf and etcd; needs root',
+    load: () => import('./datacenters/datacenters.ts'),
+  },
   deploy: {
     about: 'deployments on three hosts under load, beside kamal-proxy and nginx reloads; needs root',
     load: () => import('./deploy/deploy.ts'),

@@ -26,13 +26,13 @@ export function quickstartWords(folder: string): readonly string[] {
 }
 
 /** Reads its receivers from FOLDER/carbon. */
-export function agent(folder: string, port: number): ChildProcess {
+export function agent(folder: string, port: number, more: readonly string[] = []): ChildProcess {
   const dirs = ['storage', 'log', 'carbon'].map((name) => join(folder, name));
   for (const dir of dirs) mkdirSync(dir, { recursive: true });
   const [storage = '', log = '', carbon = ''] = dirs;
   const words = [
     ...[join(packageRoot(), 'bin/stellwerk.js'), 'agent', '--port', String(port), '--carbon-dir', carbon],
-    ...[...quickstartWords(folder), '--storage-dir', storage, '--log-dir', log],
+    ...[...quickstartWords(folder), '--storage-dir', storage, '--log-dir', log, ...more],
   ];
   return spawn(process.execPath, words, { stdio: 'ignore' });
 }
