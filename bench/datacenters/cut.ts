@@ -43,6 +43,7 @@ async function roundTimes(site: Site): Promise<readonly number[]> {
   const [times, leader] = [new Set<number>(), await site.leader()];
   for (const endMs = performance.now() + cutMs; performance.now() < endMs; await sleep(1_000))
     times.add(((await site.nodes.get(leader, '/v1/scheduler_input')).body as { now: number }).now);
+  if ([...times].some((atMs) => typeof atMs !== 'number')) throw new Error('the leader has changed');
   return [...times];
 }
 

@@ -1,4 +1,4 @@
-import { type Site, timeUntil } from '../../test/system/datacenters/site.ts';
+import { type Site, settle, timeUntil } from '../../test/system/datacenters/site.ts';
 import { type BenchRow, benchRow } from '../row.ts';
 import { bench, onTwoSites, roundTripS } from './two-sites.ts';
 
@@ -33,10 +33,8 @@ async function firstStart({ nodes, numbers }: Site, roundMs: number): Promise<nu
 }
 
 export async function lendingRows(): Promise<readonly BenchRow[]> {
-  const isAtRest = async (...sites: readonly Site[]): Promise<boolean> =>
-    (await Promise.all(sites.map((site) => site.running()))).every(({ length }) => length === 6);
   const lending = await onTwoSites(3, async (fra, ams) => {
-    await timeUntil(() => isAtRest(fra, ams));
+    await settle(fra, ams);
     fra.want(24);
     const local = await firstStart(fra, (await stateWhen(fra, ({ web }) => web.wanted > 6)).web.changed);
     const asking = await stateWhen(fra, ({ datacenters }) => datacenters.roles.web.asks !== undefined);
@@ -54,7 +52,7 @@ export async function lendingRows(): Promise<readonly BenchRow[]> {
     );
   });
   return onTwoSites(3, async (fra, ams) => {
-    await timeUntil(async () => (await isAtRest(fra, ams)) && (await fra.sees(ams))?.figures?.roles.web?.running === 6);
+    await settle(fra, ams);
     await ams.cutPower();
     const firstMs = await timeUntil(async () => (await fra.running()).length > 6, 180_000);
     const allMs = firstMs + (await timeUntil(async () => (await fra.running()).length === 12, 180_000));

@@ -19,7 +19,7 @@ return { scheduler = function(input)
   return result
 end }`;
 
-/** Runs `work` on two linked sites with the default times, each running six instances. */
+/** Runs `work` on two linked sites with the default times. */
 export async function onTwoSites<Result>(
   nodes: number,
   work: (fra: Site, ams: Site) => Promise<Result>,

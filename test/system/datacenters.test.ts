@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { skipped } from '../skipped.ts';
-import { linkSites, Site, timeUntil } from './datacenters/site.ts';
+import { linkSites, Site, settle, timeUntil } from './datacenters/site.ts';
 import { filter, sitesObstacle, Wire } from './datacenters/wide-network.ts';
 
 const run = promisify(execFile);
@@ -95,7 +95,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       await until(areLinked);
       say('both commands, until both sites are reachable', performance.now() - startMs);
       expect(said).toMatch(/^fra +reachable \d{3,} ms +3 of 3 nodes +fra\d leads/m);
-      await until(async () => (await fra.sees(ams))?.figures?.cpu && (await runs(fra, 6)) && runs(ams, 6));
+      await settle(fra, ams);
       for (const number of ams.numbers) {
         const { output } = await ams.nodes.command(number, ['status']);
         expect(output).toMatch(/^ams +here .*\nfra +reachable .* batch 6; web \d+/m);

@@ -48,7 +48,7 @@ describe('the VM after a round', () => {
   it('that has grown is reused until a round needs less, and then holds the same bytes', () => {
     const largeVm = (): LuaVm => createVm({ memoryBytes: 2 * leastMemoryBytes, onRefused: () => {} });
     const fill = (vm: LuaVm): Buffer => {
-      vm.load('leak = ("x"):rep(6e6)', '=test');
+      vm.load('leak = ("x"):rep(1e7)', '=test');
       expect(vm.api.lua_pcallk(vm.state, 0, 0, 0, 0, 0)).toBe(0);
       return createHash('sha256').update(vm.bytes()).digest();
     };

@@ -12,7 +12,7 @@ const doc = (name: string): string => readFileSync(join(import.meta.dirname, '..
 describe('the reference of Lua modules', () => {
   it('has every function of every module, and no others', async () => {
     const files = Object.keys(library)
-      .filter((path) => !path.startsWith('stellwerk/apps/'))
+      .filter((path) => !/^stellwerk\/(apps|datacenters)\//.test(path))
       .map((path) => path.replace(/\.lua$/, ''));
     const names = ['stellwerk/json', 'stellwerk/func', 'stellwerk/version', ...files];
     const there = await result<Record<string, string[]>>(

@@ -118,7 +118,7 @@ export function startDatacenters(sources: DatacenterSources, { stops, warn }: St
     const [asking, wanted] = [keeper, settings];
     if (asking === null || wanted === null) return;
     void resolve(wanted.targets).then(({ addrs, problems }) => {
-      if (settings !== wanted) return;
+      if (JSON.stringify(settings?.targets) !== JSON.stringify(wanted.targets)) return;
       targetProblems = problems;
       asking.step({ kind: 'targets', targets: addrs });
     });

@@ -61,14 +61,23 @@ export class Site {
     const { configDir } = this.nodes;
     cpSync(join(packageRoot(), 'examples/schedulers/two-sites'), configDir, { recursive: true });
     writeFileSync(join(configDir, 'templates/proxy/proxy.render.yaml'), proxyRender);
-    const file = join(configDir, 'runtime/web/numbers.yaml');
+    const file = this.#numbersFile();
     const numbers = readFileSync(file, 'utf8').replace(/"10\.(\d)\.0\./g, '"10.78.$1.');
     writeFileSync(
       file,
-      numbers.replaceAll('per_node: 4', 'per_node: 6').replace(/^policy: .*/m, `policy: ${JSON.stringify(policy)}`),
+      numbers.replaceAll('per_node: 4', 'per_node: 6').replace('total: 12', 'total: 0').replace(/^policy: .*/m, `policy: ${JSON.stringify(policy)}`),
     );
     for (const number of this.numbers) this.#writeNode(number);
     this.want(6);
+  }
+
+  #numbersFile(): string {
+    return join(this.nodes.configDir, 'runtime/web/numbers.yaml');
+  }
+
+  /** Not from the start, because a site without a link would run all 12, and give them up only slowly. */
+  holdTotal(): void {
+    putFile(this.#numbersFile(), readFileSync(this.#numbersFile(), 'utf8').replace('total: 0', 'total: 12'));
   }
 
   #nginxDir(number: number): string {
@@ -179,4 +188,14 @@ export async function linkSites(first: Site, ...others: readonly Site[]): Promis
     if (code !== 0) throw new Error(said);
   }
   return said;
+}
+
+/** Waits until each site knows that the other runs its six instances. From then on they hold 12 together. */
+export async function settle(fra: Site, ams: Site): Promise<void> {
+  const knows = async (site: Site, other: Site): Promise<boolean> => {
+    const { cpu, roles } = (await site.sees(other))?.figures ?? {};
+    return cpu != null && roles?.web?.running === 6 && roles.web.own === 6;
+  };
+  await timeUntil(async () => (await knows(fra, ams)) && knows(ams, fra));
+  for (const site of [fra, ams]) site.holdTotal();
 }

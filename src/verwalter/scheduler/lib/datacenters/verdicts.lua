@@ -13,7 +13,8 @@ end
 
 --- Whether this leader still waits for the first report of a site. The state stands in for it meanwhile.
 function verdicts.is_awaited(round, seen)
-  return seen.age_ms == nil and (seen.state ~= 'silent' or seen.silent_ms < round.rules.lost_after_ms)
+  local is_heard = seen.state == 'reachable' or seen.state == 'leaderless'
+  return seen.age_ms == nil and (is_heard or seen.silent_ms < round.rules.lost_after_ms)
 end
 
 local function remember(site, seen, roles)
