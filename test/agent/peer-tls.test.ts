@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { PeerTlsStatus } from '../../src/agent/peer-link.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { portPair } from '../http/port-pair.ts';
+import { freePort } from '../free-port.ts';
 
 const program = join(packageRoot(), 'bin/stellwerk.js');
 const folder = mkdtempSync(join(tmpdir(), 'peer-tls-'));
@@ -45,7 +45,7 @@ function isConnected(number: number, port: number): boolean {
 }
 
 test('agents ask each other over TLS, and without it if one of them has switched it off', async () => {
-  const port = await portPair();
+  const port = await freePort();
   writeFileSync(join(folder, 'key'), `${'5e'.repeat(32)}\n`, { mode: 0o600 });
   const until = (holds: () => Promise<void>) => vi.waitFor(holds, { timeout: 80_000, interval: 500 });
   const status = async (number: number): Promise<PeerTlsStatus> => {

@@ -12,7 +12,8 @@ import { json } from '../../src/http/route.ts';
 import { type HttpOptions, type HttpServer, startHttp } from '../../src/http/server.ts';
 import { openTlsNodes } from '../../src/http/tls-nodes.ts';
 import { openTlsPort } from '../../src/http/tls-port.ts';
-import { listening, portPair } from './port-pair.ts';
+import { freePort } from '../free-port.ts';
+import { listening } from './listening.ts';
 
 const key = Buffer.alloc(32, 1);
 const newKey = Buffer.alloc(32, 2);
@@ -128,7 +129,7 @@ async function relay(from: number, to: number): Promise<Relay> {
 
 /** The agent accepts any address as Host, so that requests through the relay are valid. */
 async function behindRelays(options: Partial<HttpOptions> = {}) {
-  const [inner, outer] = [await portPair(), await portPair()];
+  const [inner, outer] = [await freePort(), await freePort()];
   await serve(inner, { host: '0.0.0.0', ...options });
   return { port: outer, clear: await relay(outer, inner), tls: await relay(outer + 2, inner + 2) };
 }
@@ -179,7 +180,7 @@ describe('between two agents that have TLS', () => {
   });
 
   test('requests work again after a restart', async () => {
-    const port = await portPair();
+    const port = await freePort();
     const server = await serve(port);
     const { echo, connector } = asker(port);
     await echo();
@@ -193,7 +194,7 @@ describe('between two agents that have TLS', () => {
 
 describe('keys', () => {
   test('another key is refused', async () => {
-    const port = await portPair();
+    const port = await freePort();
     await serve(port);
     const { echo, connector } = asker(port, {}, [newKey]);
     await expect(echo()).rejects.toThrow('the same cluster key');
@@ -206,7 +207,7 @@ describe('keys', () => {
     ['the new key signs on one node', [key, newKey], [newKey, key]],
     ['the old key is removed on one node', [newKey], [newKey, key]],
   ])('can be exchanged: %s', async (_, theirs, ours) => {
-    const port = await portPair();
+    const port = await freePort();
     await serve(port, { clusterKeys: theirs });
     expect(await asker(port, { mode: 'required' }, ours).echo()).toBe(word);
   });
@@ -214,7 +215,7 @@ describe('keys', () => {
 
 describe('an agent without TLS', () => {
   test('is asked without it, and over TLS soon after its upgrade', async () => {
-    const port = await portPair();
+    const port = await freePort();
     const old = await serve(port, {}, true);
     const { echo, connector, said } = asker(port, { againMs: 50 });
     expect(await echo()).toBe(word);
@@ -231,7 +232,7 @@ describe('an agent without TLS', () => {
   });
 
   test('is believed only if it signs that, and only about itself', async () => {
-    const port = await portPair();
+    const port = await freePort();
     const { echo, connector } = asker(port);
     const other = await serve(port, { clusterKeys: [newKey] }, true);
     await expect(echo()).rejects.toThrow();
@@ -243,7 +244,7 @@ describe('an agent without TLS', () => {
   });
 
   test('can ask one that has it', async () => {
-    const port = await portPair();
+    const port = await freePort();
     await serve(port);
     const old = peerHttp({ keys: [key] });
     stops.push(() => old.stop());
@@ -293,7 +294,7 @@ describe('a blocked TLS port', () => {
   });
 
   test('that another program uses is reported by its agent', async () => {
-    const port = await portPair();
+    const port = await freePort();
     const other = await listening(createServer(), port + 2);
     const reports: string[] = [];
     const server = await serve(port, { report: (what, error) => void reports.push(`${what}: ${error}`) });
@@ -308,7 +309,7 @@ describe('a blocked TLS port', () => {
 
 describe('--peer-tls required', () => {
   test('the agent refuses others without TLS, and those with TLS find that out', async () => {
-    const port = await portPair();
+    const port = await freePort();
     await serve(port, { peerTls: 'required' });
     const bare = peerHttp({ keys: [key] });
     stops.push(() => bare.stop());
@@ -320,7 +321,7 @@ describe('--peer-tls required', () => {
   });
 
   test('the agent asks nobody without TLS', async () => {
-    const port = await portPair();
+    const port = await freePort();
     await serve(port, {}, true);
     const wall = createServer((socket) => socket.destroy());
     await listening(wall, port + 2);
@@ -342,7 +343,7 @@ test('a damaged list of nodes is ignored', () => {
 });
 
 test('a port that was in use is opened when it is free', async () => {
-  const port = await portPair();
+  const port = await freePort();
   const other = await listening(createServer(), port);
   const app = openNodeApp(tlsServerOptions([key]));
   stops.push(() => app.close());
