@@ -150,8 +150,8 @@ function tip(source: SeriesSource, id: number | null): number | null {
 }
 
 /** Fields of the line "cpu" in /proc/stat. Guest time is included in user and nice. */
-const busyFields = ['user', 'nice', 'system', 'irq', 'softirq', 'steal'] as const;
-const idleFields = ['idle', 'iowait'] as const;
+export const busyFields = ['user', 'nice', 'system', 'irq', 'softirq', 'steal'] as const;
+export const idleFields = ['idle', 'iowait'] as const;
 
 export function machineUsage(source: SeriesSource): MachineUsage {
   const idOf = (metric: string): number | null =>

@@ -27,7 +27,13 @@ export function targetResolver(
     const running =
       pending.get(key) ??
       lookUp(name)
-        .then((found) => void last.set(key, found.map(({ address }) => joinAddr(address, port))))
+        .then(
+          (found) =>
+            void last.set(
+              key,
+              found.map(({ address }) => joinAddr(address, port)),
+            ),
+        )
         .finally(() => pending.delete(key));
     pending.set(key, running);
     const isLate = await Promise.race([running, sleep(waitMs, true, { ref: false })]);

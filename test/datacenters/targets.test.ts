@@ -18,7 +18,10 @@ test('a name server that hangs holds up no other target, and is asked once', asy
   const waiting: ((found: { address: string }[]) => void)[] = [];
   const resolve = targetResolver(() => new Promise((answer) => waiting.push(answer)), 10);
   await resolve(targets);
-  expect(await resolve(targets)).toEqual({ addrs: ['10.0.0.1:8383'], problems: [expect.stringContaining('not answered')] });
+  expect(await resolve(targets)).toEqual({
+    addrs: ['10.0.0.1:8383'],
+    problems: [expect.stringContaining('not answered')],
+  });
   expect(waiting).toHaveLength(1);
   waiting[0]?.([{ address: '10.2.0.1' }]);
   expect((await resolve(targets)).addrs).toContain('10.2.0.1:8383');

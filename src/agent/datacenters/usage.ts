@@ -1,4 +1,5 @@
 import type { ByHost } from '../../cantal/remote/by-host.ts';
+import { busyFields, idleFields } from '../../cantal/usage.ts';
 import type { SiteFigures } from '../../datacenters/report.ts';
 import { nodeSums, sumRules, type Wanted } from '../node-sums.ts';
 
@@ -6,15 +7,18 @@ export const usageEveryMs = 15_000;
 const ticksPerSecond = 100;
 const mebibyte = 2 ** 20;
 
-function wanted(metric: string, growth: boolean): Wanted {
-  return { condition: ['And', ['RegexLike', 'metric', metric], ['Not', ['Has', 'cpu']]], growth, byMetric: false };
+/** Without a regular expression, which would be tried on every metric of each host. */
+function wanted(group: string, fields: readonly string[], growth: boolean): Wanted {
+  const names = fields.map((field): readonly unknown[] => ['Eq', 'metric', `${group}.${field}`]);
+  const anyName = names.reduce((others, name) => ['Or', others, name]);
+  return { condition: ['And', anyName, ['Not', ['Has', 'cpu']]], growth, byMetric: false };
 }
 
 const sums = {
-  busy: wanted('^cpu\\.(user|nice|system|irq|softirq|steal)$', true),
-  idle: wanted('^cpu\\.(idle|iowait)$', true),
-  memory: wanted('^memory\\.MemTotal$', false),
-  available: wanted('^memory\\.(MemAvailable|ZfsReclaimable)$', false),
+  busy: wanted('cpu', busyFields, true),
+  idle: wanted('cpu', idleFields, true),
+  memory: wanted('memory', ['MemTotal'], false),
+  available: wanted('memory', ['MemAvailable', 'ZfsReclaimable'], false),
 };
 
 export const usageRules: Readonly<Record<string, unknown>> = Object.assign(

@@ -65,7 +65,10 @@ export class Site {
     const numbers = readFileSync(file, 'utf8').replace(/"10\.(\d)\.0\./g, '"10.78.$1.');
     writeFileSync(
       file,
-      numbers.replaceAll('per_node: 4', 'per_node: 6').replace('total: 12', 'total: 0').replace(/^policy: .*/m, `policy: ${JSON.stringify(policy)}`),
+      numbers
+        .replaceAll('per_node: 4', 'per_node: 6')
+        .replace('total: 12', 'total: 0')
+        .replace(/^policy: .*/m, `policy: ${JSON.stringify(policy)}`),
     );
     for (const number of this.numbers) this.#writeNode(number);
     this.want(6);
