@@ -33,6 +33,7 @@ const packages = {
   slirp4netns: 'slirp4netns',
   'ssh-keygen': 'openssh-client',
   sshd: 'openssh-server',
+  'systemd-analyze': 'systemd',
   unshare: 'util-linux',
   vde_plug: 'vdeplug',
   wirefilter: 'vde-wirefilter',

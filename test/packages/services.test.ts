@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../skipped.ts';
 import { type Booted, boot, cannotBoot, debianRoot, repository } from './booted.ts';
 import { checkoutDebs, type Debs, imageScript } from './installed.ts';
 
@@ -237,7 +237,9 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
   });
 });
 
-describe('units', () => {
+const noAnalyzer = missingPrograms('systemd-analyze');
+
+describe.skipIf(skipped(noAnalyzer === null, 'the exposure of units', noAnalyzer ?? ''))('units', () => {
   it.each(['stellwerk-agent', 'cantal-agent'])('%s has a systemd-analyze exposure of at most 3.0', (name) => {
     const unit = join(repository, 'packaging', 'systemd', `${name}.service`);
     const words = ['security', '--offline=yes', '--threshold=30', '--no-pager', unit];
