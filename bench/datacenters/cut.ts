@@ -61,7 +61,7 @@ export function cutRows(): Promise<readonly BenchRow[]> {
       peers.attempt('serf', () => startSerf(fra, ams)),
       peers.attempt('etcd', () => startEtcd(fra, ams)),
     ]);
-    filter(fra.nodes, 'drop');
+    filter(fra.nodes, 'oifname wan drop\niifname wan drop');
     const [silentMs, times] = await Promise.all([
       timeUntil(async () => (await fra.sees(ams))?.state === 'silent'),
       roundTimes(fra),

@@ -230,7 +230,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
     test.runIf(isTrue)('16: 5 % loss for ten minutes causes no silence, and requests are answered', async () => {
       const silences = async () => [(await fra.sees(ams))?.link?.silences, (await ams.sees(fra))?.link?.silences];
       const before = await silences();
-      firewalls('numgen random mod 100 < 5 drop');
+      firewalls('oifname wan numgen random mod 100 < 5 drop\niifname wan numgen random mod 100 < 5 drop');
       fra.want(20);
       await until(async () => (await granted(fra)) === 2);
       fra.want(6);

@@ -17,7 +17,7 @@ function onRouter(site: WholeNodes, words: readonly string[], input?: string): s
   return execFileSync('ip', ['netns', 'exec', site.namespace(0), ...words], { encoding: 'utf8', input: input ?? '' });
 }
 
-/** Replaces the nftables rules of the site's router for packets that it forwards, and for their addresses. */
+/** Replaces the nftables rules of the site's router. Rules must name an interface, or they may affect the bridge too. */
 export function filter(site: WholeNodes, forward = '', nat = ''): void {
   const chains = `chain pass { type filter hook forward priority 0\n${forward}\n}
 chain out { type nat hook postrouting priority 100\n${nat}\n}`;
