@@ -50,7 +50,7 @@ export async function ask({ nodes }: Site, ...words: readonly string[]): Promise
 }
 
 export async function serfMembers(site: Site, status: 'alive' | 'failed'): Promise<number> {
-  return (await ask(site, 'serf', 'members', '-status', status)).split('\n').length - 1;
+  return (await ask(site, 'serf', 'members', '-status', status)).split('\n').filter(Boolean).length;
 }
 
 /** One pool over all nodes of both sites. */

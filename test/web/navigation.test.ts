@@ -22,7 +22,8 @@ describe.skipIf(noBrowser('navigation in a browser'))('navigation', { timeout: p
   it('reaches each page from a short menu', async () => {
     const { page } = await open('/');
     const menu = page.getByRole('navigation', { name: 'Pages' });
-    for (const { title, pages } of sections) {
+    // datacenters-page.test.ts opens the entry that only linked clusters have.
+    for (const { title, pages } of sections.filter((section) => section.title !== 'Data centres')) {
       await menu.getByRole('link', { name: title }).click();
       for (const each of pages.slice(1)) {
         await page.getByRole('navigation', { name: 'Section' }).getByRole('link', { name: each.title }).click();
