@@ -18,7 +18,7 @@ import { lithosHost } from '../lithos-host.ts';
 const nginx = '/usr/sbin/nginx';
 export const routerObstacle = userInfo().uid === 0 ? nginxProblem(nginx) : 'it needs root';
 /** Take the place of the doors. */
-export const addresses = { first: '127.0.0.1', second: '127.0.0.2', third: '127.0.0.3' };
+export const addresses = { first: '127.0.0.1', second: '127.0.0.2', third: '127.0.0.3', repeatable: '127.0.0.1' };
 export const trustedProxy = '127.0.0.9';
 
 type Role = Partial<RouterRole> & { readonly drained?: boolean };
