@@ -208,6 +208,10 @@ Result<Done> become(Prepared& prepared, int& channel) noexcept {
   if (!prepared.withInit) {
     return becomeProgram(prepared, channel);
   }
+  // The init has a copy of the starter's memory, which no process in the container may read. Set before the fork,
+  // because the program may run first. Its exec resets both.
+  prctl(PR_SET_DUMPABLE, 0);
+  prctl(PR_SET_NAME, "init");
   const long program = startProgram(prepared, channel);
   if (program < 0) {
     return Failure::of("start program", "clone");

@@ -6,7 +6,6 @@
 #include <cerrno>
 #include <ctime>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -110,9 +109,6 @@ private:
 } // namespace
 
 void runInit(const Prepared& prepared, int program) noexcept {
-  // This process has a copy of the starter's memory, which no process in the container may read.
-  prctl(PR_SET_DUMPABLE, 0);
-  prctl(PR_SET_NAME, "init");
   closeAllBut(prepared.keptByInit);
   if (prepared.spec.ownGroup) {
     setpgid(0, 0); // a signal that stops the starter's group must not stop the process that reports stops
