@@ -15,12 +15,12 @@ const isTrue = process.env.STELLWERK_TRUE_TIMES === '1';
 const quick = {
   ask_after_ms: 2_000,
   notice_ms: 8_000,
-  lost_after_ms: 25_000,
+  lost_after_ms: 35_000,
   back_after_ms: 8_000,
   back_per_minute: 6,
 };
 const options = isTrue ? {} : { policy: quick, agentOptions: ['--interval', '1000', '--round-interval', '1 s'] };
-const patienceMs = isTrue ? 1_200_000 : 90_000;
+const patienceMs = isTrue ? 1_200_000 : 150_000;
 
 function say(what: string, ms: number): void {
   process.stdout.write(`${what}: ${(ms / 1000).toFixed(1)} s\n`);
@@ -157,18 +157,17 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       await until(async () => (await granted(fra)) === 6 && (await runs(ams, 12)) && fra.upstreams().includes('# ams'));
       const stop = clients();
       firewalls('oifname wan tcp sport 8383 drop');
-      say(
-        'until both sides are silent',
-        await until(async () => (await calls(fra, ams, 'silent')) && calls(ams, fra, 'silent')),
-      );
-      expect((await ams.sees(ams))?.figures?.roles.web?.lent).toBe(6);
+      const deafMs = await until(() => calls(ams, fra, 'silent'));
+      expect.soft((await ams.sees(ams))?.figures?.roles.web?.lent).toBe(6);
+      // This can take another 15 s. A takeover may follow, which then ends like any other.
+      say('until both sides are silent', deafMs + (await until(() => calls(fra, ams, 'silent'))));
       firewalls();
       await stop();
       fra.want(6);
       await until(
         async () => (await areLinked()) && (await runs(ams, 6)) && (await runs(fra, 6)) && !(await fra.sees(ams))?.lost,
       );
-      expect((await fra.view()).deals).toEqual([]);
+      await until(async () => !(await ams.sees(fra))?.lost && (await fra.view()).deals.length === 0);
     });
 
     test('9, 20: fra takes over when ams loses power, and shows its last figures', async () => {

@@ -17,6 +17,10 @@ volumes: { /usr: !Readonly /usr, /node: !Readonly /node, /run: !Tmpfs { size: 1M
 const batch =
   'executable: /usr/bin/sleep\narguments: ["100000"]\nkill-timeout: 0.1\nvolumes: { /usr: !Readonly /usr }\n';
 
+/** A level instead of a rate, which varies by an instance on a busy machine. */
+const demandRule = `{ series = { source = 'Fine', condition = { 'Eq', 'metric', 'demand' } },
+  extract = { 'HistoryByNum', 1 }, functions = { { 'Sum', 'Ignore' } } }`;
+
 /** Each node has its own nginx. */
 const proxyRender = `templates: { conf: web.conf.hbs }
 commands:
@@ -61,6 +65,8 @@ export class Site {
     const { configDir } = this.nodes;
     cpSync(join(packageRoot(), 'examples/schedulers/two-sites'), configDir, { recursive: true });
     writeFileSync(join(configDir, 'templates/proxy/proxy.render.yaml'), proxyRender);
+    const main = join(configDir, 'scheduler/v1/main.lua');
+    writeFileSync(main, readFileSync(main, 'utf8').replace("rate_of('proxy', 'requests')", demandRule));
     const file = this.#numbersFile();
     const numbers = readFileSync(file, 'utf8').replace(/"10\.(\d)\.0\./g, '"10.78.$1.');
     writeFileSync(

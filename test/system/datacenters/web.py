@@ -1,6 +1,6 @@
 """Answers each request with the name of its data centre, and finishes the current one when it is stopped.
 
-The first instance of a node also plays the node's proxy counter: it counts as many requests a second as /node/demand says.
+The first instance of a node also exports the node's load, as /node/demand says.
 """
 
 import os
@@ -9,12 +9,12 @@ import signal
 import socket
 import time
 
-from stellwerk_cantal import Counter, export
+from stellwerk_cantal import Counter, Integer, export
 
 stopping = []
 signal.signal(signal.SIGTERM, lambda *_: stopping.append(True))
 is_first = os.environ["LITHOS_NAME"].endswith(".0")
-demand = Counter(metric="requests", group="proxy")
+demand = Integer(metric="demand", group="proxy")
 foreign = Counter(metric="foreign_requests", group="web")
 exported = export([demand, foreign])
 listener = socket.socket(fileno=3)
@@ -27,14 +27,9 @@ def read(name):
 
 
 site, network = read("site").split()
-last = time.monotonic()
-due = 0.0
 while not stopping:
-    now = time.monotonic()
-    due += (now - last) * float(read("demand")) if is_first else 0
-    demand.add(int(due))
-    due, last = due - int(due), now
-    select.select([listener], [], [], 0.1 if is_first else 0.5)
+    demand.set(round(float(read("demand"))) if is_first else 0)
+    select.select([listener], [], [], 0.5)
     try:
         client, (address, _) = listener.accept()
     except BlockingIOError:
