@@ -69,6 +69,16 @@ describe('the default policy', () => {
     expect([await share(130, { errors: 0.06 }), await share(135, { errors: 0.06 })]).toEqual([0.15, 0.15]);
   });
 
+  test('sends the first tenth as soon as enough instances are granted', async () => {
+    const round = policy();
+    const shares = [];
+    for (const granted of [0, 1, 6]) {
+      const others = { ams: other({ grants: deal(granted) }) };
+      shares.push((await round(granted, { wanted: 24, most: 18 }, others, { ask_after_ms: 0 })).traffic.web.ams);
+    }
+    expect(shares).toEqual([undefined, 0.05, 0.1]);
+  });
+
   test('keeps a tenth free, shares the rest by the requests, and grants only what runs', async () => {
     const others = { ams: other({ requests: deal(10) }), nyc: other({ requests: deal(5) }) };
     const plan = await policy()(0, { wanted: 10, most: 20, running: 16 }, others);

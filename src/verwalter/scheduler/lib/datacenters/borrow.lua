@@ -81,6 +81,8 @@ local function next_share(round, role, name, ask, all)
   if seen.state ~= 'reachable' or seen.age_ms == nil then return of(share.percent) end
   local is_due = round.now - share.since >= 60000
   if (told.errors or 0) > limits.many_errors and (is_due or not share.is_halved) then return of(share.percent // 2, true) end
+  -- A partial first grant has limited the share.
+  if share.percent < 100 * rules.first_share and not share.is_halved then return of(100 * rules.first_share) end
   local is_well = (told.errors or 0) < limits.errors and (told.load or 0) < limits.load
   return of(share.percent + (is_due and is_well and 100 * rules.share_step or 0))
 end
