@@ -93,9 +93,10 @@ export function startDatacenters(sources: DatacenterSources, { stops, warn }: St
     const leadership = cluster.leadership();
     const leads = leadership.role === 'leader';
     const leaderId = leadership.role === 'follower' ? leadership.leaderId : leads ? node : null;
-    const living = cluster.members().filter(({ liveness }) => liveness === 'alive');
+    const members = cluster.members();
+    const living = members.filter(({ liveness }) => liveness === 'alive');
     const keeperId = keeperOf(leaderId, [node, ...living.map(({ id }) => id)]);
-    keeperAddr = cluster.members().find(({ id }) => id === keeperId)?.addr ?? null;
+    keeperAddr = members.find(({ id }) => id === keeperId)?.addr ?? null;
     if (keeperId !== node) stopKeeper();
     else if (keeper === null) {
       const onChange = (): void => site.verwalter?.hurry('datacenters');

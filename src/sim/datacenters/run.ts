@@ -22,7 +22,6 @@ export interface PlayOptions {
   readonly skewMs?: number;
   /** Runs the elections of each site without links too. */
   readonly isCompared?: boolean;
-  readonly onRound?: (site: SimSite, round: Round) => void;
 }
 
 const stepMs = 250;
@@ -97,10 +96,7 @@ function isAtRest({ last }: SimSite): boolean {
 }
 
 /** Plays a scenario until everything is at rest again. Throws a Violation. */
-export function play(
-  scenario: Scenario,
-  { copy = {}, skewMs = 0, isCompared = false, onRound }: PlayOptions = {},
-): Played {
+export function play(scenario: Scenario, { copy = {}, skewMs = 0, isCompared = false }: PlayOptions = {}): Played {
   const { seed, faults } = scenario;
   const names = Object.keys(scenario.sites);
   const wallMs = (name: string, atMs: number): number =>
@@ -141,7 +137,6 @@ export function play(
     if (round !== null) {
       rounds += 1;
       decisions.update(`${nowMs} ${round.state.roles.web.run} ${decisionsOf(round)}`);
-      onRound?.(site, round);
       invariants.afterRound(site, round);
     }
     if (faults.some((fault) => fault.kind === 'chatter' && fault.site === site.name && isActive(fault, nowMs)))

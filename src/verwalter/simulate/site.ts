@@ -3,6 +3,7 @@ import type { JsonObject } from '../canonical.ts';
 import type { QueuedAction } from '../decide/state.ts';
 import type { RoundToRecord } from '../recording/body-of-round.ts';
 import { schedulerInput } from '../round/input.ts';
+import { recordedOutcome } from '../round/recorded-outcome.ts';
 import { runInput } from '../round/round.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
 import type { Schedule } from '../schedule/schedule.ts';
@@ -127,18 +128,13 @@ export class SimulatedSite {
         timestamp,
         epoch,
         reason,
-        ok: outcome.ok,
+        ...recordedOutcome(outcome),
         changed: isNew,
-        hash: outcome.ok ? outcome.hash : null,
-        error: outcome.ok ? null : outcome.error,
         durationMs,
         schedulerHash: sources.hash,
         strictScheduler,
         strictSchedule,
         input,
-        output: outcome.ok ? outcome.data : null,
-        answers: outcome.ok ? outcome.answers : {},
-        warnings: outcome.ok ? outcome.warnings : [],
         log: run.log,
         scheduler: sources.files,
         parentHashes: parents.map(({ hash }) => hash),

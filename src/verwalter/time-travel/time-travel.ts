@@ -4,6 +4,7 @@ import type { Effect } from '../decide/state.ts';
 import type { RecordKeep } from '../recording/record-keep.ts';
 import type { RecordedRound } from '../recording/recorded-round.ts';
 import { openRecorder, type Recorder } from '../recording/recorder.ts';
+import { recordedOutcome } from '../round/recorded-outcome.ts';
 import { type RoundResult, runInput } from '../round/round.ts';
 import type { SchedulerLimits } from '../scheduler/engine.ts';
 import { startRunner } from '../scheduler/runner.ts';
@@ -93,18 +94,13 @@ export function openTimeTravel(options: TimeTravelOptions): TimeTravel {
         timestamp: atMs,
         epoch: effect.epoch,
         reason: effect.reason,
-        ok: outcome.ok,
+        ...recordedOutcome(outcome),
         changed: outcome.ok && (effect.parents.length !== 1 || outcome.hash !== parent?.hash),
-        hash: outcome.ok ? outcome.hash : null,
-        error: outcome.ok ? null : outcome.error,
         durationMs,
         schedulerHash,
         strictScheduler,
         strictSchedule,
         input,
-        output: outcome.ok ? outcome.data : null,
-        answers: outcome.ok ? outcome.answers : {},
-        warnings: outcome.ok ? outcome.warnings : [],
         log,
         scheduler: files,
         parentHashes: effect.parents.map(({ hash }) => hash),
