@@ -12,7 +12,7 @@ import { makeIfStale } from './stale.mjs';
 import { makeOwnUws } from './uws.mjs';
 import { compileVagga } from './vagga-program.mjs';
 
-const bundleInputs = ['src', 'examples', 'scripts/bundle.mjs', 'scripts/vagga-program.mjs', 'package-lock.json'];
+const bundleInputs = ['src', 'examples', 'scripts/bundle.mjs', 'scripts/on-demand.mjs', 'scripts/vagga-program.mjs', 'package-lock.json'];
 
 /** Builds what a cluster needs, without vagga and the connection to systemd. */
 export async function buildCluster() {
@@ -45,7 +45,7 @@ function buildBundle() {
   return makeIfStale('bundle', {
     what: 'the program',
     inputs: [...bundleInputs, 'package.json'],
-    outputs: ['dist/main.js', 'dist/agent.js', 'dist/vagga.cjs', 'dist/lua.wasm'],
+    outputs: ['dist/main.js', 'dist/agent.js', 'dist/libraries.txt', 'dist/vagga.cjs', 'dist/lua.wasm'],
     async make() {
       await bundleProgram('build/staged/program');
       // V8 compares only the length of the source with that in the cache.

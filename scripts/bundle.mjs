@@ -1,6 +1,7 @@
 // Bundles the program into `dist/`, so that nothing is loaded from node_modules at run time.
 import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { onDemand } from './on-demand.mjs';
 import { root } from './run.mjs';
 import { vaggaProgram } from './vagga-program.mjs';
 
@@ -32,8 +33,8 @@ function modules(outdir) {
 }
 
 /**
- * Each daemon is a single file with everything that it may need. A file that is loaded later could belong to a newer
- * version that was installed in the meantime.
+ * Each daemon is a single file, and opens the files that it may need later at its start. Otherwise these could belong to
+ * a newer version that was installed in the meantime.
  */
 const daemons = { agent: 'src/agent/agent.ts', 'cantal-agent': 'src/agent/cantal-agent.ts' };
 
@@ -48,23 +49,12 @@ const resident = {
   alias: { flatbuffers: 'flatbuffers/mjs/flatbuffers.js', graphql: 'graphql/index.mjs' },
 };
 
-/**
- * An ES import of a module of Node.js evaluates all its exports, which loads megabytes of unused code. So the bundle
- * uses require(). All files import it through one module, because esbuild creates a getter for each export and importer
- * of a CommonJS module.
- */
-const lazyBuiltins = {
-  name: 'lazy-builtins',
+/** Handlebars has a fallback for this package, which it needs only to write source maps of templates. */
+const withoutSourceMaps = {
+  name: 'without-source-maps',
   setup(build) {
-    build.onResolve({ filter: /^node:/ }, ({ path, kind, namespace }) =>
-      kind === 'import-statement' ? { path, namespace: namespace === 'builtin' ? 'required' : 'builtin' } : undefined,
-    );
-    build.onLoad({ filter: /.*/, namespace: 'builtin' }, ({ path }) => ({
-      contents: `export * from '${path}'; export { default } from '${path}';`,
-    }));
-    build.onLoad({ filter: /.*/, namespace: 'required' }, ({ path }) => ({
-      contents: `module.exports = require('${path}');`,
-    }));
+    build.onResolve({ filter: /^source-map$/ }, ({ path }) => ({ path, namespace: 'empty' }));
+    build.onLoad({ filter: /.*/, namespace: 'empty' }, () => ({ contents: '' }));
   },
 };
 
@@ -82,6 +72,7 @@ const daemonsApart = {
 /** Creates the files in the folder `outdir`. */
 export async function bundleProgram(outdir) {
   const { build } = await import('esbuild');
+  const plugins = [await onDemand(build, { ...options(outdir), ...resident }), withoutSourceMaps];
   await Promise.all([
     build({
       ...modules(outdir),
@@ -96,7 +87,7 @@ export async function bundleProgram(outdir) {
       },
       plugins: [daemonsApart],
     }),
-    build({ ...modules(outdir), ...resident, splitting: false, entryPoints: daemons, plugins: [lazyBuiltins] }),
+    build({ ...modules(outdir), ...resident, splitting: false, entryPoints: daemons, plugins }),
     // Programs of the agent's threads, which it opens at its start (src/native/thread-program.ts).
     build({
       ...options(outdir),
@@ -111,6 +102,7 @@ export async function bundleProgram(outdir) {
       outExtension: { '.js': '.cjs' },
       format: 'cjs',
       define: { ...options(outdir).define, 'import.meta.url': '__moduleUrl' },
+      plugins,
     }),
     build({
       ...options(outdir),

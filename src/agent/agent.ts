@@ -53,6 +53,9 @@ import { peopleOf } from './token-holders.ts';
 import { directSwitch, treeOf } from './tree.ts';
 import { verwalterMetrics } from './verwalter-metrics.ts';
 
+// The command line takes it from this bundle, so that the process loads the YAML parser only once.
+export { applyOptionsFile } from './options-file.ts';
+
 /** Half of the page's period: a node that answers later is shown as not reachable. */
 const reportTimeoutMs = 1_000;
 

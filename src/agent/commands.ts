@@ -22,7 +22,6 @@ import {
   roundInterval,
   uploadRate,
 } from './option-values.ts';
-import { applyOptionsFile } from './options-file.ts';
 
 const notes: CommandNotes = {
   text: [
@@ -230,13 +229,13 @@ export function agentCommand(): Command {
     .version(version, '--version', 'print the version')
     .helpOption('--help', 'print this help')
     .action(async (options: AgentOptions, command: Command) => {
+      const { applyOptionsFile, runAgent } = await import('./agent.ts');
       const problems = applyOptionsFile(command, join(options.configDir, 'verwalter.yaml'));
       if (problems.length > 0) {
         for (const problem of problems) process.stderr.write(`stellwerk agent: ${problem}\n`);
         process.exitCode = incurable(3);
         return;
       }
-      const { runAgent } = await import('./agent.ts');
       process.exitCode = await runAgent(command.opts<AgentOptions>());
     });
   return withNotes(command, notes);

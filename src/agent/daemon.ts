@@ -1,4 +1,5 @@
 import type { Logger } from '../base/log.ts';
+import { openLibraries } from '../native/libraries.ts';
 import { watchEventLoop } from '../native/scanner.ts';
 import { startProblem } from '../native/service-exit.ts';
 import { serviceManager } from '../native/systemd.ts';
@@ -82,6 +83,7 @@ export async function runDaemon({
   let running: Running;
   const manager = serviceManager(process.env, intervalMs, warn);
   try {
+    openLibraries();
     running = await start({ stops, warn, fatal });
   } catch (error) {
     log.fatal(`cannot start: ${startProblem(error)}`);

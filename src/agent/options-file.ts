@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { type Command, InvalidArgumentError, type Option } from 'commander';
+import type { Command, CommanderError, Option } from 'commander';
 import { isSeq } from 'yaml';
 import { loadConfig } from '../config/load.ts';
 import { formatProblem } from '../config/problem.ts';
@@ -84,8 +84,10 @@ function parsed(
   try {
     return { value: option.parseArg === undefined ? word : option.parseArg(word, previous) };
   } catch (error) {
-    if (!(error instanceof InvalidArgumentError)) throw error;
-    return { problem: `${JSON.stringify(word)}: ${error.message}` };
+    // Not `instanceof`, because the agent's bundle would need a second copy of commander.
+    const { code, message } = error as CommanderError;
+    if (code !== 'commander.invalidArgument') throw error;
+    return { problem: `${JSON.stringify(word)}: ${message}` };
   }
 }
 

@@ -1,4 +1,5 @@
 import { openSync } from 'node:fs';
+import { keptLibraries } from './libraries.ts';
 import { type Addon, keptAddons, nativeFile } from './load.ts';
 
 const programs = new Map<string, string>();
@@ -28,7 +29,10 @@ export function failingProgram(error: Error): string {
 
 /** The build replaces `import.meta.url` by `__moduleUrl`. */
 function preamble(url: URL): string {
-  return `const __moduleUrl = ${JSON.stringify(url.href)}; globalThis[Symbol.for(${JSON.stringify(keptAddons.description)})] = ${JSON.stringify(keep())};\n`;
+  const passed = (key: symbol, value: unknown): string =>
+    `globalThis[Symbol.for(${JSON.stringify(key.description)})] = ${JSON.stringify(value)};`;
+  const libraries = (globalThis as { readonly [keptLibraries]?: number })[keptLibraries];
+  return `const __moduleUrl = ${JSON.stringify(url.href)}; ${passed(keptAddons, keep())} ${passed(keptLibraries, libraries)}\n`;
 }
 
 let kept: Partial<Record<Addon, string>> | null = null;

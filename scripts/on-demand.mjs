@@ -1,0 +1,72 @@
+// Makes daemons and their threads load modules of Node.js and optional libraries at their first use. Most agents never
+// use most of them, and V8 keeps the text and the functions of every loaded module in memory.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { root } from './run.mjs';
+
+/** Libraries of features that a node may never use. Their imports must not be used at the top level of a module. */
+const optional = [
+  '@noble/ciphers/salsa.js',
+  '@noble/curves/ed25519.js',
+  '@noble/hashes/blake2.js',
+  'cborg',
+  'diff',
+  'graphql',
+  'protobufjs/minimal.js',
+  'snappyjs',
+  'ws',
+];
+
+/**
+ * Writes the optional libraries into one file of `options.outdir`, so that a daemon needs one descriptor to keep them.
+ * Returns the esbuild plugin that replaces the imports.
+ */
+export async function onDemand(build, options) {
+  const built = await Promise.all(
+    optional.map((name) =>
+      build({
+        ...options,
+        stdin: { contents: `export * from '${name}';`, resolveDir: root },
+        format: 'cjs',
+        sourcemap: false,
+        metafile: true,
+        write: false,
+      }),
+    ),
+  );
+  const texts = built.map(({ outputFiles }) => outputFiles[0].contents);
+  const file = join(root, options.outdir, 'libraries.txt');
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, Buffer.concat(texts));
+  // package/licences.mjs finds the included packages in source maps.
+  const sources = built.flatMap(({ metafile }) => Object.keys(metafile.inputs));
+  writeFileSync(`${file}.map`, JSON.stringify({ version: 3, sources, mappings: '' }));
+  let end = 0;
+  const places = new Map(
+    optional.map((name, at) => {
+      end += texts[at].length;
+      return [name, { name, start: end - texts[at].length, end }];
+    }),
+  );
+  return plugin(places);
+}
+
+function plugin(places) {
+  const namespace = 'on-demand';
+  return {
+    name: namespace,
+    setup(building) {
+      building.onResolve({ filter: /^[^./]/ }, ({ path, kind }) =>
+        kind === 'import-statement' && (path.startsWith('node:') || places.has(path)) ? { path, namespace } : undefined,
+      );
+      building.onLoad({ filter: /.*/, namespace }, ({ path }) => {
+        const load = places.has(path) ? `loadLibrary(${JSON.stringify(places.get(path))})` : `require('${path}')`;
+        return {
+          resolveDir: root,
+          contents: `const { lazyExports, loadLibrary } = require('./src/native/libraries.ts');
+module.exports = lazyExports(() => ${load});`,
+        };
+      });
+    },
+  };
+}
