@@ -12,7 +12,14 @@ import { makeIfStale } from './stale.mjs';
 import { makeOwnUws } from './uws.mjs';
 import { compileVagga } from './vagga-program.mjs';
 
-const bundleInputs = ['src', 'examples', 'scripts/bundle.mjs', 'scripts/on-demand.mjs', 'scripts/vagga-program.mjs', 'package-lock.json'];
+const bundleInputs = [
+  'src',
+  'examples',
+  'scripts/bundle.mjs',
+  'scripts/on-demand.mjs',
+  'scripts/vagga-program.mjs',
+  'package-lock.json',
+];
 
 /** Builds what a cluster needs, without vagga and the connection to systemd. */
 export async function buildCluster() {

@@ -118,8 +118,15 @@ void JournalWriter::end() {
   putBytes(head_, keys_.data(), keys_.size());
   putBytes(head_, changes_.data(), changes_.size());
 
+  // The first record of a stretch has all keys. Its buffers would stay many times larger than other records need.
+  const std::vector<std::uint8_t> payload = std::exchange(head_, {});
+  if (stretch_) {
+    keys_ = std::vector<std::uint8_t>();
+    changes_ = std::vector<std::uint8_t>();
+  }
+
   std::lock_guard lock(mutex_);
-  if (waiting_.bytes.size() + head_.size() > kMostBytes) {
+  if (waiting_.bytes.size() + payload.size() > kMostBytes) {
     waiting_ = {};
     lost_ = true;
     return;
@@ -127,9 +134,9 @@ void JournalWriter::end() {
   if (stretch_) {
     waiting_.stretchAt = waiting_.bytes.size();
   }
-  put(waiting_.bytes, static_cast<std::uint32_t>(head_.size()));
-  put(waiting_.bytes, crc32c(head_));
-  putBytes(waiting_.bytes, head_.data(), head_.size());
+  put(waiting_.bytes, static_cast<std::uint32_t>(payload.size()));
+  put(waiting_.bytes, crc32c(payload));
+  putBytes(waiting_.bytes, payload.data(), payload.size());
 }
 
 JournalWriter::Taken JournalWriter::take() {

@@ -3,7 +3,6 @@
 #include "scanner/addon_options.hpp"
 #include "scanner/scan_thread.hpp"
 
-#include <malloc.h>
 #include <string>
 #include <vector>
 
@@ -18,7 +17,6 @@ public:
   Napi::Promise promise() const { return deferred_.Promise(); }
   void Execute() override {
     bytes_ = std::make_unique<std::vector<std::uint8_t>>(shared_->scan.save());
-    malloc_trim(0); // once a minute, and on a thread that nobody waits for
   }
   void OnOK() override {
     auto* bytes = bytes_.release();

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <functional>
+#include <malloc.h>
 #include <mutex>
 #include <thread>
 
@@ -60,17 +61,26 @@ public:
   }
 
 private:
+  static constexpr std::chrono::seconds kTrimEvery{10};
+
   void run() {
     const ThreadName name("scan");
     endProcessWithThisThread();
     const std::chrono::milliseconds interval(scan_.options().intervalMs);
     auto next = std::chrono::steady_clock::now();
+    auto nextTrim = next;
     std::unique_lock lock(mutex_);
     while (!stopping_) {
       lock.unlock();
       const Clocks now = readClocks();
       scan_.scan(now.wallMs, now.bootMs);
       scanned_();
+      // glibc keeps free pages in the middle of its heap, for example those of V8's compiler. This thread returns them
+      // for the whole process, because nobody waits for it now.
+      if (next >= nextTrim) {
+        malloc_trim(0);
+        nextTrim = next + kTrimEvery;
+      }
       next += interval;
       // Skips missed periods and counts them.
       for (const auto now = std::chrono::steady_clock::now(); next <= now; next += interval) {

@@ -53,7 +53,7 @@ import { peopleOf } from './token-holders.ts';
 import { directSwitch, treeOf } from './tree.ts';
 import { verwalterMetrics } from './verwalter-metrics.ts';
 
-// The command line takes it from this bundle, so that the process loads the YAML parser only once.
+// biome-ignore lint/performance/noBarrelFile: the command line takes it from this bundle, so that the YAML parser is loaded once
 export { applyOptionsFile } from './options-file.ts';
 
 /** Half of the page's period: a node that answers later is shown as not reachable. */

@@ -1,5 +1,6 @@
-import { type Scanner, SeriesKind, type Snapshot } from '../native/scanner.ts';
-import { type KeyTable, keyFollower } from './key-follower.ts';
+import { type Scanner, SeriesKind, type Snapshot, type StateValue } from '../native/scanner.ts';
+import { type KeyFollower, type KeyTable, keyFollower } from './key-follower.ts';
+import type { LabelIndex } from './query/label-index.ts';
 import { type NumberKind, type Sample, small } from './query/sample.ts';
 import type { SeriesSource } from './query/source.ts';
 
@@ -28,23 +29,64 @@ export function scannerSource(scanner: Narrow, inSlices = false): { now(): Serie
     now() {
       follow();
       const snapshot = scanner.snapshot();
-      const known = scanTimes(snapshot);
-      const floats = floatsReader(scanner, known);
-      return {
-        index,
-        scanTimes: known,
-        movedMs: snapshot.movedMs,
-        kind: (id) => kindNames[kinds[id] ?? SeriesKind.state],
-        tip: (id) => (snapshot.fresh[id] === 1 ? tipOf(snapshot, id, kinds[id]) : null),
-        history(id, samples) {
-          const plain = floats(id, samples);
-          return plain === null ? exact(scanner, id, known, samples) : boxed(plain);
-        },
-        floats,
-        states: () => scanner.states(),
-      };
+      return new ScannedMoment(scanner, index, kinds, snapshot, scanTimes(snapshot));
     },
   };
+}
+
+/**
+ * A class, because its methods run for each series. V8 drops the optimized code of closures when the last of them is
+ * collected, and would compile it again for nearly every query.
+ */
+class ScannedMoment implements SeriesSource {
+  readonly index: LabelIndex;
+  readonly scanTimes: readonly number[];
+  readonly movedMs: number;
+  readonly #scanner: Narrow;
+  readonly #kinds: KeyFollower['kinds'];
+  readonly #snapshot: Snapshot;
+  /** floats() reuses this memory. */
+  #all = new Float64Array(0);
+  #view = this.#all;
+
+  constructor(
+    scanner: Narrow,
+    index: LabelIndex,
+    kinds: KeyFollower['kinds'],
+    snapshot: Snapshot,
+    scanTimes: readonly number[],
+  ) {
+    this.index = index;
+    this.scanTimes = scanTimes;
+    this.movedMs = snapshot.movedMs;
+    this.#scanner = scanner;
+    this.#kinds = kinds;
+    this.#snapshot = snapshot;
+  }
+
+  kind(id: number): NumberKind | undefined {
+    return kindNames[this.#kinds[id] ?? SeriesKind.state];
+  }
+
+  tip(id: number): Sample {
+    return this.#snapshot.fresh[id] === 1 ? tipOf(this.#snapshot, id, this.#kinds[id]) : null;
+  }
+
+  history(id: number, samples: number): readonly Sample[] {
+    const plain = this.floats(id, samples);
+    return plain === null ? exact(this.#scanner, id, this.scanTimes, samples) : boxed(plain);
+  }
+
+  floats(id: number, samples: number): Float64Array | null {
+    const wanted = Math.min(samples, this.scanTimes.length);
+    if (wanted > this.#all.length) this.#all = new Float64Array(wanted);
+    if (this.#view.length !== wanted) this.#view = this.#all.subarray(0, wanted);
+    return this.#scanner.floats(id, this.scanTimes[0] ?? 0, this.#view) ? this.#view : null;
+  }
+
+  states(): readonly StateValue[] {
+    return this.#scanner.states();
+  }
 }
 
 /** Both lists are newest first. Array.from() and filter() would allocate many times the size of the result. */
@@ -66,19 +108,6 @@ function tipOf(snapshot: Snapshot, id: number, kind: number | undefined): Sample
       return Number.isNaN(value) ? null : value;
     }
   }
-}
-
-/** Reads a series as plain numbers at the given times into a reused buffer. Returns null if they are not exact. */
-function floatsReader(scanner: Narrow, scanTimes: readonly number[]): SeriesSource['floats'] {
-  const newest = scanTimes[0] ?? 0;
-  let all = new Float64Array(0);
-  let view = all;
-  return (id, samples) => {
-    const wanted = Math.min(samples, scanTimes.length);
-    if (wanted > all.length) all = new Float64Array(scanTimes.length);
-    if (view.buffer !== all.buffer || view.length !== wanted) view = all.subarray(0, wanted);
-    return scanner.floats(id, newest, view) ? view : null;
-  };
 }
 
 function boxed(floats: Float64Array): Sample[] {

@@ -385,12 +385,12 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     packets: () => counter.view(),
     electionView() {
       const wallMs = clock.wallMs();
-      return {
-        ...electionView(state, clock.nowMs(), wallMs),
+      // Health checks call this each second. In Node.js 20 a spread would create new hidden classes at each call.
+      return Object.assign(electionView(state, clock.nowMs(), wallMs), {
         last_stable_timestamp: timeline.lastStableMs(wallMs),
         timeline: timeline.changes(),
         twins: twins.now(env()),
-      };
+      });
     },
     async stop() {
       if (stopped) return;

@@ -32,7 +32,7 @@ export class LinkPort {
   /** With the identity of their key. */
   readonly #sockets = new Map<TLSSocket, string>();
   readonly #handshakes = new Set<Socket>();
-  readonly #context: SecureContext = createSecureContext({ ...tlsServerOptions([]), ca: [] });
+  #context: SecureContext | null = null;
   #keys: readonly Buffer[] = [];
   #keySource = '';
   #server: Server | null = null;
@@ -60,10 +60,16 @@ export class LinkPort {
     });
   }
 
+  /** Created with the first connection, because most nodes have no link and TLS takes a megabyte. */
+  #secureContext(): SecureContext {
+    this.#context ??= createSecureContext({ ...tlsServerOptions([]), ca: [] });
+    return this.#context;
+  }
+
   /** `failed` is called instead of `secureConnect`. */
   dial(addr: string, failed: (reason: string, isRefused: boolean) => void): TLSSocket {
     const key = this.#keys[0]!;
-    const socket = connect({ ...splitAddr(addr), ...tlsClientOptions(key), secureContext: this.#context });
+    const socket = connect({ ...splitAddr(addr), ...tlsClientOptions(key), secureContext: this.#secureContext() });
     let isTalking = false;
     const onError = ({ code, message }: NodeJS.ErrnoException): void => {
       const isRefused = isTalking && code !== 'ECONNRESET' && code !== 'ETIMEDOUT';
@@ -100,7 +106,7 @@ export class LinkPort {
     let identity: string | null = null;
     const options = {
       isServer: true,
-      secureContext: this.#context,
+      secureContext: this.#secureContext(),
       pskCallback: (_: unknown, asked: string) => {
         identity = asked;
         return this.#keys.map(sharedKey).find((key) => key.identity === asked)?.psk ?? null;

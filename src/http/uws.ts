@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import type { UwsModule } from './uws-backend.ts';
 import binaries from './uws-binaries.json' with { type: 'json' };
@@ -32,18 +32,23 @@ export function loadUws(root: string, { arch, abi, node }: Platform = thisPlatfo
     throw new Error(`there is no binary of it for Node ${node} (module ABI ${abi}) on ${arch}`);
   }
   const file = join(root, 'prebuilds', `linux-${arch}`, `uws_${abi}.node`);
-  const sum = createHash('sha256').update(readBinary(file)).digest('hex');
+  const sum = sumOf(file);
   if (sum !== expected) throw new Error(`${file} has the SHA-256 ${sum}, expected ${expected}`);
   const loaded = { exports: {} };
   process.dlopen(loaded, file);
   return loaded.exports as UwsModule;
 }
 
-function readBinary(file: string): Buffer {
+/** Reads in pieces, because a buffer of the whole file would stay in memory until the next full garbage collection. */
+function sumOf(file: string): string {
+  if (!existsSync(file)) throw new Error(`${file} is missing`);
+  const fd = openSync(file, 'r');
   try {
-    return readFileSync(file);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') throw new Error(`${file} is missing`);
-    throw error;
+    const hash = createHash('sha256');
+    const piece = Buffer.allocUnsafeSlow(65_536);
+    for (let size = readSync(fd, piece); size > 0; size = readSync(fd, piece)) hash.update(piece.subarray(0, size));
+    return hash.digest('hex');
+  } finally {
+    closeSync(fd);
   }
 }

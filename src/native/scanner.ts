@@ -334,6 +334,7 @@ export interface NativeScanner extends Omit<Scanner, 'report'> {
     metrics: readonly {
       readonly group: string;
       readonly name: string;
+      readonly labels: OwnMetric['labels'] | undefined;
       readonly kind: number;
       readonly value: number;
     }[],
@@ -368,7 +369,13 @@ export function typedScanner(native: NativeScanner): Scanner {
   return Object.assign(native, {
     report: (metrics: readonly OwnMetric[]) =>
       native.reportNumbers(
-        metrics.map(({ group = 'cantal', kind, ...rest }) => ({ ...rest, group, kind: SeriesKind[kind] })),
+        metrics.map(({ group = 'cantal', name, labels, kind, value }) => ({
+          group,
+          name,
+          labels,
+          kind: SeriesKind[kind],
+          value,
+        })),
       ),
   });
 }

@@ -11,11 +11,13 @@ import { exportRoutes } from '../../src/cantal/export-routes.ts';
 import { scannerSource } from '../../src/cantal/scanner-source.ts';
 import { type Cantal, startCantal } from '../../src/cantal/shell.ts';
 import { retryDelayMs } from '../../src/cantal/sinks/backoff.ts';
+import { blocksOf } from '../../src/cantal/sinks/carbon/blocks.ts';
 import { bridgeLines } from '../../src/cantal/sinks/carbon/bridge-lines.ts';
 import type { CarbonConfig } from '../../src/cantal/sinks/carbon/config.ts';
 import { carbonConnection } from '../../src/cantal/sinks/carbon/connection.ts';
 import { carbonLines } from '../../src/cantal/sinks/carbon/lines.ts';
 import { cleaned } from '../../src/cantal/sinks/carbon/path.ts';
+import { PathList } from '../../src/cantal/sinks/carbon/path-list.ts';
 import { nextScan, replayed } from '../../src/cantal/sinks/carbon/replay.ts';
 import type { SenderStatus } from '../../src/cantal/sinks/carbon/sender.ts';
 import { carbonSink } from '../../src/cantal/sinks/carbon/sink.ts';
@@ -55,7 +57,9 @@ const sink = (more: Partial<CarbonConfig> = {}): CarbonConfig => ({
   ...more,
 });
 
-const singleLines = (blocks: readonly string[]): string[] => blocks.flatMap((block) => block.split(/(?<=\n)/));
+const singleLines = (blocks: readonly Uint8Array[] | null): string[] =>
+  (blocks ?? []).flatMap((block) => new TextDecoder().decode(block).split(/(?<=\n)/));
+const asBlocks = (texts: readonly string[]): Uint8Array[] => texts.map((text) => Buffer.from(text));
 
 describe('the config folder', () => {
   it('gives the receivers, and a line for each ignored file', () => {
@@ -162,9 +166,9 @@ describe('lines', () => {
   it('are sent for all enabled metrics with the configured names', () => {
     const off = { enableCgroupStats: false, enableApplicationMetrics: false };
     expect(carbonLines(moment(), sink(off))).toEqual([]);
-    expect(carbonLines(moment(null), sink({ ...off, enableControllerMetrics: true, flatHostname: true }))).toEqual([
-      'cantal.no-cluster.node1_example.cgroups.system.nginx.controllers.memory.current 4096 14\n',
-    ]);
+    expect(
+      singleLines(carbonLines(moment(null), sink({ ...off, enableControllerMetrics: true, flatHostname: true }))),
+    ).toEqual(['cantal.no-cluster.node1_example.cgroups.system.nginx.controllers.memory.current 4096 14\n']);
   });
 
   it('contain each series once if they fill several blocks', () => {
@@ -205,12 +209,40 @@ describe('lines', () => {
   });
 });
 
+describe('the list of paths', () => {
+  it('numbers each distinct path once, also after it has grown', () => {
+    fc.assert(
+      fc.property(fc.array(fc.nat(400), { minLength: 300, maxLength: 900 }), (numbers) => {
+        const given = numbers.map((number) => `${'a.'.repeat(number % 40)}${number}`);
+        const distinct = [...new Set(given)];
+        const list = new PathList();
+        expect(given.map((path) => list.numberOf(path))).toEqual(given.map((path) => distinct.indexOf(path)));
+        const lines = singleLines(blocksOf(list, Float64Array.from(distinct.keys()), 7));
+        expect(lines).toEqual(distinct.map((path, at) => `${path} ${at} 7\n`));
+      }),
+      { numRuns: 20 },
+    );
+  });
+
+  it('has room for any number in a line, and skips values that are not finite', () => {
+    fc.assert(
+      fc.property(fc.oneof(fc.double(), fc.constant(-0.0000012345678901234567)), (value) => {
+        const list = new PathList();
+        list.numberOf('a');
+        expect(singleLines(blocksOf(list, Float64Array.of(value), 7))).toEqual(
+          Number.isFinite(value) ? [`a ${value} 7\n`] : [],
+        );
+      }),
+    );
+  });
+});
+
 describe('the queue', () => {
   it('counts and drops single lines of a block', () => {
     const queue = lineQueue(3);
-    queue.push(['a\nb\n', 'c\nd\ne\n', 'f\n']);
+    queue.push(asBlocks(['a\nb\n', 'c\nd\ne\n', 'f\n']));
     expect(queue).toMatchObject({ size: 3, dropped: 3 });
-    expect(queue.take(1)).toEqual(['d\ne\n']);
+    expect(singleLines(queue.take(1))).toEqual(['d\n', 'e\n']);
     expect(queue.confirm()).toBe(2);
     expect(queue.size).toBe(1);
   });
@@ -232,7 +264,7 @@ describe('the queue', () => {
         let heldAtPush = 0;
         for (const each of steps) {
           if ('push' in each) {
-            queue.push(Array.from({ length: each.push }, () => `${next++}\n`));
+            queue.push(Array.from({ length: each.push }, () => Buffer.from(`${next++}\n`)));
             heldAtPush = held();
           } else if ('take' in each) {
             const lines = queue.take(each.take);
@@ -249,7 +281,7 @@ describe('the queue', () => {
           expect(queue.size + queue.dropped + gone).toBe(next);
         }
         queue.giveBack();
-        const rest = (queue.take(Number.POSITIVE_INFINITY) ?? []).map(Number);
+        const rest = singleLines(queue.take(Number.POSITIVE_INFINITY)).map(Number);
         expect(rest).toEqual(rest.toSorted((a, b) => a - b));
         // Lines that are being written cannot be dropped any more, so newer ones are dropped.
         if (rest.length > 0 && heldAtPush === 0) expect(rest.at(-1)).toBe(next - 1);
@@ -304,12 +336,12 @@ describe('a connection', () => {
     const first = await receiver(true);
     const connection = carbonConnection({ host: '127.0.0.1', port: first.port });
     cleanups.push(() => connection.stop(0));
-    connection.send(['a 1 1\n']);
+    connection.send(asBlocks(['a 1 1\n']));
     await until(() => first.lines.length === 1);
     await first.close();
     await until(() => !connection.status().connected);
     for (let batch = 0; batch < 12; batch++) {
-      connection.send(Array.from({ length: 1000 }, (_, index) => `m${batch * 1000 + index} 1 1\n`));
+      connection.send(Array.from({ length: 1000 }, (_, index) => Buffer.from(`m${batch * 1000 + index} 1 1\n`)));
     }
     expect(connection.status()).toMatchObject({ queued: 10_000, dropped: 2000 });
     const second = await receiver(true, first.port);
@@ -321,7 +353,7 @@ describe('a connection', () => {
 
   it.each(['sent', 'replayed'])('drops nothing of an interval that is larger than the queue: %s', async (how) => {
     const { port, lines } = await receiver(true);
-    const interval = Array.from({ length: 25_000 }, (_, index) => `m${index} 1 1\n`);
+    const interval = Array.from({ length: 25_000 }, (_, index) => Buffer.from(`m${index} 1 1\n`));
     const due = how === 'replayed' ? [interval] : [];
     const connection = carbonConnection({ host: '127.0.0.1', port, more: async () => due.pop() ?? null });
     cleanups.push(() => connection.stop(0));
@@ -335,7 +367,7 @@ describe('a connection', () => {
     const { port, sockets } = await receiver(false);
     const connection = carbonConnection({ host: '127.0.0.1', port, writeTimeoutMs: 300 });
     cleanups.push(() => connection.stop(0));
-    const long = `${'x'.repeat(5000)} 1 1\n`;
+    const long = Buffer.from(`${'x'.repeat(5000)} 1 1\n`);
     const feeding = setInterval(() => connection.send(Array.from({ length: 500 }, () => long)), 10);
     cleanups.push(() => clearInterval(feeding));
     await until(() => connection.status().lastError === 'the receiver accepted nothing for 300 ms');
@@ -348,9 +380,9 @@ describe('a connection', () => {
 describe('replay', () => {
   it('does not send a restored history that appears with the first scan', async () => {
     const scanner = memoryScanner();
-    const more = replayed(scannerSource(scanner).now, 10_000, async (scanMs) => [`${scanMs ?? 'newest'}`]);
+    const more = replayed(scannerSource(scanner).now, 10_000, async (scanMs) => asBlocks([`${scanMs ?? 'newest'}`]));
     for (const seconds of [-300, -200, -100, 7]) scanner.scan(Date.now() + seconds * 1000, {});
-    expect([await more(), await more()]).toEqual([['newest'], null]);
+    expect([await more(), await more()]).toEqual([asBlocks(['newest']), null]);
   });
 
   it('sends the newest scan to a receiver that is up to date, otherwise the missed ones interval by interval', () => {

@@ -24,7 +24,9 @@ it('reads only the key of a reused id, and leaves the index and the paths for Gr
         for (const name of names)
           expect(index.withLabel('metric', name)).toEqual(metrics.flatMap((each, at) => (each === name ? [at] : [])));
         const { ids, slots, paths } = pathTable(index, '', (labels) => [labels.metric ?? '']);
-        expect(ids.map((each, at) => [each, paths[slots[at]!]]).sort()).toEqual([...metrics.entries()]);
+        expect(ids.map((each, at) => [each, slots[at]]).sort()).toEqual(
+          metrics.map((name, at) => [at, paths.numberOf(name)]),
+        );
       }
       expect(key).toHaveBeenCalledTimes(changes.length);
     }),

@@ -10,7 +10,7 @@ import { type PartEncoder, type PushPart, type PushTarget, targetEncoder } from 
  * matters. So any thread can run a job, and a thread that fails loses nothing.
  */
 export interface BulkJobs {
-  carbonLines(job: CarbonJob): Promise<readonly string[]>;
+  carbonLines(job: CarbonJob): Promise<readonly Uint8Array[]>;
   pushPart(job: { readonly target: PushTarget; readonly batch: Batch }): Promise<PushPart>;
   evaluate(expression: string): Promise<Evaluation>;
 }

@@ -1,15 +1,15 @@
 /**
  * A queue of at most `most` lines for a receiver. If it is full, drops and counts the oldest lines that are not being
- * sent. Each string is a block of one or more complete lines.
+ * sent. Each block has one or more complete lines.
  */
 export interface LineQueue {
   /** Includes lines that were taken but neither confirmed nor given back. */
   readonly size: number;
   /** Since the start. */
   readonly dropped: number;
-  push(lines: readonly string[], size?: 'limited' | 'unlimited'): void;
-  /** Takes the oldest blocks, up to this many characters but at least one block; null: the queue is empty. */
-  take(characters: number): readonly string[] | null;
+  push(lines: readonly Uint8Array[], size?: 'limited' | 'unlimited'): void;
+  /** Takes the oldest blocks, up to this many bytes but at least one block; null: the queue is empty. */
+  take(mostBytes: number): readonly Uint8Array[] | null;
   /** Confirms the oldest unconfirmed result of take(). Returns its number of lines. */
   confirm(): number;
   /** Puts all lines that are being sent back at the front, because they may not have arrived. */
@@ -17,7 +17,7 @@ export interface LineQueue {
 }
 
 interface Block {
-  readonly text: string;
+  readonly bytes: Uint8Array;
   readonly lines: number;
 }
 
@@ -43,18 +43,18 @@ export function lineQueue(most: number): LineQueue {
       size -= over;
       dropped += over;
     },
-    take(characters) {
+    take(mostBytes) {
       let length = 0;
       let count = 0;
-      for (const { text } of waiting) {
-        if (count > 0 && length + text.length > characters) break;
-        length += text.length;
+      for (const { bytes } of waiting) {
+        if (count > 0 && length + bytes.length > mostBytes) break;
+        length += bytes.length;
         count += 1;
       }
       if (count === 0) return null;
       const blocks = waiting.splice(0, count);
       taken.push(blocks);
-      return blocks.map(({ text }) => text);
+      return blocks.map(({ bytes }) => bytes);
     },
     confirm() {
       const lines = linesIn(taken.shift() ?? []);
@@ -67,10 +67,12 @@ export function lineQueue(most: number): LineQueue {
   };
 }
 
-function blockOf(text: string): Block {
+const newline = 0x0a;
+
+function blockOf(bytes: Uint8Array): Block {
   let lines = 0;
-  for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) lines += 1;
-  return { text, lines };
+  for (let at = bytes.indexOf(newline); at >= 0; at = bytes.indexOf(newline, at + 1)) lines += 1;
+  return { bytes, lines };
 }
 
 function linesIn(blocks: readonly Block[]): number {
@@ -79,8 +81,12 @@ function linesIn(blocks: readonly Block[]): number {
 
 function withoutFirstLines(blocks: readonly Block[], count: number): Block[] {
   let left = count;
-  for (const [at, { text, lines }] of blocks.entries()) {
-    if (left < lines) return [blockOf(text.split('\n').slice(left).join('\n')), ...blocks.slice(at + 1)];
+  for (const [at, { bytes, lines }] of blocks.entries()) {
+    if (left < lines) {
+      let start = 0;
+      for (let line = 0; line < left; line++) start = bytes.indexOf(newline, start) + 1;
+      return [{ bytes: bytes.subarray(start), lines: lines - left }, ...blocks.slice(at + 1)];
+    }
     left -= lines;
   }
   return [];

@@ -69,7 +69,7 @@ export function statusViewer(verwalter: Verwalter, context: StatusContext): Stat
     leader,
     view() {
       look();
-      return { ...statusOf(verwalter, context, leader()), last_stable_timestamp: lastStableMs };
+      return Object.assign(statusOf(verwalter, context, leader()), { last_stable_timestamp: lastStableMs });
     },
   };
 }

@@ -1,32 +1,52 @@
+import type { PathList } from './path-list.ts';
+
 const linesPerBlock = 200;
 /** The longest number that JavaScript writes, such as -0.0000012345678901234567, and the blank before it. */
 const mostNumberBytes = 26;
 
 /**
- * Writes one line for each finite value, and returns them in blocks. `paths` are ASCII.
+ * Writes one line for each finite value, and returns them in blocks.
  *
- * Strings that exist for more than a moment move to V8's old generation, and the agent would grow by a megabyte at each
- * interval. So the lines are written outside the heap and become one string at the end. The numbers are written by
- * JSON.stringify(), because String() keeps each text in a cache.
+ * Strings with this much text would reach V8's old generation and cause a full garbage collection at each interval. So
+ * the lines are bytes. The numbers are written by JSON.stringify(), because String() keeps each text in a cache.
  */
-export function blocksOf(paths: readonly string[], values: Float64Array, seconds: number): readonly string[] {
+export function blocksOf(paths: PathList, values: Float64Array, seconds: number): readonly Uint8Array[] {
   const ending = ` ${seconds}\n`;
-  const bytes = Buffer.allocUnsafeSlow(
-    paths.reduce((sum, { length }) => sum + length + mostNumberBytes + ending.length, 0),
-  );
-  const ends = [0];
+  const bytes = Buffer.allocUnsafeSlow(paths.starts[paths.count]! + paths.count * (mostNumberBytes + ending.length));
+  const blocks: Uint8Array[] = [];
   let size = 0;
-  for (let first = 0; first < paths.length; first += linesPerBlock) {
-    const numbers: number[] = [];
-    for (let at = first; at < Math.min(paths.length, first + linesPerBlock); at++) numbers.push(values[at]!);
-    const texts = JSON.stringify(numbers).slice(1, -1).split(',');
-    let block = '';
-    for (let at = 0; at < texts.length; at++) {
-      if (texts[at] !== 'null') block += `${paths[first + at]} ${texts[at]}${ending}`;
-    }
-    size += bytes.write(block, size, 'latin1');
-    if (block !== '') ends.push(size);
+  for (let first = 0; first < paths.count; first += linesPerBlock) {
+    const start = size;
+    size = putLines(bytes, start, paths, values, first, ending);
+    if (size > start) blocks.push(bytes.subarray(start, size));
   }
-  const text = bytes.toString('latin1', 0, size);
-  return ends.slice(1).map((end, index) => text.slice(ends[index], end));
+  return blocks;
+}
+
+/** Writes the block that begins with the path `first`. Returns the position after it. */
+function putLines(
+  bytes: Uint8Array,
+  start: number,
+  paths: PathList,
+  values: Float64Array,
+  first: number,
+  ending: string,
+): number {
+  const { starts, bytes: names } = paths;
+  const end = Math.min(paths.count, first + linesPerBlock);
+  let size = start;
+  for (let path = first; path < end; path++) {
+    if (!Number.isFinite(values[path])) continue;
+    for (let at = starts[path]!; at < starts[path + 1]!; at++) bytes[size++] = names[at]!;
+    size = put(bytes, size, ' ');
+    size = put(bytes, size, JSON.stringify(values[path]));
+    size = put(bytes, size, ending);
+  }
+  return size;
+}
+
+/** Returns the position after the text. For short texts this is faster than Buffer.write(). */
+function put(bytes: Uint8Array, start: number, text: string): number {
+  for (let at = 0; at < text.length; at++) bytes[start + at] = text.charCodeAt(at);
+  return start + text.length;
 }

@@ -94,7 +94,7 @@ async function scrape(
   const lines = bridgeLines(body, options);
   if (typeof lines === 'string') return lines;
   if (typeof body.timestamp === 'number') newest.set(host, body.timestamp);
-  sender.send(lines);
+  sender.send(lines.map((line) => Buffer.from(line)));
   return null;
 }
 

@@ -6,7 +6,7 @@ import { lineQueue } from '../queue.ts';
 export const mostQueued = 10_000;
 const writeTimeoutMs = 10_000;
 /**
- * Limits of the characters being sent. More are written up to the upper limit whenever fewer than the lower limit
+ * Limits of the bytes being sent. More are written up to the upper limit whenever fewer than the lower limit
  * remain. They are written in pieces, so that each accepted piece shows that a slow receiver is still reading.
  */
 const lowWater = 60_000;
@@ -29,7 +29,7 @@ export interface ConnectionStatus {
 
 export interface CarbonConnection {
   /** Sends lines in addition to those of `more`. Also indicates that `more` may have lines. */
-  send(lines: readonly string[]): void;
+  send(lines: readonly Uint8Array[]): void;
   status(): ConnectionStatus;
   /** If connected, waits at most this long until queued lines are sent. */
   stop(graceMs: number): Promise<void>;
@@ -47,7 +47,7 @@ export interface ConnectionOptions {
 }
 
 /** Returns the next lines; null: nothing to send now. */
-export type MoreLines = () => Promise<readonly string[] | null>;
+export type MoreLines = () => Promise<readonly Uint8Array[] | null>;
 
 /** A connection to one receiver that is opened again whenever it ends. Meanwhile lines wait in a limited queue. */
 export function carbonConnection(options: ConnectionOptions): CarbonConnection {
@@ -128,19 +128,22 @@ export function carbonConnection(options: ConnectionOptions): CarbonConnection {
     setImmediate(flush);
   };
 
-  const write = (mine: Socket, lines: readonly string[]): void => {
-    const text = lines.join('');
+  const write = (mine: Socket, blocks: readonly Uint8Array[]): void => {
+    const size = blocks.reduce((sum, { length }) => sum + length, 0);
     if (inFlight === 0) watchWrites(mine);
-    inFlight += text.length;
-    mine.write(text, (error) => {
+    inFlight += size;
+    const written = (error?: Error | null): void => {
       if (error || mine !== socket) return;
       clearTimeout(watch);
       failures = 0;
       sent += queue.confirm();
-      inFlight -= text.length;
+      inFlight -= size;
       if (inFlight > 0) watchWrites(mine);
       flush();
-    });
+    };
+    mine.cork();
+    for (const [at, block] of blocks.entries()) mine.write(block, at === blocks.length - 1 ? written : undefined);
+    mine.uncork();
   };
 
   const watchWrites = (mine: Socket): void => {

@@ -5,7 +5,7 @@ import type { GroupedProcess, Moment } from '../moment.ts';
 import { blocksOf } from './blocks.ts';
 import type { CarbonConfig } from './config.ts';
 import { cleaned, level } from './path.ts';
-import { pathTable } from './path-table.ts';
+import { type PathTable, pathTable } from './path-table.ts';
 
 /**
  * Metrics of single processes that are sent as summed rates per group. USER_HZ is 100, so ticks per second are percent.
@@ -18,7 +18,7 @@ const processRates: Readonly<Record<string, string>> = {
 };
 
 /** The lines for a receiver at one moment, joined into blocks; empty until there are two samples. */
-export function carbonLines(moment: Moment, sink: CarbonConfig): readonly string[] {
+export function carbonLines(moment: Moment, sink: CarbonConfig): readonly Uint8Array[] {
   const { source } = moment;
   const [newest] = source.scanTimes;
   if (newest === undefined || source.scanTimes.length < 2) return [];
@@ -28,7 +28,7 @@ export function carbonLines(moment: Moment, sink: CarbonConfig): readonly string
   const table = pathTable(source.index, JSON.stringify([root, sink]), (labels) => pathsOf(labels, sink, root));
   const others = new Map<number, number>();
   const add = (path: string, value: number): void => {
-    const slot = table.slotOf(path);
+    const slot = table.paths.numberOf(path);
     others.set(slot, (others.get(slot) ?? 0) + value);
   };
   if (sink.enableCgroupStats) addProcesses(moment.processes, `${root}.cgroups`, add);
@@ -37,14 +37,9 @@ export function carbonLines(moment: Moment, sink: CarbonConfig): readonly string
     add(`${root}.apps.cantal.groups.gossip.num_stale`, moment.peers.stale);
   }
 
-  const sums = new Float64Array(table.paths.length).fill(Number.NaN);
+  const sums = new Float64Array(table.paths.count).fill(Number.NaN);
   for (const [slot, value] of others) sums[slot] = value;
-  const read = reader(source, sink.interval * 1000);
-  table.ids.forEach((id, at) => {
-    const value = read(id);
-    const slot = table.slots[at] ?? 0;
-    if (value !== null) sums[slot] = (sums[slot] || 0) + value;
-  });
+  addSeries(source, table, windowOf(source, sink.interval * 1000), sums);
   return blocksOf(table.paths, sums, seconds);
 }
 
@@ -92,19 +87,31 @@ function pathsOf(labels: Labels, sink: CarbonConfig, root: string): readonly str
   ];
 }
 
+/** The times of the scans in the interval, and at least two. */
+function windowOf({ scanTimes }: SeriesSource, intervalMs: number): readonly number[] {
+  const oldest = (scanTimes[0] ?? 0) - intervalMs;
+  const end = scanTimes.findIndex((time) => time < oldest);
+  return scanTimes.slice(0, Math.max(2, end < 0 ? scanTimes.length : end));
+}
+
 /**
- * For a counter, its mean growth per second over the window; for a gauge, its newest value; null if missing or
- * infinite.
+ * Adds a counter's mean growth per second in the window, and a gauge's newest value. Skips missing and infinite values.
+ * Uses no closures, because V8 would compile them again at each interval.
  */
-function reader(source: SeriesSource, windowMs: number): (id: number) => number | null {
-  const oldest = (source.scanTimes[0] ?? 0) - windowMs;
-  const end = source.scanTimes.findIndex((time) => time < oldest);
-  const scans = Math.max(2, end < 0 ? source.scanTimes.length : end);
-  const times = source.scanTimes.slice(0, scans);
-  return (id) => {
+function addSeries(
+  source: SeriesSource,
+  { ids, slots }: PathTable,
+  times: readonly number[],
+  sums: Float64Array,
+): void {
+  for (let at = 0; at < ids.length; at++) {
+    const id = ids[at]!;
     const sample = source.tip(id);
-    if (sample === null) return null;
-    if (source.kind(id) !== 'Counter') return Number.isFinite(Number(sample)) ? Number(sample) : null;
-    return meanGrowth(source.floats(id, scans) ?? source.history(id, scans), times);
-  };
+    if (sample === null) continue;
+    const value =
+      source.kind(id) === 'Counter'
+        ? meanGrowth(source.floats(id, times.length) ?? source.history(id, times.length), times)
+        : Number(sample);
+    if (value !== null && Number.isFinite(value)) sums[slots[at]!] = (sums[slots[at]!] || 0) + value;
+  }
 }

@@ -1,18 +1,19 @@
 import type { Labels } from '../../query/dataset.ts';
 import type { LabelIndex } from '../../query/label-index.ts';
+import { PathList } from './path-list.ts';
 
-/** The series `ids[n]` is added to `paths[slots[n]]`. */
+/** The series `ids[n]` is added to the path with the number `slots[n]`. */
 export interface PathTable {
-  readonly paths: readonly string[];
+  readonly paths: PathList;
   readonly ids: readonly number[];
   readonly slots: readonly number[];
-  /** Adds the path if it is new. */
-  slotOf(path: string): number;
 }
 
 interface GrowingTable extends PathTable {
-  ids: number[];
-  slots: number[];
+  readonly ids: number[];
+  readonly slots: number[];
+  /** The revision of the index that the table shows. */
+  revision: number;
   /** By id: the labels from which its paths were computed. */
   readonly labels: (Labels | undefined)[];
   /** Number of series that have expired. Their paths stay until the table is rebuilt. */
@@ -27,34 +28,34 @@ export function pathTable(index: LabelIndex, key: string, pathsOf: (labels: Labe
   const old = ofIndex.get(key);
   const table = old === undefined || old.expired > index.nextId() ? emptyTable() : old;
   tables.set(index, ofIndex.set(key, table));
-  const isCurrent = (id = -1): boolean => index.labels(id) === table.labels[id];
-  if (!table.ids.every(isCurrent)) {
-    table.slots = table.slots.filter((_, at) => isCurrent(table.ids[at]));
-    table.ids = table.ids.filter(isCurrent);
-  }
+  if (table.revision === index.revision()) return table;
+  table.revision = index.revision();
+  dropChanged(table, index);
   for (let id = 0; id < index.nextId(); id++) {
-    if (isCurrent(id)) continue;
-    if (table.labels[id] !== undefined) table.expired += 1;
     const labels = index.labels(id);
+    if (labels === table.labels[id]) continue;
+    if (table.labels[id] !== undefined) table.expired += 1;
     table.labels[id] = labels;
     for (const path of labels === undefined ? [] : pathsOf(labels)) {
       table.ids.push(id);
-      table.slots.push(table.slotOf(path));
+      table.slots.push(table.paths.numberOf(path));
     }
   }
   return table;
 }
 
+function dropChanged({ ids, slots, labels }: GrowingTable, index: LabelIndex): void {
+  let kept = 0;
+  for (let at = 0; at < ids.length; at++) {
+    const id = ids[at]!;
+    if (index.labels(id) !== labels[id]) continue;
+    ids[kept] = id;
+    slots[kept++] = slots[at]!;
+  }
+  ids.length = kept;
+  slots.length = kept;
+}
+
 function emptyTable(): GrowingTable {
-  const paths: string[] = [];
-  const known = new Map<string, number>();
-  const slotOf = (path: string): number => {
-    const found = known.get(path);
-    if (found !== undefined) return found;
-    // A copy, because V8 keeps a concatenated string as a tree of its parts.
-    const flat = Buffer.from(path).toString();
-    known.set(flat, paths.length);
-    return paths.push(flat) - 1;
-  };
-  return { paths, ids: [], slots: [], slotOf, labels: [], expired: 0 };
+  return { paths: new PathList(), ids: [], slots: [], labels: [], expired: 0, revision: -1 };
 }

@@ -9,7 +9,7 @@ import type { MoreLines } from './connection.ts';
 export function replayed(
   source: () => SeriesSource,
   periodMs: number,
-  linesAt: (scanMs: number | null) => Promise<readonly string[]>,
+  linesAt: (scanMs: number | null) => Promise<readonly Uint8Array[]>,
 ): MoreLines {
   const first = source();
   let sentMs = startOf(first);

@@ -22,7 +22,7 @@ export interface SenderStatus {
 /** Sends the same lines to all addresses of a host. */
 export interface Sender {
   /** Without lines, only indicates that `source` may have more. */
-  send(lines: readonly string[]): void;
+  send(lines: readonly Uint8Array[]): void;
   status(): SenderStatus;
   stop(graceMs: number): Promise<void>;
 }

@@ -8,7 +8,7 @@ import { startSender } from './sender.ts';
 /** Opens one connection for each address of a receiver, with its own queue or its own position in the history. */
 export function carbonSink(config: CarbonConfig, moment: () => Moment, jobs: (isReplay: boolean) => BulkJobs): Sink {
   const { host, port, replay } = config;
-  const linesAt = (scanMs: number | null): Promise<readonly string[]> => {
+  const linesAt = (scanMs: number | null): Promise<readonly Uint8Array[]> => {
     const { cluster, hostname, peers } = moment();
     return jobs(scanMs !== null).carbonLines({ config, scanMs, cluster, hostname, peers });
   };
