@@ -62,7 +62,8 @@ async function minute(folder: string | null) {
   await journal?.stop(false);
   return {
     series: scanner.health().series,
-    snapshotBytes: (await scanner.saveHistory()).length,
+    // With a limit of 0 bytes, the snapshot is only measured.
+    snapshotBytes: (await scanner.saveHistory(-1, 0)).size,
     cpuMs: cpuUs / scans / 1000,
   };
 }

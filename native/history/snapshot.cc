@@ -35,12 +35,23 @@ constexpr CrcTables crcTables() {
   return tables;
 }
 
+// The checksum of two parts from the checksums of each. A CRC is linear, so the first part contributes what it would
+// contribute before zeros.
+std::uint32_t joinedSum(std::uint32_t first, std::uint32_t second, std::size_t secondSize) noexcept {
+  static constexpr std::array<std::uint8_t, 4096> kZeros{};
+  std::uint32_t sum = ~first;
+  for (std::size_t done = 0; done < secondSize; done += kZeros.size()) {
+    sum = crc32c(std::span(kZeros).first(std::min(kZeros.size(), secondSize - done)), sum);
+  }
+  return ~sum ^ second;
+}
+
 } // namespace
 
 // Slicing-by-8: the lookups for eight bytes do not depend on each other.
-std::uint32_t crc32c(std::span<const std::uint8_t> bytes) noexcept {
+std::uint32_t crc32c(std::span<const std::uint8_t> bytes, std::uint32_t before) noexcept {
   static constexpr CrcTables kTables = crcTables();
-  std::uint32_t crc = 0xffffffff;
+  std::uint32_t crc = ~before;
   for (; bytes.size() >= kCrcSlices; bytes = bytes.subspan(kCrcSlices)) {
     crc = kTables[7][(crc ^ bytes[0]) & 0xff] ^ kTables[6][((crc >> 8) ^ bytes[1]) & 0xff] ^
           kTables[5][((crc >> 16) ^ bytes[2]) & 0xff] ^ kTables[4][(crc >> 24) ^ bytes[3]] ^ kTables[3][bytes[4]] ^
@@ -55,12 +66,12 @@ std::uint32_t crc32c(std::span<const std::uint8_t> bytes) noexcept {
 SnapshotWriter::SnapshotWriter(const Timeline& timeline, std::string_view bootId)
     : clock_{std::string(bootId), timeline.bootMs(), 0, timeline.formerDisplaced()} {
   clock_.formerScans = timeline.formerEnd() > timeline.first() ? timeline.formerEnd() - timeline.first() : 0;
-  putBytes(bytes_, kSnapshotMagic.data(), kSnapshotMagic.size());
-  put(bytes_, timeline.end() - timeline.first());
-  put(bytes_, series_);
-  put(bytes_, timeline.first());
+  putBytes(head_, kSnapshotMagic.data(), kSnapshotMagic.size());
+  put(head_, timeline.end() - timeline.first());
+  put(head_, series_);
+  put(head_, timeline.first());
   for (std::uint32_t scan = timeline.first(); scan != timeline.end(); ++scan) {
-    put(bytes_, timeline.at(scan));
+    put(head_, timeline.at(scan));
   }
 }
 
@@ -89,8 +100,15 @@ void SnapshotWriter::add(std::string_view key, Kind kind, const SeriesCode& seri
   std::memcpy(bytes_.data() + countAt, &count, sizeof count);
 }
 
-std::vector<std::uint8_t> SnapshotWriter::finish() {
-  std::memcpy(bytes_.data() + kSeriesAt, &series_, sizeof series_);
+void SnapshotWriter::flush(const SnapshotSink& sink) {
+  sink(head_.size() + flushed_, bytes_);
+  flushed_ += bytes_.size();
+  flushedSum_ = crc32c(bytes_, flushedSum_);
+  bytes_.clear();
+}
+
+void SnapshotWriter::finish(const SnapshotSink& sink) {
+  std::memcpy(head_.data() + kSeriesAt, &series_, sizeof series_);
   if (clock_.id.size() == BootClock::kIdSize) {
     putBytes(bytes_, kClockMagic.data(), kClockMagic.size());
     putBytes(bytes_, clock_.id.data(), clock_.id.size());
@@ -98,8 +116,9 @@ std::vector<std::uint8_t> SnapshotWriter::finish() {
     put(bytes_, clock_.formerScans);
     put(bytes_, clock_.formerDisplacedMs);
   }
-  put(bytes_, crc32c(bytes_));
-  return std::move(bytes_);
+  put(bytes_, joinedSum(crc32c(head_), crc32c(bytes_, flushedSum_), flushed_ + bytes_.size()));
+  flush(sink);
+  sink(0, head_);
 }
 
 void History::save(std::uint32_t id, std::string_view key, Kind kind, SnapshotWriter& writer) const {

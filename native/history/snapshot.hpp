@@ -14,7 +14,9 @@
 
 #include "history/history.hpp"
 
+#include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -32,22 +34,38 @@ struct BootClock {
   std::int64_t formerDisplacedMs = 0;
 };
 
+// Receives the pieces of a snapshot with their offsets, in any order.
+using SnapshotSink = std::function<void(std::size_t offset, std::span<const std::uint8_t> piece)>;
+
+// Writes a snapshot in pieces, because a whole one would double the memory of the history.
 class SnapshotWriter {
 public:
   // `bootId` identifies this boot; empty: not known.
   explicit SnapshotWriter(const Timeline& timeline, std::string_view bootId = {});
-  void reserve(std::size_t bytes) { bytes_.reserve(bytes); }
   // The history must be locked for each call only. Samples that a series gets after the writer was made are ignored by
   // the reader.
   void add(std::string_view key, Kind kind, const SeriesCode& series, const BlockPool& pool);
-  // Returns the snapshot. The writer must not be used afterwards.
-  std::vector<std::uint8_t> finish();
+  // Passes on the series that were added since the last call. The history need not be locked.
+  void flush(const SnapshotSink& sink);
+  // Passes on the rest. The writer must not be used afterwards.
+  void finish(const SnapshotSink& sink);
 
 private:
+  std::vector<std::uint8_t> head_; // comes last, because it has the count of series
   std::vector<std::uint8_t> bytes_;
+  std::size_t flushed_ = 0;      // bytes after the head
+  std::uint32_t flushedSum_ = 0; // their CRC-32C
   std::uint32_t series_ = 0;
   BootClock clock_;
 };
+
+// Collects a snapshot in memory.
+inline SnapshotSink sinkInto(std::vector<std::uint8_t>& bytes) {
+  return [&bytes](std::size_t offset, std::span<const std::uint8_t> piece) {
+    bytes.resize(std::max(bytes.size(), offset + piece.size()));
+    std::copy(piece.begin(), piece.end(), bytes.data() + offset);
+  };
+}
 
 class SnapshotReader {
 public:
@@ -91,7 +109,7 @@ private:
   BlockPool pool_; // holds one series at a time
 };
 
-// CRC-32C (Castagnoli, RFC 3720, B.4).
-std::uint32_t crc32c(std::span<const std::uint8_t> bytes) noexcept;
+// CRC-32C (Castagnoli, RFC 3720, B.4). `before` is the checksum of the preceding bytes.
+std::uint32_t crc32c(std::span<const std::uint8_t> bytes, std::uint32_t before = 0) noexcept;
 
 } // namespace stellwerk

@@ -37,10 +37,15 @@ struct Recorded {
   }
   std::vector<std::uint8_t> save() const {
     SnapshotWriter writer(history.timeline());
+    std::vector<std::uint8_t> bytes;
     for (const auto& [key, value] : contents) {
       history.save(static_cast<std::uint32_t>(key.back() - '0'), key, value.first, writer);
+      if (key.back() % 3 == 0) {
+        writer.flush(sinkInto(bytes));
+      }
     }
-    return writer.finish();
+    writer.finish(sinkInto(bytes));
+    return bytes;
   }
   History history{3'600'000'000};
   Contents contents;
@@ -108,7 +113,9 @@ TEST(Snapshot, IsNotReadFurtherThanItsScans) {
   recorded.history.beginScan(1'700'001'000'000);
   recorded.history.append(4, Kind::Integer, 1);
   recorded.history.save(4, "key4", Kind::Integer, writer);
-  EXPECT_EQ(read(writer.finish())->at("key4"), recorded.contents.at("key4"));
+  std::vector<std::uint8_t> bytes;
+  writer.finish(sinkInto(bytes));
+  EXPECT_EQ(read(bytes)->at("key4"), recorded.contents.at("key4"));
 }
 
 TEST(Snapshot, IsRefusedWhereverItIsCutOrChanged) {

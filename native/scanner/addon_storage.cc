@@ -1,35 +1,54 @@
 #include "scanner/addon_storage.hpp"
 
+#include "base/failure_object.hpp"
 #include "scanner/addon_options.hpp"
 #include "scanner/scan_thread.hpp"
 
+#include <optional>
 #include <string>
-#include <vector>
+#include <unistd.h>
 
 namespace stellwerk {
 namespace {
 
-// Copies the history on a thread of the pool: neither the scan nor the event loop waits for it.
+// Writes the history on a thread of the pool: neither the scan nor the event loop waits for it.
 class SavingHistory final : public Napi::AsyncWorker {
 public:
-  SavingHistory(Napi::Env env, std::shared_ptr<SharedScan> shared)
-      : Napi::AsyncWorker(env), shared_(std::move(shared)), deferred_(Napi::Promise::Deferred::New(env)) {}
+  SavingHistory(Napi::Env env, std::shared_ptr<SharedScan> shared, int file, std::size_t mostBytes)
+      : Napi::AsyncWorker(env), shared_(std::move(shared)), deferred_(Napi::Promise::Deferred::New(env)), file_(file),
+        mostBytes_(mostBytes) {}
   Napi::Promise promise() const { return deferred_.Promise(); }
   void Execute() override {
-    bytes_ = std::make_unique<std::vector<std::uint8_t>>(shared_->scan.save());
+    shared_->scan.save([this](std::size_t offset, std::span<const std::uint8_t> piece) { write(offset, piece); });
   }
   void OnOK() override {
-    auto* bytes = bytes_.release();
-    deferred_.Resolve(Napi::Buffer<std::uint8_t>::New(
-        Env(), bytes->data(), bytes->size(),
-        [](Napi::Env, std::uint8_t*, std::vector<std::uint8_t>* owner) { delete owner; }, bytes));
+    auto result = Napi::Object::New(Env());
+    result.Set("size", static_cast<double>(size_));
+    result.Set("failure", failure_ ? failureObject(Env(), *failure_) : Env().Null());
+    deferred_.Resolve(result);
   }
   void OnError(const Napi::Error& error) override { deferred_.Reject(error.Value()); }
 
 private:
+  void write(std::size_t offset, std::span<const std::uint8_t> piece) {
+    size_ = std::max(size_, offset + piece.size());
+    while (!piece.empty() && !failure_ && size_ <= mostBytes_) {
+      const ssize_t written = pwrite(file_, piece.data(), piece.size(), static_cast<off_t>(offset));
+      if (written >= 0) {
+        offset += static_cast<std::size_t>(written);
+        piece = piece.subspan(static_cast<std::size_t>(written));
+      } else if (errno != EINTR) {
+        failure_ = Failure::of("write the snapshot", "pwrite");
+      }
+    }
+  }
+
   std::shared_ptr<SharedScan> shared_;
   Napi::Promise::Deferred deferred_;
-  std::unique_ptr<std::vector<std::uint8_t>> bytes_;
+  int file_; // the caller keeps it open until the promise is settled
+  std::size_t mostBytes_;
+  std::size_t size_ = 0;
+  std::optional<Failure> failure_;
 };
 
 bool mayRestore(const Napi::CallbackInfo& info, const char* name, Scan& scan, bool allowed) {
@@ -45,7 +64,13 @@ bool mayRestore(const Napi::CallbackInfo& info, const char* name, Scan& scan, bo
 } // namespace
 
 Napi::Value saveHistory(const Napi::CallbackInfo& info, const std::shared_ptr<SharedScan>& shared) {
-  auto* saving = new SavingHistory(info.Env(), shared); // deletes itself when it is done
+  if (!info[0].IsNumber() || !info[1].IsNumber()) {
+    failScanner(info.Env(), "saveHistory: expected a descriptor and a size");
+    return info.Env().Undefined();
+  }
+  const auto mostBytes = static_cast<std::size_t>(info[1].As<Napi::Number>().Int64Value());
+  // Deletes itself when it is done.
+  auto* saving = new SavingHistory(info.Env(), shared, info[0].As<Napi::Number>().Int32Value(), mostBytes);
   saving->Queue();
   return saving->promise();
 }

@@ -8,7 +8,7 @@
 
 namespace stellwerk {
 
-// saveHistory() returns a promise of a buffer.
+// saveHistory(descriptor, mostBytes) returns a promise of { size, failure }.
 Napi::Value saveHistory(const Napi::CallbackInfo& info, const std::shared_ptr<SharedScan>& shared);
 // takeJournal(): { bytes, stretchAt }.
 Napi::Value takeJournal(const Napi::CallbackInfo& info, Scan& scan);

@@ -140,7 +140,7 @@ std::optional<std::chrono::duration<double, std::milli>> Scan::age() const noexc
                                       : std::optional<std::chrono::duration<double, std::milli>>(Clock::now() - begun);
 }
 
-std::vector<std::uint8_t> Scan::save() {
+void Scan::save(const SnapshotSink& sink) {
   const ThreadName name("storage");
   const ThreadTime before = threadTime();
   const auto counted = [&] {
@@ -151,10 +151,7 @@ std::vector<std::uint8_t> Scan::save() {
   constexpr std::uint32_t kSeriesAtOnce = 64;
   SnapshotWriter writer = publication_.withHistory([this](const History& history) {
     stretch_ = true;
-    SnapshotWriter begun(history.timeline(), options_.bootId);
-    // Leaves room for the keys. Unused pages cost nothing, but growing would copy megabytes.
-    begun.reserve(history.bytes() + history.bytes() / 2);
-    return begun;
+    return SnapshotWriter(history.timeline(), options_.bootId);
   });
   for (std::uint32_t from = 0;; from += kSeriesAtOnce) {
     const bool more = publication_.withHistory([&](const History& history) {
@@ -171,10 +168,10 @@ std::vector<std::uint8_t> Scan::save() {
     if (!more) {
       break;
     }
+    writer.flush(sink);
   }
-  std::vector<std::uint8_t> bytes = writer.finish();
+  writer.finish(sink);
   counted();
-  return bytes;
 }
 
 JournalWriter::Taken Scan::takeJournal() {

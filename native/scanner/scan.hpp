@@ -2,6 +2,7 @@
 #pragma once
 
 #include "history/journal.hpp"
+#include "history/snapshot.hpp"
 #include "history/watch.hpp"
 #include "scanner/own_metrics.hpp"
 #include "scanner/processes.hpp"
@@ -27,9 +28,9 @@ public:
   double scan(std::int64_t wallMs, std::int64_t bootMs);
   // Time since the newest scan began; std::nullopt if there was none. Any thread may call it.
   std::optional<std::chrono::duration<double, std::milli>> age() const noexcept;
-  // Returns the history as a snapshot (history/snapshot.hpp). Any thread may call it; a scan waits for a few series at
-  // most. The journal starts again with the first scan that is not in the snapshot.
-  std::vector<std::uint8_t> save();
+  // Writes the history as a snapshot. Any thread may call it; a scan waits for a few series at most, and never for
+  // the sink. The journal starts again with the first scan that is not in the snapshot.
+  void save(const SnapshotSink& sink);
   // Returns the scans since the last call (history/journal.hpp); empty before the first call.
   JournalWriter::Taken takeJournal();
 

@@ -1,5 +1,5 @@
 import { readFileSync, renameSync, statSync, truncateSync } from 'node:fs';
-import { link, mkdir, readdir, rm, stat } from 'node:fs/promises';
+import { type FileHandle, link, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeDurably } from '../base/durable-file.ts';
 import { freeBuffer, type Scanner } from '../native/scanner.ts';
@@ -139,31 +139,31 @@ export function startStorage(options: StorageOptions): Storage {
     const { timestamp } = scanner.snapshot();
     if (timestamp === 0) return;
     const path = join(folder, current);
-    let bytes: Buffer;
-    try {
-      bytes = await scanner.saveHistory();
-    } catch (error) {
-      if (options.ended === undefined) fails('write', `no snapshot can be made: ${(error as Error).message}`);
-      else options.ended(error as Error);
-      return;
-    }
+    let size = 0;
+    let broken: Error | null = null;
+    const write = async ({ fd }: FileHandle): Promise<void> => {
+      const written = await scanner.saveHistory(fd, mostBytes).catch((error: Error) => {
+        broken = error;
+        throw error;
+      });
+      ({ size } = written);
+      if (size > mostBytes) throw new Error(`the history takes ${size} bytes, and ${mostBytes} are allowed`);
+      if (written.failure !== null) throw new Error(`${written.failure.code}: ${written.failure.message}`);
+    };
     // Uses only asynchronous calls, so that a hanging disk blocks just one thread of the pool.
     try {
       await mkdir(folder, { recursive: true, mode: 0o700 });
-      if (bytes.length > mostBytes) {
-        fails('size', `${path} is not written: the history takes ${bytes.length} bytes, and ${mostBytes} are allowed`);
-        return;
-      }
-      await writeDurably(path, bytes, 0o600);
+      await writeDurably(path, write, 0o600);
       if (keepHistoryMs >= msPerHour) await keepHourly(folder, path, time);
-      status = { time, timestamp, duration: Math.round(performance.now() - begun), size: bytes.length };
+      status = { time, timestamp, duration: Math.round(performance.now() - begun), size };
       mishap = 'none';
       saved = true;
       await journal.behind();
     } catch (error) {
-      fails('write', `${path} cannot be written, the former one stays: ${(error as Error).message}`);
-    } finally {
-      freeBuffer(bytes);
+      const { message } = error as Error;
+      if (broken !== null && options.ended !== undefined) options.ended(broken);
+      else if (size > mostBytes) fails('size', `${path} is not written: ${message}`);
+      else fails('write', `${path} cannot be written, the former one stays: ${message}`);
     }
   };
 

@@ -6,6 +6,7 @@
  */
 import { endianness } from 'node:os';
 import { addressText } from '../base/address.ts';
+import type { NativeFailure } from './container.ts';
 import { loadAddon } from './load.ts';
 
 export interface ScannerOptions {
@@ -225,9 +226,15 @@ export interface Scanner {
   /** The anomalies in the newest scan (native/history/watch.hpp). */
   anomalies(): readonly AnomalyRow[];
   health(): ScannerHealth;
-  /** Returns the history as bytes (native/history/snapshot.hpp), copied on another thread. */
-  saveHistory(): Promise<Buffer>;
-  /** Restores the result of saveHistory(). Must be called before the first scan. Accepts any bytes. */
+  /**
+   * Writes the history into an empty file (native/history/snapshot.hpp), on another thread. The file is incomplete if
+   * there is a `failure`, or if `size` exceeds `mostBytes`.
+   */
+  saveHistory(
+    fd: number,
+    mostBytes: number,
+  ): Promise<{ readonly size: number; readonly failure: NativeFailure | null }>;
+  /** Restores the file of saveHistory(). Must be called before the first scan. Accepts any bytes. */
   restoreHistory(bytes: Buffer, nowMs: number): RestoredHistory;
   /**
    * The scans since the last call; recording starts with the first call. A new stretch begins after each saveHistory().

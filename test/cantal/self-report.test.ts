@@ -110,7 +110,8 @@ describe('the scanner’s time for the storage', () => {
     expect(scanner.health().storageUs).toEqual({ user: 0, system: 0 });
     let spent = 0;
     for (let save = 0; save < 200 && spent === 0; save++) {
-      await scanner.saveHistory();
+      // With a limit of 0 bytes, the snapshot is made but not written.
+      await scanner.saveHistory(-1, 0);
       const { user, system } = scanner.health().storageUs;
       spent = user + system;
     }

@@ -150,13 +150,13 @@ it('with a slow disk, snapshots are rarer and never queue', async () => {
     restoreHistory: (bytes, nowMs) => scanner.restoreHistory(bytes, nowMs),
     takeJournal: () => scanner.takeJournal(),
     restoreJournal: (bytes, nowMs) => scanner.restoreJournal(bytes, nowMs),
-    async saveHistory() {
+    async saveHistory(fd, mostBytes) {
       begun += 1;
       underWay += 1;
       most = Math.max(most, underWay);
       await sleep(100);
       underWay -= 1;
-      return scanner.saveHistory();
+      return scanner.saveHistory(fd, mostBytes);
     },
   };
   const storage = startStorage(options(slow, { everyMs: 5 }));
@@ -312,7 +312,7 @@ it('a history above the size limit is not written, and this is reported once', a
   await sleep(100);
   await storage.stop();
   expect(said).toEqual([expect.stringMatching(/is not written: the history takes \d+ bytes, and 1000 are allowed/)]);
-  expect(existsSync(join(folder, 'current.history'))).toBe(false);
+  expect(readdirSync(folder).filter((name) => name.includes('.history'))).toEqual([]);
 });
 
 it.skipIf(skipped(process.getuid?.() === 0, 'a full disk', 'needs root to mount a small tmpfs'))(

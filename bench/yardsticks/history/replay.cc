@@ -276,7 +276,8 @@ int snapshot(const Corpus& corpus, const std::vector<RecordedSeries>& keys, cons
     encodeKey(labels, key);
     history.save(id, key, keys[id].kind, writer);
   }
-  const auto bytes = writer.finish();
+  std::vector<std::uint8_t> bytes;
+  writer.finish(sinkInto(bytes));
   std::ofstream file(path, std::ios::binary);
   file.write(reinterpret_cast<const char*>(bytes.data()), static_cast<std::streamsize>(bytes.size()));
   file.close();

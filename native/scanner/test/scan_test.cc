@@ -50,6 +50,12 @@ struct Host {
   std::unique_ptr<Scan> scan;
 };
 
+std::vector<std::uint8_t> saved(Scan& scan) {
+  std::vector<std::uint8_t> bytes;
+  scan.save(sinkInto(bytes));
+  return bytes;
+}
+
 TEST(Scan, HasTheMachinesNumbers) {
   Host host;
   host.at(1'000'000, 0);
@@ -175,7 +181,7 @@ TEST(Scan, MarksASeriesThatDoesWhatItNeverDid) {
   EXPECT_TRUE(scans(1, 20)->empty());
 
   // The learned averages survive a restart.
-  const auto bytes = host.scan->save();
+  const auto bytes = saved(*host.scan);
   auto after = std::make_unique<Scan>(host.scan->options());
   ASSERT_EQ(after->restore(bytes, time + 1, time + 1).problem, nullptr);
   host.scan = std::move(after);
@@ -378,7 +384,7 @@ TEST(Scan, GoesOnAfterARestartWithAHole) {
   before.machine.write("proc/uptime", "102.25 200.50\n");
   before.at(1'002'000, 2000);
   const std::uint64_t second = before.scan->series().count();
-  const auto bytes = before.scan->save();
+  const auto bytes = saved(*before.scan);
 
   Host after;
   const Scan::Restored restored = after.scan->restore(bytes, 1'060'000, 60'000);
@@ -397,7 +403,7 @@ TEST(Scan, FindsOutAfterARestartWhatTheClockWasSetBy) {
   for (int i = 0; i < 3; ++i) {
     before.at(9'000'000 + i * 2000, 50'000 + i * 2000);
   }
-  const auto bytes = before.scan->save();
+  const auto bytes = saved(*before.scan);
   for (const std::int64_t set : {-5'000'000, -700, 700, 5'000'000}) {
     Host after;
     EXPECT_EQ(after.scan->restore(bytes, 9'010'000 + set, 60'000).movedMs, set);
@@ -411,7 +417,7 @@ TEST(Scan, KeepsTheHistoryOfTheBootBefore) {
   for (int i = 0; i < 3; ++i) {
     before.at(9'000'000 + i * 2000, 50'000 + i * 2000);
   }
-  const auto bytes = before.scan->save();
+  const auto bytes = saved(*before.scan);
   const auto reboot = [&](std::int64_t now) {
     auto after = std::make_unique<Host>(kKeep, kMost, kNextBoot);
     EXPECT_EQ(after->scan->restore(bytes, now, 1000).problem, nullptr);
@@ -426,7 +432,7 @@ TEST(Scan, KeepsTheHistoryOfTheBootBefore) {
   EXPECT_EQ(host->scan->notes().take().size(), 1u);
   // A restart of the agent in between has no effect.
   Host again(kKeep, kMost, kNextBoot);
-  again.scan->restore(host->scan->save(), 7000, 3000);
+  again.scan->restore(saved(*host->scan), 7000, 3000);
   again.at(7000, 3000);
   again.at(9'109'000, 5000);
   EXPECT_EQ(again.stamps(), (Stamps{9'000'000, 9'002'000, 9'004'000, 9'105'000, 9'107'000, 9'109'000}));
@@ -438,7 +444,7 @@ TEST(Scan, KeepsTheHistoryOfTheBootBefore) {
 TEST(Scan, TakesASnapshotThatDoesNotTellOfItsBoot) {
   Host before(kKeep, kMost, "");
   before.at(9'000'000, 1000);
-  const auto bytes = before.scan->save();
+  const auto bytes = saved(*before.scan);
   Host after;
   EXPECT_EQ(after.scan->restore(bytes, 9'060'000, 61'000).problem, nullptr);
   after.at(9'060'000, 61'000);
@@ -468,7 +474,7 @@ TEST(Scan, TakesFromTheJournalWhatCameAfterTheSnapshot) {
   before.scan->takeJournal();
   scanFrom(before, 0, 4);
   const Bytes former = before.scan->takeJournal().bytes;
-  const auto snapshot = before.scan->save();
+  const auto snapshot = saved(*before.scan);
   scanFrom(before, 4, 10);
   const auto taken = before.scan->takeJournal();
   EXPECT_EQ(taken.stretchAt, 0u) << "it begins anew behind a snapshot";
@@ -514,7 +520,7 @@ TEST(Scan, LosesOfADamagedJournalOnlyWhatLiesBehind) {
 TEST(Scan, TakesNothingOfADamagedSnapshot) {
   Host before;
   before.at(1'000'000, 0);
-  auto bytes = before.scan->save();
+  auto bytes = saved(*before.scan);
   bytes[bytes.size() / 2] ^= 1;
   Host after;
   EXPECT_NE(after.scan->restore(bytes, 2'000'000, 1000).problem, nullptr);
