@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { packageRoot } from '../src/native/load.ts';
 import { createScanner } from '../src/native/scanner.ts';
 import { buildReplay, packKeys, parseCorpus, type RecordedSeries, readCorpus } from './corpus/corpus.ts';
+import { majorFaultsOf, memoryLimit } from './memory-limit.ts';
 import { cpuUsOf, type Memory, type Monitor, memoryOf, startNetdata, startNodeExporter } from './monitors.ts';
 import { Peers } from './peers.ts';
 import { type BenchRow, benchRow } from './row.ts';
@@ -23,6 +24,7 @@ const periodMs = 2_000;
 /** Time until the last child has executed its program. */
 const settleMs = 500;
 const mib = 1024 * 1024;
+const mostMib = 100;
 const agentPort = 28_379;
 const exporterPort = 29_100;
 const netdataPort = 29_999;
@@ -40,13 +42,17 @@ interface Cost {
  * interval of a second.
  */
 export async function measure(): Promise<readonly BenchRow[]> {
-  return [...(await measureAs('not leading')), ...(await measureAs('leader'))];
+  const rows = [...(await measureAs('not leading')), ...(await measureAs('leader'))];
+  // Only root can create the cgroup.
+  return process.getuid?.() === 0 ? [...rows, ...(await measureAs(limitedLeader))] : rows;
 }
 
-/** Only the leader has the thread that runs Lua. */
-type Role = 'leader' | 'not leading';
+const limitedLeader = `leader limited to ${mostMib} MiB` as const;
+/** Only the leader runs Lua. */
+type Role = 'leader' | 'not leading' | typeof limitedLeader;
 
 async function measureAs(role: Role): Promise<readonly BenchRow[]> {
+  const limit = role === limitedLeader ? memoryLimit(mostMib) : null;
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-bench-'));
   const children: ChildProcess[] = [];
   const monitors = new Map<string, Monitor>();
@@ -74,7 +80,8 @@ async function measureAs(role: Role): Promise<readonly BenchRow[]> {
     const carbonPort = typeof address === 'object' && address !== null ? address.port : 0;
     const words = agentWords(folder, carbonPort, role);
     await fillHour(folder);
-    const agent = launch(process.execPath, words);
+    const [command, ...first] = limit?.node ?? [process.execPath];
+    const agent = launch(command, [...first, ...words]);
     const peers = new Peers<Cost>();
     const starts = {
       node_exporter: () => startNodeExporter(exporterPort),
@@ -92,6 +99,9 @@ async function measureAs(role: Role): Promise<readonly BenchRow[]> {
     try {
       await sleep(warmUpMs);
       const before = cpuUsOf(agent);
+      const faultsBefore = majorFaultsOf(agent.pid);
+      // Resets the peak of the resident memory (proc_pid_clear_refs(5)).
+      writeFileSync(`/proc/${agent.pid}/clear_refs`, '5');
       const ofPeers = new Map<string, number>();
       for (const [name, monitor] of monitors) {
         await peers.attempt(name, () => ofPeers.set(name, monitor.cpuUs()));
@@ -99,6 +109,7 @@ async function measureAs(role: Role): Promise<readonly BenchRow[]> {
       const memories: Memory[] = [];
       while (memories.length < measuredMs / periodMs) memories.push(await sleep(periodMs).then(() => memoryOf(agent)));
       memories.sort((a, b) => a.all - b.all);
+      const minute = { peakMib: memoryOf(agent).peak, majorFaults: majorFaultsOf(agent.pid) - faultsBefore };
       const cpuShare = (us: number): number => us / 1000 / measuredMs;
       const status = await agentStatus();
       const own = {
@@ -117,8 +128,8 @@ async function measureAs(role: Role): Promise<readonly BenchRow[]> {
       }
       if (page.messages < measuredMs / periodMs) throw new Error(`the page got ${page.messages} messages only`);
       if (carbonBytes === 0) throw new Error('carbon got nothing');
-      if (role === 'leader') await checkScheduling();
-      return rows(own, status, peers).map((row) => ({ ...row, figure: `${role}: ${row.figure}` }));
+      if (role !== 'not leading') await checkScheduling();
+      return rowsOf(own, minute, status, peers).map((row) => ({ ...row, figure: `${role}: ${row.figure}` }));
     } finally {
       clearInterval(scrapes);
       for (const each of exports) each.close();
@@ -130,10 +141,17 @@ async function measureAs(role: Role): Promise<readonly BenchRow[]> {
     sink.close();
     await sleep(500);
     rmSync(folder, { recursive: true, force: true });
+    limit?.remove();
   }
 }
 
-function rows(own: Cost, status: AgentStatus, peers: Peers<Cost>): readonly BenchRow[] {
+/** What happened in the measured minute. */
+interface Minute {
+  readonly peakMib: number;
+  readonly majorFaults: number;
+}
+
+function rowsOf(own: Cost, minute: Minute, status: AgentStatus, peers: Peers<Cost>): readonly BenchRow[] {
   const perMetric = ({ cpuShare, metrics }: Cost): number => (cpuShare * 1e6) / metrics;
   const bench = 'agent';
   const { historyBytes, historySamples } = status.health;
@@ -141,7 +159,9 @@ function rows(own: Cost, status: AgentStatus, peers: Peers<Cost>): readonly Benc
   const what = `${own.metrics} metrics every 2 s with ${samples} samples each, a page open, carbon on`;
   return [
     benchRow({ bench, figure: `CPU, ${what}`, value: own.cpuShare * 100, unit: '% of a core' }, { maxValue: 2 }),
-    benchRow({ bench, figure: `resident memory, ${what}`, value: own.memory.all, unit: 'MiB' }, { maxValue: 100 }),
+    benchRow({ bench, figure: `resident memory, ${what}`, value: own.memory.all, unit: 'MiB' }, { maxValue: mostMib }),
+    benchRow({ bench, figure: 'its maximum', value: minute.peakMib, unit: 'MiB' }),
+    benchRow({ bench, figure: 'pages read from the disk', value: minute.majorFaults, unit: 'faults a minute' }),
     benchRow({ bench, figure: 'of it clean pages of programs and libraries', value: own.memory.files, unit: 'MiB' }),
     benchRow({ bench, figure: 'of it the coded history, without keys', value: historyBytes / mib, unit: 'MiB' }),
     ...['node_exporter', 'netdata'].flatMap((peer) => {
@@ -219,7 +239,7 @@ function agentWords(folder: string, carbonPort: number, role: Role): readonly st
   return [
     ...[join(packageRoot(), 'bin/stellwerk.js'), 'agent', '--port', String(agentPort), '--carbon-dir', carbon],
     ...[...quickstartWords(folder), '--storage-dir', join(folder, 'storage')],
-    ...['--log-dir', join(folder, 'log'), ...(role === 'leader' ? [] : ['--never-leader'])],
+    ...['--log-dir', join(folder, 'log'), ...(role === 'not leading' ? ['--never-leader'] : [])],
   ];
 }
 

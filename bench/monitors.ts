@@ -21,6 +21,8 @@ export interface Monitor {
 export interface Memory {
   readonly all: number;
   readonly files: number;
+  /** The maximum of `all` so far. */
+  readonly peak: number;
 }
 
 const attempts = 200;
@@ -122,5 +124,5 @@ export function cpuUsOf(child: ChildProcess): number {
 export function memoryOf(child: ChildProcess): Memory {
   const status = readFileSync(`/proc/${child.pid}/status`, 'utf8');
   const field = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(status)?.[1]) / 1024;
-  return { all: field('VmRSS'), files: field('RssFile') };
+  return { all: field('VmRSS'), files: field('RssFile'), peak: field('VmHWM') };
 }

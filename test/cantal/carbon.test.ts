@@ -226,13 +226,20 @@ describe('the list of paths', () => {
 
   it('has room for any number in a line, and skips values that are not finite', () => {
     fc.assert(
-      fc.property(fc.oneof(fc.double(), fc.constant(-0.0000012345678901234567)), (value) => {
-        const list = new PathList();
-        list.numberOf('a');
-        expect(singleLines(blocksOf(list, Float64Array.of(value), 7))).toEqual(
-          Number.isFinite(value) ? [`a ${value} 7\n`] : [],
-        );
-      }),
+      fc.property(
+        fc.oneof(
+          fc.double(),
+          fc.maxSafeInteger(),
+          fc.constantFrom(-0.0000012345678901234567, -0, 9, 10, 1e15, 2 ** 53 - 1),
+        ),
+        (value) => {
+          const list = new PathList();
+          list.numberOf('a');
+          expect(singleLines(blocksOf(list, Float64Array.of(value), 7))).toEqual(
+            Number.isFinite(value) ? [`a ${value} 7\n`] : [],
+          );
+        },
+      ),
     );
   });
 });
