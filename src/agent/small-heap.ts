@@ -10,6 +10,7 @@ export function keepHeapSmall(): void {
   if (Number.parseInt(process.versions.node, 10) > 24) return;
   // Collects the old generation before it has doubled, and shrinks the young one.
   setFlagsFromString('--optimize-for-size');
-  // Baseline machine code takes 3 MiB. Hot functions are still optimized.
+  // Each of the two middle compilers takes about 3 MiB. Hot functions are still optimized, by TurboFan.
   setFlagsFromString('--no-sparkplug');
+  setFlagsFromString('--no-maglev');
 }
