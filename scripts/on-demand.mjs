@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { root } from './run.mjs';
 
-/** Libraries of features that a node may never use. Their imports must not be used at the top level of a module. */
+/** Libraries that a node or a thread may never use. A use at the top level of a module loads them at the start. */
 const optional = [
   '@noble/ciphers/salsa.js',
   '@noble/curves/ed25519.js',
@@ -15,6 +15,7 @@ const optional = [
   'protobufjs/minimal.js',
   'snappyjs',
   'ws',
+  'yaml',
 ];
 
 /**

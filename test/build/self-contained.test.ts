@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { decode } from 'cborg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { freePort } from '../free-port.ts';
@@ -92,6 +93,9 @@ describe('an installation without node_modules', () => {
       body: JSON.stringify({ query: '{ status { hostname } }' }),
     });
     expect(await graphql.json()).toMatchObject({ data: { status: { hostname: expect.any(String) } } });
+    // The HTTP thread loads this encoder.
+    const cbor = await fetch(`${url}/health.cbor`);
+    expect(decode(new Uint8Array(await cbor.arrayBuffer()))).toMatchObject({ ok: true });
     // If a thread is blocked in a library call, it is ended, and the next query starts a new one.
     const ask = async (path: string) => {
       const reply = await fetch(`${url}/v1/query/${path}`, {
