@@ -2,7 +2,10 @@ import type { StateValue } from '../../native/scanner.ts';
 import type { LabelIndex } from './label-index.ts';
 import type { NumberKind, Sample } from './sample.ts';
 
-/** The data that a query reads. An object shows one moment: its newest scan does not change. */
+/**
+ * The data that a query reads. An object shows one moment: its newest scan does not change. It may be an instance of a
+ * class, so its methods must be called on it, and a spread does not copy them.
+ */
 export interface SeriesSource {
   readonly index: LabelIndex;
   /** Times of all stored scans in milliseconds since the epoch, newest first. */
@@ -13,17 +16,17 @@ export interface SeriesSource {
    */
   readonly movedMs: number;
   /** The kind of a numeric series; undefined if there is no numeric series with this id. */
-  kind(id: number): NumberKind | undefined;
+  kind(this: SeriesSource, id: number): NumberKind | undefined;
   /** The value in the newest scan; null if the scan has not seen the series. */
-  tip(id: number): Sample;
+  tip(this: SeriesSource, id: number): Sample;
   /** `values[i]` belongs to `scanTimes[i]`, for the newest `samples` scans; null means missing. */
-  history(id: number, samples: number): readonly Sample[];
+  history(this: SeriesSource, id: number, samples: number): readonly Sample[];
   /**
    * The same as plain numbers; NaN means missing. Returns null if a number cannot represent one of them exactly. The
    * result is valid until the next call of floats() or history(), and must not be changed.
    */
-  floats(id: number, samples: number): Float64Array | null;
-  states(): readonly StateValue[];
+  floats(this: SeriesSource, id: number, samples: number): Float64Array | null;
+  states(this: SeriesSource): readonly StateValue[];
 }
 
 /** The data as it was at the scan `scanTimes[index]`. States have no history. */

@@ -97,7 +97,8 @@ interface BeaconParts extends Pick<RemoteOptions, 'cantal' | 'cluster' | 'host' 
 }
 
 function beaconNow({ cantal, cluster, host, intervalMs, streams }: BeaconParts): Beacon {
-  const { scanTimes, index, states } = cantal.moment();
+  const source = cantal.moment();
+  const { scanTimes, index } = source;
   const brief = cantal.brief();
   const state = streams.state();
   const members = cluster.members();
@@ -116,7 +117,7 @@ function beaconNow({ cantal, cluster, host, intervalMs, streams }: BeaconParts):
     scan_duration: brief.scan_duration,
     interval: intervalMs,
     processes: brief.processes,
-    tip_values: states().length,
+    tip_values: source.states().length,
     fine_values: index.nextId(),
     peers: members.length,
     fine_history_length: scanTimes.length,
