@@ -8,8 +8,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { packageRoot } from '../src/native/load.ts';
 import { createScanner } from '../src/native/scanner.ts';
 import { buildReplay, packKeys, parseCorpus, type RecordedSeries, readCorpus } from './corpus/corpus.ts';
-import { majorFaultsOf, memoryLimit } from './memory-limit.ts';
-import { cpuUsOf, type Memory, type Monitor, memoryOf, startNetdata, startNodeExporter } from './monitors.ts';
+import { memoryLimit } from './memory-limit.ts';
+import {
+  cpuUsOf,
+  type Memory,
+  type Monitor,
+  majorFaultsOf,
+  memoryOf,
+  startNetdata,
+  startNodeExporter,
+} from './monitors.ts';
 import { Peers } from './peers.ts';
 import { type BenchRow, benchRow } from './row.ts';
 import { answers, quickstartWords, WebSocketClient } from './running-agent.ts';
@@ -99,7 +107,7 @@ async function measureAs(role: Role): Promise<readonly BenchRow[]> {
     try {
       await sleep(warmUpMs);
       const before = cpuUsOf(agent);
-      const faultsBefore = majorFaultsOf(agent.pid);
+      const faultsBefore = majorFaultsOf(agent);
       // Resets the peak of the resident memory (proc_pid_clear_refs(5)).
       writeFileSync(`/proc/${agent.pid}/clear_refs`, '5');
       const ofPeers = new Map<string, number>();
@@ -109,7 +117,7 @@ async function measureAs(role: Role): Promise<readonly BenchRow[]> {
       const memories: Memory[] = [];
       while (memories.length < measuredMs / periodMs) memories.push(await sleep(periodMs).then(() => memoryOf(agent)));
       memories.sort((a, b) => a.all - b.all);
-      const minute = { peakMib: memoryOf(agent).peak, majorFaults: majorFaultsOf(agent.pid) - faultsBefore };
+      const minute = { peakMib: memoryOf(agent).peak, majorFaults: majorFaultsOf(agent) - faultsBefore };
       const cpuShare = (us: number): number => us / 1000 / measuredMs;
       const status = await agentStatus();
       const own = {

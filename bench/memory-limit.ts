@@ -39,9 +39,3 @@ export function memoryLimit(mib: number): MemoryLimit {
   }
   return { node: ['sh', '-c', 'echo $$ > "$0/cgroup.procs" && exec "$@"', group, copy], remove };
 }
-
-/** How often a process has waited for the disk to read a page of its memory (field 12 of proc_pid_stat(5)). */
-export function majorFaultsOf(pid: number | undefined): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  return Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[9]);
-}

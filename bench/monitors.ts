@@ -115,8 +115,7 @@ async function start(program: string, words: readonly string[], url: string): Pr
 
 /** Processor time of a process: proc_pid_stat(5), fields 14 to 17, which include ended children. */
 export function cpuUsOf(child: ChildProcess): number {
-  const stat = readFileSync(`/proc/${child.pid}/stat`, 'latin1');
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  const fields = statFields(child);
   return [11, 12, 13, 14].reduce((sum, at) => sum + Number(fields[at]), 0) * usPerTick;
 }
 
@@ -125,4 +124,15 @@ export function memoryOf(child: ChildProcess): Memory {
   const status = readFileSync(`/proc/${child.pid}/status`, 'utf8');
   const field = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(status)?.[1]) / 1024;
   return { all: field('VmRSS'), files: field('RssFile'), peak: field('VmHWM') };
+}
+
+/** How often a process has waited for the disk to read a page of its memory. */
+export function majorFaultsOf(child: ChildProcess): number {
+  return Number(statFields(child)[9]);
+}
+
+/** The fields of proc_pid_stat(5) after the name. */
+function statFields(child: ChildProcess): readonly string[] {
+  const stat = readFileSync(`/proc/${child.pid}/stat`, 'latin1');
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 }
