@@ -166,9 +166,9 @@ describe('lines', () => {
   it('are sent for all enabled metrics with the configured names', () => {
     const off = { enableCgroupStats: false, enableApplicationMetrics: false };
     expect(carbonLines(moment(), sink(off))).toEqual([]);
-    expect(
-      singleLines(carbonLines(moment(null), sink({ ...off, enableControllerMetrics: true, flatHostname: true }))),
-    ).toEqual(['cantal.no-cluster.node1_example.cgroups.system.nginx.controllers.memory.current 4096 14\n']);
+    expect(carbonLines(moment(null), sink({ ...off, enableControllerMetrics: true, flatHostname: true }))).toEqual(
+      asBlocks(['cantal.no-cluster.node1_example.cgroups.system.nginx.controllers.memory.current 4096 14\n']),
+    );
   });
 
   it('contain each series once if they fill several blocks', () => {
@@ -249,7 +249,7 @@ describe('the queue', () => {
     const queue = lineQueue(3);
     queue.push(asBlocks(['a\nb\n', 'c\nd\ne\n', 'f\n']));
     expect(queue).toMatchObject({ size: 3, dropped: 3 });
-    expect(singleLines(queue.take(1))).toEqual(['d\n', 'e\n']);
+    expect(queue.take(1)).toEqual(asBlocks(['d\ne\n']));
     expect(queue.confirm()).toBe(2);
     expect(queue.size).toBe(1);
   });
