@@ -1,6 +1,6 @@
 import type { AppFacts, InstanceFacts, RequestCounts } from '../src/deploy/host/facts.ts';
 import type { Program, Release, ReleaseProcess } from '../src/deploy/release.ts';
-import { type AppsState, appsOf, appsStateOf } from '../src/deploy/state.ts';
+import { type AppsState, appsOf, appsStateOf, specOf } from '../src/deploy/state.ts';
 import type { JsonObject } from '../src/verwalter/canonical.ts';
 import { runInput } from '../src/verwalter/round/round.ts';
 import { runScheduler } from '../src/verwalter/scheduler/engine.ts';
@@ -156,9 +156,13 @@ export class ModelCluster {
       applied: { doors: serial, roles: serial, routes: serial },
       instances: Object.fromEntries([...running].map(([instance, image]) => [instance, this.behave(image, instance)])),
       requests: Object.fromEntries(
-        apps.flatMap(({ name: app, updates: [update] }) =>
-          requests && update?.phase === 'watch' ? [[`${app}/web`, { since: update.entered, ...requests }]] : [],
-        ),
+        apps.flatMap((app) => {
+          const [update] = app.updates;
+          if (!requests || update?.phase !== 'watch') return [];
+          // A router has the routes of the release that serves, and counts nothing else.
+          const routed = specOf(app, app.release)?.routes.flatMap(({ process }) => process ?? []) ?? [];
+          return routed.map((process) => [`${app.name}/${process}`, { since: update.entered, ...requests }]);
+        }),
       ),
       disk: 2 ** 34,
       refused_images: {},

@@ -49,6 +49,22 @@ describe('an update', { timeout: 60_000 }, () => {
     expect(await shop.deploy(releaseOf('b'))).toMatchObject({ outcome });
   });
 
+  it.each([
+    ['is renamed', ['web'], { '/': 'web' }, ['main'], { '/': 'main' }],
+    ['is added', ['web'], { '/': 'web' }, ['web', 'api'], { '/': 'web', '/api': 'api' }],
+    ['had no address', ['web', 'api'], { '/': 'web' }, ['web', 'api'], { '/': 'web', '/api': 'api' }],
+    ['is the first with an address', ['web'], {}, ['web'], { '/': 'web' }],
+  ])('serves a process with http that %s', async (_, oldNames, oldPaths, names, paths) => {
+    const routed = (image: string, all: readonly string[], byPath: Readonly<Record<string, string>>) =>
+      releaseOf(image, {
+        processes: Object.fromEntries(all.map((name) => [name, processOf(image, { instances: 1 })])),
+        routes: Object.entries(byPath).map(([path, process]) => ({ domain: 'shop.test', path, process })),
+      });
+    const shop = await shopWith(routed('a', oldNames, oldPaths));
+    expect(await shop.deploy(routed('b', names, paths))).toMatchObject({ outcome: 'done', failure: null });
+    expect(shop.running()).toEqual(names.map((name) => `${name}-r2`).sort());
+  });
+
   it('runs prepare after the database and before the program, and leaves an unchanged database alone', async () => {
     const shop = new Shop(3);
     shop.behave = (image, name) =>

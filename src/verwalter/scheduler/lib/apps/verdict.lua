@@ -112,6 +112,12 @@ local function of_requests(round, app, update, goal)
   return share - before >= most_rise and { failure = text, instance = goal.instances[1] } or { is_done = true, text = text }
 end
 
+--- The routers keep the routes of the serving release until the watch has ended. A process that is new to them gets no requests.
+local function gets_requests(app, goal)
+  local serving = releases.spec(app, app.release)
+  return serving and wanted.is_routed(serving, goal.name) and wanted.is_routed(goal.spec, goal.name)
+end
+
 function verdict.of_watch(round, app, update)
   local result, unready = { is_done = true }, {}
   for _, goal in ipairs(new_goals(round, app, update)) do
@@ -127,7 +133,7 @@ function verdict.of_watch(round, app, update)
           if round:reached(unready[name] + unready_ms) then return failure(instance, instance.detail or 'is no longer ready') end
         end
       end
-      local found = wanted.is_routed(goal.spec, goal.name) and of_requests(round, app, update, goal) or { is_done = true }
+      local found = gets_requests(app, goal) and of_requests(round, app, update, goal) or { is_done = true }
       if found.failure then return found end
       result.text = found.text or result.text or 'the new instances stay ready'
       result.is_done = round:reached(update.entered + goal.program.update.watchMs) and found.is_done and result.is_done
