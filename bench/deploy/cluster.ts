@@ -55,7 +55,8 @@ export class DeployCluster {
   readonly network: Network;
   readonly hosts: readonly Host[];
   readonly token = randomBytes(20).toString('hex');
-  readonly clusterKey = randomBytes(32).toString('hex');
+  /** Whoever changes the key of the hosts sets it, for hosts that are reinstalled later. */
+  clusterKey = randomBytes(32).toString('hex');
   /** Of the user. It has the token of an administrator and a key that may upload. */
   readonly home = join(this.dir, 'home');
   readonly #commands: ChildProcess[] = [];

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { appendFileSync, chownSync, closeSync, existsSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { basename, join } from 'node:path';
-import { stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import { writtenOptions } from '../../src/cli/operate/setup/written-options.ts';
 import { ensureFolder, ensureText, type Owner } from '../../src/deploy/setup/files.ts';
 import { type HostSetup, writeHostFiles } from '../../src/deploy/setup/host-files.ts';
@@ -34,15 +34,21 @@ export interface Common {
   readonly dir: string;
   readonly network: Network;
   readonly token: string;
+  /** The content of cluster.key for hosts that are installed from now on. */
   readonly clusterKey: string;
+  readonly hosts: readonly Host[];
 }
 
 type Daemon = 'agent' | 'tree';
+type Setup = Pick<HostSetup, 'keys' | 'router' | 'acme'>;
+type AgentOptions = Readonly<Record<string, unknown>>;
 
 /** One host with tree, placer, an unprivileged agent and whatever these start. */
 export class Host {
-  readonly name: string;
-  readonly id: string;
+  /** `rename` changes it. */
+  name: string;
+  /** The machine id. `reinstall` changes it. */
+  id: string;
   readonly ip: string;
   /** Of the agent, for `--to`. */
   readonly addr: string;
@@ -55,6 +61,7 @@ export class Host {
   readonly env: NodeJS.ProcessEnv = { PATH: process.env.PATH };
   readonly #common: Common;
   readonly #daemons = new Map<Daemon, ChildProcess>();
+  #installed: { readonly setup: Setup; readonly agent: AgentOptions } | null = null;
   #machine: Machine | null = null;
   #placerSocket: Server | null = null;
 
@@ -72,11 +79,12 @@ export class Host {
 
   /** Its folders: config, sync, lithos/{sandboxes,processes}, data/{apps,volumes,state}, storage, run, log. */
   path(...below: readonly string[]): string {
-    return join(this.#common.dir, this.name, ...below);
+    return join(this.#common.dir, `web${this.number}`, ...below);
   }
 
   /** `agent`: more keys for verwalter.yaml. */
-  install(setup: Pick<HostSetup, 'keys' | 'router' | 'acme'>, agent: Readonly<Record<string, unknown>>): void {
+  install(setup: Setup, agent: AgentOptions): void {
+    this.#installed = { setup, agent };
     const { network, token, clusterKey } = this.#common;
     const lithosMaster = this.path('lithos/master.yaml');
     for (const folder of ['lithos/processes', 'storage', 'log/verwalter'])
@@ -120,6 +128,32 @@ export class Host {
     const folders = { configDir: this.path('config'), syncDir: this.path('sync'), dataDir: this.path('data') };
     writeHostFiles({ ...setup, ...folders, lithosMaster, agent: agentUser });
     appendFileSync(this.path('sync/configs/apps.yaml'), 'keep-free: 0\n');
+  }
+
+  /**
+   * Cuts the power and replaces the disk with a new installation. The host keeps its name and address, gets a new
+   * machine id, and joins the others at the next `switchOn`. Returns the former id, which counts until `forget`.
+   */
+  async reinstall(): Promise<string> {
+    if (this.#installed === null) throw new Error(`${this.name} was never installed`);
+    const { setup, agent } = this.#installed;
+    const formerId = this.id;
+    await this.switchOff();
+    rmSync(this.path(), { recursive: true, force: true });
+    this.id = randomBytes(16).toString('hex');
+    const others = this.#common.hosts.filter((host) => host !== this).map(({ addr }) => addr);
+    this.install(setup, { ...agent, ...(others.length > 0 && { join: others }) });
+    return formerId;
+  }
+
+  /** Changes the host name, and restarts the agent if it runs. The machine id and `path` stay. */
+  async rename(name: string): Promise<void> {
+    const file = this.path('config/verwalter.yaml');
+    ensureText(file, stringify({ ...parse(readFileSync(file, 'utf8')), hostname: name }));
+    this.name = name;
+    if (!this.hasAgent) return;
+    await this.kill('agent', 'SIGTERM');
+    await this.start('agent');
   }
 
   get machine(): Machine {
