@@ -53,7 +53,7 @@ private:
     // Only these signals stop the container; others only concern the program.
     stopping_ = stopping_ || signal == SIGTERM || signal == SIGINT;
     if (!waiting()) {
-      kill(program_, signal);
+      kill(program_, signal == SIGTERM ? prepared_.spec.stopSignal : signal);
     } else if (stopping_) {
       endLike(lastStatus_);
     }

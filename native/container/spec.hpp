@@ -5,6 +5,7 @@
 #include "container/bridge.hpp"
 
 #include <array>
+#include <csignal>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -133,6 +134,8 @@ struct Spec {
   bool ownSession = false;
   // With an init: restarts the program in the same container, at the earliest this long after its last start.
   std::optional<std::uint64_t> restartAfterMs;
+  // With an init: the signal that the program gets when the init gets SIGTERM.
+  int stopSignal = SIGTERM;
 };
 
 struct Started {

@@ -26,6 +26,14 @@ Level readLevel(WordReader& reader) {
   return static_cast<Level>(found - std::begin(known));
 }
 
+int readSignal(WordReader& reader) {
+  const int signal = reader.number<std::uint8_t>();
+  if (signal < 1 || signal >= NSIG) {
+    reader.fail(std::to_string(signal), "not a signal");
+  }
+  return signal;
+}
+
 // Reads the keys specific to knots. Returns false for any other key.
 bool readOwnWord(std::string_view key, WordReader& reader, Plan& plan) {
   if (key == "name") {
@@ -34,6 +42,8 @@ bool readOwnWord(std::string_view key, WordReader& reader, Plan& plan) {
     plan.stateDir = reader.absolute();
   } else if (key == "kill-timeout-ms") {
     plan.killTimeoutMs = reader.number<std::uint32_t>();
+  } else if (key == "stop-signal") {
+    plan.spec.stopSignal = readSignal(reader);
   } else if (key == "normal-exit-code") {
     plan.normalExitCodes.push_back(reader.number<std::uint8_t>());
   } else if (key == "log-file") {

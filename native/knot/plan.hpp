@@ -21,7 +21,7 @@ struct Plan {
   bool interactive = false; // the program gets the knot's own 0, 1 and 2 instead
   bool foreground = false;  // no new session; exits with the program's exit code
   std::string secretsFile;  // NAME=VALUE words, joined by NUL; removed once read
-  std::uint64_t killTimeoutMs = 5000; // between SIGTERM and SIGKILL
+  std::uint64_t killTimeoutMs = 5000; // between the stop signal and SIGKILL
   std::vector<int> normalExitCodes;
   Spec spec;
 };

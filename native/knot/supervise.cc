@@ -41,6 +41,12 @@ std::string describe(const Ending& ending) {
                        : "ended with exit code " + std::to_string(ending.exitCode.value_or(0));
 }
 
+std::string signalText(int signal) { return signal == SIGTERM ? "SIGTERM" : "signal " + std::to_string(signal); }
+
+std::string durationText(std::uint64_t ms) {
+  return ms % kMsPerSecond == 0 ? std::to_string(ms / kMsPerSecond) + " s" : std::to_string(ms) + " ms";
+}
+
 struct StopRequest {
   bool termSeen = false;
   bool interrupted = false;
@@ -261,8 +267,8 @@ private:
       return;
     }
     stop_.killed = true;
-    log_.say(Level::warn, "%s: still running %llu ms after SIGTERM, killed", plan_.name.c_str(),
-             static_cast<unsigned long long>(plan_.killTimeoutMs));
+    log_.say(Level::warn, "%s: still running %llu ms after %s, killed", plan_.name.c_str(),
+             static_cast<unsigned long long>(plan_.killTimeoutMs), signalText(plan_.spec.stopSignal).c_str());
     kernel::pidfdSendSignal(container_.pidfd.get(), SIGKILL);
   }
 
@@ -324,6 +330,7 @@ private:
     status_.endedAtMs = clockMs(CLOCK_REALTIME);
     status_.exitCode = ending.exitCode;
     status_.signal = ending.signal;
+    status_.killed = stop_.killed;
     status_.oomKills = memory_.oomKills();
     if (status_.oomKills > 0) {
       status_.memoryPressure = memory_.pressure();
@@ -343,9 +350,14 @@ private:
                              (status_.oomKills > 0 ? ", out of memory" : "") + ", uptime " + std::to_string(seconds) +
                              "s";
     log_.say(code == kStopped ? Level::info : Level::error, "%s", text.c_str());
-    if (!plan_.foreground) {
-      output_.mark(text);
+    if (plan_.foreground) {
+      return;
     }
+    if (stop_.killed) {
+      output_.mark("Process " + plan_.name + " did not end within " + durationText(plan_.killTimeoutMs) + " after " +
+                   signalText(plan_.spec.stopSignal) + " and was killed");
+    }
+    output_.mark(text);
   }
 
   int exitCodeOf(const Ending& ending) const {

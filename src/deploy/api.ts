@@ -46,6 +46,8 @@ export type ActionAnswer =
 export interface AppsView {
   readonly domain: string | null;
   readonly apps: readonly AppView[];
+  /** The hosts for apps that run version 0.2.0; all of them while the leader does. That version omits the field. */
+  readonly outdated?: readonly string[];
 }
 
 /** GET /v1/apps/APP. 404 after a removal is complete. */

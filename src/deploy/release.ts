@@ -50,6 +50,10 @@ export interface Program {
   readonly reaches: readonly string[];
   /** Labels that the host must have. */
   readonly labels: Readonly<Record<string, string>>;
+  /** The time from its stop signal to SIGKILL. Absent: at most 10 s, or a release of version 0.2.0. */
+  readonly stopWithinMs?: number;
+  /** The variables PROCESS_HOST and PROCESS_PORT that its container config sets, and the scheduler therefore omits. */
+  readonly ownAddresses?: readonly string[];
 }
 
 export interface ReleaseProcess extends Program {

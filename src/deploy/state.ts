@@ -9,7 +9,7 @@ type Table<T> = Readonly<Record<string, T>>;
 export interface AppsState {
   readonly apps: Table<AppState>;
   /** The hosts that are set up for apps. `router` is the HTTP port. */
-  readonly hosts: Table<{ readonly address: string; readonly router?: number }>;
+  readonly hosts: Table<{ readonly address: string; readonly router?: number; readonly level?: number }>;
   readonly domain?: string;
   /** Increases when the scheduler needs to know that the hosts have applied a schedule. */
   readonly serial: number;

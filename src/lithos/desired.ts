@@ -107,7 +107,7 @@ export interface DesiredInstance {
   readonly restartTimeoutMaxMs: number;
   /** The knot starts the program again by itself. */
   readonly restartsInPlace: boolean;
-  /** From SIGTERM to SIGKILL. */
+  /** From the stop signal to SIGKILL. */
   readonly killTimeoutMs: number;
   readonly limits: InstanceLimits;
   /** Folder name below the tree's cgroup: `SANDBOX:PROCESS.N.scope`. */

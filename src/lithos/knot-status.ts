@@ -14,6 +14,8 @@ export interface KnotStatus {
   readonly endedAtMs: number;
   readonly exitCode: number | null;
   readonly signal: number | null;
+  /** The program did not end in time after its stop signal. Older knots omit the field. */
+  readonly killed?: boolean;
   readonly failure: StartFailure | null;
   /** Starts of the program in the same container. */
   readonly restarts: number;
@@ -49,6 +51,7 @@ export function parseKnotStatus(text: string): KnotStatus | null {
     endedAtMs: known.endedAtMs,
     exitCode: integerOrNull(fields.exitCode),
     signal: integerOrNull(fields.signal),
+    ...(typeof fields.killed === 'boolean' ? { killed: fields.killed } : {}),
     failure: parseFailure(fields.failure),
     // Older knots do not write these fields.
     restarts: integerOrNull(fields.restarts) ?? 0,

@@ -1,3 +1,4 @@
+import { sigterm } from '../config/signal.ts';
 import type { IdMapping, Mount } from '../native/container.ts';
 import { type BridgeWords, type ListeningWords, specWords } from '../native/spec-words.ts';
 import type { LogLevel } from './config/master-config.ts';
@@ -30,6 +31,8 @@ export interface KnotPlan {
   /** `SANDBOX/PROCESS.N`. */
   readonly name: string;
   readonly killTimeoutMs: number;
+  /** What the program gets when the knot is asked to stop. */
+  readonly stopSignal: number;
   readonly normalExitCodes: readonly number[];
   /** The knot's own messages. */
   readonly logFile: string;
@@ -74,6 +77,8 @@ export function encodePlan(plan: KnotPlan): readonly string[] {
   return [
     ...['name', plan.name],
     ...['kill-timeout-ms', `${plan.killTimeoutMs}`],
+    // The knot of version 0.2.0 refuses this word.
+    ...(plan.stopSignal === sigterm ? [] : ['stop-signal', `${plan.stopSignal}`]),
     ...plan.normalExitCodes.flatMap((code) => ['normal-exit-code', `${code}`]),
     ...['log-file', plan.logFile, 'log-level', plan.logLevel],
     ...['output-file', output.file],

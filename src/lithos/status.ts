@@ -12,6 +12,8 @@ export interface TreeStatus {
   readonly problems: readonly ConfigProblem[];
   /** Listening sockets that the tree keeps open. */
   readonly sockets: readonly string[];
+  /** Those of the last 15 minutes. Trees that do not know `stop-signal` omit the field. */
+  readonly kills?: readonly Kill[];
   readonly doors?: DoorsStatus;
   /** The valid sandbox patterns, such as `app@`. */
   readonly patterns?: readonly string[];
@@ -102,6 +104,13 @@ export function parseEnd(value: unknown): ContainerEnd | null {
     oomKilled: oomKilled === true,
     memoryPressure: typeof memoryPressure === 'string' ? memoryPressure : null,
   };
+}
+
+/** A container that did not end within its kill-timeout. */
+export interface Kill extends Pick<ContainerStatus, 'name' | 'sandbox' | 'process'> {
+  readonly atMs: number;
+  /** The time that it had after its stop signal. */
+  readonly timeoutMs: number;
 }
 
 export interface StartFailure {

@@ -19,6 +19,7 @@ import { fileFollower } from './follow-files.ts';
 import { instanceLogOf, sharedLogOf } from './instance-log.ts';
 import { earlierEnd, recordJob, recordJobStart, removeJobRecords } from './job-records.ts';
 import { encodeJournal, type Journal, writeJournal } from './journal.ts';
+import { killsAfter, recentKills } from './kills.ts';
 import { adoptKnot, alreadyRunning, type Knot, startKnot } from './knots.ts';
 import { limitLog, removeOldLogs } from './limit-logs.ts';
 import type { Listeners } from './listeners.ts';
@@ -42,6 +43,7 @@ import {
   type ContainerEnd,
   type ContainerStatus,
   failedEnd,
+  type Kill,
   type RestartAnswer,
   type TreeStatus,
   type VolumeSizes,
@@ -128,6 +130,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
   /** Names of instances that run with their last valid definition. */
   let kept: ReadonlySet<string> = new Set();
   let lookAgainAtMs = 0;
+  let timeoutKills: readonly Kill[] = [];
   const seenKills = new Map<string, number>();
   const followFiles = fileFollower();
   const terminate = (name: string): void => knots.get(name)?.signal('SIGTERM');
@@ -260,7 +263,9 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     const status = readStatus(dirOf(name));
     // The cgroup's counter carries over to the next run. The status already says why this run ended.
     seenKills.set(name, killsOf(name) ?? 0);
-    dispatch({ kind: 'ended', name, status: status?.knotPid === pid ? status : null, nowMs: nowMs() });
+    const [instance, last] = [state.instances.get(name), status?.knotPid === pid ? status : null];
+    if (instance !== undefined) timeoutKills = killsAfter(timeoutKills, instance, last, nowMs());
+    dispatch({ kind: 'ended', name, status: last, nowMs: nowMs() });
     schedule();
   };
 
@@ -579,6 +584,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       version,
       containers: [...state.instances.values()].map(statusOf).sort(byName),
       problems: desired.problems,
+      kills: recentKills(timeoutKills, nowMs()),
       sockets: listeners.addresses(),
       patterns: [...configs.patterns.keys()],
       refused: refusalTexts(configs),

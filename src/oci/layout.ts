@@ -21,6 +21,8 @@ export interface ImageConfig {
   readonly Env?: readonly string[] | null;
   readonly WorkingDir?: string;
   readonly User?: string;
+  /** Read it with `stopSignalOf`. */
+  readonly StopSignal?: unknown;
   /** Only the keys count: `5432/tcp`, `/data`. */
   readonly ExposedPorts?: Fields | null;
   readonly Volumes?: Fields | null;

@@ -22,3 +22,10 @@ export function userIds(
   if (group !== undefined && gid === undefined) throw new Refusal(`its group ${group} is not in its /etc/group`);
   return { uid: Number(uid), gid: gid === undefined ? null : Number(gid) };
 }
+
+/** The home of a user in the text of passwd(5). Like container runtimes, it returns `/` for a user without one. */
+export function homeFolder(uid: number, passwd: string): string {
+  const rows = passwd.split('\n').map((line) => line.split(':'));
+  const home = rows.find(([, , id]) => id === `${uid}`)?.[5];
+  return home?.startsWith('/') ? home : '/';
+}

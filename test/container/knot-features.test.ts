@@ -115,6 +115,30 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('restart-process-on
   });
 });
 
+describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('stop-signal', () => {
+  const traps = `trap 'echo clean; exit 0' QUIT; trap 'echo waits' TERM; echo ready; ${forever}`;
+
+  it.each([[[]], [['restart-in-place-ms', '10']]])('is what the program gets instead of SIGTERM %j', async (more) => {
+    const { pid, ended } = run.start(shell(traps), ['stop-signal', '3', ...more]);
+    await run.until('ready', () => run.output() === 'ready\n');
+    process.kill(pid, 'SIGTERM');
+    expect(await ended).toBe(0);
+    expect(run.output()).toBe('ready\nclean\n');
+    expect(run.status()).toMatchObject({ exitCode: 0, killed: false, restarts: 0 });
+  });
+
+  it('is followed by a kill, which the output and the status report', async () => {
+    const { pid, ended } = run.start(shell(traps), ['kill-timeout-ms', '200']);
+    await run.until('ready', () => run.output() === 'ready\n');
+    process.kill(pid, 'SIGTERM');
+    expect(await ended).toBe(3);
+    expect(readFileSync(join(run.state(), 'out'), 'utf8')).toContain(
+      '----- Process web/worker.0 did not end within 200 ms after SIGTERM and was killed -----',
+    );
+    expect(run.status()).toMatchObject({ signal: 9, killed: true });
+  });
+});
+
 describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('sockets of a knot', () => {
   it('are passed to the program under the requested numbers, and no others', async () => {
     const server = createServer((socket) => socket.end('from the test'));

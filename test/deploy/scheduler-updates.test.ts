@@ -65,6 +65,27 @@ describe('an update', { timeout: 60_000 }, () => {
     expect(shop.running()).toEqual(names.map((name) => `${name}-r2`).sort());
   });
 
+  it('waits for an old instance as long as its stop-within allows', async () => {
+    const database = (image: string, more = {}) => web(image, { volumes: ['data'], ...more });
+    const shop = await shopWith(database('a', { stopWithinMs: 600_000 }), 1);
+    await shop.round(shop.upload(database('b')));
+    shop.host('h1').isStuck = true;
+    shop.host('h1').running.set('shop/web-r1-0', 'a');
+    shop.nowMs += 590_000;
+    await shop.round();
+    await shop.round();
+    expect(shop.view.updates[0]).toMatchObject({ outcome: 'running', failure: null });
+    shop.host('h1').isStuck = false;
+    expect(await shop.settle()).toMatchObject({ outcome: 'done' });
+  });
+
+  it('omits the addresses that a process sets itself, and restarts it for that', async () => {
+    const shop = await shopWith(web('a', { instances: 1 }), 1);
+    await shop.deploy({ ...web('a', { instances: 1, ownAddresses: ['WEB_HOST'] }), image: 'b' });
+    expect(shop.running()).toEqual(['web-r2']);
+    expect(JSON.stringify(shop.parents[0]?.nodes)).toMatch(/"environ":\{"WEB_PORT":"\d+"\}/);
+  });
+
   it('runs prepare after the database and before the program, and leaves an unchanged database alone', async () => {
     const shop = new Shop(3);
     shop.behave = (image, name) =>

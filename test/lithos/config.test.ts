@@ -52,7 +52,7 @@ describe('the keys of the configuration files', () => {
       names(`${specified.process} environ secret-environ door reaches`),
     );
     expect(Object.keys(containerSchema.fields).sort()).toEqual(
-      names(`${specified.container} memory-high cpu-limit pids-limit io-weight restart-timeout-max`),
+      names(`${specified.container} stop-signal memory-high cpu-limit pids-limit io-weight restart-timeout-max`),
     );
   });
 

@@ -57,6 +57,8 @@ TEST(Plan, NamesTheWordThatIsWrong) {
   EXPECT_EQ(problemOf({"unshare", "time"}), "plan: unshare time: unknown namespace");
   EXPECT_EQ(problemOf({"root", "relative"}), "plan: root relative: not an absolute path");
   EXPECT_EQ(problemOf({"rlimit", "files", "1"}), "plan: rlimit files: unknown limit");
+  EXPECT_EQ(problemOf({"stop-signal", "0"}), "plan: stop-signal 0: not a signal");
+  EXPECT_EQ(problemOf({"stop-signal", "65"}), "plan: stop-signal 65: not a signal");
   EXPECT_EQ(problemOf({"argv"}), "plan: argv: a value is missing");
   EXPECT_EQ(problemOf({"argv", "/x"}), "plan: state-dir is missing");
 }

@@ -50,7 +50,8 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
     reading('/v1/apps', 'all apps with their releases, instances and jobs', async () => {
       const state = options.state();
       const apps = state === null ? [] : await Promise.all(appsOf(state).map((app) => viewOf(state, app)));
-      return json({ domain: state?.domain ?? null, apps } satisfies AppsView);
+      const outdated = Object.entries(state?.hosts ?? {}).flatMap(([name, { level }]) => (level ? [] : name));
+      return json({ domain: state?.domain ?? null, apps, outdated } satisfies AppsView);
     }),
     ofApp('', 'one app', async (app, _, state) => json(await viewOf(state, app))),
     ofApp('/releases/:number', 'the settings of a release', async (app, { params }) => {

@@ -106,3 +106,9 @@ export async function measuredApps(
   await workOn(apps, 4, async ({ name }) => void usage.set(name, await usageOf(cluster, name, seconds)));
   return apps.map((app) => ({ ...app, usage: usage.get(app.name) ?? null }));
 }
+
+/** The hosts for apps that run version 0.2.0. */
+export async function outdatedHostsOf(cluster: Pick<Cluster, 'get' | 'targets'>): Promise<readonly string[]> {
+  const { outdated } = accepted(await patiently(() => cluster.get('/v1/apps'))) as AppsView;
+  return outdated ?? cluster.targets().slice(0, 1);
+}

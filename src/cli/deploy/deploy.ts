@@ -9,7 +9,7 @@ import { Settings } from '../../deploy/project/settings.ts';
 import { nothingToDeploy } from '../../deploy/project/sources/sources.ts';
 import type { Release } from '../../deploy/release.ts';
 import { parseReference } from '../../oci/reference.ts';
-import { appView, patiently } from '../apps/requests.ts';
+import { appView, outdatedHostsOf, patiently } from '../apps/requests.ts';
 import { accepted, exits, UsageError } from '../operate/connection.ts';
 import { buildText, historyText } from './changes.ts';
 import { decisionLines, settingsLines } from './plan-text.ts';
@@ -90,7 +90,9 @@ async function deployProject(session: Session, project: Project, settings: Setti
   const startMs = performance.now();
   const cache = new BuildCache(process.env);
   const tell = (text: string): void => report.progress('build', text);
-  const built = await buildProject({ project, cache, tell, warn: (text) => report.warn(text) }, settings);
+  const outdatedHosts = await outdatedHostsOf(cluster);
+  const warn = (text: string): void => report.warn(text);
+  const built = await buildProject({ project, cache, outdatedHosts, tell, warn }, settings);
   const release: Release = {
     ...built.content,
     app,

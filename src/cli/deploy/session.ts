@@ -70,7 +70,9 @@ export function start(
   { processes }: Release,
   release: string | number,
 ): Promise<number> {
-  const limits = Object.values(processes).map(({ update }) => update.readyWithinMs + update.watchMs + update.drainMs);
+  const limits = Object.values(processes).map(
+    ({ update, stopWithinMs = 0 }) => update.readyWithinMs + update.watchMs + update.drainMs + stopWithinMs,
+  );
   const action = { action: 'deploy', release } as const;
   return rollOut({ client: cluster, app, action, report, wait: options.wait, stepMs: Math.max(0, ...limits) });
 }

@@ -88,6 +88,8 @@ export class AppHost {
     const facts: AppFacts = {
       address: splitAddr(peers.self.addr)?.host ?? '',
       router: settings.router?.http,
+      // A tree that does not answer starts again with the installed version.
+      level: status === null || status.kills !== undefined ? 2 : undefined,
       problem,
       applied: this.#applied,
       instances: status === null ? undefined : containerFacts(this.#locals, status, this.#checker, renderErrors, nowMs),

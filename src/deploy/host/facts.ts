@@ -16,6 +16,8 @@ export interface AppFacts {
   readonly address: string;
   /** The HTTP port of its router. */
   readonly router: number | undefined;
+  /** 2: it runs releases with `stop-signal` and `ownAddresses`. Absent: its agent or tree has version 0.2.0. */
+  readonly level?: 2 | undefined;
   /** Why it cannot start apps. */
   readonly problem: string | undefined;
   /** The newest serial of the state that is in effect in the tree's doors, its process configs and the router. */

@@ -16,6 +16,7 @@ const partialSchema = record('container config', {
   workdir: optional(fields.workdir.schema, null),
   'fileno-limit': optional(fields['fileno-limit'].schema, null),
   'kill-timeout': optional(fields['kill-timeout'].schema, null),
+  'stop-signal': optional(fields['stop-signal'].schema, null),
 });
 
 export type OwnConfig = ValueOf<typeof partialSchema> & { readonly file: string; readonly text: string };
@@ -28,7 +29,7 @@ export function readOwnConfig(file: string, bytes: Uint8Array): OwnConfig {
   return { ...loaded.value, file, text: decodeText(bytes) };
 }
 
-/** Keeps the keys of `own` that `keys` does not replace. */
+/** Keeps the keys of `own` that `keys` does not replace. A value of undefined only removes the key. */
 export function configText(
   own: OwnConfig,
   keys: Readonly<Record<string, unknown>>,
@@ -47,7 +48,7 @@ export function configText(
   }
   kept.set('kind', 'CommandOrDaemon');
   const lines = [
-    ...Object.entries(keys).map(([key, value]) => `${key}: ${JSON.stringify(value)}`),
+    ...Object.entries(keys).flatMap(([key, value]) => (value === undefined ? [] : `${key}: ${JSON.stringify(value)}`)),
     'volumes:',
     ...[...volumes].map(([path, { tag, value }]) => `  ${JSON.stringify(path)}: !${tag} ${JSON.stringify(value)}`),
   ];

@@ -2,33 +2,25 @@
 import { join } from 'node:path';
 import { readRegularFile } from '../../config/load.ts';
 import { isBelow } from '../../config/paths.ts';
+import { signalName, sigterm } from '../../config/signal.ts';
 import { readContainer, type Volume } from '../../lithos/config/container.ts';
 import type { Run } from '../../vagga/config/common.ts';
 import { defaultPath } from '../../vagga/run/environment.ts';
 import type { Program, ReleaseProcess } from '../release.ts';
 import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-line.ts';
-import { configText, type OwnConfig, readOwnConfig } from './container-config.ts';
+import { configText, readOwnConfig } from './container-config.ts';
+import { writableHome } from './home.ts';
 import { Tree } from './image/tree.ts';
-import { type Declared, errorOf, routesOf } from './manifest/manifest.ts';
+import { errorOf, routesOf } from './manifest/manifest.ts';
 import { routeText } from './manifest/values.ts';
-import { type Candidate, durationText, type Settings, sizeText } from './settings.ts';
-import { type BuildContext, type Ids, nobody, type Source } from './sources/source.ts';
-
-export interface ProgramInput extends BuildContext {
-  readonly declared: Declared;
-  readonly source: Source;
-  /** Receives the container config and the mount points. */
-  readonly tree: Tree;
-  readonly settings: Settings;
-}
+import { ownAddresses } from './own-addresses.ts';
+import type { ProgramDraft, ProgramInput } from './program-input.ts';
+import { type Candidate, durationText, sizeText } from './settings.ts';
+import { type Ids, nobody } from './sources/source.ts';
+import { stoppingOf, usualStopMs } from './stopping.ts';
 
 /** The id of the image is known only after all configs are in it. */
 export type Unpacked<T extends Program> = Omit<T, 'image'>;
-
-interface Input extends ProgramInput {
-  readonly own: OwnConfig;
-  given<T>(key: string, value: T | null | undefined): Candidate<T>;
-}
 
 const defaults = {
   memory: 512 * 1024 ** 2,
@@ -36,8 +28,6 @@ const defaults = {
   port: 8080,
   /** Each connection takes one, so the 1 024 of lithos are too few for a server. */
   openFiles: 16_384,
-  /** Workers and databases need time to finish after SIGTERM. */
-  killTimeoutMs: 10_000,
   watchMs: 10_000,
   readyWithinMs: 60_000,
   drainMs: 30_000,
@@ -51,7 +41,7 @@ export function addProcess(program: ProgramInput): Unpacked<ReleaseProcess> {
   const isChanged = keys.run || [keys, project.manifest.keys, own].some(({ environ }) => environ?.has('PORT'));
   const exposed = isChanged || own.executable ? null : source.port;
   const ports = [given('port', keys.port), [exposed, source.origin] as const];
-  const container = addContainer(input, keys.port ?? exposed ?? 'find', null);
+  const container = addContainer(input, { port: keys.port ?? exposed ?? 'find', run: null, usesSignal: true });
   const port = settings.pick<ReleaseProcess['port']>('port', ports, 'find', (it) => (it === 'find' ? null : it));
   const routes = settings.pick('http', [given('http', keys.http)], routesOf(declared), (all) =>
     all.length === 0 ? 'none' : all.map(routeText),
@@ -74,7 +64,8 @@ export function addProcess(program: ProgramInput): Unpacked<ReleaseProcess> {
 }
 
 export function addJob(program: ProgramInput): Unpacked<Program> {
-  return addContainer(inputOf(program), 'none', null);
+  // A job with a program of its own is not the server for which the image names its signal.
+  return addContainer(inputOf(program), { port: 'none', run: null, usesSignal: !program.declared.keys.run });
 }
 
 /** Null: the image has no program that can wait. */
@@ -82,10 +73,10 @@ export function addShell(program: ProgramInput): Unpacked<Program> | null {
   const input = inputOf(program);
   const place = placeOf(input, environOf(input, 'none'));
   const run = waitingPrograms.find((each) => 'words' in commandLineOf(each, place));
-  return run === undefined ? null : addContainer(input, 'none', run);
+  return run === undefined ? null : addContainer(input, { port: 'none', run, usesSignal: false });
 }
 
-function inputOf(program: ProgramInput): Input {
+function inputOf(program: ProgramInput): ProgramDraft {
   const { declared, source, project } = program;
   const file = declared.keys.config ?? source.config;
   const read = (path: string): Uint8Array | string =>
@@ -101,7 +92,15 @@ function inputOf(program: ProgramInput): Input {
   };
 }
 
-function addContainer(input: Input, port: ReleaseProcess['port'], run: Run | null): Unpacked<Program> {
+interface Purpose {
+  readonly port: ReleaseProcess['port'];
+  /** Replaces the program. */
+  readonly run: Run | null;
+  /** Whether the stop signal of the source applies. */
+  readonly usesSignal: boolean;
+}
+
+function addContainer(input: ProgramDraft, { port, run, usesSignal }: Purpose): Unpacked<Program> {
   const { declared, source, tree, settings, own, given } = input;
   const { keys } = declared;
   if (keys.image) settings.pick('image', [given('image', keys.image)], '');
@@ -135,11 +134,14 @@ function addContainer(input: Input, port: ReleaseProcess['port'], run: Run | nul
     place.workdir,
   );
   tree.makeFolder(place.workdir);
+  const volumes = volumesOf(input, user, memory);
+  const home = homeOf(input, environ, user, volumes);
+  const stopping = stoppingOf(input, usesSignal);
   const config = `/config/${declared.name}.yaml`;
   const values = {
     executable,
     arguments: args,
-    environ: Object.fromEntries(environ),
+    environ: Object.fromEntries([...environ, ...home].sort()),
     workdir: place.workdir,
     'user-id': user[0],
     'group-id': user[1],
@@ -147,22 +149,44 @@ function addContainer(input: Input, port: ReleaseProcess['port'], run: Run | nul
     'cpu-limit': cpuLimit,
     'cpu-shares': (keys.cpu ? null : own.cpuShares) ?? Math.min(262_144, Math.round(cpu * 1024)),
     'fileno-limit': own.filenoLimit ?? defaults.openFiles,
-    'kill-timeout': (own.killTimeout ?? defaults.killTimeoutMs) / 1000,
+    'kill-timeout': stopping.withinMs / 1000,
+    // Without the usual value, the image of an earlier version keeps its id, and its processes keep running.
+    'stop-signal': stopping.signal === sigterm ? undefined : signalName(stopping.signal),
   };
-  const text = configText(own, values, volumesOf(input, user, memory));
+  const text = configText(own, values, volumes);
   const { problems } = readContainer(own.file || config, Buffer.from(text));
   if (problems.length > 0) throw errorOf(problems.map((problem) => ({ ...problem, line: 0 })));
   tree.write(config, text);
   const reaches = settings.pick('reaches', [given('reaches', keys.reaches)], []);
   const labels = settings.below('place').pick('labels', [given('place.labels', keys.place?.labels)], new Map());
-  return { config, memory, cpu, reaches, labels: Object.fromEntries(labels) };
+  const addresses = ownAddresses(input);
+  return {
+    ...{ config, memory, cpu, reaches, labels: Object.fromEntries(labels) },
+    ...(stopping.withinMs > usualStopMs ? { stopWithinMs: stopping.withinMs } : {}),
+    ...(addresses.length > 0 ? { ownAddresses: addresses } : {}),
+  };
 }
 
-function environOf(input: Input, port: ReleaseProcess['port']): ReadonlyMap<string, string> {
+/** The variable HOME, unless `environ` has it. */
+function homeOf(
+  { source, own, tree, settings }: ProgramDraft,
+  environ: ReadonlyMap<string, string>,
+  [uid]: Ids,
+  volumes: ReadonlyMap<string, Volume>,
+): readonly (readonly [name: string, value: string])[] {
+  if (environ.has('HOME')) return [];
+  // An image for root has its data in the home of root, although the program starts as another user.
+  const uids = own.userId === null && source.namedUser !== undefined ? [uid, source.namedUser] : [uid];
+  const writable = [...volumes].flatMap(([path, { tag }]) => (tag === 'Readonly' ? [] : path));
+  const home = writableHome(tree, uids, writable);
+  return [['HOME', settings.below('environ').pick('HOME', [[home, '/etc/passwd of the image']], '/tmp')]];
+}
+
+function environOf(input: ProgramDraft, port: ReleaseProcess['port']): ReadonlyMap<string, string> {
   const { declared, source, own, settings, given, project } = input;
   const { manifest } = project;
   const all = new Map<string, readonly [value: string, origin: string]>();
-  all.set('PATH', [defaultPath, 'default']).set('HOME', ['/tmp', 'default']);
+  all.set('PATH', [defaultPath, 'default']);
   if (port === 'find') all.set('PORT', [`${defaults.port}`, 'default']);
   for (const [name, value] of source.environ ?? []) all.set(name, [value, source.origin]);
   for (const [name, value] of own.environ) all.set(name, [value, own.file]);
@@ -176,7 +200,7 @@ function environOf(input: Input, port: ReleaseProcess['port']): ReadonlyMap<stri
   return new Map([...all].map(([name, [value]]) => [name, value] as const).sort());
 }
 
-function placeOf({ tree, own, source }: Input, environ: ReadonlyMap<string, string>): ProgramPlace {
+function placeOf({ tree, own, source }: ProgramDraft, environ: ReadonlyMap<string, string>): ProgramPlace {
   const hasFiles = source.kind === 'oci' && tree.find('/work')?.kind === 'folder';
   return {
     tree,
@@ -187,7 +211,7 @@ function placeOf({ tree, own, source }: Input, environ: ReadonlyMap<string, stri
   };
 }
 
-function wordsOf(input: Input, fixed: Run | null, place: ProgramPlace): readonly string[] {
+function wordsOf(input: ProgramDraft, fixed: Run | null, place: ProgramPlace): readonly string[] {
   const { declared, source, own, settings, given, project } = input;
   const executable = own.executable?.replace(/^(?!\/)/, './');
   const ofConfig: Run | null =
@@ -213,7 +237,7 @@ export function runText(run: Run | null): string | readonly string[] | null {
   return run === null ? null : run.kind === 'words' ? run.words : run.script;
 }
 
-function refuseSubstitution({ project, declared }: Input, key: string, text: string): void {
+function refuseSubstitution({ project, declared }: ProgramDraft, key: string, text: string): void {
   const [variable] = /@\{(?!\s*lithos:)[^}]*\}/.exec(text) ?? [];
   if (variable === undefined) return;
   throw project.manifest.errorAt(
@@ -223,7 +247,7 @@ function refuseSubstitution({ project, declared }: Input, key: string, text: str
 }
 
 function volumesOf(
-  { declared, source, tree, own }: Input,
+  { declared, source, tree, own }: ProgramDraft,
   [user, group]: Ids,
   memory: number,
 ): ReadonlyMap<string, Volume> {
@@ -249,7 +273,7 @@ function overlap(a: string, b: string): boolean {
 }
 
 /** Looks for data that has no volume. */
-function checkData({ declared, source, tree, own, project, warn }: Input): void {
+function checkData({ declared, source, tree, own, project, warn }: ProgramDraft): void {
   const mounted = [...(declared.keys.volumes?.keys() ?? [])].map((path) => tree.resolve(path));
   const isLost = (path: string): boolean => !mounted.some((other) => overlap(tree.resolve(path), other));
   for (const [path, { tag }] of own.volumes) {

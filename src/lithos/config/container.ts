@@ -21,6 +21,7 @@ import {
   text,
   type ValueOf,
 } from '../../config/schema.ts';
+import { sigterm, stopSignal } from '../../config/signal.ts';
 import { bare, shorthand, tagged } from '../../config/tagged.ts';
 import { idMap, ipAddress } from './common.ts';
 
@@ -151,6 +152,8 @@ export const containerSchema = record('container config', {
   'fileno-limit': optional(integer({ min: 3, max: 1_048_576 }, 'a count of files'), 1024),
   'restart-timeout': optional(duration, 1 * msPerSecond),
   'kill-timeout': optional(duration, 5 * msPerSecond),
+  // Extension.
+  'stop-signal': optional(stopSignal, sigterm),
   'normal-exit-codes': optional(list(integer({ min: 0, max: 255 }, 'an exit code')), []),
   // Extension: while the program keeps exiting early, the interval between starts doubles up to this value.
   'restart-timeout-max': optional(nullable(duration), null),

@@ -246,6 +246,7 @@ function planInstance(
   const planWords = encodePlan({
     name,
     killTimeoutMs: value.killTimeout,
+    stopSignal: value.stopSignal,
     // A Daemon must not end, so every end is a failure. A Command or Job that returns 0 has succeeded.
     normalExitCodes: runsOnce && value.normalExitCodes.length === 0 ? [0] : value.normalExitCodes,
     logFile: logFileOf(master, sandboxName, sandbox.value),

@@ -1,9 +1,11 @@
 import { lstatSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { stringify } from 'yaml';
 import { normalPath } from '../../config/paths.ts';
+import { signalName, sigterm } from '../../config/signal.ts';
 import { resolveInView } from '../../config/view.ts';
 import type { ImageConfig } from '../../oci/layout.ts';
 import { placeIn } from '../../oci/place.ts';
+import { stopSignalOf } from '../../oci/stop-signal.ts';
 import { userIds } from '../../oci/user.ts';
 
 /** The path of the container config that is generated for an image without one. */
@@ -26,12 +28,14 @@ export function writeService(root: string, config: ImageConfig): string | null {
   const executable = findProgram(view, program, env.get('PATH') ?? usualPath, config.WorkingDir || '/');
   if (executable === null) return `its program ${program} is not in it`;
   const ids = idsOf(view, config.User ?? '');
+  const signal = stopSignalOf(config) ?? sigterm;
   const text = stringify({
     kind: 'CommandOrDaemon',
     executable,
     ...(args.length === 0 ? {} : { arguments: args }),
     ...(env.size === 0 ? {} : { environ: Object.fromEntries(env) }),
     ...(config.WorkingDir === undefined || config.WorkingDir === '' ? {} : { workdir: config.WorkingDir }),
+    ...(signal === sigterm ? {} : { 'stop-signal': signalName(signal) }),
     ...ids,
   });
   const place = placeIn(root, ['config', 'image.yaml'], true);

@@ -10,6 +10,7 @@ import { projectAt, projectIn } from '../../../src/deploy/project/locate.ts';
 import { Settings } from '../../../src/deploy/project/settings.ts';
 import type { Program } from '../../../src/deploy/release.ts';
 import { type ContainerConfig, readContainer } from '../../../src/lithos/config/container.ts';
+import type { ImageConfig } from '../../../src/oci/layout.ts';
 import { readIndex } from '../../../src/sync/image/index-text.ts';
 import { layoutOf } from '../../../src/sync/image/layout.ts';
 import { missingPrograms, skipped } from '../../skipped.ts';
@@ -32,10 +33,16 @@ function write(files: Readonly<Record<string, string>>): void {
 }
 
 /** Reads the result as a node would get it. */
-async function build(manifest = '') {
+async function build(manifest = '', outdatedHosts: readonly string[] = []) {
   write({ 'stellwerk.yaml': manifest });
   const [warnings, settings, cache] = [[] as string[], new Settings(), new BuildCache({ XDG_CACHE_HOME: top })];
-  const context = { project: projectAt(folder), cache, tell() {}, warn: (text: string) => warnings.push(text) };
+  const context = {
+    project: projectAt(folder),
+    cache,
+    outdatedHosts,
+    tell() {},
+    warn: (text: string) => warnings.push(text),
+  };
   const { content, images } = await buildProject(context, settings);
   const open = (image?: string) => {
     const { scan } = images.find(({ id }) => id === image)!;
@@ -231,5 +238,78 @@ describe('the files of a project', () => {
     const { work, warnings } = await build();
     expect([work, warnings]).toEqual([['index.html'], [expect.stringContaining('left out: new.html.')]]);
     expect((await build('static: {/js: dist}')).work).toEqual(['dist/a.map', 'dist/ä b.js', 'index.html']);
+  });
+});
+
+describe('the program of an image', () => {
+  const passwd = ['root:x:0:0::/root:/bin/sh', 'ada:x:1000:1000::/home/ada:/bin/sh', 'nobody:x:65534:65534::/:/bin/sh'];
+  async function built(config: ImageConfig, manifest = '', outdatedHosts: readonly string[] = []) {
+    await writeArchive(join(folder, 'image.tar'), { Cmd: ['/bin/sleep'], ...config }, [
+      { name: 'bin/sleep', mode: 0o755, content: 'x' },
+      { name: 'etc/passwd', content: passwd.join('\n') },
+      { name: 'home/ada/.wallet', type: 'symlink', linkname: '/srv/wallet/main' },
+    ]);
+    const result = await build(`image: ./image.tar\n${manifest}`, outdatedHosts);
+    return { ...result, web: result.configOf(result.content.processes.web) };
+  }
+
+  it.each([
+    ['a volume below the home', { User: 'ada' }, '/home/ada/.notes', '/home/ada'],
+    ['a volume at the home', { User: '1000:5' }, '/home/ada', '/home/ada'],
+    ['a volume above the home', { User: 'ada' }, '/home', '/home/ada'],
+    ['a link from the home into a volume', { User: 'ada' }, '/srv/wallet', '/home/ada'],
+    ['a temporary folder below the home', { User: 'ada', Volumes: { '/home/ada/x': {} } }, '/data', '/home/ada'],
+    ['a volume below the home of root, who is replaced', {}, '/root/.models', '/root'],
+    ['a dot folder of a user without a home', { User: '7' }, '/.config', '/'],
+    ['a volume elsewhere', { User: 'ada' }, '/home/adam', '/tmp'],
+    ['a volume elsewhere and the home /', {}, '/data', '/tmp'],
+    ['a variable of the image', { User: 'ada', Env: ['HOME=/opt'] }, '/home/ada', '/opt'],
+  ])('gets its HOME from %s', async (_, config, point, home) => {
+    expect((await built(config, `volumes: {${point}: data}`)).web.environ.get('HOME')).toBe(home);
+  });
+
+  it('is stopped with the signal of the manifest, else of its config, else of the image', async () => {
+    write({ 'own.yaml': 'stop-signal: SIGHUP\nkill-timeout: 30' });
+    const stopOf = async (manifest: string) => {
+      const { web, content } = await built({ StopSignal: 'SIGINT' }, manifest);
+      return [web.stopSignal, web.killTimeout, content.processes.web?.stopWithinMs];
+    };
+    expect(await stopOf('')).toEqual([2, 10_000, undefined]);
+    expect(await stopOf('config: own.yaml')).toEqual([1, 30_000, 30_000]);
+    expect(await stopOf('config: own.yaml\nstop-signal: TERM\nstop-within: 5min')).toEqual([15, 300_000, 300_000]);
+  });
+
+  it('does not pass its signal on to other programs that run once', async () => {
+    const { content, configOf } = await built({ StopSignal: 'SIGWINCH' }, 'prepare: /bin/sleep 1');
+    expect([content.prepare, content.shell].map((each) => configOf(each).stopSignal)).toEqual([15, 15]);
+  });
+
+  it('gets SIGTERM and a warning if the signal of the image is invalid', async () => {
+    const { web, warnings } = await built({ StopSignal: 'gently' });
+    expect([web.stopSignal, warnings]).toEqual([15, [expect.stringMatching(/StopSignal.*ignored: "gently"/)]]);
+  });
+
+  it('keeps the addresses that the user sets, but not those of the image', async () => {
+    const manifest = 'environ: {MY_DB_HOST: a, MAIL_HOST: b}\nprocesses: {my-db: {environ: {WEB_PORT: 1}}}';
+    const { content } = await built({ Env: ['MY_DB_PORT=5432'] }, manifest);
+    expect(content.processes).toMatchObject({
+      web: { ownAddresses: ['MY_DB_HOST'] },
+      'my-db': { ownAddresses: ['MY_DB_HOST', 'WEB_PORT'] },
+    });
+  });
+
+  it('has the image id of version 0.2.0 unless it needs something new, so that it keeps running', async () => {
+    const { content } = await built({ User: 'ada', StopSignal: 'SIGTERM' }, 'volumes: {/data: data}');
+    expect(content.processes.web?.image).toBe('1d7c8b38f8c5a2366e25');
+    expect(JSON.stringify(content)).not.toMatch(/stop[A-Z]|ownAddresses/);
+  });
+
+  it('uses nothing new while a host has version 0.2.0', async () => {
+    const { web, content, warnings } = await built({ StopSignal: 'SIGINT' }, 'environ: {WEB_HOST: a}', ['web3']);
+    expect([web.stopSignal, content.processes.web?.ownAddresses]).toEqual([15, undefined]);
+    expect(warnings.join()).toMatch(/its image asks for SIGINT. Upgrade Stellwerk on web3.*your value of WEB_HOST/);
+    await expect(built({}, 'stop-signal: SIGINT', ['web3'])).rejects.toThrow(
+      /stellwerk.yaml:2:.*stop-signal needs a newer version of Stellwerk on web3/,
+    );
   });
 });

@@ -13,6 +13,8 @@ const descriptions: Readonly<Record<string, string>> = {
   memory: 'Memory that is reserved for each instance, and its limit. Default: 512Mi.',
   cpu: 'Cores that are reserved for each instance. Default: 0.1.',
   'cpu-limit': 'The most cores that an instance may use. Default: no limit.',
+  'stop-signal': 'Signal that asks the program to end, such as SIGINT. Default: StopSignal of the image, or SIGTERM.',
+  'stop-within': 'Time from the stop signal until the program is killed. Default: 10s.',
   reaches: 'Processes of other apps (APP/PROCESS) and private networks that the program may connect to.',
   place: 'Restricts the hosts.',
   labels: 'Labels that a host must have.',

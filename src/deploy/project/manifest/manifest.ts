@@ -68,7 +68,7 @@ function declared(section: string, name: string, keys: Declared['keys']): Declar
 }
 
 function fieldOf(key: string): keyof ProcessKeys {
-  return (key === 'cpu-limit' ? 'cpuLimit' : key) as keyof ProcessKeys;
+  return key.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase()) as keyof ProcessKeys;
 }
 
 export function has(keys: Declared['keys'], key: string): boolean {

@@ -2,6 +2,7 @@
 import { plainAbsolutePath } from '../../../config/paths.ts';
 import { mapping, optional, record, required } from '../../../config/record.ts';
 import { checked, decimal, integer, oneOf, text, type ValueOf } from '../../../config/schema.ts';
+import { stopSignal } from '../../../config/signal.ts';
 import { environment, run } from '../../../vagga/config/common.ts';
 import { checkCron } from './cron.ts';
 import * as values from './values.ts';
@@ -19,6 +20,8 @@ const programFields = {
   memory: optional(values.bytes('4Mi'), null),
   cpu: optional(cores, null),
   'cpu-limit': optional(cores, null),
+  'stop-signal': optional(stopSignal, null),
+  'stop-within': optional(values.duration('1s'), null),
   reaches: optional(values.oneOrMore(values.reach), null),
   place: optional(record('place', { labels: optional(mapping(text, text), null) }), null),
 } as const;

@@ -4,6 +4,7 @@ import { isBelow } from '../../../config/paths.ts';
 import type { LayerContext } from '../../../oci/layer.ts';
 import type { Image, ImageConfig } from '../../../oci/layout.ts';
 import { isRemote, parseReference } from '../../../oci/reference.ts';
+import { stopSignalOf } from '../../../oci/stop-signal.ts';
 import { userIds } from '../../../oci/user.ts';
 import { variablesOf } from '../../../vagga/build/oci/image-environment.ts';
 import type { OpenImage } from '../../../vagga/build/oci/open-image.ts';
@@ -29,11 +30,16 @@ export async function ociSource(context: BuildContext, image: string, mountPoint
   const named = userIds(config.User ?? '', (file) => tree.read(file)?.toString() ?? '');
   // Started as root, entry points change to the owner of the data. That needs capabilities, so start as that user.
   const owner = [...mountPoints, ...data].map((path) => owners[tree.resolve(path)]).find(Boolean);
+  const stopSignal = stopSignalOf(config);
+  if (stopSignal === null)
+    context.warn(`The StopSignal of ${title} is invalid and is ignored: ${JSON.stringify(config.StopSignal)}.`);
   return {
     ...{ kind: 'oci', title, origin: title, root, data },
     ...(words.length === 0 ? {} : { run: { kind: 'words', words } }),
     ...(ports.length === 1 ? { port: Number(ports[0]) } : {}),
     ...(config.WorkingDir ? { workdir: config.WorkingDir } : {}),
+    ...(stopSignal === null || !config.StopSignal ? {} : { stopSignal }),
+    ...(named?.uid ? {} : { namedUser: 0 }),
     environ: variablesOf(config),
     user: named?.uid ? [named.uid, named.gid ?? 0] : (owner ?? nobody),
     scratch: scratchFolders(root, owners),

@@ -6,6 +6,8 @@ import type { Project } from '../locate.ts';
 export interface BuildContext {
   readonly project: Project;
   readonly cache: BuildCache;
+  /** Hosts that run version 0.2.0. A release must not use what they lack. */
+  readonly outdatedHosts: readonly string[];
   /** Reports the progress of a long step. */
   tell(text: string): void;
   /** Takes a complete sentence. */
@@ -31,7 +33,10 @@ export interface Source {
   readonly environ?: ReadonlyMap<string, string>;
   readonly workdir?: string;
   readonly user?: Ids;
+  /** The user that the origin names, if the program starts as another one. */
+  readonly namedUser?: number;
   readonly port?: number;
+  readonly stopSignal?: number;
   /** Path of a container config in the root. */
   readonly config?: string;
   /** Folders that the program expects to be writable. */

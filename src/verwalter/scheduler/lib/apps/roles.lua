@@ -18,6 +18,7 @@ local function process_config(app, instance)
       environ[prefix .. '_HOST'], environ[prefix .. '_PORT'] = doors.address, tostring(app.doors[name])
     end
   end
+  for _, variable in ipairs(program.ownAddresses or {}) do environ[variable] = nil end
   local has_door = not instance.kind and program.port ~= 'none'
   return {
     kind = instance.kind and 'Job',

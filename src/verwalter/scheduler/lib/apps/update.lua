@@ -153,7 +153,7 @@ function phases.back(round, app, update)
   end
   local state = is_done and 'r%d serves alone again' or 'r%d is not fully restored yet'
   show(update, 'back', app.release and state:format(app.release) or 'no earlier release exists')
-  return (is_done or round:reached(update.entered + back_ms)) and finish(round, app, update, 'failed')
+  return (is_done or round:reached(update.entered + back_ms + verdict.longest_stop_ms(app))) and finish(round, app, update, 'failed')
 end
 
 --- Ends the update that is under way. `successor` is `{ release, by }`, or nil if the app is removed.

@@ -37,6 +37,15 @@ local function ended(round, app, update, instance, most)
   return failure(instance, ('has ended %d times %s'):format(facts.ends, facts.last_end))
 end
 
+--- The longest `stop-within` above the usual one, or 0. Any old instance can hold up a new one, by its volume or its room.
+function verdict.longest_stop_ms(app)
+  local longest = 0
+  for _, spec in pairs(app.specs) do
+    for _, process in pairs(spec.processes) do longest = math.max(longest, process.stopWithinMs or 0) end
+  end
+  return longest
+end
+
 local function of_goal(round, app, update, goal)
   local limits, report = goal.program.update, app.processes[goal.name]
   local ready, hosts, port, newest = 0, {}, nil, update.entered
@@ -51,7 +60,7 @@ local function of_goal(round, app, update, goal)
     end
   end
   local is_complete = ready > 0 and goal.is_canary or (ready > 0 or goal.count == 0) and not report.busy and not goal.has_old
-  local patience = report.lacks_image and image_ms or limits.readyWithinMs + (report.busy and limits.drainMs + stop_ms or 0)
+  local patience = report.lacks_image and image_ms or limits.readyWithinMs + (report.busy and limits.drainMs + stop_ms + verdict.longest_stop_ms(app) or 0)
   if not is_complete and round:reached(newest + patience) then
     return { failure = goal.name .. ': ' .. (report.unplaced and place.text(goal.program, report.unplaced) or 'its old instances do not stop') }
   end
