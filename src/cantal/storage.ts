@@ -1,7 +1,8 @@
-import { readFileSync, renameSync, statSync, truncateSync } from 'node:fs';
+import { statSync, truncateSync } from 'node:fs';
 import { type FileHandle, link, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeDurably } from '../base/durable-file.ts';
+import { readStoredFile } from '../base/stored-file.ts';
 import { freeBuffer, type Scanner } from '../native/scanner.ts';
 import { journalFiles, startJournal } from './journal.ts';
 
@@ -43,8 +44,6 @@ export interface Storage {
 }
 
 const current = 'current.history';
-/** A damaged file is kept under this name for diagnosis. The next damaged one replaces it. */
-const aside = 'damaged.history';
 const hourly = /^hourly-(\d+)\.history$/;
 const msPerHour = 3_600_000;
 const msPerMinute = 60_000;
@@ -66,20 +65,8 @@ export function restoreHistory(options: StorageOptions, nowMs: number): void {
   for (const name of journalFiles) restoreJournal(options, join(options.folder, name), nowMs);
 }
 
-/** Returns null if the file is missing or unreadable. Logs an unreadable one. */
-function read(path: string, log: StorageOptions['log'], otherwise: string): Buffer | null {
-  try {
-    return readFileSync(path);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') {
-      log(`${path} cannot be read, ${otherwise}: ${(error as Error).message}`);
-    }
-    return null;
-  }
-}
-
 function restoreJournal({ scanner, log }: StorageOptions, path: string, nowMs: number): void {
-  const bytes = read(path, log, 'the scans since the last snapshot are missing');
+  const bytes = readStoredFile(path, (all) => all, log);
   if (bytes === null) return;
   const { bytes: sound } = scanner.restoreJournal(bytes, nowMs);
   if (sound === bytes.length) return;
@@ -94,22 +81,16 @@ function restoreJournal({ scanner, log }: StorageOptions, path: string, nowMs: n
 
 function restoreSnapshot({ scanner, folder, log }: StorageOptions, nowMs: number): void {
   const path = join(folder, current);
-  const bytes = read(path, log, 'the history starts empty');
-  if (bytes === null) return;
-  const { problem, movedMs } = scanner.restoreHistory(bytes, nowMs);
-  freeBuffer(bytes);
-  if (movedMs !== 0) {
-    const way = movedMs > 0 ? 'forward' : 'back';
-    log(`${path}: the clock was set ${way} by ${Math.abs(movedMs)} ms since: the history moves with it`);
-  }
-  if (problem === null) return;
-  const place = join(folder, aside);
-  try {
-    renameSync(path, place);
-    log(`${path} cannot be used: ${problem}; it is kept as ${place}, the history starts empty`);
-  } catch (error) {
-    log(`${path} cannot be used: ${problem}; nor can it be set aside: ${(error as Error).message}`);
-  }
+  const restore = (bytes: Buffer): number => {
+    const { problem, movedMs } = scanner.restoreHistory(bytes, nowMs);
+    freeBuffer(bytes);
+    if (problem !== null) throw new Error(problem);
+    return movedMs;
+  };
+  const movedMs = readStoredFile(path, restore, (line) => log(`${line}, the history starts empty`)) ?? 0;
+  if (movedMs === 0) return;
+  const way = movedMs > 0 ? 'forward' : 'back';
+  log(`${path}: the clock was set ${way} by ${Math.abs(movedMs)} ms since: the history moves with it`);
 }
 
 /**

@@ -1,8 +1,8 @@
-import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { splitAddr } from '../base/address.ts';
 import { writeDurably } from '../base/durable-file.ts';
+import { readStoredFile } from '../base/stored-file.ts';
 import { isNodeId } from './wire/bounds.ts';
 
 /**
@@ -43,7 +43,7 @@ export async function openMemory(folder: string | null, wallMs: number, log: (li
   const peersFile = join(folder, 'peers.json');
 
   await mkdir(folder, { recursive: true }).catch((error: Error) => log(`${folder} cannot be made: ${error.message}`));
-  const former = read(lifeFile, log, parseLife) ?? 0;
+  const former = readStoredFile(lifeFile, (bytes) => parseLife(`${bytes}`), log) ?? 0;
   const life = Math.max(Math.floor(wallMs), former + 1);
   await write(lifeFile, `${life}\n`, log);
   let wanted = '';
@@ -61,7 +61,7 @@ export async function openMemory(folder: string | null, wallMs: number, log: (li
 
   return {
     life,
-    ...(read(peersFile, log, parsePeers) ?? { peers: [], others: 0, ids: null }),
+    ...(readStoredFile(peersFile, (bytes) => parsePeers(`${bytes}`), log) ?? { peers: [], others: 0, ids: null }),
     remember(peers, others, ids) {
       const stored = { ip_addresses: peers.slice(0, mostPeers), nodes: others, ids: ids?.slice(0, mostPeers) };
       wanted = `${JSON.stringify(stored)}\n`;
@@ -69,17 +69,6 @@ export async function openMemory(folder: string | null, wallMs: number, log: (li
       return writing;
     },
   };
-}
-
-/** Returns null if the file is missing or invalid. Logs an invalid one. */
-function read<T>(path: string, log: (line: string) => void, parse: (text: string) => T): T | null {
-  try {
-    return parse(readFileSync(path, 'utf8'));
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    log(`${path} cannot be used, starting without it: ${(error as Error).message}`);
-    return null;
-  }
 }
 
 function write(path: string, text: string, log: (line: string) => void): Promise<void> {

@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeDurably } from '../base/durable-file.ts';
+import { listOfVersion1, readStoredFile } from '../base/stored-file.ts';
 
 /** The nodes with which TLS has worked. STORAGE/tls-nodes.json keeps them over a restart. */
 export interface TlsNodes {
@@ -47,12 +47,6 @@ export function openTlsNodes(folder: string | null, log: (line: string) => void)
 }
 
 function read(file: string, log: (line: string) => void): readonly string[] {
-  try {
-    const { nodes } = JSON.parse(readFileSync(file, 'utf8')) as { nodes?: unknown };
-    if (!Array.isArray(nodes)) throw new Error('no list "nodes"');
-    return nodes.filter((id): id is string => typeof id === 'string').slice(-most);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') log(`${file} is ignored: ${(error as Error).message}`);
-    return [];
-  }
+  const nodes = readStoredFile(file, (bytes) => listOfVersion1(JSON.parse(`${bytes}`), 'nodes'), log) ?? [];
+  return nodes.filter((id) => typeof id === 'string').slice(-most);
 }

@@ -71,15 +71,14 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
     }
   };
 
-  const stored = loadSchedule(storageDir);
-  if (stored !== null && 'error' in stored) setError('storage', stored.error);
+  const stored = loadSchedule(storageDir, (line) => setError('storage', line));
   let state = initialState(
     {
       selfId: peers.self.id,
       roundIntervalMs: options.roundIntervalMs ?? 5000,
       maxShrink: options.maxShrink ?? defaultMaxShrink,
     },
-    stored === null || 'error' in stored ? null : stored,
+    stored,
   );
   stamp = state.lastKnown;
 
@@ -98,6 +97,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
   });
 
   const renderer: Renderer = startRenderer({
+    warn: log,
     hostname: peers.self.hostname,
     version: options.version,
     configDir,

@@ -107,15 +107,18 @@ it('a damaged, foreign or cut snapshot is set aside with a message, and the hist
   const middle = Math.floor(whole.length / 2);
   const flipped = Buffer.from(whole);
   flipped[middle] = (flipped[middle] ?? 0) ^ 1;
-  for (const bytes of [flipped, whole.subarray(0, middle), Buffer.from('{"version": 2}'), Buffer.alloc(0)]) {
+  const damaged = [flipped, whole.subarray(0, middle), Buffer.from('{"version": 2}'), Buffer.alloc(0)];
+  for (const [index, bytes] of damaged.entries()) {
     said = [];
     writeFileSync(path, bytes);
     const scanner = createScanner();
     restoreHistory(options(scanner), Date.now());
-    expect(said).toEqual([expect.stringMatching(/^.*current\.history cannot be used: its? .*damaged\.history, the/)]);
+    expect(said).toEqual([
+      expect.stringMatching(/^.*current\.history cannot be used: its? .*damaged-\d\.current\.history, the/),
+    ]);
     expect(scanner.keysSince(0)).toEqual([]);
     expect(existsSync(path)).toBe(false);
-    expect(readFileSync(join(folder, 'damaged.history'))).toEqual(Buffer.from(bytes));
+    expect(readFileSync(join(folder, `damaged-${index + 1}.current.history`))).toEqual(Buffer.from(bytes));
     expect(scanner.scanOnce()).toBeGreaterThan(0);
   }
 });
@@ -135,7 +138,7 @@ it('a snapshot of the previous version is kept aside with a message', async () =
   writeFileSync(path, 'STWHIST1 and what it had');
   restoreHistory(options(createScanner()), Date.now());
   expect(said).toEqual([expect.stringContaining('cannot be used: it is no snapshot of this version')]);
-  expect(readFileSync(join(folder, 'damaged.history'), 'utf8')).toBe('STWHIST1 and what it had');
+  expect(readFileSync(join(folder, 'damaged-1.current.history'), 'utf8')).toBe('STWHIST1 and what it had');
   expect(existsSync(path)).toBe(false);
 });
 
@@ -177,7 +180,7 @@ it('a missing file is fine, and an unreadable one is reported', () => {
   expect(said).toEqual([]);
   mkdirSync(join(folder, 'current.history'));
   restoreHistory(options(scanner), Date.now());
-  expect(said).toEqual([expect.stringContaining('current.history cannot be read')]);
+  expect(said).toEqual([expect.stringContaining('current.history cannot be used')]);
 });
 
 it('if the clock was set between two runs, the history is moved, with a message', async () => {

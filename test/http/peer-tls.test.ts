@@ -332,14 +332,14 @@ describe('--peer-tls required', () => {
   });
 });
 
-test('a damaged list of nodes is ignored', () => {
+test('a damaged list of nodes is kept aside', () => {
   const folder = mkdtempSync(join(tmpdir(), 'tls-nodes-'));
   stops.push(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'tls-nodes.json'), '{"nodes": 1}');
   const said: string[] = [];
   expect(openTlsNodes(folder, (line) => void said.push(line)).has(id)).toBe(false);
-  expect(said[0]).toContain('tls-nodes.json is ignored');
-  expect(readFileSync(join(folder, 'tls-nodes.json'), 'utf8')).toBe('{"nodes": 1}');
+  expect(said[0]).toContain('tls-nodes.json cannot be used');
+  expect(readFileSync(join(folder, 'damaged-1.tls-nodes.json'), 'utf8')).toBe('{"nodes": 1}');
 });
 
 test('a port that was in use is opened when it is free', async () => {

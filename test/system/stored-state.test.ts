@@ -52,7 +52,7 @@ it.skipIf(skipped(reason === null, 'stored state', reason ?? ''))(
       const { rounds } = (await get('/v1/recordings')) as { rounds: { id: number; hash: string }[] };
       expect(rounds.length).toBeGreaterThan(5);
       expect(await get(`/v1/recordings/${rounds[0]?.id}`)).toMatchObject({ hash: scheduleHash });
-      expect(existsSync(join(storage, 'history', 'damaged.history')), log).toBe(false);
+      expect(existsSync(join(storage, 'history', 'damaged-1.current.history')), log).toBe(false);
     } finally {
       const ended = once(agent, 'exit');
       agent.kill('SIGTERM');

@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
 import pLimit from 'p-limit';
 import { writeDurably } from '../../base/durable-file.ts';
+import { listOfVersion1, readStoredFile } from '../../base/stored-file.ts';
 import { type Alert, isAlert } from './alert.ts';
 
 /** The last notification about one alert that one receiver has accepted. */
@@ -43,12 +43,7 @@ export function openLedger(file: string | null, nowMs: () => number, log: (line:
     return changed;
   };
 
-  try {
-    if (file !== null) take(JSON.parse(readFileSync(file, 'utf8')).deliveries);
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    if (code !== 'ENOENT') log(`${file}: ${message}; alerts may be sent again`);
-  }
+  if (file !== null) take(readStoredFile(file, (bytes) => listOfVersion1(JSON.parse(`${bytes}`), 'deliveries'), log));
 
   return {
     all,

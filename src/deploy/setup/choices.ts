@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { readTextFile } from '../../base/text-file.ts';
-import { isObject } from '../../verwalter/canonical.ts';
+import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
 import { ensureText } from './files.ts';
 
 /** The options of `stellwerk setup` that later runs keep. Joining hosts inherit all but `router`. */
@@ -49,17 +49,29 @@ export function choicesIn(value: unknown): Partial<Choices> {
 
 /** Null: this host is not set up for apps. */
 export function readChoices(configDir: string): Partial<Choices> | null {
-  const file = fileOf(configDir);
+  const stored = readStored(fileOf(configDir));
+  return stored && choicesIn(stored);
+}
+
+/** Throws for an invalid value, because setup would replace it with the default. */
+function readStored(file: string): JsonObject | null {
+  if (!existsSync(file)) return null;
   try {
-    return existsSync(file) ? choicesIn(JSON.parse(readTextFile(file))) : null;
+    const stored: unknown = JSON.parse(readTextFile(file));
+    if (!isObject(stored)) throw new Error('expected an object');
+    const [invalid] =
+      Object.entries(isChoice).find(([name, isValid]) => name in stored && !isValid(stored[name])) ?? [];
+    if (invalid !== undefined) throw new Error(`${invalid} has an invalid value`);
+    return stored;
   } catch (error) {
     throw new Error(`${file}: ${(error as Error).message}; remove it and run "stellwerk setup" with all options`);
   }
 }
 
-/** Returns whether they changed. */
+/** Keeps the keys of later versions. Returns whether the choices changed. */
 export function writeChoices(configDir: string, choices: Choices): boolean {
-  return ensureText(fileOf(configDir), `${JSON.stringify(choices, null, 2)}\n`);
+  const file = fileOf(configDir);
+  return ensureText(file, `${JSON.stringify({ ...readStored(file), ...choices }, null, 2)}\n`);
 }
 
 function fileOf(configDir: string): string {

@@ -59,7 +59,7 @@ const mostListed = 20;
 
 export function doorNetwork({ runtimeDir, log, nowMs, drained }: DoorNetworkOptions): DoorNetwork {
   const file = join(runtimeDir, 'doors.json');
-  const saved = readSavedDoors(file);
+  const saved = readSavedDoors(file, (line) => log.warn(line));
   const leases = new Map(saved.leases.map((lease) => [lease.name, lease]));
   const runs = new Map<string, Run>();
   let { table, cursor, uplinks } = saved;

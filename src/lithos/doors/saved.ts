@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
 import { replaceFile } from '../../base/replace-file.ts';
 import { parseShallowJson } from '../../base/shallow-json.ts';
+import { readStoredFile } from '../../base/stored-file.ts';
 import type { DoorTable } from './api.ts';
 import type { Uplink } from './forwarding.ts';
 import type { Lease } from './lease.ts';
@@ -17,14 +17,15 @@ export interface SavedDoors {
 
 const format = 1;
 
-export function readSavedDoors(path: string): SavedDoors {
-  try {
-    const saved = parseShallowJson(readFileSync(path, 'utf8')) as SavedDoors & { readonly format: unknown };
-    if (saved.format === format) return saved;
-  } catch {
-    // This is the first tree since the host started.
-  }
-  return { table: null, leases: [], cursor: 0, uplinks: [], hasAgent: false };
+export function readSavedDoors(path: string, log: (line: string) => void): SavedDoors {
+  // The first tree after the start of the host finds no file.
+  return readStoredFile(path, parseDoors, log) ?? { table: null, leases: [], cursor: 0, uplinks: [], hasAgent: false };
+}
+
+function parseDoors(bytes: Buffer): SavedDoors {
+  const saved = parseShallowJson(`${bytes}`) as SavedDoors & { readonly format: unknown };
+  if (saved.format !== format) throw new Error(`its format has the unknown version ${JSON.stringify(saved.format)}`);
+  return saved;
 }
 
 export function saveDoors(path: string, saved: SavedDoors): void {

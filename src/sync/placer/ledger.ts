@@ -44,7 +44,9 @@ export class Ledger {
     if (version !== 1) throw new Error(`unknown version ${version}`);
     for (const [path, record] of paths) {
       const tickets = readTickets(record.tickets);
-      if (tickets.length === 0) throw new Error(`${path} has no valid ticket`);
+      // The next write would drop a ticket that is skipped here.
+      if (tickets.length === 0 || tickets.length < record.tickets.length)
+        throw new Error(`${path} has an invalid ticket`);
       this.paths.set(path, { ...record, tickets });
     }
     for (const [name, time] of grants) this.grants.set(name, time);

@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readStoredFile } from '../../base/stored-file.ts';
 import { parseJson } from '../canonical.ts';
 import { replaceDurably } from './file-journal.ts';
 import { type RoleRecord, readRecords } from './plan.ts';
@@ -10,12 +11,15 @@ function fileOf(storageDir: string): string {
   return join(storageDir, 'render', 'roles.json');
 }
 
-export function loadRecords(storageDir: string): readonly RoleRecord[] {
-  try {
-    return readRecords(parseJson(readFileSync(fileOf(storageDir), 'utf8')));
-  } catch {
-    return [];
-  }
+export function loadRecords(storageDir: string, log: (line: string) => void): readonly RoleRecord[] {
+  return readStoredFile(fileOf(storageDir), parseRecords, log) ?? [];
+}
+
+function parseRecords(bytes: Buffer): readonly RoleRecord[] {
+  const stored = parseJson(`${bytes}`);
+  const records = readRecords(stored);
+  if (!Array.isArray(stored) || stored.length !== records.length) throw new Error('it is no list of rendered roles');
+  return records;
 }
 
 /** Returns an error text, or null on success. */

@@ -40,6 +40,7 @@ export interface RendererOptions {
     previous: JsonObject | null,
   ) => Promise<RolesData | null>;
   readonly onChange: () => void;
+  readonly warn?: (line: string) => void;
 }
 
 export interface RoleStatus {
@@ -103,7 +104,7 @@ export function startRenderer(options: RendererOptions): Renderer {
   // A killed run may have left rendered files that contain variables.
   rmSync(join(storageDir, 'render', 'work'), { recursive: true, force: true });
   const abort = new AbortController();
-  let state = initialRenderState(loadRecords(storageDir));
+  let state = initialRenderState(loadRecords(storageDir, options.warn ?? (() => {})));
   const logs = renderLogs(options, () => state.deploymentId);
   /** Render the same templates that were last fingerprinted. */
   let tree: TemplateTree | null = null;

@@ -1,5 +1,6 @@
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { readStoredFile } from '../../base/stored-file.ts';
 import { parseJson } from '../canonical.ts';
 import { replaceDurably } from '../render/file-journal.ts';
 import { readSchedule, type Schedule } from './schedule.ts';
@@ -8,16 +9,15 @@ function fileOf(storageDir: string): string {
   return join(storageDir, 'schedule', 'schedule.json');
 }
 
-/** Returns this node's last schedule, null if there is none, or an error if it is damaged. */
-export function loadSchedule(storageDir: string): Schedule | null | { readonly error: string } {
-  const file = fileOf(storageDir);
-  try {
-    const schedule = readSchedule(parseJson(readFileSync(file, 'utf8')));
-    return 'error' in schedule ? { error: `${file}: ${schedule.error}` } : schedule;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    return { error: `${file}: ${(error as Error).message}` };
-  }
+/** This node's last schedule. Null if there is none, or if it is damaged. */
+export function loadSchedule(storageDir: string, report: (line: string) => void): Schedule | null {
+  return readStoredFile(fileOf(storageDir), parseSchedule, report);
+}
+
+function parseSchedule(bytes: Buffer): Schedule {
+  const schedule = readSchedule(parseJson(`${bytes}`));
+  if ('error' in schedule) throw new Error(schedule.error);
+  return schedule;
 }
 
 /** Throws system errors. */

@@ -1,0 +1,60 @@
+// A daemon that starts without a stored file would overwrite it with its next write. So the file is moved aside first.
+import { lstatSync, readdirSync, readFileSync, renameSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+
+const keptPattern = /^damaged-\d+\.(.+)$/;
+
+/** A file that was moved aside. It stays until an operator deletes it. */
+export interface KeptFile {
+  readonly path: string;
+  readonly original: string;
+}
+
+/**
+ * Reads a file that the caller will replace later. Returns null if it is missing, or if it cannot be read or parsed. In
+ * that case it is moved aside, and `report` gets the reason. `parse` must throw rather than skip what it does not know.
+ */
+export function readStoredFile<T>(path: string, parse: (bytes: Buffer) => T, report: (line: string) => void): T | null {
+  try {
+    return parse(readFileSync(path));
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code !== 'ENOENT' && code !== 'ENOTDIR') report(`${path} cannot be used: ${message}; ${moveAside(path)}`);
+    return null;
+  }
+}
+
+/** Returns the outcome in words. */
+function moveAside(path: string): string {
+  try {
+    for (let number = 1; ; number++) {
+      const place = join(dirname(path), `damaged-${number}.${basename(path)}`);
+      if (lstatSync(place, { throwIfNoEntry: false }) !== undefined) continue;
+      renameSync(path, place);
+      return `it is kept as ${place}`;
+    }
+  } catch (error) {
+    // Stores replace their files by a rename in the same folder, so they fail as well.
+    return `nor can it be moved aside: ${(error as Error).message}`;
+  }
+}
+
+export function keptFilesIn(folder: string): readonly KeptFile[] {
+  try {
+    return readdirSync(folder).flatMap((name) => {
+      const original = keptPattern.exec(name)?.[1];
+      return original === undefined ? [] : [{ path: join(folder, name), original: join(folder, original) }];
+    });
+  } catch {
+    // Stores create their folders with the first write.
+    return [];
+  }
+}
+
+/** The list `field` of a file `{"version": 1, FIELD: […]}`. Throws if the file has another form or version. */
+export function listOfVersion1(file: unknown, field: string): readonly unknown[] {
+  const { version = 1, [field]: list } = (file ?? {}) as Readonly<Record<string, unknown>>;
+  if (version !== 1) throw new Error(`its format has the unknown version ${JSON.stringify(version)}`);
+  if (!Array.isArray(list)) throw new Error(`no list "${field}"`);
+  return list;
+}

@@ -1,0 +1,61 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { openLedger } from '../../src/agent/alerts/ledger.ts';
+import { keptFilesIn } from '../../src/base/stored-file.ts';
+import { openMemory } from '../../src/cluster/memory.ts';
+import { type Choices, readChoices, writeChoices } from '../../src/deploy/setup/choices.ts';
+import { openTlsNodes } from '../../src/http/tls-nodes.ts';
+import { readSavedDoors } from '../../src/lithos/doors/saved.ts';
+import { loadRecords } from '../../src/verwalter/render/render-records.ts';
+import { loadSchedule } from '../../src/verwalter/schedule/storage.ts';
+
+let folder = '';
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'damaged-'));
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+type Log = (line: string) => void;
+
+describe.each<[string, (log: Log) => unknown]>([
+  ['alerts.json', (log) => openLedger(join(folder, 'alerts.json'), Date.now, log)],
+  ['life', (log) => openMemory(folder, 1, log)],
+  ['peers.json', (log) => openMemory(folder, 1, log)],
+  ['tls-nodes.json', (log) => openTlsNodes(folder, log)],
+  ['doors.json', (log) => readSavedDoors(join(folder, 'doors.json'), log)],
+  ['render/roles.json', (log) => loadRecords(folder, log)],
+  ['schedule/schedule.json', (log) => loadSchedule(folder, log)],
+])('%s', (name, open) => {
+  test('is kept each time that it is damaged or of a later version', async () => {
+    const file = join(folder, name);
+    const texts = ['{"cut', '', '{"version":2,"format":2,"nodes":[],"deliveries":[]}'];
+    const lines: string[] = [];
+    mkdirSync(dirname(file), { recursive: true });
+    for (const text of texts) {
+      writeFileSync(file, text);
+      await open((line) => lines.push(line));
+    }
+    expect(lines).toEqual(texts.map(() => expect.stringContaining(`${file} cannot be used`)));
+    expect(keptFilesIn(dirname(file)).map(({ path }) => readFileSync(path, 'utf8'))).toEqual(texts);
+  });
+});
+
+test('setup.json keeps unknown keys, and an invalid value is not replaced', () => {
+  const file = join(folder, 'setup.json');
+  const choices: Choices = {
+    router: true,
+    http: 80,
+    https: 443,
+    trustedProxy: [],
+    acme: 'off',
+    acmeRoots: '',
+    sshUser: 'deploy',
+  };
+  writeFileSync(file, '{"later": 1}');
+  writeChoices(folder, choices);
+  expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual({ later: 1, ...choices });
+  writeFileSync(file, '{"http": "8080"}');
+  expect(() => readChoices(folder)).toThrow('setup.json: http has an invalid value');
+});
