@@ -57,12 +57,19 @@ export type PeerProtocol = SourceProtocol & {
   catalog: [Nothing, Catalog];
   tickets: [{ readonly share: string }, { readonly tickets: readonly Signed[] }];
   /** Also delivers the ticket. The reply waits up to `waitMs` while the node works on the image. */
-  report: [{ readonly ticket: Signed; readonly waitMs?: number }, Report];
+  report: [{ readonly ticket: Signed } & Partial<Inquiry>, Report];
   /** Tells the leader a new digest sooner than gossip does. */
   announce: [Pick<Peer, 'host' | 'digest'>, Nothing];
   /** Starts the placer, because an upload will follow. */
   wake: [Nothing, Nothing];
 };
+
+export interface Inquiry {
+  /** How long the answer may wait for the image. */
+  readonly waitMs: number;
+  /** Somebody only looks at the image. Otherwise an uploader asks. */
+  readonly isQuery: boolean;
+}
 
 /** What an uploader asks its node. Each reply but the first waits briefly while nodes work on the image. */
 export type UploadProtocol = { progress: [Nothing, ClusterImage] };

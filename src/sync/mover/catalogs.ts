@@ -38,6 +38,10 @@ export class Catalogs {
     return this.#known.get(addr)?.catalog;
   }
 
+  isPlacedAtPeer(path: string): boolean {
+    return [...this.#known.values()].some(({ catalog }) => catalog.ready.includes(path));
+  }
+
   /** A peer has sent its digest ahead of gossip. */
   announced(host: string, digest: string): void {
     if (!this.#peers.all.some((peer) => peer.host === host)) return;

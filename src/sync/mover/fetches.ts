@@ -1,18 +1,33 @@
 import type { ImageView, Progress } from '../api.ts';
 import type { ImageRef, StoredImage } from '../protocols.ts';
+import { isAbandoned, mayBeWithdrawn, type Prospect } from './abandoned.ts';
 import { Fetch, type FetchContext } from './fetch.ts';
 
 /** Further images wait, unless a container or an uploader is waiting for them. */
 const mostAtOnce = 2;
 
-/** Runs a fetch for each image that the placer wants, the most urgent first. */
+export interface FetchesContext extends FetchContext {
+  isPlacedAtPeer(path: string): boolean;
+}
+
+/** A wanted image, by the time of its ticket. */
+interface Wanted extends Prospect {
+  readonly time: number;
+  readonly isWithdrawn: boolean;
+}
+
+/**
+ * Runs a fetch for each image that the placer wants, the most urgent first. It withdraws abandoned uploads: their pieces
+ * stay, but the node stops looking for the rest.
+ */
 export class Fetches {
   readonly running = new Map<string, Fetch>();
-  readonly #context: FetchContext;
+  readonly #context: FetchesContext;
+  #wanted = new Map<string, Wanted>();
   /** Since when each path has had its state. */
   readonly #since = new Map<string, { readonly state: string; readonly time: number }>();
 
-  constructor(context: FetchContext) {
+  constructor(context: FetchesContext) {
     this.#context = context;
   }
 
@@ -21,15 +36,38 @@ export class Fetches {
     return fetch?.image.id === id ? fetch : undefined;
   }
 
+  isWithdrawn(path: string): boolean {
+    return this.#wanted.get(path)?.isWithdrawn === true;
+  }
+
+  /** The image may have a source again. Returns whether it was withdrawn; then call `update`. */
+  expect(path: string): boolean {
+    const wanted = this.#wanted.get(path);
+    if (wanted !== undefined) this.#wanted.set(path, { ...wanted, heardMs: Date.now(), isWithdrawn: false });
+    return wanted?.isWithdrawn === true;
+  }
+
+  #judge(image: StoredImage): Wanted {
+    const { path, time } = image;
+    const before = this.#wanted.get(path);
+    const known = before?.time === time ? before : { time, heardMs: Date.now(), wasPlaced: false, isWithdrawn: false };
+    const prospect = { ...known, wasPlaced: known.wasPlaced || this.#context.isPlacedAtPeer(path) };
+    const progress = this.of(image)?.progress();
+    const isOver = known.isWithdrawn || (progress !== undefined && isAbandoned(progress, prospect, Date.now()));
+    return { ...prospect, isWithdrawn: isOver && mayBeWithdrawn(image, prospect) };
+  }
+
   update(images: ReadonlyMap<string, StoredImage>): void {
+    const wanted = [...images.values()].filter(({ state }) => state === 'wanted');
+    this.#wanted = new Map(wanted.map((image) => [image.path, this.#judge(image)]));
     for (const [path, fetch] of this.running) {
       const image = images.get(path);
-      if (image?.state === 'wanted' && image.id === fetch.image.id) continue;
+      if (image?.state === 'wanted' && image.id === fetch.image.id && !this.isWithdrawn(path)) continue;
       fetch.cancel();
       this.running.delete(path);
     }
     const isUrgent = (image: StoredImage): boolean => image.isUrgent || this.#context.uploaders(image).size > 0;
-    const waiting = [...images.values()].filter(({ state, path }) => state === 'wanted' && !this.running.has(path));
+    const waiting = wanted.filter(({ path }) => !this.running.has(path) && !this.isWithdrawn(path));
     // A fetch that is stuck does not hold up the others.
     let active = [...this.running.values()].filter((fetch) => fetch.progress().reason === null).length;
     for (const image of waiting.sort((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)) || b.time - a.time)) {
@@ -49,6 +87,7 @@ export class Fetches {
     const current = known?.state === `${state} ${time}` ? known : { state: `${state} ${time}`, time: Date.now() };
     this.#since.set(path, current);
     const rest = { since: since ?? current.time, percent: isComplete ? 100 : 0, rate: 0 };
+    if (this.isWithdrawn(path)) return { state: 'removed', reason: 'its upload was interrupted', ...rest };
     return state === 'wanted'
       ? { state: 'waits: limit', reason: 'other images are fetched first', ...rest }
       : { state, reason, ...rest };

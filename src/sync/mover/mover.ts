@@ -7,6 +7,7 @@ import { shareOf } from '../image/path.ts';
 import {
   type Admission,
   type ImageRef,
+  type Inquiry,
   type MoverProtocol,
   type MoverSettings,
   mostNetworkBytes,
@@ -36,6 +37,7 @@ const answerMs = 3_000;
 const mostReportWaitMs = 1_000;
 /** In a larger cluster, the transfer takes longer than the start of a placer. */
 const mostWoken = 8;
+const query: Inquiry = { waitMs: 0, isQuery: true };
 
 /** Connects the parts of the mover: it moves tickets and pieces between uploaders, peers and the placer. */
 export class Mover {
@@ -85,7 +87,10 @@ export class Mover {
       this.#summaries.touch('digest', 'shares', 'problems', 'transfers', 'offenders', 'counts');
       this.#keepTicking();
     });
-    this.#catalogs = new Catalogs(this.#peers, this.#inventory, () => this.#summaries.touch('ready'));
+    this.#catalogs = new Catalogs(this.#peers, this.#inventory, () => {
+      this.#summaries.touch('ready');
+      this.#resume((path) => this.#fetches.isWithdrawn(path) && this.#catalogs.isPlacedAtPeer(path));
+    });
     this.#supply = new Supply(
       this.#placer,
       (image) => (this.#isComplete(image) ? () => true : (this.#fetches.of(image)?.holdings() ?? null)),
@@ -102,6 +107,7 @@ export class Mover {
           ),
         ),
       expectsUploader: (image) => this.#port.hasInvited(image),
+      isPlacedAtPeer: (path) => this.#catalogs.isPlacedAtPeer(path),
       onPieces: () => this.#supply.restock(),
       onEnd: () => this.#inventory.refresh('quick'),
       onFailure: () => this.#inventory.refresh(),
@@ -115,7 +121,10 @@ export class Mover {
 
   readonly handlers: Handlers<MoverProtocol> = {
     peers: ({ peers }) => {
+      const hasNewPeer = peers.some(({ addr }) => !this.#peers.all.some((known) => known.addr === addr));
       this.#peers.all = peers;
+      // It may have the missing pieces of an interrupted upload.
+      if (hasNewPeer) this.#resume(() => true);
       this.#catalogs.compare();
       return {};
     },
@@ -132,11 +141,20 @@ export class Mover {
       const ticket =
         this.#inventory.ticketsOf(path).at(-1) ??
         [...this.#inventory.unstored.values()].findLast((each) => each.ticket.path === path)?.ticket;
-      return { image: ticket === undefined ? null : await this.#gather(ticket) };
+      return { image: ticket === undefined ? null : await this.#gather(ticket, query) };
     },
     clean: (request) => this.#placer.call('clean', request),
     stop: () => this.#placer.stop().then(() => ({})),
   };
+
+  /** Continues the withdrawn fetches of these paths, and keeps the running ones from being withdrawn. */
+  #resume(isMeant: (path: string) => boolean): void {
+    const resumed = [...this.#inventory.images.keys()].filter((path) => isMeant(path) && this.#fetches.expect(path));
+    if (resumed.length === 0) return;
+    this.#fetches.update(this.#inventory.images);
+    this.#summaries.touch('shares', 'transfers');
+    this.#keepTicking();
+  }
 
   #wake(): Nothing {
     void this.#inventory.refresh('quick');
@@ -199,7 +217,8 @@ export class Mover {
       report: (request) => {
         const ticket = readTicket(request.ticket);
         if (ticket === null) throw new Error('the ticket is malformed');
-        return this.#report(ticket, Math.min(mostReportWaitMs, Number(request.waitMs) || 0));
+        const waitMs = Math.min(mostReportWaitMs, Number(request.waitMs) || 0);
+        return this.#report(ticket, { waitMs, isQuery: request.isQuery === true });
       },
     };
     this.#connections += 1;
@@ -216,7 +235,7 @@ export class Mover {
       // The first reports decide which pieces the uploader must send, so they do not wait.
       const waitMs = firstMs === null ? 0 : Math.min(mostReportWaitMs, 200 + (performance.now() - firstMs) / 10);
       firstMs ??= performance.now();
-      return this.#gather(ticket, waitMs);
+      return this.#gather(ticket, { waitMs, isQuery: false });
     };
     const channel = new Channel<SourceProtocol, UploadProtocol>(
       socket,
@@ -249,7 +268,7 @@ export class Mover {
   async #judgeTakeover({ kind, error }: Refusal, path: string, absent: readonly string[]): Promise<Refusal> {
     const ticket = this.#inventory.ticketsOf(path).at(-1);
     if (ticket === undefined || !this.#isVacant(path)) return { kind, error };
-    const reports = await this.#reportsOfPeers(ticket, 0);
+    const reports = await this.#reportsOfPeers(ticket, query);
     if (!this.#isVacant(path) || reports.some(({ isVacant }) => isVacant === false)) return { kind, error };
     const silent = [...reports.filter(({ isVacant }) => isVacant === undefined).map(({ host }) => host), ...absent];
     if (silent.length === 0) return { kind, error, isUnfinished: true };
@@ -262,6 +281,7 @@ export class Mover {
     const isUnusable = shares.some(({ name, directory }) => name === shareOf(path) && directory === null);
     if (catalog === null || problem !== null || isUnusable) return false;
     const image = images.get(path);
+    if (this.#fetches.isWithdrawn(path)) return true;
     return (
       image === undefined || (!image.isPlaced && !['placing', 'removed'].includes(this.#fetches.view(image).state))
     );
@@ -271,7 +291,8 @@ export class Mover {
     return viewOfTicket(ticket, refusal === null ? 'wanted' : 'refused', refusal ?? this.#inventory.problem, since);
   }
 
-  async #report(ticket: Ticket, waitMs: number): Promise<Report> {
+  async #report(ticket: Ticket, { waitMs, isQuery }: Inquiry): Promise<Report> {
+    if (!isQuery) this.#resume((path) => path === ticket.path);
     this.#inventory.learn([ticket]);
     await this.#reports.until(() => !isPending(this.#stateOf(ticket).image?.state ?? 'removed'), waitMs);
     return { ...this.#stateOf(ticket), isVacant: this.#isVacant(ticket.path) };
@@ -289,18 +310,18 @@ export class Mover {
     };
   }
 
-  #reportsOfPeers(ticket: Ticket, waitMs: number): Promise<readonly (Peer & Report)[]> {
+  #reportsOfPeers(ticket: Ticket, inquiry: Inquiry): Promise<readonly (Peer & Report)[]> {
     return Promise.all(
-      this.#peers.all.map(async (peer) => ({ ...peer, ...(await this.#reportOf(peer, ticket, waitMs)) })),
+      this.#peers.all.map(async (peer) => ({ ...peer, ...(await this.#reportOf(peer, ticket, inquiry)) })),
     );
   }
 
-  async #reportOf({ addr }: Peer, ticket: Ticket, waitMs: number): Promise<Report> {
+  async #reportOf({ addr }: Peer, ticket: Ticket, inquiry: Inquiry): Promise<Report> {
     try {
       return readReport(
         await this.#peers
           .at(addr, 'questions')
-          .call('report', { ticket: ticket.signed, waitMs }, { timeoutMs: waitMs + answerMs }),
+          .call('report', { ticket: ticket.signed, ...inquiry }, { timeoutMs: inquiry.waitMs + answerMs }),
         ticket.path,
       );
     } catch (error) {
@@ -315,8 +336,8 @@ export class Mover {
   }
 
   /** Asks all nodes. This also tells them about a new ticket, sooner than gossip does. */
-  async #gather(ticket: Ticket, waitMs = 0): Promise<ClusterImage> {
-    const [others] = await Promise.all([this.#reportsOfPeers(ticket, waitMs), this.#report(ticket, waitMs)]);
+  async #gather(ticket: Ticket, inquiry: Inquiry): Promise<ClusterImage> {
+    const [others] = await Promise.all([this.#reportsOfPeers(ticket, inquiry), this.#report(ticket, inquiry)]);
     const trusted = others.filter(({ addr }) => this.#peers.isTrusted(addr));
     const own = { host: this.#settings.hostname, ...this.#stateOf(ticket) };
     const nodes = [own, ...others].flatMap(({ host, image }) => (image === null ? [] : [{ host, ...image }]));
