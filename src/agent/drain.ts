@@ -1,4 +1,4 @@
-import { type HttpReply, json, problem, type Route } from '../http/route.ts';
+import { failable, json, problem, type Route } from '../http/route.ts';
 import { isObject } from '../verwalter/canonical.ts';
 import type { Peers } from '../verwalter/ports.ts';
 import type { RecordStore } from './records/store.ts';
@@ -37,7 +37,7 @@ export function drainRoutes({ records, peers, nowMs }: DrainOptions): readonly R
       access: 'admin',
       summary:
         '{"node": HOSTNAME or id, "reason"?} → gives it no more work; {"node", "undo": true} → gives it work again',
-      async handle({ body, principal }): Promise<HttpReply> {
+      handle: failable(async ({ body, principal }) => {
         const { node, reason, undo } = isObject(body) ? body : {};
         if (typeof node !== 'string') return problem(400, 'node: the hostname or the machine id is missing');
         if (reason !== undefined && typeof reason !== 'string') return problem(400, 'reason: not a text');
@@ -50,9 +50,9 @@ export function drainRoutes({ records, peers, nowMs }: DrainOptions): readonly R
         // Draining a drained node again keeps its reason.
         const why = reason ?? drainedNodes(records)[hostname] ?? '';
         const value = undo === true ? null : { hostname, reason: why, at: nowMs(), by: principal };
-        const untold = await records.set(`${drainedKind}/${id}`, value);
+        const untold = await records.set({ [`${drainedKind}/${id}`]: value });
         return json({ node: hostname, drained: value !== null, untold });
-      },
+      }),
     },
   ];
 }

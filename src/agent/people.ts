@@ -1,4 +1,4 @@
-import { type HttpReply, json, problem, type Route } from '../http/route.ts';
+import { failable, type HttpReply, json, problem, type Route } from '../http/route.ts';
 import { isValidName, isValidSchedulerRole, type TokenRole, tokenRoles } from '../http/token.ts';
 import { readGrant } from '../sync/trust/grant.ts';
 import { isObject, type Json } from '../verwalter/canonical.ts';
@@ -55,16 +55,16 @@ export function peopleRoutes({ records, hasKey, nowMs }: PeopleOptions): readonl
     if (uploadGrant !== undefined && (grant?.name !== name || (remove === true && grant.paths.length > 0))) {
       return problem(400, `uploadGrant is not a signed grant for this change to ${name}`);
     }
-    /** An upload right must not outlive the role for which it was signed. */
-    const setGrant = async (keepsRights: boolean): Promise<{ readonly endsUploads?: true }> => {
+    const store = async (person: Json, keepsRights: boolean): Promise<HttpReply> => {
       const record = `${grantsKind}/${name}`;
+      // An upload right must not outlive the role for which it was signed.
       const ends = grant === null && !keepsRights && (readGrant(records.get(record))?.paths.length ?? 0) > 0;
-      if (grant !== null || ends) await records.set(record, grant && { ...grant.signed });
-      return ends ? { endsUploads: true } : {};
+      const upload = grant !== null || ends ? { [record]: grant && { ...grant.signed } } : {};
+      return json({ ...(ends && { endsUploads: true }), untold: await records.set({ ...upload, [key]: person }) });
     };
     if (remove === true) {
       if (records.get(key) === null) return problem(404, `nobody has the name ${name}`);
-      return json({ ...(await setGrant(false)), untold: await records.set(key, null) });
+      return store(null, false);
     }
     const known = tokenRoles.find((each) => each === role);
     if (known === undefined || typeof digest !== 'string' || !/^[0-9a-f]{64}$/.test(digest))
@@ -81,7 +81,7 @@ export function peopleRoutes({ records, hasKey, nowMs }: PeopleOptions): readonl
     const former = records.get(key);
     const keepsRights =
       isObject(former) && former.role === known && String(former.schedulerRoles) === String(schedulerRoles);
-    return json({ ...(await setGrant(keepsRights)), untold: await records.set(key, { ...person }) });
+    return store({ ...person }, keepsRights);
   };
 
   return [
@@ -97,7 +97,7 @@ export function peopleRoutes({ records, hasKey, nowMs }: PeopleOptions): readonl
       path: peoplePath,
       access: 'admin',
       summary: '{"name", "role": "view|act|admin", "schedulerRoles": [] or null, "digest"} or {"name", "remove": true}',
-      handle: ({ body }) => change(body),
+      handle: failable(({ body }) => change(body)),
     },
   ];
 }

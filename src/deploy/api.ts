@@ -168,6 +168,10 @@ export interface SecretsView {
   /** A line in the format of OpenSSH. Null: this host is not set up for apps. */
   readonly publicKey: string | null;
   readonly secrets: Readonly<Record<string, { readonly sealed: string; readonly at: number; readonly by: string }>>;
+  /** Names of stored secrets that no cluster key verifies. Absent, like the next field, in version 0.2.0. */
+  readonly unverified?: readonly string[];
+  /** POST also takes `{secrets: {NAME: sealed}}`. */
+  readonly takesSeveral?: true;
 }
 
 /** GET /v1/apps/APP/usage?seconds=60&points=1: measurements of all hosts, by process. Null means unknown. */

@@ -28,3 +28,6 @@ export function parseInstance(lithosProcess: string): InstanceName | null {
   const [, process, release, index] = /^(.+)-r(\d+)-(\d+)$/.exec(lithosProcess) ?? [];
   return process === undefined ? null : { process, release: Number(release), index: Number(index) };
 }
+
+/** With the name of the app, it must fit into the key of a shared record. */
+export const secretNamePattern = /^[A-Za-z_]\w{0,89}$/;

@@ -150,3 +150,22 @@ export function json(value: unknown, status = 200): JsonReply {
 export function problem(status: number, error: string): JsonReply {
   return { status, json: { error } };
 }
+
+/** Ends a request from a function that its handler has called. */
+export class RequestFailure extends Error {
+  readonly reply: JsonReply;
+
+  constructor(status: number, error: string, more: object = {}) {
+    super(error);
+    this.reply = json({ error, ...more }, status);
+  }
+}
+
+/** A handler that answers a RequestFailure with its reply. */
+export function failable(handle: (request: HttpRequest) => Promise<HttpReply>): Route['handle'] {
+  return (request) =>
+    handle(request).catch((error: unknown) => {
+      if (error instanceof RequestFailure) return error.reply;
+      throw error;
+    });
+}

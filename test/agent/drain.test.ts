@@ -7,9 +7,11 @@ function cluster() {
   const held = new Map<string, Json>();
   const records = {
     all: (kind: string) => new Map([...held].map(([key, value]) => [key.slice(kind.length + 1), value] as const)),
-    async set(key: string, value: Json) {
-      if (value === null) held.delete(key);
-      else held.set(key, value);
+    async set(changes: Readonly<Record<string, Json>>) {
+      for (const [key, value] of Object.entries(changes)) {
+        if (value === null) held.delete(key);
+        else held.set(key, value);
+      }
       return [];
     },
   };

@@ -180,10 +180,9 @@ function cluster(leader: number | null, names = ['web1', 'web2', 'web3']) {
       records: {
         get: (key) => stores[own]!.get(key) ?? null,
         all: (kind) => new Map([...stores[own]!].map(([key, value]) => [key.slice(kind.length + 1), value] as const)),
-        async set(key, value) {
-          stores[own]!.set(key, value);
+        async setWithoutMajority(changes) {
           await new Promise((resolve) => setTimeout(resolve, 5));
-          for (const store of stores) store.set(key, value);
+          for (const store of stores) for (const [key, value] of Object.entries(changes)) store.set(key, value);
           return [];
         },
       },

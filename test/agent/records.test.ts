@@ -1,9 +1,10 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { newRecord, readRecords } from '../../src/agent/records/merge.ts';
 import { openRecords, type RecordStore } from '../../src/agent/records/store.ts';
+import { quorum } from '../../src/cluster/election/quorum.ts';
 
 const key = Buffer.alloc(32, 1);
 const laterKey = Buffer.alloc(32, 2);
@@ -22,10 +23,15 @@ afterEach(() => {
 /** Nodes that reach each other through function calls, except for those in `away`. */
 function nodes(count: number, keys = [key]) {
   const away = new Set<number>();
+  const folders: string[] = [];
+  /** Called before each request with records. */
+  const hooks = { onRecords() {} };
   const names = Array.from({ length: count }, (_, index) => index);
   const open = (own: number, ownKeys: readonly Uint8Array[] = keys) => {
+    folders[own] = mkFolder(own);
     const store = openRecords({
-      storageDir: mkFolder(own),
+      storageDir: folders[own],
+      needed: () => quorum(count),
       keys: ownKeys,
       peers: {
         members: () =>
@@ -46,10 +52,12 @@ function nodes(count: number, keys = [key]) {
       },
       http: {
         async postJson(addr, _path, body) {
+          if ('records' in (body as object)) hooks.onRecords();
           const other = all[Number(addr)];
           if (other === undefined || away.has(Number(addr)) || away.has(own)) throw new Error('connection refused');
           expect(JSON.stringify(body).length).toBeLessThan(65_536);
           const reply = await other.route.handle({ body: JSON.parse(JSON.stringify(body)) } as never);
+          if (reply.status !== 200) throw new Error(`HTTP ${reply.status}`);
           return 'json' in reply ? JSON.parse(JSON.stringify(reply.json)) : null;
         },
       },
@@ -63,7 +71,7 @@ function nodes(count: number, keys = [key]) {
   };
   const all: RecordStore[] = [];
   for (const name of names) all.push(open(name));
-  return { all, away, open };
+  return { all, away, open, folders, hooks };
 }
 
 function mkFolder(name: number): string {
@@ -75,18 +83,18 @@ function mkFolder(name: number): string {
 describe('shared records', () => {
   test('a value set on one node is on all others, until another one replaces or removes it', async () => {
     const { all } = nodes(3);
-    expect(await all[0]?.set('people/anna', { role: 'admin' })).toEqual([]);
+    expect(await all[0]?.set({ 'people/anna': { role: 'admin' } })).toEqual([]);
     expect(all.map((node) => node.get('people/anna'))).toEqual(Array(3).fill({ role: 'admin' }));
-    await all[2]?.set('people/anna', null);
+    await all[2]?.set({ 'people/anna': null });
     expect(all.map((node) => [...node.all('people')])).toEqual([[], [], []]);
   });
 
   test('a node that was away learns changes and removals afterwards, and does not undo them', async () => {
     const { all, away } = nodes(3);
-    await all[0]?.set('people/anna', 1);
+    await all[0]?.set({ 'people/anna': 1 });
     away.add(2);
-    expect(await all[0]?.set('people/anna', null)).toEqual([]);
-    await all[0]?.set('people/ben', 2);
+    expect(await all[0]?.set({ 'people/anna': null })).toEqual(['h2']);
+    await all[0]?.set({ 'people/ben': 2 });
     expect(all[2]?.get('people/anna')).toBe(1);
     away.delete(2);
     await vi.waitFor(() => expect([...(all[2]?.all('people') ?? [])]).toEqual([['ben', 2]]));
@@ -96,7 +104,7 @@ describe('shared records', () => {
   test('a node that missed hundreds of records gets them in requests of at most 64 KiB', async () => {
     const { all, away, open } = nodes(2);
     away.add(1);
-    for (let n = 0; n < 300; n++) await all[0]?.set(`people/p${n}`, 'x'.repeat(1000));
+    for (let n = 0; n < 300; n++) await all[0]?.setWithoutMajority({ [`people/p${n}`]: 'x'.repeat(1000) });
     away.delete(1);
     all[1] = open(1);
     await vi.waitFor(() => expect(all[1]?.all('people').size).toBe(300));
@@ -122,23 +130,54 @@ describe('shared records', () => {
     expect(readRecords([laterKey], [renewed])).toHaveLength(1);
     expect(readRecords([laterKey], [old])).toEqual([]);
   });
+});
 
-  test('a restarted node has its records; a damaged file is reported and does not prevent the start', async () => {
-    const storageDir = mkFolder(7);
-    const log = vi.fn();
-    const open = () => {
-      const peers = { members: () => [], onChange: () => () => {} };
-      const http = { postJson: () => Promise.reject(new Error('nobody')) };
-      const store = openRecords({ storageDir, keys: [key], peers, http, nowMs: Date.now, random: Math.random, log });
-      stores.push(store);
-      return store;
-    };
-    await open().set('forgotten/a', { since: 5 });
-    expect(open().get('forgotten/a')).toEqual({ since: 5 });
-    expect(log).not.toHaveBeenCalled();
-    const file = join(storageDir, 'records.json');
-    writeFileSync(file, readFileSync(file, 'utf8').slice(0, 20));
-    expect(open().get('forgotten/a')).toBe(null);
-    expect(log).toHaveBeenCalledWith(expect.stringContaining('records.json'));
+describe('a change', () => {
+  const valuesOf = (all: readonly RecordStore[]) => all.map((node) => node.get('people/bob'));
+  /** The store cannot create its temporary file. */
+  const breakDisk = (storageDir = '') => mkdirSync(join(storageDir, 'records.json.new'));
+
+  test('is refused without a majority, and does not spread later', async () => {
+    const { all, away } = nodes(3);
+    await all[0]?.set({ 'people/bob': 1 });
+    away.add(0);
+    await expect(all[0]?.set({ 'people/bob': null })).rejects.toMatchObject({
+      reply: { status: 503, json: { error: expect.stringMatching(/^nothing was changed.*h1, h2/) } },
+    });
+    away.delete(0);
+    await all[0]?.exchange('1');
+    expect(valuesOf(all)).toEqual([1, 1, 1]);
+  });
+
+  test('is reported as unconfirmed if the majority is lost while it is sent', async () => {
+    const { all, away, hooks } = nodes(3);
+    hooks.onRecords = () => void away.add(0);
+    await expect(all[0]?.set({ 'people/bob': 1 })).rejects.toMatchObject({ reply: { json: { unconfirmed: true } } });
+  });
+
+  test('wins over one that this node has missed, even if that has a later time', async () => {
+    const { all } = nodes(3);
+    const ahead = newRecord([key], new Map(), 'people/bob', 1, Date.now() + 60_000);
+    await Promise.all([1, 2].map((n) => all[n]?.route.handle({ body: { records: [ahead] } } as never)));
+    await all[0]?.set({ 'people/bob': null });
+    expect(all.map((node) => node.version('people') > ahead.at)).toEqual([true, true, true]);
+    expect(valuesOf(all)).toEqual([null, null, null]);
+  });
+
+  test('has no effect if this node cannot store it, or if one of its values is invalid', async () => {
+    const { all, folders } = nodes(3);
+    await expect(all[0]?.set({ 'people/bob': 1, 'people/x': 'x'.repeat(5000) })).rejects.toThrow('nothing was changed');
+    breakDisk(folders[0]);
+    await expect(all[0]?.set({ 'people/bob': 1 })).rejects.toThrow('nothing was changed');
+    expect(valuesOf(all)).toEqual([null, null, null]);
+  });
+
+  test('is not confirmed by a node that cannot store it, which reports that and stores it later', async () => {
+    const { all, folders } = nodes(3);
+    breakDisk(folders[2]);
+    expect(await all[0]?.set({ 'people/bob': 1 })).toEqual(['h2']);
+    expect(all[2]?.facts().unstored?.reason).toContain('EISDIR');
+    rmSync(join(folders[2] ?? '', 'records.json.new'), { recursive: true });
+    await vi.waitFor(() => expect(all[2]?.facts().unstored).toBe(null));
   });
 });

@@ -13,6 +13,7 @@ let records: RecordStore;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'holders-'));
   records = openRecords({
+    needed: () => 1,
     storageDir: folder,
     keys: [key],
     peers: { members: () => [], onChange: () => () => {} },
@@ -42,7 +43,7 @@ describe('the accepted tokens', () => {
     });
     const names = () => holders.now().map(({ name, role }) => `${name} ${role}`);
 
-    await records.set('people/anna', person);
+    await records.set({ 'people/anna': person });
     expect(names()).toEqual(['anna act', 'ci view']);
     expect(holders.now()[0]).toEqual({ name: 'anna', role: 'act', schedulerRoles: ['web'], digest: digestOf('annas') });
     writeFileSync(file, 'ci act one\nops admin two\n');
@@ -52,22 +53,22 @@ describe('the accepted tokens', () => {
     holders.reload();
     expect(names()).toEqual(['anna act', 'ci act', 'ops admin']);
     expect(warnings).toEqual([expect.stringContaining(`${file}:1: no such ROLE`)]);
-    await records.set('people/anna', null);
+    await records.set({ 'people/anna': null });
     expect(names()).toEqual(['ci act', 'ops admin']);
     expect(told).toBe(3);
     quiet();
-    await records.set('people/anna', person);
+    await records.set({ 'people/anna': person });
     expect(told).toBe(3);
   });
 
   it('do not include people of a cluster without a key, or records that make no sense', async () => {
-    await records.set('people/anna', person);
+    await records.set({ 'people/anna': person });
     expect(peopleOf(records, []).now()).toEqual([]);
-    await records.set('people/cluster', person);
-    await records.set('people/ben', { ...person, role: 'root' });
-    await records.set('people/carl', { ...person, digest: 'x' });
-    await records.set('people/dora', { ...person, schedulerRoles: 'web' });
-    await records.set('people/emil', 'admin');
+    await records.set({ 'people/cluster': person });
+    await records.set({ 'people/ben': { ...person, role: 'root' } });
+    await records.set({ 'people/carl': { ...person, digest: 'x' } });
+    await records.set({ 'people/dora': { ...person, schedulerRoles: 'web' } });
+    await records.set({ 'people/emil': 'admin' });
     expect(
       peopleOf(records, [key])
         .now()

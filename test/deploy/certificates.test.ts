@@ -1,8 +1,15 @@
-import { describe, expect, it } from 'vitest';
+import { mkdtempSync, rmSync, utimesSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { publicAuthority, whyNotOrdered } from '../../src/deploy/certificates/authority.ts';
 import { bundleOf } from '../../src/deploy/certificates/bundle.ts';
 import { type Entry, type Records, readCatalog, setOrdered } from '../../src/deploy/certificates/catalog.ts';
+import { copiesIn } from '../../src/deploy/certificates/copies.ts';
 import { choose, isDue, retryDelayMs, viewOf } from '../../src/deploy/certificates/decide.ts';
+import { fileNameOf, keyFiles } from '../../src/deploy/certificates/key-files.ts';
+import { routerPath } from '../../src/deploy/router/layout.ts';
+import { peerHttp } from '../../src/http/peer-http.ts';
 import type { Json } from '../../src/verwalter/canonical.ts';
 import { missingPrograms, skipped } from '../skipped.ts';
 import { selfSigned } from './self-signed.ts';
@@ -60,9 +67,14 @@ it('has no default authority, and does not ask the public one for reserved names
 
 it('reuses the records of former domains', async () => {
   const values = new Map<string, Json>(Array.from({ length: 1000 }, (_, n) => [`${n}`, { domain: `d${n}.test` }]));
+  const set: Records['set'] = async (changes) => {
+    for (const [key, value] of Object.entries(changes)) values.set(key.split('/')[1] ?? '', value);
+  };
   const records: Records = {
     all: () => values,
-    set: async (key, value) => values.set(key.split('/')[1] ?? '', value),
+    set,
+    setWithoutMajority: set,
+    isComplete: () => true,
     onChange: () => () => {},
   };
   await expect(setOrdered(records, { domain }, [...readCatalog(records).acme.keys()])).rejects.toThrow('at most 1000');
@@ -88,4 +100,24 @@ describe.skipIf(skipped(missing === null, 'own certificates', missing ?? ''))('a
     expect(attempt({ nowMs: Date.now() - dayMs })).toThrow('not valid before');
     expect(attempt(selfSigned(`DNS:${domain}`, 1024))).toThrow('too weak');
   });
+});
+
+it('keeps key files while the records that may name them cannot be used', async () => {
+  const state = mkdtempSync(join(tmpdir(), 'certificates-'));
+  onTestFinished(() => rmSync(state, { recursive: true }));
+  const self = { id: '', addr: '', hostname: 'web1', name: 'web1' };
+  const http = peerHttp({ keys: [] });
+  onTestFinished(() => http.stop());
+  const files = keyFiles({
+    settings: () => ({ state, images: '', volumes: '', secrets_key: '' }),
+    peers: { self, members: () => [], leadership: () => ({ role: 'none', epoch: 0 }) },
+    http,
+  });
+  const digest = await files.share('a key');
+  utimesSync(join(routerPath({ state }, 'certificates'), fileNameOf(digest)), 1, 1);
+  const [copies, empty] = [copiesIn(files, Date.now), { own: new Map(), acme: new Map() }];
+  await copies.update(empty, false);
+  expect(files.has(digest)).toBe(true);
+  await copies.update(empty, true);
+  expect(files.has(digest)).toBe(false);
 });

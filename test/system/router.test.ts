@@ -85,7 +85,13 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     }
     host = await routerHost({
       keys: [],
-      records: { all: () => new Map(), set: async () => [], onChange: () => () => {} },
+      records: {
+        all: () => new Map(),
+        set: async () => [],
+        setWithoutMajority: async () => [],
+        isComplete: () => true,
+        onChange: () => () => {},
+      },
       peers: {
         self: { id: '', addr: '', hostname: 'web1', name: 'web1' },
         members: () => [],

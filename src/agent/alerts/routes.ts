@@ -1,7 +1,7 @@
 import { alertNamePattern } from '../../cantal/alerts/config.ts';
 import type { RuleRunner } from '../../cantal/alerts/runner.ts';
 import { parseHumanDuration } from '../../config/duration.ts';
-import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import { failable, type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import { isObject } from '../../verwalter/canonical.ts';
 import type { RecordStore } from '../records/store.ts';
 import type { AlertsAnswer } from './api.ts';
@@ -36,7 +36,7 @@ export function alertRoutes(options: AlertRoutesOptions): readonly Route[] {
       access: 'act',
       summary:
         '{"kind"?, "host"?, "for": "2h", "reason"?} → suppresses notifications; {"kind"?, "host"?, "undo": true} → ends that',
-      handle: (request) => changeSilence(options, request),
+      handle: failable((request) => changeSilence(options, request)),
     },
   ];
 }
@@ -77,7 +77,7 @@ async function changeSilence(
   if (undo === true) {
     const exists = activeSilences(records, nowMs()).some((each) => each.kind === kind && each.host === host);
     if (!exists) return problem(404, 'there is no such silence; "stellwerk alerts" lists them');
-    return json({ silence: null, untold: await records.set(key, null) });
+    return json({ silence: null, untold: await records.set({ [key]: null }) });
   }
   if (host !== null && !hostnames().includes(host)) {
     return problem(404, `no node is called ${host}; there are ${hostnames().join(', ')}`);
@@ -91,5 +91,5 @@ async function changeSilence(
     return problem(400, `for: a silence lasts from 1 second to ${longestSilenceDays} days`);
   }
   const silence = { kind, host, until: nowMs() + duration.ms, reason, by: principal };
-  return json({ silence, untold: await records.set(key, silence) });
+  return json({ silence, untold: await records.set({ [key]: silence }) });
 }

@@ -1,4 +1,6 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { keptFilesIn } from '../../base/stored-file.ts';
 import { version } from '../../base/version.ts';
 import { post } from '../../cantal/sinks/push/post.ts';
 import { json, type Route } from '../../http/route.ts';
@@ -24,6 +26,8 @@ export interface AlertingOptions
   readonly intervalMs: number;
 }
 
+/** Below the storage folder. */
+const storeFolders = ['', 'schedule', 'render', 'history'];
 const peerPath = '/v1/peer/alerts';
 const peerTimeoutMs = 2_000;
 const mostPeerBytes = 16 * 1024 * 1024;
@@ -41,6 +45,8 @@ export function startAlerting(
   const members = () => cluster?.members() ?? [];
   const silences = () => activeSilences(records, nowMs());
   const ledger = openLedger(storageDir === null ? null : join(storageDir, 'alerts.json'), nowMs, warn);
+  // All stores have read their files by now, so no more are moved aside.
+  const kept = storageDir === null ? [] : storeFolders.flatMap((name) => keptFilesIn(join(storageDir, name)));
   const stopped = new AbortController();
 
   const problems = watchProblems({
@@ -49,6 +55,7 @@ export function startAlerting(
     cantal,
     cluster,
     receivers: part.receivers,
+    stored: () => ({ records: records.facts(), keptFiles: kept.filter(({ path }) => existsSync(path)) }),
     rules,
     alertFailures: () => notifier.failures(),
     silences,

@@ -1,5 +1,5 @@
-import { appNamePattern } from '../../deploy/names.ts';
-import { json, problem, type Route } from '../../http/route.ts';
+import { appNamePattern, secretNamePattern } from '../../deploy/names.ts';
+import { failable, json, problem, type Route } from '../../http/route.ts';
 import { refusalFor } from '../../http/token.ts';
 import { isObject } from '../../verwalter/canonical.ts';
 import type { RecordStore } from '../records/store.ts';
@@ -11,7 +11,7 @@ const path = '/v1/apps/:app/secrets';
 const mostBytes = 40 * 1024;
 
 export function secretRoutes(
-  records: Pick<RecordStore, 'all' | 'set'>,
+  records: Pick<RecordStore, 'all' | 'set' | 'unverified'>,
   publicKey: () => string | null,
   nowMs: () => number,
 ): readonly Route[] {
@@ -25,29 +25,49 @@ export function secretRoutes(
       path,
       access: 'read',
       summary: 'the sealed secrets of an app, and the key that seals them',
-      handle: ({ params: { app = '' } }) => json({ publicKey: publicKey(), secrets: secretsOf(app) }),
+      handle({ params: { app = '' } }) {
+        const unverified = records
+          .unverified(kind)
+          .flatMap((key) => (key.startsWith(`${app}:`) ? key.slice(app.length + 1) : []));
+        return json({ publicKey: publicKey(), secrets: secretsOf(app), unverified, takesSeveral: true });
+      },
     },
     {
       method: 'POST',
       path,
       access: 'act',
       byRole: true,
-      summary: '{name, sealed} → stores a secret for the next release; sealed: null removes it',
-      async handle({ params: { app = '' }, body, grant, principal }) {
+      summary:
+        '{name, sealed} or {secrets: {NAME: sealed}} → stores secrets for the next release; sealed: null removes one',
+      handle: failable(async ({ params: { app = '' }, body, grant, principal }) => {
         const refusal = refusalFor(grant, app);
         if (refusal !== null) return problem(403, refusal);
         if (!appNamePattern.test(app)) return problem(400, `${app} cannot be the name of an app`);
-        const { name, sealed } = isObject(body) ? body : {};
-        if (typeof name !== 'string' || !/^[A-Za-z_]\w{0,89}$/.test(name))
-          return problem(400, 'name: expected the name of an environment variable');
-        if (sealed !== null && (typeof sealed !== 'string' || !sealed.startsWith('v2:')))
-          return problem(400, 'sealed: expected a sealed value or null');
-        const value = sealed === null ? null : { sealed, at: nowMs(), by: principal };
-        if (JSON.stringify({ ...secretsOf(app), [name]: value }).length > mostBytes) {
+        const given = sealedValuesIn(body);
+        if (typeof given === 'string') return problem(400, given);
+        const values = given.map(
+          ([name, sealed]) => [name, sealed === null ? null : { sealed, at: nowMs(), by: principal }] as const,
+        );
+        if (JSON.stringify({ ...secretsOf(app), ...Object.fromEntries(values) }).length > mostBytes) {
           return problem(413, `the sealed secrets of an app may have at most ${mostBytes / 1024} KiB`);
         }
-        return json({ untold: await records.set(`${kind}/${app}:${name}`, value) });
-      },
+        const changes = Object.fromEntries(values.map(([name, value]) => [`${kind}/${app}:${name}`, value]));
+        return json({ untold: await records.set(changes) });
+      }),
     },
   ];
+}
+
+/** Returns names and values, or what is wrong with the body. */
+function sealedValuesIn(body: unknown): readonly (readonly [string, string | null])[] | string {
+  const { name, sealed, secrets } = isObject(body) ? body : {};
+  const values: (readonly [string, string | null])[] = [];
+  for (const [key, value] of isObject(secrets) ? Object.entries(secrets) : [[name, sealed]]) {
+    if (typeof key !== 'string' || !secretNamePattern.test(key))
+      return 'name: expected the name of an environment variable';
+    if (value !== null && (typeof value !== 'string' || !value.startsWith('v2:')))
+      return 'sealed: expected a sealed value or null';
+    values.push([key, value]);
+  }
+  return values;
 }

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { datacentersPath } from '../../datacenters/api.ts';
-import { json, problem, type Route } from '../../http/route.ts';
+import { failable, json, problem, type Route } from '../../http/route.ts';
 import type { Json } from '../../verwalter/canonical.ts';
 import type { RecordStore } from '../records/store.ts';
 import { changed, type LinkOptions, linkPortOf, linkRecord, readStored, type Stored } from './settings.ts';
@@ -37,7 +37,7 @@ export function datacenterRoutes(part: DatacenterPart, records: RecordStore, opt
       access: 'admin',
       summary:
         '{"name"?, "key"?, "dropOldKeys"?, "join"?, "leave"?, "forget"?, "off"?} → the settings of the links to other data centres, with their keys',
-      async handle({ body }) {
+      handle: failable(async ({ body }) => {
         const before = readStored(records.get(linkRecord));
         const after = changed(before, (body ?? null) as Json, () => randomBytes(32).toString('hex'));
         if (typeof after === 'string') return problem(400, after);
@@ -45,10 +45,10 @@ export function datacenterRoutes(part: DatacenterPart, records: RecordStore, opt
         const changesLinks = differs('name') || differs('keys') || differs('targets');
         if (changesLinks && options.datacenter !== undefined)
           return problem(409, 'this agent has the option datacenter; change the options instead');
-        const untold = changesLinks || differs('forgotten') ? await records.set(linkRecord, after) : [];
+        const untold = changesLinks || differs('forgotten') ? await records.set({ [linkRecord]: after }) : [];
         const byOptions = options.datacenter ?? null;
         return json({ ...after, byOptions, port: linkPortOf(options), untold } satisfies LinkAnswer);
-      },
+      }),
     },
   ];
 }

@@ -1,10 +1,11 @@
 import { randomInt } from 'node:crypto';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import pLimit from 'p-limit';
 import { isLoopback } from '../../base/address.ts';
 import { attempts } from '../../http/attempts.ts';
 import { type PeerClient, PeerError } from '../../http/peer-http.ts';
-import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import { failable, type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import { isObject, type Json, type JsonObject } from '../../verwalter/canonical.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { RecordStore } from '../records/store.ts';
@@ -28,7 +29,8 @@ import { configWelcome, type Welcome } from './welcome.ts';
 const admitPath = '/v1/peer/admit';
 
 export interface InvitationOptions {
-  readonly records: Pick<RecordStore, 'get' | 'all' | 'set'>;
+  /** A cluster without a majority may need new hosts to regain it. */
+  readonly records: Pick<RecordStore, 'get' | 'all' | 'setWithoutMajority'>;
   readonly keys: readonly Uint8Array[];
   readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
   readonly http: Pick<PeerClient, 'postJson'>;
@@ -55,7 +57,11 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
   const { records, keys, peers, http, nowMs } = options;
   const guesses = attempts();
 
-  const decide = async (name: string, host: Candidate, given: InvitationRecord): Promise<Verdict> => {
+  const inTurn = pLimit(1);
+  // One at a time, so that each decision sees the uses that the former ones have stored.
+  const decide = (name: string, host: Candidate, given: InvitationRecord): Promise<Verdict> =>
+    inTurn(decideNow, name, host, given);
+  const decideNow = async (name: string, host: Candidate, given: InvitationRecord): Promise<Verdict> => {
     // The node that asks may know an invitation that has not reached this one yet.
     const record = readInvitationRecord(records.get(`invitation/${name}`)) ?? given;
     const members = peers
@@ -63,9 +69,8 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
       .map(({ id, hostname, liveness }) => ({ id, hostname, alive: liveness === 'alive' }));
     const known = [...members, { ...peers.self, alive: true }];
     const verdict = admit(record, host, known, nowMs());
-    // The store is updated before the await, so a concurrent request sees the new value.
     if (verdict.kind === 'admitted' && verdict.record !== record) {
-      await records.set(`invitation/${name}`, { ...verdict.record });
+      await records.setWithoutMajority({ [`invitation/${name}`]: { ...verdict.record } });
     }
     return verdict;
   };
@@ -102,7 +107,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
     const name = freeName(records.all('invitation'), now, (list) => list[randomInt(list.length || 1)]);
     if (name === null) return problem(409, 'too many invitations are valid: wait until one of them expires');
     const expires = now + validMs;
-    const untold = await records.set(`invitation/${name}`, { expires, uses: hosts, hosts: [] });
+    const untold = await records.setWithoutMajority({ [`invitation/${name}`]: { expires, uses: hosts, hosts: [] } });
     return json({ invitation: invitationText({ name, secret: secretOf(key, name, expires) }), expires, hosts, untold });
   };
 
@@ -156,14 +161,14 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
       path: invitePath,
       access: 'admin',
       summary: '{"hosts": 1} → an invitation, that lets this many new hosts join within an hour',
-      handle: invite,
+      handle: failable(invite),
     },
     {
       method: 'POST',
       path: joinPath,
       access: 'open',
       summary: 'gives the cluster key to a new host that proves to have an invitation (stellwerk setup --join)',
-      handle: join,
+      handle: failable(join),
     },
     {
       method: 'POST',

@@ -7,6 +7,7 @@ import { receiverFindings } from './receivers.ts';
 import { alertFindings } from './rules.ts';
 import { errorFindings, heldFindings, renderFindings } from './scheduling.ts';
 import { spaceFindings } from './space.ts';
+import { storageFindings } from './storage.ts';
 import { syncFindings } from './sync.ts';
 import { treeFindings } from './tree.ts';
 
@@ -20,6 +21,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   heldFindings,
   errorFindings,
   spaceFindings,
+  storageFindings,
   receiverFindings,
   alertFindings,
   syncFindings,

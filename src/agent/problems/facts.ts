@@ -1,3 +1,4 @@
+import type { KeptFile } from '../../base/stored-file.ts';
 import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
@@ -7,6 +8,7 @@ import type { ContainerStatus } from '../../lithos/status.ts';
 import type { SyncView } from '../../sync/api.ts';
 import type { Member } from '../../verwalter/ports.ts';
 import type { VerwalterStatus } from '../../verwalter/verwalter.ts';
+import type { RecordFacts } from '../records/store.ts';
 
 /** What a node knows about itself. */
 export interface NodeFacts {
@@ -19,6 +21,8 @@ export interface NodeFacts {
   /** Absent: the agent only monitors. */
   readonly sync?: SyncView | undefined;
   readonly apps?: AppsFacts | undefined;
+  readonly records?: RecordFacts | undefined;
+  readonly keptFiles?: readonly KeptFile[] | undefined;
   /** Only the node that keeps the links lists other sites. */
   readonly datacenters?: Pick<DatacentersView, 'sites' | 'problems'> | undefined;
   readonly alerts: {

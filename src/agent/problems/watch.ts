@@ -30,6 +30,7 @@ export interface WatchOptions {
   readonly treeStatus: (() => Promise<TreeStatus>) | null;
   readonly sync?: () => SyncView;
   readonly apps?: () => AppsFacts;
+  readonly stored?: () => Pick<NodeFacts, 'records' | 'keptFiles'>;
   readonly datacenters?: () => NodeFacts['datacenters'];
   readonly rules: Pick<RuleRunner, 'config' | 'results'>;
   readonly alertFailures: () => ReadonlyMap<string, string>;
@@ -76,6 +77,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
       receivers: options.receivers(),
       sync: options.sync?.(),
       apps: options.apps?.(),
+      ...options.stored?.(),
       datacenters: options.datacenters?.(),
       alerts: { results: rules.results(), mistakes: rules.config().problems, failures: options.alertFailures() },
     });

@@ -1,5 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { canonicalJson, isObject, type Json, parseJson } from '../../verwalter/canonical.ts';
+import { canonicalJson, isObject, type Json } from '../../verwalter/canonical.ts';
 
 /**
  * A small set of named values replicated to every node, such as the users of the cluster. The newest version of each
@@ -22,7 +22,9 @@ export interface SharedRecord {
 export type SharedRecords = ReadonlyMap<string, SharedRecord>;
 
 export const mostRecords = 2_000;
-const mostValueBytes = 4 * 1024;
+const usualMostBytes = 4 * 1024;
+/** A secret of 16 KiB has about 22 KiB when it is sealed. */
+const mostBytesOf: Readonly<Record<string, number>> = { 'app-secrets': 24 * 1024 };
 const keyPattern = /^[a-z][a-z-]{0,31}\/[\w.:@-]{1,128}$/;
 /** The year 2200. */
 const latest = Date.UTC(2200, 0);
@@ -36,13 +38,14 @@ export function newRecord(
   nowMs: number,
 ): SharedRecord {
   if (!keyPattern.test(key)) throw new Error(`"${key}" cannot be the name of a shared value`);
-  const text = canonicalJson(value);
-  if (text.length > mostValueBytes) throw new Error(`${key}: longer than ${mostValueBytes} bytes`);
+  const [kind = ''] = key.split('/');
+  const mostBytes = mostBytesOf[kind] ?? usualMostBytes;
+  if (canonicalJson(value).length > mostBytes) throw new Error(`${key}: longer than ${mostBytes} bytes`);
   const former = records.get(key);
   if (former === undefined && records.size >= mostRecords) {
     throw new Error(`${key}: the cluster already holds ${mostRecords} shared values`);
   }
-  const at = Math.max(Math.floor(nowMs), newestOf(records, key.split('/')[0] ?? '') + 1);
+  const at = Math.max(Math.floor(nowMs), newestOf(records, kind) + 1);
   return signed(keys, { key, value, at });
 }
 
@@ -60,14 +63,14 @@ export function newerThan(ours: SharedRecords, theirs: readonly SharedRecord[]):
 }
 
 /** Breaks ties deterministically, so that all nodes keep the same version. */
-function isNewer(record: SharedRecord, former: SharedRecord | undefined): boolean {
+export function isNewer(record: SharedRecord, former: SharedRecord | undefined): boolean {
   if (former === undefined) return true;
   if (record.at !== former.at) return record.at > former.at;
   return canonicalJson(record.value) > canonicalJson(former.value);
 }
 
 /**
- * Reads a list of records from a file or from another node. Drops records that are invalid or not signed with a key of
+ * Reads a list of records from a file or from another node. Skips records that are invalid or not signed with a key of
  * this cluster. Signs those of a former key again, because that key will be removed from the key file.
  */
 export function readRecords(keys: readonly Uint8Array[], given: unknown): readonly SharedRecord[] {
@@ -83,11 +86,6 @@ export function readRecords(keys: readonly Uint8Array[], given: unknown): readon
   });
 }
 
-export function recordsOfText(keys: readonly Uint8Array[], text: string): readonly SharedRecord[] {
-  const parsed = parseJson(text);
-  return readRecords(keys, isObject(parsed) ? parsed.records : null);
-}
-
 type Unsigned = Omit<SharedRecord, 'mac'>;
 
 function signed(keys: readonly Uint8Array[], record: Unsigned): SharedRecord {
@@ -95,7 +93,7 @@ function signed(keys: readonly Uint8Array[], record: Unsigned): SharedRecord {
   return { ...record, mac: first === undefined ? '' : macOf(first, record) };
 }
 
-function macOf(key: Uint8Array, { key: name, value, at }: Unsigned): string {
+export function macOf(key: Uint8Array, { key: name, value, at }: Unsigned): string {
   return createHmac('sha256', key)
     .update(`stellwerk record 1\n${canonicalJson([name, value, at])}`)
     .digest('hex');

@@ -11,7 +11,8 @@ export interface RecordsPart extends Pick<RecordStoreOptions, 'storageDir' | 'ke
 /** Opens the agent's shared records and watches them for node removals. */
 export function startRecords({ cluster, ...options }: RecordsPart, { stops, warn }: Stops): RecordStore {
   const peers = cluster ?? { members: () => [], onChange: () => () => {} };
-  const records = openRecords({ ...options, peers, nowMs: Date.now, random: Math.random, log: warn });
+  const needed = (): number => cluster?.electionView().needed ?? 1;
+  const records = openRecords({ ...options, peers, needed, nowMs: Date.now, random: Math.random, log: warn });
   stops.push(() => records.stop());
   if (cluster !== null) followRemovals({ records, cluster, nowMs: () => performance.now(), warn });
   return records;

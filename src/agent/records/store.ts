@@ -1,11 +1,15 @@
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeDurably } from '../../base/durable-file.ts';
+import pLimit from 'p-limit';
 import type { PeerClient } from '../../http/peer-http.ts';
-import { json, problem, type Route } from '../../http/route.ts';
+import { json, problem, RequestFailure, type Route } from '../../http/route.ts';
 import { hashText, type Json } from '../../verwalter/canonical.ts';
-import type { Peers } from '../../verwalter/ports.ts';
-import { newerThan, newestOf, newRecord, readRecords, recordsOfText, type SharedRecord } from './merge.ts';
+import type { Member, Peers } from '../../verwalter/ports.ts';
+import { openRecordFiles, recordsFileName, unverifiedFileName } from './file.ts';
+import { answersUntil, minorityFailure, type Shortfall, unconfirmedFailure } from './majority.ts';
+import { newerThan, newestOf, newRecord, readRecords, type SharedRecord } from './merge.ts';
+
+/** Values by key; null removes one. */
+export type Changes = Readonly<Record<string, Json>>;
 
 export interface RecordStore {
   /** Null: not set, or removed. */
@@ -13,19 +17,33 @@ export interface RecordStore {
   /** Name and value of all records KIND/NAME that are set, in order of their names. */
   all(kind: string): ReadonlyMap<string, Json>;
   /**
-   * Sets a value on all nodes; null removes it. Resolves once it is on this node's disk, with the host names of
-   * unreachable nodes. Those get the value later from any other node. Rejects if it cannot be stored.
+   * Makes the changes together. Resolves once a majority of the nodes has stored them, with the names of the hosts that
+   * have not. Those get them later. Rejects with a RequestFailure that says whether anything was changed.
    */
-  set(key: string, value: Json): Promise<readonly string[]>;
+  set(changes: Changes): Promise<readonly string[]>;
+  /** Like `set`, but this node's disk is enough. For changes that are needed to regain a majority, or cannot be repeated. */
+  setWithoutMajority(changes: Changes): Promise<readonly string[]>;
   /** Increases with each change or removal of a record of this kind; 0 if there never was one. */
   version(kind: string): number;
   /** Exchanges all records with the agent at this address. Rejects on failure, for example with a 0.1.0 agent. */
   exchange(addr: string): Promise<void>;
   /** Calls the listener after each change from any node. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
+  /** Names of the stored records of this kind that no cluster key verifies. */
+  unverified(kind: string): readonly string[];
+  /** False while records of this kind may be in a damaged file, or cannot be verified. */
+  isComplete(kind: string): boolean;
+  facts(): RecordFacts;
   /** The endpoint that other nodes call. */
   readonly route: Route;
   stop(): void;
+}
+
+export interface RecordFacts {
+  /** Null: all stored records are verified or outdated. */
+  readonly unverified: { readonly file: string; readonly keys: readonly string[] } | null;
+  /** Null: the disk has all records, with the signatures of the current keys. */
+  readonly unstored: { readonly file: string; readonly reason: string } | null;
 }
 
 export interface RecordStoreOptions {
@@ -34,6 +52,8 @@ export interface RecordStoreOptions {
   /** The first one signs, all are accepted. Empty: a cluster on one machine. */
   readonly keys: readonly Uint8Array[];
   readonly peers: Pick<Peers, 'members' | 'onChange'>;
+  /** The number of nodes that are a majority now. */
+  readonly needed: () => number;
   readonly http: Pick<PeerClient, 'postJson'>;
   readonly nowMs: () => number;
   readonly random: () => number;
@@ -41,6 +61,9 @@ export interface RecordStoreOptions {
   /** Pause between two comparisons with another node. */
   readonly compareMs?: number;
 }
+
+/** How many nodes have stored a change, and which have not. */
+type Spread = Omit<Shortfall, 'needed'>;
 
 const peerPath = '/v1/peer/records';
 const timeoutMs = 3_000;
@@ -50,66 +73,81 @@ const mostBytes = 16 * 1024 * 1024;
 const mostSentBytes = 48 * 1024;
 
 /**
- * Stores the shared records of the cluster (merge.ts) in STORAGE/records.json. A change is sent to all nodes
+ * Holds the shared records of the cluster (merge.ts) and stores them (file.ts). A change is sent to all nodes
  * immediately. Each node also compares its records periodically with a random peer, and immediately with a new member,
  * so that nodes that were offline catch up.
  */
 export function openRecords(options: RecordStoreOptions): RecordStore {
-  const { keys, peers, http, log, nowMs } = options;
-  const file = options.storageDir === null ? null : join(options.storageDir, 'records.json');
-  const records = new Map<string, SharedRecord>();
+  const { storageDir, keys, peers, http, log, nowMs } = options;
+  const files = storageDir === null ? null : openRecordFiles(storageDir, keys, log);
+  const file = join(storageDir ?? '', recordsFileName);
+  const records = new Map(files?.records.map((record) => [record.key, record]));
   const listeners = new Set<() => void>();
-  let digest = '';
-  let writing: Promise<void> = Promise.resolve();
+  const inTurn = pLimit(1);
+  let digest = digestOf();
+  /** Whether the file lacks something that is in memory. */
+  let isAhead = files?.wasStored === false;
+  let writeFailure: string | null = null;
   let stopped = false;
-
-  for (const record of readFile()) records.set(record.key, record);
-  digest = digestOf();
-
-  function readFile(): readonly SharedRecord[] {
-    if (file === null) return [];
-    let text: string;
-    try {
-      text = readFileSync(file, 'utf8');
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') log(`${file}: ${(error as Error).message}`);
-      return [];
-    }
-    try {
-      return recordsOfText(keys, text);
-    } catch (error) {
-      log(`${file}: ${(error as Error).message}; the values come back from the other nodes`);
-      return [];
-    }
-  }
 
   function digestOf(): string {
     const versions = [...records.values()].map(({ key, at, mac }) => `${key} ${at} ${mac}`).sort();
     return hashText(versions.join('\n'));
   }
 
-  /** Writes one version at a time. */
-  function write(): Promise<void> {
-    if (file === null) return Promise.resolve();
-    const next = writing
-      .catch(() => {})
-      .then(() => writeDurably(file, `${JSON.stringify({ version: 1, records: [...records.values()] })}\n`, 0o600));
-    writing = next;
-    return next;
-  }
-
-  /** Returns when the file is written; rejects if it cannot be. */
-  function take(news: readonly SharedRecord[]): Promise<void> {
-    for (const record of news) records.set(record.key, record);
+  function take(news: readonly SharedRecord[]): void {
+    for (const record of newerThan(records, news) ?? []) records.set(record.key, record);
     digest = digestOf();
     for (const listener of [...listeners]) listener();
-    return write();
   }
 
-  async function merge(given: unknown): Promise<void> {
+  /** Resolves when the file has all records, or `writeFailure` is set. */
+  function catchUp(): Promise<void> {
+    return inTurn(async () => {
+      if (!isAhead) return;
+      isAhead = false;
+      try {
+        await files?.write([...records.values()]);
+        writeFailure = null;
+      } catch (error) {
+        isAhead = true;
+        if (writeFailure === null) log(`${file} cannot be written: ${(error as Error).message}`);
+        writeFailure = (error as Error).message;
+      }
+    });
+  }
+
+  /** The records of other nodes take effect even on a full disk, because they may revoke a token. */
+  function merge(given: unknown): Promise<void> {
     const news = newerThan(records, readRecords(keys, given));
-    if (news === null) return;
-    await take(news).catch((error: Error) => log(`${file} cannot be written: ${error.message}`));
+    if (news !== null) {
+      isAhead = true;
+      take(news);
+    }
+    return catchUp();
+  }
+
+  /** An own change takes effect only after it is on the disk. Otherwise it would spread although the request fails. */
+  function store(changes: Changes): Promise<readonly SharedRecord[]> {
+    return inTurn(async () => {
+      const next = new Map(records);
+      try {
+        const made = Object.entries(changes).map(([key, value]) => {
+          const record = newRecord(keys, next, key, value, nowMs());
+          next.set(key, record);
+          return record;
+        });
+        await files?.write([...next.values()]);
+        take(made);
+        return made;
+      } catch (error) {
+        throw new RequestFailure(507, `nothing was changed: ${(error as Error).message}`);
+      }
+    });
+  }
+
+  async function send(addr: string, list: readonly SharedRecord[]): Promise<void> {
+    for (const part of parts(list)) await http.postJson(addr, peerPath, { records: part }, timeoutMs, mostBytes);
   }
 
   /** Exchanges differing records with another node. */
@@ -118,10 +156,29 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
     if (reply?.records === undefined) return;
     await merge(reply.records);
     const theirs = new Map(readRecords(keys, reply.records).map((record) => [record.key, record]));
-    const missing = newerThan(theirs, [...records.values()]);
-    for (const part of parts(missing ?? [])) {
-      await http.postJson(addr, peerPath, { records: part }, timeoutMs, mostBytes);
+    await send(addr, newerThan(theirs, [...records.values()]) ?? []);
+  }
+
+  /** Stores the changes and sends them. `reached` get them even if gossip still considers them dead. */
+  async function spread(changes: Changes, reached: readonly Member[]): Promise<Spread> {
+    const made = await store(changes);
+    const members = peers.members();
+    const asked = members.filter(({ id, liveness }) => liveness !== 'dead' || reached.some((each) => each.id === id));
+    const told = await answersUntil(asked.length, asked, ({ addr }) => send(addr, made));
+    return { count: 1 + told.length, missing: namesOf(members.filter((member) => !told.includes(member))) };
+  }
+
+  async function set(changes: Changes): Promise<readonly string[]> {
+    const [members, needed] = [peers.members(), options.needed()];
+    // The comparison also brings every change that a majority has, so the new records are later than those.
+    const reached = await answersUntil(needed - 1, members, ({ addr }) => compareWith(addr));
+    if (1 + reached.length < needed) {
+      const silent = members.filter((member) => !reached.includes(member));
+      throw minorityFailure({ count: 1 + reached.length, needed, missing: namesOf(silent) });
     }
+    const { count, missing } = await spread(changes, reached);
+    if (count < needed) throw unconfirmedFailure({ count, needed, missing });
+    return missing;
   }
 
   const alive = () => peers.members().filter(({ liveness }) => liveness === 'alive');
@@ -139,13 +196,18 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
   };
   const quiet = peers.onChange(greet);
   greet();
+  void catchUp();
   const timer = setInterval(() => {
     greet();
+    if (isAhead) void catchUp();
     const others = alive();
     const other = others[Math.floor(options.random() * others.length)];
     // Older versions do not have this path. An unreachable node is compared later.
     if (other !== undefined) compareWith(other.addr).catch(() => {});
   }, options.compareMs ?? 30_000).unref();
+
+  const unverified = (kind: string): readonly string[] =>
+    (files?.unverified(records) ?? []).flatMap((key) => (key.startsWith(`${kind}/`) ? key.slice(kind.length + 1) : []));
 
   return {
     get: (key) => records.get(key)?.value ?? null,
@@ -155,24 +217,22 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
         .map(({ key, value }) => [key.slice(kind.length + 1), value] as const);
       return new Map(found.sort(([a], [b]) => (a < b ? -1 : 1)));
     },
-    async set(key, value) {
-      const record = newRecord(keys, records, key, value, nowMs());
-      await take([record]);
-      const told = alive().map(async ({ addr, hostname }) => {
-        try {
-          await http.postJson(addr, peerPath, { records: [record] }, timeoutMs, mostBytes);
-          return [];
-        } catch {
-          return [hostname];
-        }
-      });
-      return (await Promise.all(told)).flat();
-    },
+    set,
+    setWithoutMajority: async (changes) => (await spread(changes, [])).missing,
     version: (kind) => newestOf(records, kind),
     exchange: compareWith,
     onChange(listener) {
       listeners.add(listener);
       return () => void listeners.delete(listener);
+    },
+    unverified,
+    isComplete: (kind) => files?.hasDamaged() !== true && unverified(kind).length === 0,
+    facts() {
+      const inDoubt = files?.unverified(records) ?? [];
+      return {
+        unverified: inDoubt.length === 0 ? null : { file: join(storageDir ?? '', unverifiedFileName), keys: inDoubt },
+        unstored: writeFailure === null ? null : { file, reason: writeFailure },
+      };
     },
     route: {
       method: 'POST',
@@ -182,7 +242,11 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
       async handle({ body }) {
         if (stopped) return problem(503, 'this agent stops');
         const { digest: theirs, records: given } = (body ?? {}) as { digest?: unknown; records?: unknown };
-        if (given !== undefined) await merge(given);
+        if (given !== undefined) {
+          await merge(given);
+          // The sender counts this answer towards its majority.
+          if (writeFailure !== null) return problem(507, `${file} cannot be written: ${writeFailure}`);
+        }
         return json(typeof theirs === 'string' && theirs !== digest ? { records: [...records.values()] } : {});
       },
     },
@@ -192,6 +256,10 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
       clearInterval(timer);
     },
   };
+}
+
+function namesOf(members: readonly Member[]): readonly string[] {
+  return members.map(({ hostname }) => hostname).sort();
 }
 
 /** Splits the records into batches that fit the request size limit. */

@@ -1,8 +1,9 @@
 import { quorum } from '../../cluster/election/quorum.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { Member } from '../../cluster/views.ts';
-import { type HttpReply, json, problem, type Route } from '../../http/route.ts';
+import { failable, type HttpReply, json, problem, type Route } from '../../http/route.ts';
 import { isObject } from '../../verwalter/canonical.ts';
+import { unconfirmedFailure } from '../records/majority.ts';
 import type { RecordStore } from '../records/store.ts';
 import { removedKind } from './follow.ts';
 
@@ -20,7 +21,7 @@ export interface LastWork {
 export type Danger = 'alive' | 'no-majority';
 
 export interface RemovalOptions {
-  readonly records: Pick<RecordStore, 'all' | 'set' | 'exchange'>;
+  readonly records: Pick<RecordStore, 'all' | 'setWithoutMajority' | 'exchange'>;
   readonly cluster: Pick<Cluster, 'self' | 'members' | 'electionView'>;
   readonly lastWork: (node: { readonly id: string; readonly hostname: string }) => LastWork;
   readonly nowMs: () => number;
@@ -54,7 +55,7 @@ export function removalRoutes(options: RemovalOptions): readonly Route[] {
       path: '/v1/forget',
       access: 'admin',
       summary: '{"node": HOSTNAME or id} → removes it, so that it does not count towards the majority',
-      handle({ body }) {
+      handle: failable(async ({ body }) => {
         const { node, undo, accept } = isObject(body) ? body : {};
         if (typeof node !== 'string') return problem(400, 'node: the hostname or the machine id is missing');
         const accepted = Array.isArray(accept) ? accept : [];
@@ -63,7 +64,7 @@ export function removalRoutes(options: RemovalOptions): readonly Route[] {
         );
         last = next.catch(() => {});
         return next;
-      },
+      }),
     },
   ];
 }
@@ -91,14 +92,19 @@ async function remove(options: RemovalOptions, name: string, accepted: readonly 
     });
   }
   const remaining = [cluster.self, ...cluster.members().filter((other) => other.id !== id)].map(({ addr }) => addr);
-  await records.set(`${removedKind}/${id}`, {
-    hostname,
-    at: nowMs(),
-    remaining: Math.max(1, known - 1),
-    addresses: remaining.slice(0, mostAddresses),
+  const missing = await records.setWithoutMajority({
+    [`${removedKind}/${id}`]: {
+      hostname,
+      at: nowMs(),
+      remaining: Math.max(1, known - 1),
+      addresses: remaining.slice(0, mostAddresses),
+    },
   });
   // The removed node is no longer a member, so notify it separately.
-  if (isAlive) await exchange(records, [member]);
+  const knowsItself = isAlive && (await exchange(records, [member])).length === 0;
+  const count = 1 + othersWithout(others, missing) + (knowsItself ? 1 : 0);
+  if (count < needed && !accepted.includes('no-majority' satisfies Danger))
+    throw unconfirmedFailure({ count, needed, missing });
   const after = cluster.electionView();
   return json({
     removed: { id, hostname },
@@ -128,8 +134,15 @@ async function takeBack(options: RemovalOptions, name: string, accepted: readonl
       {},
     );
   }
-  await records.set(`${removedKind}/${id}`, null);
+  const missing = await records.setWithoutMajority({ [`${removedKind}/${id}`]: null });
+  const count = 1 + othersWithout(others, missing);
+  if (count < needed && !accepted.includes('no-majority' satisfies Danger))
+    throw unconfirmedFailure({ count, needed, missing });
   return json({ returned: { id, hostname }, untold });
+}
+
+function othersWithout(others: readonly Member[], missing: readonly string[]): number {
+  return others.filter(({ hostname }) => !missing.includes(hostname)).length;
 }
 
 function find({ cluster, records }: RemovalOptions, name: string): Target | HttpReply {

@@ -1,5 +1,6 @@
 import { chownSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { unverifiedFileName } from '../../agent/records/file.ts';
 import { isObject, parseJson } from '../../verwalter/canonical.ts';
 
 /** Which files of an agent's state folder are saved, and how a restored one continues on this host. */
@@ -49,7 +50,11 @@ export function continueState(folder: string, { former, isSameMachine }: FormerS
   if (peers !== null) put('peers.json', peers, 0o640);
 
   // The agent keeps the last valid version of each value, and knows with which keys they must be signed.
-  const records = [former, folder].flatMap((each) => recordsIn(join(each, 'records.json')));
+  const records = [
+    join(former, unverifiedFileName),
+    join(former, 'records.json'),
+    join(folder, 'records.json'),
+  ].flatMap(recordsIn);
   records.sort((a, b) => a.at - b.at);
   if (records.length > 0) put('records.json', `${JSON.stringify({ version: 1, records })}\n`, 0o600);
 }

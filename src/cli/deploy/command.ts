@@ -48,10 +48,11 @@ export function deployCommand(): Command {
 
 export function secretCommand(): Command {
   const command = new Command('stellwerk secret')
-    .description('Set a secret of an app from standard input, or list its secrets')
+    .description('Set secrets of an app from standard input, or list its secrets')
     .argument('[app]', 'name of the app; optional in its project folder')
     .argument('[name]', 'name of the environment variable, such as API_KEY')
     .option('--remove', 'remove the secret', false)
+    .option('--from <file>', 'set all NAME=VALUE lines of this file; - waits for standard input')
     .action(async (app: string | undefined, name: string | undefined, options: SecretOptions) =>
       (await import('./secret.ts')).secret(app, name, options),
     );
@@ -59,10 +60,13 @@ export function secretCommand(): Command {
     ...sharedNotes,
     text: [
       'The value is encrypted on this machine. One final line break is removed. If the app runs, the change is deployed as a new release of the same images; if that fails, the old value stays.',
+      'Without a name, standard input has NAME=VALUE lines as in a .env file, and all values go into one release. Without input, the secrets are listed.',
+      'Exit code 4 also means that the change is stored, but a majority has not confirmed it or the result of its release is unknown.',
     ],
     examples: [
       ['stellwerk secret shop API_KEY', 'Ask for the value without showing it.'],
       ['openssl rand -hex 32 | stellwerk secret SECRET_KEY', 'Set a random value for the app in this folder.'],
+      ['stellwerk secret < .env', 'Set all values of the file in one release.'],
     ],
   });
 }

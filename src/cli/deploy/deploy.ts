@@ -138,7 +138,7 @@ function unchanged({ app, report }: Session, { release, urls, processes }: AppVi
 function chooseSecrets(
   { app, report }: Session,
   { manifest }: Project,
-  { secrets }: SecretsView,
+  { secrets, unverified = [] }: SecretsView,
   settings: Settings,
 ): { readonly sealed: Release['secrets']; readonly refusal: string | null } {
   const set = Object.keys(secrets).sort();
@@ -157,6 +157,8 @@ function chooseSecrets(
   const missing = names
     .filter((name) => !set.includes(name))
     .map((name) => `the secret ${name} (${origin}) is not set. Set it:  stellwerk secret ${app} ${name}`);
+  if (unverified.length > 0)
+    missing.unshift(`no cluster key verifies the secrets ${unverified.join(', ')}. See:  stellwerk status`);
   return {
     sealed: Object.fromEntries(
       set.filter((name) => names.includes(name)).map((name) => [name, secrets[name]?.sealed ?? '']),

@@ -1,4 +1,3 @@
-import { isUtf8 } from 'node:buffer';
 import { suggestion } from '../../config/suggest.ts';
 import type { SecretsView } from '../../deploy/api.ts';
 import { appNamePattern } from '../../deploy/names.ts';
@@ -9,18 +8,21 @@ import type { Release } from '../../deploy/release.ts';
 import { sealSecret } from '../../lithos/secrets/secret.ts';
 import { AgentUnreachable } from '../../verwalter/commands/client.ts';
 import { appView, patiently } from '../apps/requests.ts';
-import { askPassphrase } from '../backup/passphrase.ts';
-import { accepted, exits, UsageError } from '../operate/connection.ts';
+import { accepted, exits, PartlyDone, UsageError } from '../operate/connection.ts';
 import { timeText } from '../operate/status-text.ts';
+import { readAssignments, readValue } from './secret-input.ts';
 import { send, signerOf } from './send.ts';
 import { inSession, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
 
 export interface SecretOptions extends ReleaseOptions {
   readonly remove: boolean;
+  readonly from?: string;
 }
 
-/** Every node holds the sealed values of all apps in its schedule. */
-const mostBytes = 16 * 1024;
+/** Sealed values by name; null removes a secret. */
+type Changes = ReadonlyMap<string, string | null>;
+
+const mostNamed = 3;
 
 export function secret(first: string | undefined, second: string | undefined, options: SecretOptions): Promise<void> {
   return inSession('secret', options, async (connect) => {
@@ -33,17 +35,37 @@ export function secret(first: string | undefined, second: string | undefined, op
       throw new UsageError('expected [APP] NAME, such as "shop API_KEY"; the value is read from standard input');
     if (app === undefined) throw new UsageError('name the app, or run this command in its project folder');
     if (options.remove && name === undefined) throw new UsageError('--remove needs the name of a secret');
+    if (options.from !== undefined && name !== undefined) throw new UsageError('--from takes the names from its file');
+    // A single word in lower case may be meant as the name of a secret.
+    const hint = namesApp
+      ? `"${app}" was taken as an app. For one secret, run: stellwerk secret ${project?.name ?? 'APP'} ${app}`
+      : 'For one secret, run: stellwerk secret NAME';
+    const several = name === undefined ? await readAssignments(options.from, hint) : null;
     const session = await connect(app, project?.cluster ?? []);
     const known = await secretsOf(session);
-    if (name === undefined) return list(session, known);
     const names = Object.keys(known.secrets);
-    if (options.remove && !names.includes(name))
-      throw new Error(`${app} has no secret ${name}${suggestion(name, names)}`);
-    if (project?.name === app && project.manifest.keys.secrets?.includes(name) === options.remove)
+
+    let changes: Changes;
+    if (name === undefined) {
+      if (several === null) return list(session, known);
+      const isUnknown = names.length === 0 && (await appView(session.cluster, app)) === null;
+      if (isUnknown && project !== null && project.name !== app && options.from === undefined)
+        throw new UsageError(
+          `nothing was set: there is no app ${app}. ${hint}\nFor NAME=VALUE lines of a new app, add: --from -`,
+        );
+      changes = new Map([...several].map(([each, value]) => [each, seal(session, known, value)]));
+    } else if (options.remove) {
+      if (!names.includes(name)) throw new Error(`${app} has no secret ${name}${suggestion(name, names)}`);
+      changes = new Map([[name, null]]);
+    } else changes = new Map([[name, seal(session, known, await readValue(name))]]);
+
+    const listed = project?.name === app ? project.manifest.keys.secrets : null;
+    const amiss = [...changes.keys()].filter((each) => listed?.includes(each) === options.remove).join(', ');
+    if (amiss !== '')
       session.report.warn(
-        `${options.remove ? `Remove ${name} from` : `Add ${name} to`} secrets in stellwerk.yaml before the next deployment.`,
+        `${options.remove ? `Remove ${amiss} from` : `Add ${amiss} to`} secrets in stellwerk.yaml before the next deployment.`,
       );
-    return change(session, name, options.remove ? null : await sealedInput(session, name, known), known);
+    return change(session, changes, known);
   });
 }
 
@@ -58,72 +80,71 @@ function list({ app, report }: Session, { secrets }: SecretsView): number {
   return exits.fine;
 }
 
-async function sealedInput({ app, cluster }: Session, name: string, { publicKey }: SecretsView): Promise<string> {
+function seal({ app, cluster }: Session, { publicKey }: SecretsView, value: string): string {
   if (publicKey === null) throw new Error(`${cluster.targets()[0]} is not set up for apps; run there: stellwerk setup`);
-  const sealed = sealSecret(
-    publicKey,
-    app,
-    process.stdin.isTTY ? await askPassphrase(`${name}: `, false) : await pipedValue(),
-  );
+  const sealed = sealSecret(publicKey, app, value);
   if ('problem' in sealed) throw new Error(sealed.problem);
   return sealed.wire;
 }
 
-async function pipedValue(): Promise<string> {
-  let bytes = Buffer.alloc(0);
-  for await (const chunk of process.stdin) {
-    bytes = Buffer.concat([bytes, chunk as Buffer]);
-    if (bytes.length > mostBytes) throw new UsageError(`a secret has at most ${mostBytes / 1024} KiB`);
-  }
-  if (!isUtf8(bytes) || bytes.includes(0))
-    throw new UsageError('the value is not UTF-8 text; encode it, for example with base64');
-  const value = bytes.toString().replace(/^\ufeff|\r?\n$/g, '');
-  if (value === '') throw new UsageError('standard input is empty; to remove a secret, use --remove');
-  return value;
+async function store({ app, cluster }: Session, changes: Changes, { takesSeveral }: SecretsView): Promise<void> {
+  const bodies =
+    takesSeveral === true && changes.size > 1
+      ? [{ secrets: Object.fromEntries(changes) }]
+      : [...changes].map(([name, sealed]) => ({ name, sealed }));
+  for (const body of bodies)
+    accepted(await patiently(() => cluster.post(`/v1/apps/${app}/secrets`, body, { timeoutMs: 30_000 })));
 }
 
-/** `sealed` is null for a removal. */
-async function change(session: Session, name: string, sealed: string | null, known: SecretsView): Promise<number> {
+/** Puts back the values of `known`, except those that somebody else has changed meanwhile. */
+async function restore(session: Session, changes: Changes, known: SecretsView): Promise<void> {
+  const now = await secretsOf(session);
+  const sealedIn = ({ secrets }: SecretsView, name: string): string | null => secrets[name]?.sealed ?? null;
+  const own = [...changes].filter(([name, sealed]) => sealedIn(now, name) === sealed);
+  await store(session, new Map(own.map(([name]) => [name, sealedIn(known, name)])), now);
+}
+
+async function change(session: Session, changes: Changes, known: SecretsView): Promise<number> {
   const { app, cluster, report } = session;
-  const store = async (value: string | null): Promise<unknown> =>
-    accepted(
-      await patiently(() => cluster.post(`/v1/apps/${app}/secrets`, { name, sealed: value }, { timeoutMs: 30_000 })),
-    );
+  const names = [...changes.keys()];
+  const isRemoval = [...changes.values()].includes(null);
   const view = await appView(cluster, app);
   // A release that is based on the serving one would cancel that update.
   if (view?.updates[0]?.outcome === 'running')
     throw new Error(`r${view.updates[0].release} of ${app} is being deployed; try again when that has ended`);
   const old = view?.release && !view.removing ? await storedRelease(session, view.release) : null;
-  if (view === null || old === null || (sealed === null && !Object.hasOwn(old.secrets, name))) {
-    await store(sealed);
-    const text =
-      sealed === null ? `${name} of ${app} is removed.` : `${name} is set. The first release of ${app} gets it.`;
+  if (view === null || old === null || (isRemoval && !names.some((name) => Object.hasOwn(old.secrets, name)))) {
+    await store(session, changes, known);
+    const [verb, pronoun] = names.length > 1 ? ['are', 'them'] : ['is', 'it'];
+    const text = isRemoval
+      ? `${names[0]} of ${app} is removed.`
+      : `${names.join(', ')} ${verb} set. The first release of ${app} gets ${pronoun}.`;
     report.print({ kind: 'result', app, release: null, outcome: 'stored' }, [text]);
     return exits.fine;
   }
   const sign = signerOf(session);
-  const { [name]: _, ...others } = old.secrets;
-  const note = `secret ${name}${sealed === null ? ' removed' : ''}`;
-  const release: Release = {
-    ...old,
-    by: cluster.user,
-    note,
-    secrets: sealed === null ? others : { ...others, [name]: sealed },
-  };
+  // The note is part of the schedule, so a long list of names is left out.
+  const subject =
+    names.length > mostNamed ? `${names.length} secrets` : `secret${names.length > 1 ? 's' : ''} ${names.join(', ')}`;
+  const note = `${subject}${isRemoval ? ' removed' : ''}`;
+  const secrets = [...new Map([...Object.entries(old.secrets), ...changes])].flatMap(([name, sealed]) =>
+    sealed === null ? [] : [[name, sealed] as const],
+  );
+  const release: Release = { ...old, by: cluster.user, note, secrets: Object.fromEntries(secrets) };
   const packed = packRelease(release);
   const number = Math.max(...view.releases.map((each) => each.number)) + 1;
   report.print({ kind: 'release', app, release: number }, [`${app} r${number}   r${view.release} with ${note}`]);
   await send(session, sign, packed, []);
-  // Stored first, so that the next deployment has the value even if this command is interrupted.
-  await store(sealed);
-  const restore = async (): Promise<void> => {
-    const isOwn = ((await secretsOf(session)).secrets[name]?.sealed ?? null) === sealed;
-    if (isOwn) await store(known.secrets[name]?.sealed ?? null);
+  // Stored first, so that the next deployment has the values even if this command is interrupted.
+  await store(session, changes, known);
+  const leftStored = ({ message }: Error): never => {
+    throw new PartlyDone(`${message}\nThe change of the ${subject} is stored, so the next deployment has it.`);
   };
-  const code = await start(session, release, packed.id).catch(async (error: unknown) => {
-    if (!(error instanceof AgentUnreachable)) await restore();
+  const code = await start(session, release, packed.id).catch(async (error: Error) => {
+    if (error instanceof AgentUnreachable) leftStored(error);
+    await restore(session, changes, known).catch(() => leftStored(error));
     throw error;
   });
-  if (code === exits.notFine) await restore();
+  if (code === exits.notFine) await restore(session, changes, known).catch(leftStored);
   return code;
 }

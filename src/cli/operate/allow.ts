@@ -53,9 +53,10 @@ export function allowCommand(): Command {
     ],
     exitStatus: [
       ['0', 'done'],
-      ['1', 'refused'],
+      ['1', 'refused, also if the host does not reach a majority; nothing was changed'],
       ['2', 'wrong options'],
       ['3', 'no agent answered'],
+      ['4', 'stored on some hosts, but a majority has not confirmed it'],
     ],
     examples: [
       ['stellwerk allow anna --role admin', 'Let anna administrate the cluster.'],

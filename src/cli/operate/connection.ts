@@ -19,6 +19,9 @@ export const localAgent = '127.0.0.1:8379';
 /** Wrong arguments, or a mistake in stellwerk.yaml. */
 export class UsageError extends Error {}
 
+/** The command has changed something, but could not complete. */
+export class PartlyDone extends Error {}
+
 export interface ConnectionOptions {
   readonly to: string;
   readonly tokenFile?: string;
@@ -63,12 +66,14 @@ export async function attempt(name: string, run: () => Promise<number>, program 
   } catch (error) {
     process.stderr.write(`${program} ${name}: ${(error as Error).message}\n`);
     if (error instanceof UsageError) process.exitCode = exits.usage;
+    else if (error instanceof PartlyDone) process.exitCode = exits.partly;
     else process.exitCode = error instanceof AgentUnreachable ? exits.unreachable : exits.notFine;
   }
 }
 
 /** The value of a successful reply. Throws the error of any other. */
 export function accepted(reply: ClientReply): unknown {
-  if (reply.status !== 200) throw new Error(errorOf(reply));
-  return reply.value;
+  if (reply.status === 200) return reply.value;
+  const isUnconfirmed = (reply.value as { readonly unconfirmed?: unknown } | null)?.unconfirmed === true;
+  throw new (isUnconfirmed ? PartlyDone : Error)(errorOf(reply));
 }

@@ -5,7 +5,9 @@ import type { CertificateView } from '../api.ts';
 /** The shared records of the cluster. */
 export interface Records {
   all(kind: string): ReadonlyMap<string, Json>;
-  set(key: string, value: Json): Promise<unknown>;
+  set(changes: Readonly<Record<string, Json>>): Promise<unknown>;
+  setWithoutMajority(changes: Readonly<Record<string, Json>>): Promise<unknown>;
+  isComplete(kind: string): boolean;
   onChange(listener: () => void): () => void;
 }
 
@@ -35,12 +37,17 @@ export function readCatalog(records: Records): Catalog {
   return { acme: byDomain('acme'), own: byDomain('own') };
 }
 
+/** False: records that this host cannot use now may name further files. */
+export function isCatalogComplete(records: Records): boolean {
+  return Object.values(kinds).every((kind) => records.isComplete(kind));
+}
+
 export function withIssued(domain: string, issued: Issued, before: Entry | undefined): Entry {
   return { domain, issued, ...(before?.issued === undefined ? {} : { previous: before.issued.digest }) };
 }
 
 export async function setOwn(records: Records, domain: string, entry: Entry | null): Promise<void> {
-  await records.set(`${kinds.own}/${hashText(domain)}`, entry);
+  await records.set({ [`${kinds.own}/${hashText(domain)}`]: entry });
 }
 
 /** Only the leader calls this. When all numbers are taken, it replaces the entry of a domain that is not in use. */
@@ -51,7 +58,8 @@ export async function setOrdered(records: Records, entry: Entry, inUse: readonly
     Array.from({ length: mostOrdered }, (_, index) => String(index)).find((number) => !entries.has(number)) ??
     [...entries].find(([, { domain }]) => !inUse.includes(domain))?.[0];
   if (name === undefined) throw new Error(`a cluster can order certificates for at most ${mostOrdered} domains`);
-  await records.set(`${kinds.acme}/${name}`, entry);
+  // An issued certificate must not be lost, because the authority limits how often it can be ordered.
+  await records.setWithoutMajority({ [`${kinds.acme}/${name}`]: entry });
 }
 
 function entriesOf(records: Records, source: Source): ReadonlyMap<string, Entry> {

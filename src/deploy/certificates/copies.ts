@@ -3,8 +3,11 @@ import type { Catalog } from './catalog.ts';
 import type { KeyFiles } from './key-files.ts';
 
 export interface Copies {
-  /** Fetches and removes files. Returns the milliseconds until it should be called again; null: after a change. */
-  update(catalog: Catalog): Promise<number | null>;
+  /**
+   * Fetches files, and removes those that a complete catalog does not name. Returns the milliseconds until it should be
+   * called again; null: after a change.
+   */
+  update(catalog: Catalog, isComplete: boolean): Promise<number | null>;
   /** No other host has provided the file for a minute. */
   isLost(digest: string | undefined): boolean;
 }
@@ -20,10 +23,10 @@ export function copiesIn(files: KeyFiles, nowMs: () => number): Copies {
 
   return {
     isLost,
-    async update({ own, acme }) {
+    async update({ own, acme }, isComplete) {
       const entries = [...own.values(), ...acme.values()];
       const named = entries.flatMap(({ issued, previous, order }) => [issued?.digest, previous, order?.key]);
-      const isClean = files.keepOnly(named.filter((digest) => digest !== undefined));
+      const isClean = !isComplete || files.keepOnly(named.filter((digest) => digest !== undefined));
       const missing = new Map<string, number>();
       for (const digest of entries.flatMap(({ issued }) => issued?.digest ?? [])) {
         if (!(await files.fetch(digest))) missing.set(digest, missingSince.get(digest) ?? nowMs());

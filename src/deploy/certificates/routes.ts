@@ -1,4 +1,4 @@
-import { type HttpReply, json, problem, type Route } from '../../http/route.ts';
+import { failable, type HttpReply, json, problem, type Route } from '../../http/route.ts';
 import { isObject } from '../../verwalter/canonical.ts';
 import type { CertificateView } from '../api.ts';
 import { isDomain } from '../router/names.ts';
@@ -31,7 +31,7 @@ export function certificateRoutes(options: RouteOptions): readonly Route[] {
       path,
       access: 'admin',
       summary: 'adds or removes a certificate of your own',
-      handle: ({ body }) => change(body, options),
+      handle: failable(({ body }) => change(body, options)),
     },
   ];
 }

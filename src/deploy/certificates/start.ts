@@ -6,7 +6,7 @@ import type { CertificateView } from '../api.ts';
 import { repeater } from '../repeater.ts';
 import { type Account, accountOf } from './account.ts';
 import { whyNotOrdered } from './authority.ts';
-import { type Records, readCatalog } from './catalog.ts';
+import { isCatalogComplete, type Records, readCatalog } from './catalog.ts';
 import { copiesIn } from './copies.ts';
 import { type Choice, choose, lifeLeft, type TlsSite, viewOf, warningOf } from './decide.ts';
 import { fileNameOf, type KeyFileOptions, keyFiles } from './key-files.ts';
@@ -73,7 +73,7 @@ export function startCertificates(options: CertificateOptions, isRouterUp: () =>
   async function follow(): Promise<number | null> {
     for (let seen = -1; seen !== changes; await sleep(gatherMs, undefined, { ref: false })) seen = changes;
     if (isStopped || settings() === null) return null;
-    const pauseMs = await copies.update(catalog);
+    const pauseMs = await copies.update(catalog, isCatalogComplete(records));
     const before = served;
     served = available();
     if (!isDeepStrictEqual(before, served)) options.rerender();

@@ -19,7 +19,16 @@ export function agentAt(port: number, ports: readonly number[], isLeader: () => 
   const askStatus = (): Promise<never> => Promise.reject(new Error('not listening'));
   const connector = peerConnector({ mode: 'required', key: clusterKey, nodes, members, askStatus, log });
   const http = peerHttp({ keys, connector });
-  const records = openRecords({ storageDir: null, keys, peers, http, log, nowMs: Date.now, random: Math.random });
+  const records = openRecords({
+    storageDir: null,
+    keys,
+    peers,
+    needed: () => 1,
+    http,
+    log,
+    nowMs: Date.now,
+    random: Math.random,
+  });
   return {
     keys,
     peers,

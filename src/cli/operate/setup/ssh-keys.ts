@@ -2,7 +2,9 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readKeys } from '../../../agent/identity.ts';
 import { grantsKind } from '../../../agent/people.ts';
-import { recordsOfText, type SharedRecord } from '../../../agent/records/merge.ts';
+import { recordsFileName } from '../../../agent/records/file.ts';
+import type { SharedRecord } from '../../../agent/records/merge.ts';
+import { entriesOfText, sortOut } from '../../../agent/records/stored.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { publicKeyLine } from '../../../deploy/setup/keys.ts';
 import { isValidName, receiveKeyName } from '../../../http/token.ts';
@@ -15,9 +17,9 @@ import { localAddr, readAgentConfig } from './agent-config.ts';
  */
 export function printSshKeys(): void {
   const { options } = readAgentConfig();
-  const file = join(options.storageDir, 'records.json');
+  const file = join(options.storageDir, recordsFileName);
   if (options.clusterKeyFile === undefined || options.tokenFile === undefined || !existsSync(file)) return;
-  const records = recordsOfText(readKeys(options.clusterKeyFile), readTextFile(file));
+  const { records } = sortOut(readKeys(options.clusterKeyFile), entriesOfText(readTextFile(file)));
   const keyFile = join(dirname(options.tokenFile), receiveKeyName);
   process.stdout.write(
     authorizedKeys(records, `/usr/bin/stellwerk receive --to '${localAddr(options)}' --key-file '${keyFile}'`),
