@@ -324,7 +324,7 @@ describe('replacing', () => {
 
   it('runs the check without a network and without write access', async () => {
     const node = new LocalPlacer(
-      `check: [sh, -c, 'chmod 777 @{path}/file; touch new; cut -s -d: -f1 /proc/net/dev | grep -E "lo|eth|en"; exit 3']`,
+      `check: [sh, -c, 'exec 2>&1; chmod 777 @{path}/file; touch new; cut -s -d: -f1 /proc/net/dev | grep -E "lo|eth|en"; exit 3']`,
     );
     await expect(node.push(node.tree({ file: '' }), '/s/a')).rejects.toThrow(
       /exit code 3: chmod.*Read-only.*touch.*Read-only file system \| +lo$/,
