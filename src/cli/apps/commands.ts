@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
-import { attempt, exits } from '../operate/connection.ts';
+import { attempt, exits, unconfirmedExit } from '../operate/connection.ts';
 import { plainText } from '../operate/status-text.ts';
 import { countsOf, releaseNumber, releasePattern } from './arguments.ts';
 import { installCertificate, listCertificates, removeCertificate } from './certificate.ts';
@@ -192,7 +192,7 @@ export function certificateCommand(): Command {
     text: [
       'Changes need the role admin. HOST:PORT is not encrypted, so send a key through ssh:// or on a host itself.',
     ],
-    exitStatus: exitStatus('done'),
+    exitStatus: exitStatus('done', unconfirmedExit),
     examples: [['stellwerk certificate shop.example.com chain.pem key.pem', 'Install or replace a certificate.']],
   });
 }

@@ -2,7 +2,15 @@ import { Command } from 'commander';
 import type { AlertsAnswer } from '../../agent/alerts/api.ts';
 import type { Silence } from '../../agent/alerts/silence.ts';
 import { withNotes } from '../../base/command-notes.ts';
-import { accepted, attempt, type ConnectionOptions, connect, exits, withConnection } from './connection.ts';
+import {
+  accepted,
+  attempt,
+  type ConnectionOptions,
+  connect,
+  exits,
+  unconfirmedExit,
+  withConnection,
+} from './connection.ts';
 import { duration } from './duration-option.ts';
 import { plain, timeText } from './status-text.ts';
 
@@ -48,7 +56,7 @@ export function silenceCommand(): Command {
     });
   return withNotes(withConnection(command), {
     text: ['A silenced alert stays in the list of problems. If it still fires when the silence ends, it is sent then.'],
-    exitStatus,
+    exitStatus: [...exitStatus, ['4', unconfirmedExit]],
     examples: [
       ['stellwerk silence disk-full --host db1 --for 2d', 'Wait for a larger disk.'],
       ['stellwerk silence --host web2 --reason "kernel update"', 'Send nothing about web2 for an hour.'],

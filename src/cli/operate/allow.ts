@@ -5,7 +5,15 @@ import { hostIdentity } from '../../deploy/setup/keys.ts';
 import { type TokenRole, tokenRoles } from '../../http/token.ts';
 import type { AgentClient } from '../../verwalter/commands/client.ts';
 import { signGrant } from '../sync/grant.ts';
-import { accepted, attempt, type ConnectionOptions, connect, exits, withConnection } from './connection.ts';
+import {
+  accepted,
+  attempt,
+  type ConnectionOptions,
+  connect,
+  exits,
+  unconfirmedExit,
+  withConnection,
+} from './connection.ts';
 
 interface AllowOptions extends ConnectionOptions {
   readonly role?: TokenRole;
@@ -56,7 +64,7 @@ export function allowCommand(): Command {
       ['1', 'refused, also if the host does not reach a majority; nothing was changed'],
       ['2', 'wrong options'],
       ['3', 'no agent answered'],
-      ['4', 'stored on some hosts, but a majority has not confirmed it'],
+      ['4', unconfirmedExit],
     ],
     examples: [
       ['stellwerk allow anna --role admin', 'Let anna administrate the cluster.'],

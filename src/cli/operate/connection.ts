@@ -14,6 +14,9 @@ import {
 /** Exit codes of the commands that ask an agent. */
 export const exits = { fine: 0, notFine: 1, usage: 2, unreachable: 3, partly: 4 } as const;
 
+/** The help text for `exits.partly` of a command that changes shared records. */
+export const unconfirmedExit = 'the change is stored, but a majority of the hosts has not confirmed it';
+
 export const localAgent = '127.0.0.1:8379';
 
 /** Wrong arguments, or a mistake in stellwerk.yaml. */

@@ -26,7 +26,7 @@ export function drainCommand(): Command {
       ['0', 'no container except the router is left on the node'],
       ['1', 'the agent refused it'],
       ['3', 'no agent answered'],
-      ['4', 'the node gets no more work, but containers are still there'],
+      ['4', 'the node gets no more work, but containers are still there, or a majority has not confirmed it'],
     ],
     examples: [['stellwerk drain web2 --reason "kernel update"', 'Empty web2 before it is restarted.']],
   });
@@ -43,7 +43,7 @@ export function undrainCommand(): Command {
       ['0', 'done'],
       ['1', 'the agent refused it'],
       ['3', 'no agent answered'],
-      ['4', 'the node gets work, but an instance of an app is not ready there'],
+      ['4', 'the node gets work, but an instance of an app is not ready there, or a majority has not confirmed it'],
     ],
   });
 }

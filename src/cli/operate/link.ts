@@ -58,7 +58,7 @@ export function linkCommand(): Command {
       ['1', 'the agent refused the request'],
       ['2', 'wrong options'],
       ['3', 'no agent answered'],
-      ['4', 'the settings are stored, but --join has reached no data centre yet'],
+      ['4', 'the settings are stored, but a majority has not confirmed them, or --join has reached no data centre yet'],
     ],
     examples: [
       ['stellwerk link fra', 'Name this data centre, and print the key and the command for the others.'],
