@@ -3,7 +3,8 @@ import type { Socket } from 'node:net';
 import { parseShallowJson } from '../base/shallow-json.ts';
 import type { ConfigProblem } from '../config/problem.ts';
 import type { CheckVerdicts, DoorTable } from './doors/api.ts';
-import type { RestartAnswer, TreeStatus, VolumeSizes } from './status.ts';
+import type { RestartAnswer, TreeStatus, VolumeCopies, VolumeSizes } from './status.ts';
+import type { VolumeClaim } from './volume-identity.ts';
 
 export interface ReloadAnswer {
   /** Instances that were started, stopped or replaced. */
@@ -27,6 +28,9 @@ export interface TreeClient {
   putChecks(verdicts: CheckVerdicts): Promise<void>;
   /** Returns the last measurement, and starts another if that is a minute old. */
   volumes(): Promise<VolumeSizes>;
+  /** Reads the folders and records of all volumes. Only trees with `checksVolumes` can. */
+  copies(): Promise<VolumeCopies>;
+  claimVolume(sandbox: string, volume: string, claim: VolumeClaim): Promise<void>;
   /** Rejects while the sandbox has containers, and unless it has `allow-remove-volumes`. */
   removeVolumes(sandbox: string): Promise<void>;
   /** Requests that all containers and the tree stop. Does not wait. */
@@ -99,6 +103,8 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
     putDoors: async (table) => void (await ask('PUT', '/v1/doors', table)),
     putChecks: async (verdicts) => void (await ask('PUT', '/v1/checks', verdicts)),
     volumes: async () => (await ask('GET', '/v1/volumes')) as VolumeSizes,
+    copies: async () => (await ask('GET', '/v1/copies')) as VolumeCopies,
+    claimVolume: async (sandbox, volume, claim) => void (await ask('PUT', `/v1/volumes/${sandbox}/${volume}`, claim)),
     removeVolumes: async (sandbox) => void (await ask('DELETE', `/v1/volumes/${sandbox}`)),
     shutdown: async () => {
       await ask('POST', '/v1/shutdown');

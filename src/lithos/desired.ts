@@ -1,6 +1,7 @@
 import type { NumberRange } from '../config/ids.ts';
 import type { ConfigProblem } from '../config/problem.ts';
 import type { TreeSocket } from './plan.ts';
+import type { VolumeIdentity } from './volume-record.ts';
 
 /** The cgroup limits of an instance. Null means no limit. */
 export interface InstanceLimits {
@@ -80,6 +81,15 @@ export interface NetworkWish {
   readonly resolvConf: string;
 }
 
+/** A folder in `volumes-dir` that an instance mounts, whole or in part. */
+export interface OwnVolume {
+  readonly path: string;
+  /** The instance does not start while another one has the folder. */
+  readonly isExclusive: boolean;
+  /** Null: any folder will do, and a missing one is created. */
+  readonly expected: VolumeIdentity | null;
+}
+
 /** One container that is to run. */
 export interface DesiredInstance {
   /** `SANDBOX/PROCESS.N`, N from 0. */
@@ -113,6 +123,7 @@ export interface DesiredInstance {
   /** Folder name below the tree's cgroup: `SANDBOX:PROCESS.N.scope`. */
   readonly cgroupLeaf: string;
   readonly network?: NetworkWish;
+  readonly volumes?: readonly OwnVolume[];
   /** Present for a Job: the file that prevents a second start. */
   readonly jobRecord?: string;
 }

@@ -7,6 +7,7 @@ import { BadRequest } from './bad-request.ts';
 import type { CheckVerdicts, DoorTable } from './doors/api.ts';
 import { parseDoorTable, parseVerdicts } from './doors/requests.ts';
 import type { ExecRefusal } from './exec.ts';
+import { parseClaim, type VolumeClaim } from './volume-identity.ts';
 
 export interface SocketHandlers {
   status(): unknown;
@@ -15,6 +16,8 @@ export interface SocketHandlers {
   putDoors(table: DoorTable): void;
   putChecks(verdicts: CheckVerdicts): void;
   volumes(): unknown;
+  copies(): unknown;
+  claimVolume(name: string, claim: VolumeClaim): void;
   removeVolumes(sandbox: string): void;
   shutdown(): unknown;
   /** Null: there is no such instance. */
@@ -41,7 +44,7 @@ export function serveSocket(path: string, controlUsers: readonly number[], handl
     const handler = methods[asked.method ?? ''];
     if (handler === undefined) return answer(405, { error: `${asked.method} is not one of ${Object.keys(methods)}` });
     bodyOf(asked)
-      .then((body) => answer(200, handler(body) ?? {}))
+      .then(async (body) => answer(200, (await handler(body)) ?? {}))
       .catch((error: Error) => answer(error instanceof BadRequest ? error.status : 500, { error: error.message }));
   });
   server.on('upgrade', (asked: IncomingMessage, socket: Socket, head: Buffer) => {
@@ -97,7 +100,11 @@ function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
     '/v1/doors': { PUT: (body) => handlers.putDoors(parseDoorTable(jsonOf(body))) },
     '/v1/checks': { PUT: (body) => handlers.putChecks(parseVerdicts(jsonOf(body))) },
     '/v1/volumes': { GET: handlers.volumes },
-    '/v1/volumes/NAME': { DELETE: () => handlers.removeVolumes(name) },
+    '/v1/volumes/NAME': {
+      PUT: (body) => handlers.claimVolume(name, parseClaim(jsonOf(body))),
+      DELETE: () => handlers.removeVolumes(name),
+    },
+    '/v1/copies': { GET: handlers.copies },
   };
   return routes[name === '' ? route : `${route}NAME`];
 }

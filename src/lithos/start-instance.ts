@@ -8,6 +8,8 @@ import { type LogPlace, logWords, makeLogFolder } from './instance-log.ts';
 import type { Listeners } from './listeners.ts';
 import { prepareInstance } from './prepare.ts';
 import { stateDirOf, writeInstance } from './state-dirs.ts';
+import { identityProblem, noteUse } from './volume-identity.ts';
+import { inspectVolume } from './volume-record.ts';
 
 /** The host resources used to prepare an instance. */
 export interface StartPlace {
@@ -31,6 +33,11 @@ export function readyInstance(
   /** In the door network. */
   address: string | null = null,
 ): { readonly plan: string; readonly fds: readonly number[] } | { readonly message: string } {
+  const { volumes = [] } = instance;
+  for (const { path, expected } of volumes) {
+    const message = expected && identityProblem(path, inspectVolume(path), expected);
+    if (message !== null) return { message };
+  }
   const dir = stateDirOf(stateDir, instance.name);
   const secrets = join(dir, 'secrets');
   const sealed = instance.secrets === null ? [] : ['secrets-file', secrets];
@@ -44,6 +51,7 @@ export function readyInstance(
   const plan = writeInstance(dir, instance, folders, [...sealed, ...words, ...logWords(logs, instance.name)]);
   const refused = prepareInstance(withAddress(instance, address));
   if (refused !== null) return refused;
+  for (const { path } of volumes) noteUse(path, Date.now());
   const opened = listeners.open(instance.sockets);
   if ('message' in opened) return opened;
   if (instance.secrets !== null) {

@@ -67,6 +67,11 @@ export function normalExitCodesOf(words: readonly string[]): readonly number[] {
   return planValues(words, 'normal-exit-code').map(Number);
 }
 
+/** The folders of the host that a plan mounts for writing: `bind SOURCE TARGET rw`. */
+function writableSources(words: readonly string[]): readonly string[] {
+  return words.flatMap((word, index) => (word === 'bind' && words[index + 3] === 'rw' ? [words[index + 1] ?? ''] : []));
+}
+
 /** The contents of the state dir: running knots, and names without a running knot. */
 export interface Found {
   readonly knots: readonly FoundKnot[];
@@ -100,7 +105,7 @@ export function findKnots(stateDir: string): Found {
 }
 
 /** A knot is alive if the process with its pid has the start time recorded in its status. */
-export function findKnot(stateDir: string, name: string): Pick<FoundKnot, 'knot' | 'status'> | null {
+export function findKnot(stateDir: string, name: string): Pick<FoundKnot, 'knot' | 'status' | 'holds'> | null {
   const dir = stateDirOf(stateDir, name);
   const status = readStatus(dir);
   if (status === null || status.phase === 'ended' || startTimeOf(status.knotPid) !== status.knotStartTime) return null;
@@ -108,6 +113,7 @@ export function findKnot(stateDir: string, name: string): Pick<FoundKnot, 'knot'
   const killTimeoutMs = Number(planValues(words, 'kill-timeout-ms')[0] ?? usualKillTimeoutMs);
   return {
     status,
+    holds: writableSources(words),
     knot: {
       pid: status.knotPid,
       instanceJson: readIfThere(join(dir, 'instance.json')) ?? '',

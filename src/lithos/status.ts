@@ -1,5 +1,6 @@
 import type { ConfigProblem } from '../config/problem.ts';
 import type { DoorsStatus, InstanceNetwork } from './doors/api.ts';
+import type { VolumeCopy } from './volume-record.ts';
 
 /** GET /v1/status of tree.sock: what a tree supervises. */
 export interface TreeStatus {
@@ -19,10 +20,15 @@ export interface TreeStatus {
   readonly patterns?: readonly string[];
   /** Why processes cannot be started, by `SANDBOX/PROCESS`. They have no container unless they were valid before. */
   readonly refused?: Readonly<Record<string, string>>;
+  /** It knows the identities of volumes. Older trees omit the field. */
+  readonly checksVolumes?: true;
 }
 
 /** GET /v1/volumes of tree.sock: bytes on disk by sandbox and volume. */
 export type VolumeSizes = Readonly<Record<string, Readonly<Record<string, number>>>>;
+
+/** GET /v1/copies of tree.sock: what the host has, by sandbox and name of the folder. */
+export type VolumeCopies = Readonly<Record<string, Readonly<Record<string, VolumeCopy>>>>;
 
 /** POST /v1/restart/NAME of tree.sock. */
 export interface RestartAnswer {
@@ -58,6 +64,8 @@ export interface ContainerStatus {
   /** What the program printed last before it failed. */
   readonly lastOutput?: readonly string[];
   readonly nextStartAtMs: number | null;
+  /** The container that still has one of its volumes. */
+  readonly waitsFor?: string | undefined;
   /** Empty if the container keeps running only because its config is unreadable. */
   readonly image: string;
   /** Number of OOM kills in the running container. */

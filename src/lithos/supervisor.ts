@@ -46,14 +46,18 @@ import {
   type Kill,
   type RestartAnswer,
   type TreeStatus,
+  type VolumeCopies,
   type VolumeSizes,
 } from './status.ts';
 import { stillFailing } from './supervise/failing.ts';
+import { blockerOf, holderOf } from './supervise/holders.ts';
 import { isRefused, keptInstances } from './supervise/keep.ts';
 import { type Effect, type Event, type Instance, initialState, type State } from './supervise/state.ts';
 import { knotGraceMs, nextDeadlineMs, step } from './supervise/step.ts';
 import type { TreeLog } from './tree-log.ts';
-import { removeVolumes, volumeMeter } from './volumes.ts';
+import { isSuperseded, noteUse, type VolumeClaim } from './volume-identity.ts';
+import { volumeMeter } from './volume-sizes.ts';
+import { claimNamedVolume, removeVolumes, volumeCopies, volumesDirs } from './volumes.ts';
 
 export interface SupervisorOptions {
   readonly master: MasterConfig;
@@ -77,7 +81,10 @@ export interface Supervisor extends Pick<DoorNetwork, 'putDoors' | 'putChecks'> 
   config(): unknown;
   /** With `only`, the other sandboxes stay as they were loaded. */
   reload(only?: string): ReloadAnswer;
-  volumes(): VolumeSizes;
+  volumes(): Promise<VolumeSizes>;
+  copies(): VolumeCopies;
+  /** `name` is `SANDBOX/VOLUME`. */
+  claimVolume(name: string, claim: VolumeClaim): void;
   removeVolumes(sandbox: string): void;
   /** Stops an instance so that it restarts. Returns null if it does not exist or could not be started again. */
   restart(name: string, by: string): RestartAnswer | null;
@@ -186,6 +193,9 @@ export function supervisor(options: SupervisorOptions): Supervisor {
         return;
       case 'record-job':
         recordJob(effect.record, effect.end);
+        return;
+      case 'released':
+        for (const path of effect.paths) noteUse(path, nowMs());
         return;
       case 'kill':
         knots.get(effect.name)?.signal('SIGKILL');
@@ -494,6 +504,11 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       log.warn(`config log: ${error instanceof Error ? error.message : String(error)}`);
     }
     dispatch({ kind: 'configured', desired, endedJobs: endedJobs(), nowMs: nowMs() });
+    // A host can return after its volume has continued elsewhere, under the same name.
+    for (const { name, phase, desired: wanted } of [...state.instances.values()]) {
+      if (phase === 'running' && wanted?.volumes?.some(isSuperseded))
+        dispatch({ kind: 'restart', name, nowMs: nowMs() });
+    }
     for (const each of state.instances.values()) {
       if (each.desired === null && each.stopSentAtMs !== null) dropDefinition(dirOf(each.name));
     }
@@ -531,6 +546,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     lastEnd: instance.lastEnd,
     ...failingOf(instance),
     nextStartAtMs: instance.nextStartAtMs,
+    waitsFor: blockerOf(state, instance) ?? undefined,
     image: instance.desired?.image ?? '',
     oomKills: instance.oomKills,
     configRefused: kept.has(instance.name),
@@ -545,12 +561,12 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     reopenLogs,
     putDoors: network.putDoors,
     putChecks: network.putChecks,
-    volumes: () =>
-      measureVolumes(
-        new Map(
-          configs.sandboxes.flatMap(({ name, config }) => (config?.volumesDir ? [[name, config.volumesDir]] : [])),
-        ),
-      ),
+    volumes: () => measureVolumes(volumesDirs(configs)),
+    copies: () => volumeCopies(volumesDirs(configs)),
+    claimVolume(name, claim) {
+      const text = claimNamedVolume(master, name, claim, { holderOf: (path) => holderOf(state, path), nowMs: nowMs() });
+      if (text !== null) log.info(text);
+    },
     removeVolumes(sandbox) {
       // Commands have only a state dir, and a refused process starts as soon as its image arrives.
       const names = [
@@ -588,6 +604,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       sockets: listeners.addresses(),
       patterns: [...configs.patterns.keys()],
       refused: refusalTexts(configs),
+      checksVolumes: true,
       ...network.status(),
     }),
     config: () => ({ master, ...desired }),

@@ -1,28 +1,97 @@
 // The folders in `volumes-dir` of sandboxes.
 import { randomUUID } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, realpathSync, renameSync } from 'node:fs';
-import { lstat, readdir, rm } from 'node:fs/promises';
+import { type Dirent, existsSync, readdirSync, readFileSync, realpathSync, renameSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import type { LoadedConfig } from '../config/load.ts';
 import { formatProblem } from '../config/problem.ts';
 import { BadRequest } from './bad-request.ts';
 import { mountsBelow } from './clean/unused.ts';
 import { sandboxNamePattern } from './config/common.ts';
 import { releaseIdRange } from './config/id-range.ts';
+import type { LoadedConfigs } from './config/load-desired.ts';
 import type { MasterConfig } from './config/master-config.ts';
-import { loadSandbox } from './config/sandbox.ts';
-import type { VolumeSizes } from './status.ts';
+import { exampleName } from './config/pattern.ts';
+import { loadSandbox, type SandboxConfig } from './config/sandbox.ts';
+import type { VolumeCopies } from './status.ts';
+import { type ClaimContext, claimVolume, type VolumeClaim } from './volume-identity.ts';
+import { inspectVolume, volumeOfRecord } from './volume-record.ts';
 
 const removedPrefix = '.removed-volumes.';
-const measureEveryMs = 60_000;
+
+function entriesOf(dir: string): readonly Dirent[] {
+  try {
+    return readdirSync(dir, { withFileTypes: true });
+  } catch {
+    return [];
+  }
+}
+
+function isVolumeFolder(entry: Dirent): boolean {
+  return entry.isDirectory() && entry.name !== 'lost+found';
+}
+
+export function folderNames(dir: string): readonly string[] {
+  return entriesOf(dir).flatMap((entry) => (isVolumeFolder(entry) ? [entry.name] : []));
+}
+
+/** `volumes-dir` by sandbox. It includes the sandboxes of patterns that have left volumes here, but no processes. */
+export function volumesDirs({ patterns, sandboxes }: LoadedConfigs): ReadonlyMap<string, string> {
+  const dirs = new Map<string, string>();
+  for (const [pattern, { volumesDir }] of patterns) {
+    const parts = volumesDir?.split('/') ?? [];
+    const at = parts.lastIndexOf(exampleName);
+    for (const { name } of at < 0 ? [] : entriesOf(parts.slice(0, at).join('/'))) {
+      if (sandboxNamePattern.test(pattern + name)) dirs.set(pattern + name, parts.with(at, name).join('/'));
+    }
+  }
+  for (const { name, config } of sandboxes) if (config?.volumesDir) dirs.set(name, config.volumesDir);
+  return dirs;
+}
+
+export function volumeCopies(dirs: ReadonlyMap<string, string>): VolumeCopies {
+  return Object.fromEntries(
+    [...dirs].flatMap(([sandbox, dir]) => {
+      const names = entriesOf(dir).flatMap((each) =>
+        isVolumeFolder(each) ? each.name : (volumeOfRecord(each.name) ?? []),
+      );
+      const copies = [...new Set(names)].sort().flatMap((name) => {
+        const copy = inspectVolume(join(dir, name));
+        return copy === null ? [] : [[name, copy] as const];
+      });
+      return copies.length === 0 ? [] : [[sandbox, Object.fromEntries(copies)] as const];
+    }),
+  );
+}
+
+function sandboxNamed({ sandboxesDir }: MasterConfig, sandbox: string): LoadedConfig<SandboxConfig> {
+  if (!sandboxNamePattern.test(sandbox)) throw new BadRequest(`${sandbox} is not the name of a sandbox`);
+  const loaded = loadSandbox(join(sandboxesDir, `${sandbox}.yaml`));
+  if (loaded.kind === 'refused') throw new BadRequest(loaded.problems.map(formatProblem).join('; '));
+  return loaded;
+}
+
+/** `name` is `SANDBOX/VOLUME`. */
+export function claimNamedVolume(
+  master: MasterConfig,
+  name: string,
+  claim: VolumeClaim,
+  { holderOf, nowMs }: { readonly holderOf: (path: string) => ClaimContext['holder']; readonly nowMs: number },
+): string | null {
+  const [, sandbox = '', volume] = /^([^/]*)\/(\w[\w.-]*)$/.exec(name) ?? [];
+  if (volume === undefined) throw new BadRequest(`expected SANDBOX/VOLUME, not ${name}`);
+  const { file, value } = sandboxNamed(master, sandbox);
+  if (value.volumesDir === null) throw new BadRequest(`${file} has no volumes-dir`);
+  const path = join(value.volumesDir, volume);
+  return claimVolume(path, claim, { holder: holderOf(path), maySetAside: value.allowRemoveVolumes, nowMs });
+}
 
 /**
  * Throws if the volumes must stay. Otherwise their names are free on return, and the promise tells when the files are
  * gone. The caller has checked that the sandbox has no processes.
  */
-export function removeVolumes({ sandboxesDir }: MasterConfig, sandbox: string): Promise<unknown> {
-  if (!sandboxNamePattern.test(sandbox)) throw new BadRequest(`${sandbox} is not the name of a sandbox`);
-  const loaded = loadSandbox(join(sandboxesDir, `${sandbox}.yaml`));
-  if (loaded.kind === 'refused') throw new BadRequest(loaded.problems.map(formatProblem).join('; '));
+export function removeVolumes(master: MasterConfig, sandbox: string): Promise<unknown> {
+  const loaded = sandboxNamed(master, sandbox);
   const { volumesDir, allowRemoveVolumes, writablePaths } = loaded.value;
   if (volumesDir === null || !allowRemoveVolumes) {
     throw new BadRequest(`${loaded.file} does not allow it (volumes-dir, allow-remove-volumes: true)`);
@@ -37,38 +106,4 @@ export function removeVolumes({ sandboxesDir }: MasterConfig, sandbox: string): 
   // Includes what an interrupted removal has left.
   const removed = existsSync(parent) ? readdirSync(parent).filter((name) => name.startsWith(removedPrefix)) : [];
   return Promise.all(removed.map((name) => rm(join(parent, name), { recursive: true, force: true })));
-}
-
-/** Containers change the files meanwhile, so whatever cannot be read counts as empty. */
-async function bytesOf(path: string): Promise<number> {
-  const stats = await lstat(path).catch(() => null);
-  const inside = stats?.isDirectory() ? await entrySizes(path) : [];
-  return inside.reduce((sum, [, bytes]) => sum + bytes, (stats?.blocks ?? 0) * 512);
-}
-
-async function entrySizes(dir: string): Promise<readonly (readonly [name: string, bytes: number])[]> {
-  const sizes: [string, number][] = [];
-  for (const name of await readdir(dir).catch(() => [])) sizes.push([name, await bytesOf(join(dir, name))]);
-  return sizes;
-}
-
-/** The returned function takes `volumes-dir` by sandbox. It answers at once and measures in the background. */
-export function volumeMeter(): (dirs: ReadonlyMap<string, string>) => VolumeSizes {
-  const known = new Map<string, { sizes: VolumeSizes[string]; dueMs: number }>();
-  return (dirs) => {
-    for (const sandbox of known.keys()) if (!dirs.has(sandbox)) known.delete(sandbox);
-    for (const [sandbox, dir] of dirs) {
-      const entry = known.get(sandbox) ?? { sizes: {}, dueMs: 0 };
-      if (!existsSync(dir)) known.delete(sandbox);
-      else if (performance.now() >= entry.dueMs) {
-        known.set(sandbox, entry);
-        entry.dueMs = Number.POSITIVE_INFINITY;
-        void entrySizes(dir).then((sizes) => {
-          entry.sizes = Object.fromEntries(sizes);
-          entry.dueMs = performance.now() + measureEveryMs;
-        });
-      }
-    }
-    return Object.fromEntries([...known].map(([sandbox, { sizes }]) => [sandbox, sizes]));
-  };
 }

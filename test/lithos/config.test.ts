@@ -41,7 +41,7 @@ describe('the keys of the configuration files', () => {
       names(`${specified.master} control-users limits-required stdio-log-size stdio-log-files`),
     );
     const forApps =
-      'allow-environ allow-remove-volumes door-network id-ranges modify-images pids-limit records-dir require-memory-limit volumes-dir';
+      'allow-environ allow-remove-volumes door-network exclusive-volumes id-ranges modify-images pids-limit records-dir require-memory-limit volumes-dir';
     expect(Object.keys(sandboxFields.fields).sort()).toEqual(
       names(
         `${specified.sandbox} ${forApps} executable-paths seccomp seccomp-allow capabilities idmapped-image idmapped-paths io-max
@@ -49,7 +49,7 @@ describe('the keys of the configuration files', () => {
       ),
     );
     expect(Object.keys(processSchema.fields).sort()).toEqual(
-      names(`${specified.process} environ secret-environ door reaches`),
+      names(`${specified.process} environ secret-environ door reaches volumes`),
     );
     expect(Object.keys(containerSchema.fields).sort()).toEqual(
       names(`${specified.container} stop-signal memory-high cpu-limit pids-limit io-weight restart-timeout-max`),
@@ -302,6 +302,7 @@ describe('a process', () => {
       secretEnviron: new Map(),
       door: null,
       reaches: [],
+      volumes: new Map(),
     } as const;
     const json = instanceJson(
       {

@@ -84,7 +84,7 @@ function play(...events: readonly Event[]): { state: State; effects: readonly Ef
 
 const acts = (effects: readonly Effect[]): readonly string[] =>
   effects.flatMap((effect) => {
-    if (effect.kind === 'say' || effect.kind === 'record-job') return [];
+    if (effect.kind === 'say' || effect.kind === 'record-job' || effect.kind === 'released') return [];
     return [`${effect.kind} ${effect.kind === 'start' ? effect.instance.name : effect.name}`];
   });
 
@@ -111,6 +111,7 @@ const found = (definition = 'a', part: Partial<KnotStatus> = {}): Event => ({
       process: 'web',
       instance: 0,
       knot: knot(100, definition),
+      holds: [],
       status: knotStatus(part),
     },
   ],
@@ -419,6 +420,7 @@ describe('with random events', () => {
           return;
         case 'kill':
         case 'record-job':
+        case 'released':
         case 'say':
           return;
         default:

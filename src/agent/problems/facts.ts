@@ -54,6 +54,7 @@ export type ContainerFacts = Pick<
   | 'restarts'
   | 'lastEnd'
   | 'nextStartAtMs'
+  | 'waitsFor'
   | 'failing'
   | 'lastOutput'
 >;

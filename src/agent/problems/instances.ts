@@ -99,7 +99,10 @@ function missing(name: string, all: readonly ContainerFacts[], nowMs: number): r
       sandbox: first.sandbox,
       instance: first.name,
       afterMs: startMs,
-      advice: 'Read the log of the tree: master.log in the default-log-dir of lithos.',
+      advice:
+        first.waitsFor === undefined
+          ? 'Read the log of the tree: master.log in the default-log-dir of lithos.'
+          : `It starts when ${first.waitsFor} has ended, which still has its volume.`,
     },
   ];
 }

@@ -11,6 +11,7 @@ import { findImage, readInImage } from './image.ts';
 import type { MasterConfig } from './master-config.ts';
 import { type MountPlan, planMounts } from './mounts.ts';
 import { noAddress, planNetworkFiles } from './network-files.ts';
+import { ownVolumes } from './own-volumes.ts';
 import { networkWish, permissionProblems } from './permissions.ts';
 import { planPorts } from './ports.ts';
 import { imageNameProblem, instanceJson, type ProcessConfig } from './process.ts';
@@ -307,6 +308,7 @@ function planInstance(
       },
       cgroupLeaf: `${sandboxName}:${leaf}.scope`,
       ...networkWish(context),
+      ...ownVolumes(sandboxName, sandbox.value, process, mounts.mounts),
       ...(process.kind === 'Job' && recordsDir !== null ? { jobRecord: join(recordsDir, 'jobs', name) } : {}),
     },
   };

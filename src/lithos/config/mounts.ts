@@ -6,6 +6,7 @@ import type { ConfigProblem } from '../../config/problem.ts';
 import { type Mounted, type Resolved, resolveInView, type View } from '../../config/view.ts';
 import type { Mount } from '../../native/container.ts';
 import type { Preparation } from '../desired.ts';
+import { volumeOfRecord } from '../volume-record.ts';
 import type { ContainerConfig, Volume } from './container.ts';
 import { type Identity, outside } from './identity.ts';
 import { type SandboxConfig, volumesPath } from './sandbox.ts';
@@ -215,6 +216,7 @@ function hostSource(
 /** A folder in `volumes-dir`. Its first start creates it for the user of the container. */
 function ownVolume(context: MountContext, base: string, rest: string): Source | { readonly problem: string } {
   if (rest.length < 2) return { problem: `expected ${volumesPath}/NAME` };
+  if (volumeOfRecord(rest.slice(1)) !== null) return { problem: `${rest.slice(1)} is the record of a volume` };
   const source = join(base, rest);
   const { uid: user, gid: group } = context.identity;
   const folder = folderPreparation(context, { mode: 0o700, user, group }, base, source, false);

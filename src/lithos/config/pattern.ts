@@ -14,11 +14,13 @@ export function definingFile(file: string): string {
 }
 
 const placeholder = '@{name}';
+/** Replaces the placeholder when a pattern itself is loaded. */
+export const exampleName = 'example';
 
 /** Names contain nothing that is syntax in YAML or in a path. A pattern is checked with a name of the same length. */
 export function fillName(bytes: Uint8Array, sandbox: string): Uint8Array {
   const pattern = patternOf(sandbox);
   if (pattern === null) return bytes;
-  const name = sandbox.slice(pattern.length) || 'example';
+  const name = sandbox.slice(pattern.length) || exampleName;
   return Buffer.from(Buffer.from(bytes).toString('latin1').replaceAll(placeholder, name), 'latin1');
 }

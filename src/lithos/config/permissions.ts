@@ -31,6 +31,7 @@ export function permissionProblems(context: Entry, container: LoadedContainer): 
     ['secret-environ', process.secretEnviron.size > 0, secretsPrivateKey !== null, 'secrets-private-key'],
     ['door', process.door !== null, doorNetwork !== null, 'door-network'],
     ['reaches', process.reaches.length > 0, doorNetwork !== null, 'door-network'],
+    ['volumes', process.volumes.size > 0, sandbox.value.volumesDir !== null, 'volumes-dir'],
     ['kind', process.kind === 'Job', recordsDir !== null, 'records-dir'],
   ] as const) {
     if (isUsed && !isAllowed) refuse(key, `needs ${needed} in ${sandbox.file}`);

@@ -18,6 +18,7 @@ import {
 import { makeProblem, parseYaml, type YamlSource } from '../../config/yaml-source.ts';
 import { doorPorts } from '../doors/api.ts';
 import { parseNetwork } from '../doors/networks.ts';
+import { volumeIdPattern } from '../volume-record.ts';
 import { configName, ipAddress, namePattern } from './common.ts';
 import { duration, environmentName, secretsSchema } from './container.ts';
 
@@ -31,6 +32,11 @@ const door = record('a door', {
   // Null: the port on which the program listens.
   target: optional(nullable(integer({ min: 1, max: 65_535 }, 'a port')), null),
   drain: optional(duration, 30_000),
+});
+
+const volumeIdentity = record('the identity of a volume', {
+  id: required(matching(volumeIdPattern, 'up to 64 letters, digits, _ and -')),
+  generation: required(integer({ min: 1, max: Number.MAX_SAFE_INTEGER })),
 });
 
 const reached = scalar('an IPv4 network as 10.0.3.0/24, or a door as SANDBOX/NAME', (value) =>
@@ -51,6 +57,7 @@ export const processSchema = record('process config', {
   'secret-environ': optional(secretsSchema, new Map<string, readonly string[]>()),
   door: optional(nullable(door), null),
   reaches: optional(list(reached), []),
+  volumes: optional(mapping(text, volumeIdentity), new Map<string, ValueOf<typeof volumeIdentity>>()),
 });
 
 export type ProcessConfig = ValueOf<typeof processSchema>;

@@ -131,6 +131,8 @@ export const sandboxFields = record('sandbox config', {
   'id-ranges': optional(nullable(rangesOfIds), null),
   'volumes-dir': optional(nullable(plainAbsolutePath), null),
   'allow-remove-volumes': optional(boolean, false),
+  // Null: only in the sandboxes of apps, whose files may be older than this key.
+  'exclusive-volumes': optional(nullable(boolean), null),
   // Whether a missing /etc/hosts or /etc/resolv.conf may be created in an image.
   'modify-images': optional(boolean, true),
   // Default and maximum for containers.

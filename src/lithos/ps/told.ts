@@ -21,6 +21,8 @@ export interface ToldContainer {
   /** The container runs with its last valid definition. */
   readonly configRefused: boolean;
   readonly nextStartAtMs: number | null;
+  /** The container that still has one of its volumes. */
+  readonly waitsFor?: string;
   /** How the previous run ended. Null during the first run. */
   readonly lastEnd: string | null;
 }
@@ -74,6 +76,7 @@ function containerOf(fields: Fields): ToldContainer | null {
     oomKills: numberOf(fields.oomKills) ?? 0,
     configRefused: fields.configRefused === true,
     nextStartAtMs: numberOf(fields.nextStartAtMs),
+    ...(typeof fields.waitsFor === 'string' ? { waitsFor: fields.waitsFor } : {}),
     lastEnd: isFields(fields.lastEnd) ? describeEnd(fields.lastEnd) : null,
   };
 }

@@ -93,7 +93,8 @@ function rowText({ instance, seen, told }: Row, nowMs: number, paint: Paint): st
   if (program !== undefined) parts.push(...programParts(program, paint));
   else if (seen !== null) parts.push(paint('bad', '<failing>'), `knot ${seen.knotPid}`);
   if (told === null) return parts.join('  ');
-  if (told.phase === 'waiting') {
+  if (told.waitsFor !== undefined) parts.push(paint('warning', `waits for the volume of ${told.waitsFor}`));
+  else if (told.phase === 'waiting') {
     const inMs = told.nextStartAtMs === null ? null : told.nextStartAtMs - nowMs;
     parts.push(paint('warning', inMs === null ? 'waiting' : `starts in ${formatDuration(inMs)}`));
   } else if (told.phase !== 'running' || seen === null) parts.push(paint('warning', told.phase));

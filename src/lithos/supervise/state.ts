@@ -23,6 +23,8 @@ export interface Instance {
   readonly desired: DesiredInstance | null;
   readonly phase: ContainerPhase;
   readonly knot: LiveKnot | null;
+  /** Folders of the host in which it may write, from the request for its start until its knot has ended. */
+  readonly holds: readonly string[];
   /** The program; null until the knot has reported it. */
   readonly program: { readonly pid: number; readonly startTime: number; readonly startedAtMs: number } | null;
   /** When the stop signal was sent, or at the latest will be after draining. It is sent once. */
@@ -89,6 +91,7 @@ export interface FoundKnot {
   readonly process: string;
   readonly instance: number;
   readonly knot: LiveKnot;
+  readonly holds: Instance['holds'];
   readonly status: KnotStatus;
 }
 
@@ -130,6 +133,8 @@ export type Effect =
   | { readonly kind: 'kill'; readonly name: string }
   /** The instance will not run again. Remove its state dir and cgroup. */
   | { readonly kind: 'forget'; readonly name: string }
+  /** A container that had these folders has ended. */
+  | { readonly kind: 'released'; readonly paths: readonly string[] }
   | { readonly kind: 'record-job'; readonly record: string; readonly end: ContainerEnd }
   | { readonly kind: 'say'; readonly level: 'info' | 'warn' | 'error'; readonly text: string };
 

@@ -2,6 +2,7 @@ import type { DesiredInstance } from '../desired.ts';
 import type { KnotStatus } from '../knot-status.ts';
 import type { ContainerEnd } from '../status.ts';
 import { failedAgain } from './failing.ts';
+import { blockerOf } from './holders.ts';
 import { isRefused } from './keep.ts';
 import {
   type Counts,
@@ -27,6 +28,7 @@ const sigterm = 15;
  * - Two starts of a name are at least its restart-timeout apart.
  * - A knot that runs the desired definition gets no signal.
  * - A Job is started at most once.
+ * - An instance does not start while another one has one of its exclusive volumes.
  */
 export function step(state: State, event: Event): Step {
   switch (event.kind) {
@@ -62,9 +64,8 @@ export function nextDeadlineMs(state: State): number | null {
   const deadlines = [...state.instances.values()].flatMap((instance) => {
     const kill = killAtMs(instance);
     if (kill !== null) return [kill];
-    return instance.phase === 'waiting' && instance.nextStartAtMs !== null && !state.stopping
-      ? [instance.nextStartAtMs]
-      : [];
+    const start = startAtMs(state, instance);
+    return start === null ? [] : [start];
   });
   return deadlines.length === 0 ? null : Math.min(...deadlines);
 }
@@ -132,7 +133,7 @@ function programOf(status: KnotStatus): Instance['program'] {
 function found(state: State, knots: readonly FoundKnot[], nowMs: number): Step {
   let next = state;
   const effects: Effect[] = [];
-  for (const { name, sandbox, process, instance, knot, status } of knots) {
+  for (const { name, sandbox, process, instance, knot, holds, status } of knots) {
     const known = state.instances.get(name);
     const before = known ?? state.remembered.get(name);
     const adopted: Instance = {
@@ -143,6 +144,7 @@ function found(state: State, knots: readonly FoundKnot[], nowMs: number): Step {
       desired: known?.desired ?? null,
       phase: status.phase === 'running' ? 'running' : status.phase === 'stopping' ? 'stopping' : 'starting',
       knot,
+      holds,
       program: programOf(status),
       stopSentAtMs: null,
       killSent: false,
@@ -212,6 +214,7 @@ function newInstance(wanted: DesiredInstance, before: Remembered | undefined, no
     desired: wanted,
     phase: 'waiting',
     knot: null,
+    holds: [],
     program: null,
     stopSentAtMs: null,
     killSent: false,
@@ -325,7 +328,11 @@ function ended(state: State, name: string, status: KnotStatus | null, nowMs: num
   const failing = failed ? failedAgain(instance.failing, end.atMs, runMs(instance, end.atMs)) : null;
   const after = afterEnd(counted, { ...instance, lastEnd: end, failing }, nowMs);
   const text = `${name}: ${describeEnd(end, status)}`;
-  return { ...after, effects: [{ kind: 'say', level: failed ? 'error' : 'info', text }, ...after.effects] };
+  const released: readonly Effect[] = instance.holds.length === 0 ? [] : [{ kind: 'released', paths: instance.holds }];
+  return {
+    ...after,
+    effects: [{ kind: 'say', level: failed ? 'error' : 'info', text }, ...released, ...after.effects],
+  };
 }
 
 function runMs({ program, lastStartMs }: Instance, endMs: number): number {
@@ -359,6 +366,7 @@ function afterEnd(state: State, instance: Instance, nowMs: number): Step {
   const idle: Instance = {
     ...instance,
     knot: null,
+    holds: [],
     program: null,
     stopSentAtMs: null,
     killSent: false,
@@ -396,6 +404,12 @@ function killAtMs({ knot, stopSentAtMs, killSent }: Instance): number | null {
   return knot === null || stopSentAtMs === null || killSent ? null : stopSentAtMs + knot.killTimeoutMs + knotGraceMs;
 }
 
+/** Null: no start is planned, or it depends on the end of another instance. */
+function startAtMs(state: State, instance: Instance): number | null {
+  const mayStart = instance.phase === 'waiting' && !state.stopping && blockerOf(state, instance) === null;
+  return mayStart ? instance.nextStartAtMs : null;
+}
+
 function due(state: State, nowMs: number): Step {
   let next = state;
   const effects: Effect[] = [];
@@ -408,13 +422,14 @@ function due(state: State, nowMs: number): Step {
         { kind: 'kill', name: instance.name },
       );
     }
-    const { desired, nextStartAtMs } = instance;
-    const starts = instance.phase === 'waiting' && nextStartAtMs !== null && nextStartAtMs <= nowMs;
-    if (!starts || desired === null || state.stopping) continue;
+    const { desired } = instance;
+    const start = startAtMs(next, instance);
+    if (start === null || start > nowMs || desired === null) continue;
     next = count(next, instance, { started: 1 });
     next = put(next, {
       ...instance,
       phase: 'starting',
+      holds: desired.volumes?.map(({ path }) => path) ?? [],
       lastStartMs: nowMs,
       nextStartAtMs: null,
       restarts: instance.lastStartMs === null ? 0 : instance.restarts + 1,
