@@ -155,6 +155,7 @@ export class ModelCluster {
       problem: undefined,
       applied: { doors: serial, roles: serial, routes: serial },
       instances: Object.fromEntries([...running].map(([instance, image]) => [instance, this.behave(image, instance)])),
+      volumes: undefined,
       requests: Object.fromEntries(
         apps.flatMap((app) => {
           const [update] = app.updates;

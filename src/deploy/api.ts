@@ -7,7 +7,8 @@ export type AppAction = { readonly by?: string } & (
       readonly action: 'deploy' /** An ID of /releases/APP, or the number of a kept release. */;
       readonly release: string | number;
     }
-  | { readonly action: 'rollback'; readonly to?: number }
+  /** `careful`: refuse it if it leaves a volume unused. */
+  | { readonly action: 'rollback'; readonly to?: number; readonly careful?: boolean }
   | { readonly action: 'scale'; readonly process: string; readonly instances: number }
   | { readonly action: 'restart'; readonly process?: string }
   | { readonly action: 'pause'; readonly message?: string }
@@ -16,9 +17,22 @@ export type AppAction = { readonly by?: string } & (
   /** Starts the `shell` of a release. It ends unless `keep-run` arrives at least every two minutes. */
   | { readonly action: 'run'; readonly release?: number }
   | { readonly action: 'keep-run' | 'end-run'; readonly container: string }
-  /** Ties the volumes of a process to another host. No data is copied. */
-  | { readonly action: 'move'; readonly process: string; readonly host: string }
+  | MoveAction
+  /** Makes the hosts read their volumes again. The next `move` waits for that. */
+  | { readonly action: 'survey' }
 );
+
+/** Ties the volumes of a process to a host. No data is copied. */
+export interface MoveAction {
+  readonly action: 'move';
+  /** A process, or a volume. */
+  readonly process: string;
+  readonly host: string;
+  /** Accepts an outdated copy, or starts with an empty volume. */
+  readonly data?: 'copy' | 'empty';
+  /** Refuses to start with an empty volume while a living host has the data. */
+  readonly careful?: boolean;
+}
 
 /** Buttons of the role `hosts`. */
 export type HostsAction =
@@ -28,7 +42,7 @@ export type HostsAction =
 
 export type ActionAnswer =
   /** `retry`: the leader lacks something that is on its way, such as the release. */
-  | { readonly error: string; readonly retry?: boolean }
+  | { readonly error: string; readonly retry?: boolean; readonly unused?: readonly string[] }
   | {
       /** Views with at least this revision include the action. */
       readonly revision: number;
@@ -40,6 +54,8 @@ export type ActionAnswer =
       readonly host?: string;
       /** For the user. */
       readonly note?: string;
+      /** A sentence for each volume that the release leaves unused. */
+      readonly unused?: readonly string[];
     };
 
 /** GET /v1/apps. Every node answers from the schedule that it holds. */
@@ -48,6 +64,19 @@ export interface AppsView {
   readonly apps: readonly AppView[];
   /** The hosts for apps that run version 0.2.0; all of them while the leader does. That version omits the field. */
   readonly outdated?: readonly string[];
+  /** Also those of removed apps. Version 0.2.0 omits it. */
+  readonly idleVolumes?: readonly IdleVolumeView[];
+}
+
+/** A folder with data that no process uses. */
+export interface IdleVolumeView {
+  readonly app: string;
+  /** Of the folder. */
+  readonly name: string;
+  readonly host: string;
+  /** A later release can use an `unused` volume again. An `old-copy` has been replaced by another folder. */
+  readonly kind: 'unused' | 'old-copy';
+  readonly bytes: number | null;
 }
 
 /** GET /v1/apps/APP. 404 after a removal is complete. */
@@ -71,6 +100,8 @@ export interface AppView {
   readonly releases: readonly ReleaseView[];
   /** The last three, newest first. */
   readonly updates: readonly UpdateView[];
+  /** Version 0.2.0 omits it. */
+  readonly idleVolumes?: readonly IdleVolumeView[];
   /** Complete sentences. */
   readonly warnings: readonly string[];
 }
@@ -88,6 +119,8 @@ export interface ProcessView {
   readonly instances: readonly InstanceView[];
   /** If an instance has no place: the reason of each host. */
   readonly unplaced: Readonly<Record<string, string>> | null;
+  /** It waits for a lost volume. The warnings of the app say why. */
+  readonly lacksVolume?: true;
 }
 
 export interface InstanceView {
@@ -161,6 +194,8 @@ export interface PlanAnswer {
     readonly hosts: Readonly<Record<string, number>>;
   })[];
   readonly warnings: readonly string[];
+  /** Those of the warnings that are about volumes which the release leaves unused. */
+  readonly unused?: readonly string[];
 }
 
 /** GET /v1/apps/APP/secrets, also before the first release. POST takes `{name, sealed}`; null removes the secret. */

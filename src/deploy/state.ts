@@ -1,4 +1,5 @@
 // What the Lua module stellwerk/apps stores in the schedule, as far as agents read it.
+import type { VolumeIdentity } from '../lithos/volume-record.ts';
 import { isObject, type JsonObject } from '../verwalter/canonical.ts';
 import type { AppView, JobView, UpdateView } from './api.ts';
 import { sandboxOf } from './names.ts';
@@ -9,7 +10,12 @@ type Table<T> = Readonly<Record<string, T>>;
 export interface AppsState {
   readonly apps: Table<AppState>;
   /** The hosts that are set up for apps. `router` is the HTTP port. */
-  readonly hosts: Table<{ readonly address: string; readonly router?: number; readonly level?: number }>;
+  readonly hosts: Table<{
+    readonly id?: string;
+    readonly address: string;
+    readonly router?: number;
+    readonly level?: number;
+  }>;
   readonly domain?: string;
   /** Increases when the scheduler needs to know that the hosts have applied a schedule. */
   readonly serial: number;
@@ -38,6 +44,18 @@ export interface AppState {
   readonly scaled: Table<{ readonly by: string; readonly manifest?: number }>;
   /** The host of each volume. */
   readonly volumes: Table<string>;
+  /** By the name of the volume. Absent until a leader newer than version 0.2.0 has run a round. */
+  readonly identities?: Table<VolumeState>;
+}
+
+/** `Identity` in apps/volumes.lua describes the fields. */
+export interface VolumeState extends VolumeIdentity {
+  readonly host: string;
+  readonly host_id?: string;
+  readonly claim?: 'create' | 'adopt' | 'keep' | 'empty';
+  readonly lost?: 'missing' | 'copy' | 'outdated' | 'other' | 'newer';
+  readonly rival?: string;
+  readonly away?: true;
 }
 
 export interface KeptRelease {
@@ -79,6 +97,8 @@ export interface InstanceState {
   readonly lost?: number;
   readonly leaving?: { readonly part: 'doors' | 'routes'; readonly since: number };
   readonly stopping?: object;
+  /** It starts when its host has confirmed its volumes. */
+  readonly held?: true;
 }
 
 export interface ProcessState {
@@ -108,6 +128,19 @@ export function appsOf(state: AppsState | null): readonly AppState[] {
 
 export function specOf(app: AppState, release: number | undefined): Release | undefined {
   return app.specs[`r${release}`];
+}
+
+/** A leader of version 0.2.0 moves and deletes volumes without updating their identities. */
+export function identityOf(app: AppState, volume: string): VolumeState | undefined {
+  const identity = app.identities?.[volume];
+  return identity?.host === app.volumes[volume] ? identity : undefined;
+}
+
+export function volumesOf(
+  app: AppState,
+  { process, release }: Pick<InstanceState, 'process' | 'release'>,
+): readonly string[] {
+  return specOf(app, release)?.processes[process]?.volumes ?? [];
 }
 
 export function containerName(app: string, lithosProcess: string): string {

@@ -9,6 +9,7 @@ import {
   type KeptRelease,
   specOf,
 } from './state.ts';
+import { lostVolumes } from './volume-view.ts';
 
 /** What the state does not contain, because it changes too often. */
 export interface AppDetails {
@@ -100,6 +101,7 @@ function instanceViews(app: AppState, belongs: (instance: InstanceState) => bool
 }
 
 function processViews(app: AppState, { volumeBytes }: AppDetails): readonly ProcessView[] {
+  const lost = lostVolumes(app);
   return Object.entries(app.processes).map(([name, { release, wanted, unplaced = null }]) => {
     const { memory = 0, cpu = 0, volumes = [] } = specOf(app, release)?.processes[name] ?? {};
     const instances = instanceViews(app, ({ process, kind }) => process === name && !kind);
@@ -118,6 +120,7 @@ function processViews(app: AppState, { volumeBytes }: AppDetails): readonly Proc
       }),
       instances,
       unplaced,
+      ...(lost.some(({ process }) => process === name) && { lacksVolume: true }),
     };
   });
 }
@@ -145,19 +148,9 @@ export interface AppWarning {
 }
 
 export function appWarnings(app: AppState): readonly AppWarning[] {
-  const lost = Object.values(app.instances).flatMap(({ lost, process, release, host }): readonly AppWarning[] => {
-    const volume = specOf(app, release)?.processes[process]?.volumes[0];
-    if (!lost || volume === undefined) return [];
-    const subject = `${app.name}/${process}`;
-    const advice = `If that host does not return, restore the volume on another one and run: stellwerk move ${subject} HOST`;
-    return [
-      {
-        kind: 'volume-lost',
-        subject,
-        text: `${subject} waits for ${host}, which is lost and has its volume "${volume}". ${advice}`,
-      },
-    ];
-  });
+  const lost = lostVolumes(app).map(
+    ({ process, text }): AppWarning => ({ kind: 'volume-lost', subject: `${app.name}/${process}`, text }),
+  );
   const jobs = Object.entries(app.jobs).flatMap(([name, { failures = 0, last, unplaced }]): readonly AppWarning[] => {
     if (failures < 2 && unplaced === undefined) return [];
     const subject = `${app.name}/${name}`;

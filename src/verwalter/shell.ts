@@ -10,6 +10,7 @@ import type { ScheduleStamp } from './ports.ts';
 import { defaultRecordKeep } from './recording/record-keep.ts';
 import { planRoles } from './render/plan.ts';
 import { type Renderer, startRenderer } from './render/renderer.ts';
+import { nameInSchedule } from './render/variables.ts';
 import { counted, noCounts } from './round/counts.ts';
 import { type CollectedMetrics, metricsCollector } from './round/metrics.ts';
 import { queries, queryLimits } from './round/query.ts';
@@ -99,6 +100,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
   const renderer: Renderer = startRenderer({
     warn: log,
     hostname: peers.self.hostname,
+    id: peers.self.id,
     version: options.version,
     configDir,
     storageDir,
@@ -356,7 +358,8 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
     async rolesData() {
       const schedule = state.lastKnown;
       const told = schedule === null ? null : await queriesOf.renderRoles(schedule, '', schedule.data);
-      const plans = schedule === null ? [] : planRoles(schedule.data, peers.self.hostname, [], told);
+      const plans =
+        schedule === null ? [] : planRoles(schedule.data, nameInSchedule(schedule.data, peers.self), [], told);
       const rendered = plans.flatMap((plan) => ('error' in plan ? [] : [[plan.role, plan.variables] as const]));
       const names = new Set([...plans.map((plan) => plan.role), ...(told?.kept ?? [])]);
       return { to_render: Object.fromEntries(rendered), all_roles: [...names].sort() };

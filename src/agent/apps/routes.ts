@@ -7,6 +7,7 @@ import { type AppState, type AppsState, appsOf, specOf } from '../../deploy/stat
 import { parsePeriod } from '../../deploy/usage/period.ts';
 import { measureUsage } from '../../deploy/usage/usage.ts';
 import { type AppDetails, appView } from '../../deploy/view.ts';
+import { idleVolumes } from '../../deploy/volume-view.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
 import { isObject, type Json, type JsonObject } from '../../verwalter/canonical.ts';
@@ -24,14 +25,19 @@ export interface AppRoutesOptions {
 }
 
 export function appRoutes(options: AppRoutesOptions): readonly Route[] {
-  async function viewOf(state: AppsState, app: AppState): Promise<AppView> {
+  async function hostDetails(state: AppsState) {
     const notes = await options.notes(state);
-    return appView(state, app, {
+    return { notes, idle: idleVolumes(state, notes) };
+  }
+
+  function viewOf(state: AppsState, app: AppState, { notes, idle }: Awaited<ReturnType<typeof hostDetails>>): AppView {
+    const view = appView(state, app, {
       certificates: options.certificates,
       httpsPort: options.settings()?.router?.https ?? 443,
       volumeBytes: (host, volume) => notes.get(host)?.volumes[sandboxOf(app.name)]?.[volume] ?? null,
       warnings: refusalWarnings(state, app.name, notes.values()),
     });
+    return { ...view, idleVolumes: idle.filter((volume) => volume.app === app.name) };
   }
 
   function ofApp(
@@ -49,11 +55,13 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
   return [
     reading('/v1/apps', 'all apps with their releases, instances and jobs', async () => {
       const state = options.state();
-      const apps = state === null ? [] : await Promise.all(appsOf(state).map((app) => viewOf(state, app)));
-      const outdated = Object.entries(state?.hosts ?? {}).flatMap(([name, { level }]) => (level ? [] : name));
-      return json({ domain: state?.domain ?? null, apps, outdated } satisfies AppsView);
+      if (state === null) return json({ domain: null, apps: [], outdated: [], idleVolumes: [] } satisfies AppsView);
+      const details = await hostDetails(state);
+      const apps = appsOf(state).map((app) => viewOf(state, app, details));
+      const outdated = Object.entries(state.hosts).flatMap(([name, { level }]) => (level ? [] : name));
+      return json({ domain: state.domain ?? null, apps, outdated, idleVolumes: details.idle } satisfies AppsView);
     }),
-    ofApp('', 'one app', async (app, _, state) => json(await viewOf(state, app))),
+    ofApp('', 'one app', async (app, _, state) => json(viewOf(state, app, await hostDetails(state)))),
     ofApp('/releases/:number', 'the settings of a release', async (app, { params }) => {
       const number = Number(params.number);
       const id = app.releases.find((release) => release.number === number)?.id ?? '';

@@ -5,7 +5,7 @@ import type { Cluster } from '../../cluster/shell.ts';
 import { AppHost } from '../../deploy/host/app-host.ts';
 import { FactExchange } from '../../deploy/host/exchange.ts';
 import type { HostFacts } from '../../deploy/host/facts.ts';
-import { clusterNotes, refusedOf } from '../../deploy/host/notes.ts';
+import { clusterNotes, ownNotes } from '../../deploy/host/notes.ts';
 import { type HostSettings, hostSettingsOf } from '../../deploy/host-settings.ts';
 import { repeater } from '../../deploy/repeater.ts';
 import { startRouter } from '../../deploy/router/start.ts';
@@ -16,7 +16,7 @@ import type { Route } from '../../http/route.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { Sync } from '../../sync/shell.ts';
 import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
-import { rolesOfNode } from '../../verwalter/render/variables.ts';
+import { nameInSchedule, rolesOfNode } from '../../verwalter/render/variables.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import type { Stops } from '../daemon.ts';
 import type { AppsFacts } from '../problems/facts.ts';
@@ -60,7 +60,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
   const state = () => appsStateOf(verwalter.schedule()?.data);
   const router = startRouter({
     settings,
-    role: routerRole(verwalter, peers.self.hostname),
+    role: routerRole(verwalter, peers.self),
     onChange: verwalter.onChange,
     treeStatus: tree.status,
     keys: options.keys,
@@ -82,7 +82,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
   const notes = clusterNotes({
     peers,
     http,
-    own: async () => ({ volumes: await tree.client().volumes(), refused: refusedOf(host.status) }),
+    own: () => ownNotes(tree.client(), host.status),
   });
 
   const declined = new Set<string>();
@@ -102,6 +102,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     const pass = current && (await host.pass(current, Date.now()));
     const scheduler = verwalter.schedulerKind();
     exchange.publish({
+      id: peers.self.id,
       ...capacityOf(verwalter.metadata().machine),
       own_scheduler: scheduler === 'own' && !options.neverLeader,
       apps: pass?.facts,
@@ -163,14 +164,16 @@ function capacityOf({ capacity, labels }: JsonObject): Pick<HostFacts, 'cpu' | '
 }
 
 /** Returns the same object while the schedule is unchanged. A leader without a router needs it to order certificates. */
-function routerRole(verwalter: Verwalter, hostname: string): () => RouterRole | null {
+function routerRole(verwalter: Verwalter, self: Cluster['self']): () => RouterRole | null {
   let last: { readonly hash?: string; readonly role: RouterRole | null } = { role: null };
   return () => {
     const schedule = verwalter.schedule();
     if (schedule === null || schedule.hash === last.hash) return last.role;
     const { data, hash } = schedule;
     const role =
-      appsStateOf(data) && isObject(data.roles) && (rolesOfNode(data, hostname).get('router') ?? data.roles.router);
+      appsStateOf(data) &&
+      isObject(data.roles) &&
+      (rolesOfNode(data, nameInSchedule(data, self)).get('router') ?? data.roles.router);
     last = { hash, role: isObject(role) && isObject(role.sites) ? (role as unknown as RouterRole) : null };
     return last.role;
   };

@@ -6,7 +6,9 @@ import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TreeStatus } from '../../lithos/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { SyncView } from '../../sync/api.ts';
+import type { JsonObject } from '../../verwalter/canonical.ts';
 import type { Peers } from '../../verwalter/ports.ts';
+import { nameInSchedule } from '../../verwalter/render/variables.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import type { HostSettings } from '../host-settings.ts';
 import { appOfSandbox, sandboxOf } from '../names.ts';
@@ -18,6 +20,7 @@ import { doorTable } from './door-table.ts';
 import type { AppFacts, RequestCounts } from './facts.ts';
 import { imageFacts, keepLists } from './images.ts';
 import { probe } from './probe.ts';
+import { HostVolumes } from './volumes.ts';
 
 export interface AppHostOptions {
   readonly peers: Pick<Peers, 'self' | 'members'>;
@@ -42,6 +45,7 @@ export class AppHost {
   readonly #options: AppHostOptions;
   readonly #checker: Checker;
   readonly #wiped: Record<string, number> = {};
+  readonly #volumes = new HostVolumes();
   readonly #written = new Map<string, string>();
   #dead: ReadonlyMap<string, number> = new Map();
   #applied = { doors: 0, roles: 0, routes: 0 };
@@ -65,7 +69,7 @@ export class AppHost {
     const isRendered = renderedHash === hash;
     const isServing = isRendered && (settings.router === undefined || router.isServing());
     const state = appsStateOf(data);
-    this.#follow(state, hash, nowMs);
+    this.#follow(state, data ?? {}, hash, nowMs);
 
     const { status, problem } = await this.#askTree();
     const serial = state?.serial ?? 0;
@@ -77,12 +81,17 @@ export class AppHost {
       routes: hasDoors && isServing ? serial : this.#applied.routes,
     };
     // A stored schedule may be out of date, so nothing is deleted until a leader has confirmed it.
-    const failure =
-      state !== null && scheduleStatus === 'ok'
-        ? await this.#clean(state, settings).catch((error: Error) => error.message)
-        : null;
-    this.problems = [status && problem, failure].filter((text) => typeof text === 'string');
+    const confirmed = scheduleStatus === 'ok' ? state : null;
+    const failure = confirmed && (await this.#clean(confirmed, settings).catch((error: Error) => error.message));
+    const volumes = status?.checksVolumes
+      ? await this.#volumes.pass(this.#options.tree(), { state: confirmed, hostId: peers.self.id, hash, status, nowMs })
+      : undefined;
+    this.problems = [status && problem, failure, ...(volumes?.problems ?? [])].filter(
+      (text) => typeof text === 'string',
+    );
 
+    // Instances without volumes would look like the report of an older tree, which checks no identities.
+    const lacksVolumes = volumes !== undefined && volumes.copies === undefined;
     const renderErrors = new Map(isRendered ? roles.map(({ role, error }) => [role, error]) : []);
     const others = (status?.containers ?? []).filter(({ sandbox }) => appOfSandbox(sandbox) === null);
     const facts: AppFacts = {
@@ -92,7 +101,11 @@ export class AppHost {
       level: status === null || status.kills !== undefined ? 2 : undefined,
       problem,
       applied: this.#applied,
-      instances: status === null ? undefined : containerFacts(this.#locals, status, this.#checker, renderErrors, nowMs),
+      instances:
+        status === null || lacksVolumes
+          ? undefined
+          : containerFacts(this.#locals, status, this.#checker, renderErrors, nowMs),
+      volumes: volumes?.copies,
       requests: this.#requests(state, nowMs),
       ...imageFacts(this.#options.sync()),
       wiped: this.#wiped,
@@ -109,7 +122,7 @@ export class AppHost {
     this.#checker.watch(new Map());
   }
 
-  #follow(state: AppsState | null, hash: string, nowMs: number): void {
+  #follow(state: AppsState | null, data: JsonObject, hash: string, nowMs: number): void {
     const { peers } = this.#options;
     const dead = peers.members().filter(({ liveness }) => liveness === 'dead');
     if (hash === this.#schedule.hash && dead.length + this.#dead.size === 0) return;
@@ -119,8 +132,9 @@ export class AppHost {
     this.#dead = new Map(
       dead.flatMap(({ hostname }) => (alive.has(hostname) ? [] : [[hostname, this.#dead.get(hostname) ?? nowMs]])),
     );
-    this.#locals = state === null ? [] : localInstances(state, peers.self.hostname);
-    this.table = state === null ? null : doorTable(state, peers.self.hostname, this.#dead, nowMs);
+    const name = nameInSchedule(data, peers.self);
+    this.#locals = state === null ? [] : localInstances(state, name);
+    this.table = state === null ? null : doorTable(state, name, this.#dead, nowMs);
   }
 
   async #askTree(): Promise<{ readonly status: TreeStatus | null; readonly problem: string | undefined }> {

@@ -1,8 +1,12 @@
 // `input.hosts[HOSTNAME]` of the scheduler. Absent fields are nil in Lua.
 
+import type { VolumeCopy } from '../../lithos/volume-record.ts';
+
 type Table<T> = Readonly<Record<string, T>>;
 
 export interface HostFacts {
+  /** Tells apart two hosts with one name. */
+  readonly id: string;
   readonly cpu: number;
   readonly memory: number;
   readonly labels: Table<string>;
@@ -24,6 +28,8 @@ export interface AppFacts {
   readonly applied: { readonly doors: number; readonly roles: number; readonly routes: number };
   /** By `APP/LITHOS-PROCESS`. Absent while the tree does not answer. */
   readonly instances: Table<InstanceFacts> | undefined;
+  /** By `APP/VOLUME`. Absent while the tree does not answer, or does not know the identities of volumes. */
+  readonly volumes: Table<VolumeCopy> | undefined;
   /** By `APP/PROCESS`, while an update watches the app. */
   readonly requests: Table<RequestCounts>;
   /** Bytes that new images may use. */

@@ -23,6 +23,7 @@ export function instanceFacts(
 ): InstanceFacts {
   const { phase, lastEnd, network, restarts } = container;
   if (phase === 'stopping') return {};
+  if (container.waitsFor) return { detail: `waits for ${container.waitsFor}, which still has its volume` };
   if (phase === 'ended') return { result: { ok: lastEnd?.exitCode === 0, text: `ended ${endText(lastEnd)}` } };
   const ends = lastEnd === null ? {} : { ends: restarts + Number(phase === 'waiting'), last_end: endText(lastEnd) };
   if (phase !== 'running') return { ...ends, detail: lastEnd === null ? undefined : `has ended ${endText(lastEnd)}` };

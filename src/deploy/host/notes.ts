@@ -2,8 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { splitAddr } from '../../base/address.ts';
 import type { PeerClient } from '../../http/peer-http.ts';
 import { json, type Route } from '../../http/route.ts';
+import type { TreeClient } from '../../lithos/client.ts';
 import { doorAddress } from '../../lithos/doors/api.ts';
-import type { TreeStatus, VolumeSizes } from '../../lithos/status.ts';
+import type { TreeStatus, VolumeCopies, VolumeSizes } from '../../lithos/status.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { appOfSandbox, parseInstance } from '../names.ts';
 import { type AppsState, appsOf } from '../state.ts';
@@ -11,6 +12,8 @@ import { type AppsState, appsOf } from '../state.ts';
 /** Figures of a host that only people need. They would change the schedule too often. */
 export interface HostNotes {
   readonly volumes: VolumeSizes;
+  /** Version 0.2.0 omits it. */
+  readonly copies?: VolumeCopies | undefined;
   readonly refused: readonly {
     readonly app: string;
     readonly process: string;
@@ -28,8 +31,16 @@ export interface NotesOptions {
 const path = '/v1/peer/app-notes';
 const freshMs = 2_000;
 /** Commands poll the view of an app, and a slow host must not delay them. */
-const waitMs = 200;
+const waitMs = 300;
 const mostWarnings = 5;
+
+export async function ownNotes(
+  tree: Pick<TreeClient, 'volumes' | 'copies'>,
+  status: TreeStatus | null,
+): Promise<HostNotes> {
+  const [volumes, copies] = await Promise.all([tree.volumes(), status?.checksVolumes && tree.copies()]);
+  return { volumes, copies, refused: refusedOf(status) };
+}
 
 export function refusedOf(status: TreeStatus | null): HostNotes['refused'] {
   return (status?.containers ?? []).flatMap((container) => {
@@ -60,12 +71,13 @@ export function clusterNotes({ peers, http, own }: NotesOptions): {
       handle: async () => json(await own()),
     },
     async byHost(state) {
-      if (performance.now() - last.atMs >= freshMs && appsOf(state).length > 0) {
+      if (performance.now() - last.atMs >= freshMs) {
         const alive = [peers.self, ...peers.members().filter(({ liveness }) => liveness === 'alive')];
         const asked = alive.filter(({ hostname }) => Object.hasOwn(state.hosts, hostname)).map(ask);
         last = { atMs: performance.now(), done: Promise.race([Promise.allSettled(asked), sleep(waitMs)]) };
       }
       await last.done;
+      for (const name of notes.keys()) if (!Object.hasOwn(state.hosts, name)) notes.delete(name);
       return notes;
     },
   };

@@ -7,6 +7,7 @@ import type { PlannedRole, RolePlan, RoleRecord, RolesData } from './plan.ts';
 /** External inputs that the state machine reads at each event. */
 export interface RenderEnv {
   readonly hostname: string;
+  readonly id?: string | undefined;
   /** Since the epoch. */
   readonly nowMs: number;
   /** Nothing is written or run, so nothing has to be removed later. */

@@ -8,6 +8,7 @@ import type {
   RenderRound,
   RenderState,
 } from './render-state.ts';
+import { nameInSchedule } from './variables.ts';
 
 export interface RenderStep {
   readonly state: RenderState;
@@ -75,7 +76,7 @@ function withLog(state: RenderState, round: RenderRound): RenderStep {
 }
 
 function planned(state: RenderState, round: RenderRound, told: RolesData | null, env: RenderEnv): RenderStep {
-  const left = planRoles(round.schedule.data, env.hostname, state.records.values(), told);
+  const left = planRoles(round.schedule.data, nameInSchedule(round.schedule.data, env), state.records.values(), told);
   // Forget roles that are no longer wanted and never ran a command.
   const stay = new Set([...left.map((plan) => plan.role), ...(told?.kept ?? [])]);
   const records = new Map([...state.records].filter(([role]) => stay.has(role)));

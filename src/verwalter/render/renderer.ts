@@ -21,6 +21,8 @@ import { readTemplateTree, type TemplateTree } from './template-tree.ts';
 
 export interface RendererOptions {
   readonly hostname: string;
+  /** Of this node. */
+  readonly id?: string;
   readonly version: string;
   readonly configDir: string;
   readonly storageDir: string;
@@ -124,6 +126,7 @@ export function startRenderer(options: RendererOptions): Renderer {
       for (let next = events.shift(); next !== undefined; next = events.shift()) {
         const env = {
           hostname: options.hostname,
+          id: options.id,
           nowMs: Date.now(),
           dryRun: options.dryRun ?? false,
           newId: newDeploymentId,

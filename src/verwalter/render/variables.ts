@@ -24,6 +24,19 @@ function objectOf(value: Json | undefined): JsonObject {
   return isObject(value) ? value : {};
 }
 
+/**
+ * The key of a host in `nodes`. A host that has just been renamed finds its entry by `machine_id`, so it keeps its
+ * roles until the scheduler uses the new name.
+ */
+export function nameInSchedule(
+  data: JsonObject,
+  { hostname, id }: { readonly hostname: string; readonly id?: string | undefined },
+): string {
+  const nodes = objectOf(data.nodes);
+  const isOwn = (name: string): boolean => id !== undefined && objectOf(nodes[name]).machine_id === id;
+  return isOwn(hostname) ? hostname : (Object.keys(nodes).find(isOwn) ?? hostname);
+}
+
 /** Merged variables of each role that the schedule gives this node, before anything is added. */
 export function rolesOfNode(data: JsonObject, hostname: string): ReadonlyMap<string, JsonObject> {
   const node = objectOf(objectOf(data.nodes)[hostname]);

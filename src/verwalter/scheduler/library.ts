@@ -2,11 +2,15 @@ import { hashText } from '../canonical.ts';
 import api from './lib/api.lua';
 import actions from './lib/apps/actions.lua';
 import doors from './lib/apps/doors.lua';
+import handover from './lib/apps/handover.lua';
 import instances from './lib/apps/instances.lua';
 import jobs from './lib/apps/jobs.lua';
+import leftovers from './lib/apps/leftovers.lua';
+import move from './lib/apps/move.lua';
 import place from './lib/apps/place.lua';
 import plan from './lib/apps/plan.lua';
 import releases from './lib/apps/releases.lua';
+import renames from './lib/apps/renames.lua';
 import replace from './lib/apps/replace.lua';
 import roles from './lib/apps/roles.lua';
 import round from './lib/apps/round.lua';
@@ -14,6 +18,7 @@ import router from './lib/apps/router.lua';
 import shape from './lib/apps/shape.lua';
 import update from './lib/apps/update.lua';
 import verdict from './lib/apps/verdict.lua';
+import volumes from './lib/apps/volumes.lua';
 import wanted from './lib/apps/wanted.lua';
 import apps from './lib/apps.lua';
 import cron from './lib/cron.lua';
@@ -39,11 +44,15 @@ import toolbox from './lib/toolbox.lua';
 const appSteps = {
   actions,
   doors,
+  handover,
   instances,
   jobs,
+  leftovers,
+  move,
   place,
   plan,
   releases,
+  renames,
   replace,
   roles,
   round,
@@ -51,6 +60,7 @@ const appSteps = {
   shape,
   update,
   verdict,
+  volumes,
   wanted,
 };
 const datacenterSteps = { borrow, cover, lend, verdicts };

@@ -8,15 +8,20 @@ local replace = require 'stellwerk/apps/replace'
 local roles = require 'stellwerk/apps/roles'
 local rounds = require 'stellwerk/apps/round'
 local update = require 'stellwerk/apps/update'
+local volumes = require 'stellwerk/apps/volumes'
 local apps = {}
 
 --- Returns `{ schedule, actions }`. Buttons of other roles are ignored.
 function apps.schedule(input)
   local round = rounds.begin(input)
-  for _, app in pairs(round.apps) do instances.observe(round, app) end
+  for _, app in pairs(round.apps) do
+    volumes.observe(round, app)
+    instances.observe(round, app)
+  end
   local answers = actions.apply(round)
   for _, app in pairs(round.apps) do
     if not app.removed then
+      instances.follow_volumes(round, app)
       jobs.step(round, app)
       repeat replace.step(round, app) until not update.step(round, app)
       releases.prune(round, app)

@@ -3,6 +3,8 @@ local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
 local json = require 'stellwerk/json'
+local leftovers = require 'stellwerk/apps/leftovers'
+local move = require 'stellwerk/apps/move'
 local place = require 'stellwerk/apps/place'
 local plan = require 'stellwerk/apps/plan'
 local releases = require 'stellwerk/apps/releases'
@@ -19,7 +21,7 @@ local function text_of(value, default) return type(value) == 'string' and #value
 
 local function new_app(name)
   local app = { name = name, removed = true, changed = 0, revision = 0, numbered = 0, runs = 0, releases = json.array {}, updates = json.array {} }
-  for _, key in ipairs { 'specs', 'instances', 'processes', 'jobs', 'doors', 'scaled', 'volumes' } do app[key] = {} end
+  for _, key in ipairs { 'specs', 'instances', 'processes', 'jobs', 'doors', 'scaled', 'volumes', 'identities' } do app[key] = {} end
   return app
 end
 
@@ -71,8 +73,14 @@ function of_app.deploy(round, app, button)
   if spec then refused = admit(round, app, spec) end
   if refused then return refused end
   local number = type(wish) == 'string' and releases.add(round, app, wish, spec).number or wish
+  local unused = leftovers.unused(app, spec)
   app.removed = nil
-  return { release = number, update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), number ~= app.release).id }
+  leftovers.adopt(round, app, spec)
+  return {
+    release = number,
+    update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), number ~= app.release).id,
+    unused = unused[1] and unused,
+  }
 end
 
 function of_app.rollback(round, app, button)
@@ -85,11 +93,15 @@ function of_app.rollback(round, app, button)
   refused = refused or admit(round, app, spec)
   if refused then return refused end
   if not releases.find(app, number).served then return refusal('r%d has never served. To try it again: stellwerk deploy --release r%d', number, number) end
+  local unused = leftovers.unused(app, spec)
+  if unused[1] and button.careful then return { error = table.concat(unused, '\n'), unused = unused } end
+  leftovers.adopt(round, app, spec)
   local prepared = func.filter(app.releases, function(each) return each.prepare and each.number > number end)[1]
   return {
     release = number,
     update = updates.begin(round, app, number, spec, text_of(button.by, 'unknown'), false).id,
     note = prepared and ('The changes that prepare of r%d has made are not undone.'):format(prepared.number),
+    unused = unused[1] and unused,
   }
 end
 
@@ -139,18 +151,7 @@ function of_app.remove(round, app, button)
   return {}
 end
 
-function of_app.move(round, app, button)
-  local process, refused = process_of(app, button.process)
-  if refused then return refused end
-  local host, home = round.hosts[button.host or ''], place.home(app, process)
-  if not home then return refusal('%s has no volume. To move it, drain its host.', button.process) end
-  if not host then return refusal('There is no host %s.', tostring(button.host)) end
-  if host.name == home then return {} end
-  local obstacle = place.obstacle({ name = app.name, volumes = {} }, process, host)
-  if obstacle then return refusal('%s cannot take it: %s.', host.name, obstacle) end
-  for _, volume in ipairs(process.volumes) do app.volumes[volume] = host.name end
-  return { note = ('The data on %s is neither copied nor deleted.'):format(home) }
-end
+of_app.move, of_app.survey = move.apply, move.survey
 
 function of_app.run(round, app, button)
   local number = button.release or app.release
@@ -201,6 +202,9 @@ local function name_problem(round, name)
   return nil
 end
 
+--- The volumes of a removed app remain.
+local of_removed_app = { remove = true, move = true, survey = true }
+
 local function on_app(round, name, button)
   local app, action = round.apps[name] or new_app(name), button.action
   if app.removed then
@@ -211,7 +215,7 @@ local function on_app(round, name, button)
     if action == 'plan' or action == 'deploy' then
       local problem = name_problem(round, name)
       if problem then return { error = problem } end
-    elseif action ~= 'remove' or not round.apps[name] then
+    elseif not of_removed_app[action or ''] or not round.apps[name] then
       return of_app[action or ''] and refusal('There is no app %s.', name)
     end
   end

@@ -1,6 +1,7 @@
 --- The life of one instance: it starts, becomes ready, leaves the doors of all hosts, drains and ends.
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
+local volumes = require 'stellwerk/apps/volumes'
 local instances = {}
 
 --- The longest wait for a host that does not apply the schedule. nginx reloads at most every 10 s.
@@ -40,7 +41,11 @@ function instances.start(round, app, host, instance)
   app.instances[instances.name(instance)] = instance
   local program = instances.program(app, instance)
   place.reserve(host, program, 1)
-  for _, volume in ipairs(program.volumes or {}) do app.volumes[volume] = host.name end
+  for _, volume in ipairs(program.volumes or {}) do
+    if not app.volumes[volume] then volumes.assign(round, app, volume, host, 'create') end
+  end
+  -- No data is written until the state knows that the volume exists. Otherwise it could be created a second time.
+  instance.held = not volumes.are_usable(app, program) or nil
   round:note(app, ('%s starts on %s'):format(instances.name(instance), host.name))
   return instance
 end
@@ -52,6 +57,30 @@ function instances.retire(round, app, instance, part)
   instance.leaving.part = part or 'doors'
   if not instance.ready or not instance.port then instance.stopping = round:mark() end
   round:note(app, ('%s stops on %s'):format(instances.name(instance), instance.host))
+end
+
+--- An instance that has a volume of the program, or nil. One on a lost host counts only while the volume is there.
+function instances.holder(app, program)
+  for _, instance in pairs(program.volumes[1] and app.instances or {}) do
+    local volume = volumes.shared(program, instances.program(app, instance))[1]
+    if volume and (not instance.lost or app.volumes[volume] == instance.host) then return instance end
+  end
+  return nil
+end
+
+--- Releases the instances whose volumes are confirmed. Retires those whose volumes are lost or get another folder.
+function instances.follow_volumes(round, app)
+  for _, instance in pairs(next(app.volumes) and app.instances or {}) do
+    local program = instances.program(app, instance)
+    if volumes.are_usable(app, program) then
+      instance.held = nil
+    elseif place.lost_volume(app, program) then
+      -- A running program keeps its folder even if the path no longer leads to it.
+      if not instance.ready then instances.retire(round, app, instance) end
+    elseif not instance.held then
+      instances.retire(round, app, instance)
+    end
+  end
 end
 
 function instances.is_applied(round, mark) return #round:behind(mark, mark.part or 'doors') == 0 or round:reached(mark.since + apply_ms) end

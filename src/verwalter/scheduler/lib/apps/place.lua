@@ -21,6 +21,14 @@ function place.home(app, program)
   return nil
 end
 
+--- The name of a volume of the program that waits for the operator, or nil.
+function place.lost_volume(app, program)
+  for _, volume in ipairs(program.volumes or {}) do
+    if (app.identities[volume] or {}).lost then return volume end
+  end
+  return nil
+end
+
 --- Why the host cannot take an instance, or nil.
 function place.obstacle(app, program, host)
   if not host.alive then return 'lost' end
@@ -30,6 +38,8 @@ function place.obstacle(app, program, host)
     local home = app.volumes[volume]
     if home and home ~= host.name then return ('the volume "%s" is on %s'):format(volume, home) end
   end
+  local lost = place.lost_volume(app, program)
+  if lost then return ('the volume "%s" is lost: restore it, or see stellwerk move --help'):format(lost) end
   local found = { host.facts.problem }
   if host.stopped or host.drained and not place.home(app, program) then
     found[#found + 1] = host.drained == '' and 'drained' or 'drained: ' .. host.drained

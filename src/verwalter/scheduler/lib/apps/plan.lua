@@ -3,6 +3,7 @@ local doors = require 'stellwerk/apps/doors'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local json = require 'stellwerk/json'
+local leftovers = require 'stellwerk/apps/leftovers'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local router = require 'stellwerk/apps/router'
@@ -69,7 +70,20 @@ local function predict(round, app, spec, processes)
   return problem
 end
 
---- Returns `{ [refusal], release, urls, processes, warnings }`. `bytes` is the size of the new images.
+--- The app as it would be with the folders that the hosts already have for its new volumes.
+local function with_existing(round, app, spec, warnings)
+  local hosts, refusal = leftovers.existing(round, app, spec)
+  local planned = {}
+  for key, value in pairs(app) do planned[key] = value end
+  planned.volumes = func.copy(app.volumes)
+  for name, host in pairs(refusal and {} or hosts) do
+    planned.volumes[name] = host.name
+    warnings[#warnings + 1] = ('The volume "%s" starts with the files that %s already has for it.'):format(name, host.name)
+  end
+  return planned, refusal
+end
+
+--- Returns `{ [refusal], release, urls, processes, warnings, unused }`. `bytes` is the size of the new images.
 function plan.of(round, app, spec, bytes)
   local result = { release = app.numbered + 1, urls = json.array {}, processes = json.array {}, warnings = json.array {} }
   local invalid = shape.problem(spec)
@@ -83,8 +97,12 @@ function plan.of(round, app, spec, bytes)
     result.refusal = app.name .. ' is being removed. Try again when that is complete.'
   else
     result.urls = json.array(router.urls(round, app, spec))
-    local no_place = predict(round, app, spec, result.processes)
-    result.refusal = router.conflict(round, app, spec) or door_problem(round, spec) or no_place or pause_problem(round, app, spec)
+    result.unused = json.array(leftovers.unused(app, spec))
+    -- Commands of version 0.2.0 print only the warnings.
+    for _, text in ipairs(result.unused) do table.insert(result.warnings, text) end
+    local planned, ambiguity = with_existing(round, app, spec, result.warnings)
+    local no_place = predict(round, planned, spec, result.processes)
+    result.refusal = router.conflict(round, app, spec) or door_problem(round, spec) or ambiguity or no_place or pause_problem(round, app, spec)
       or disk_problem(round, bytes, result.warnings)
   end
   return result

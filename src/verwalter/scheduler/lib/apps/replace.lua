@@ -1,9 +1,11 @@
 --- Starts and retires instances until each process matches its goal. Updates, scaling, restarts, drains and lost hosts
 -- follow one rule: an outdated instance leaves only when a ready one has taken its place.
 local func = require 'stellwerk/func'
+local handover = require 'stellwerk/apps/handover'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
+local volumes = require 'stellwerk/apps/volumes'
 local wanted = require 'stellwerk/apps/wanted'
 local replace = {}
 
@@ -70,6 +72,7 @@ local function fill(round, app, goal, list, count, report)
       report.unplaced, report.lacks_image = reason, lacks_image
       return not lacks_image
     end
+    if instances.holder(app, goal.program) then return false end
     list[#list + 1] = instances.start(round, app, host, { process = goal.name, release = goal.release, reason = reason })
   end
   return false
@@ -140,10 +143,18 @@ local function spread_out(round, app, goal, all)
   if host and host.name ~= all[1].host then all[#all].replace = true end
 end
 
---- Sets `app.processes` to `{ release, wanted, [unplaced, lacks_image, outdated, busy] }` by process.
+--- Whether the instance has a volume that its process gives up, and that another process waits for.
+local function blocks_volume(round, app, goals, instance)
+  local program, own = instances.program(app, instance), goals[instance.process]
+  local taker = handover.taker(round, app, goals, instance.process, program)
+  return taker and not (own and own.count > 0 and volumes.shared(own.program, taker.program)[1])
+end
+
+--- Sets `app.processes` to `{ release, wanted, [unplaced, lacks_image, outdated, busy, successor] }` by process.
 function replace.step(round, app)
   local goals, by_process = wanted.goals(round, app), {}
   for _, instance in pairs(app.instances) do
+    if not instance.kind and blocks_volume(round, app, goals, instance) then instances.retire(round, app, instance) end
     if goals[instance.process] and not instance.kind then
       by_process[instance.process] = by_process[instance.process] or {}
       table.insert(by_process[instance.process], instance)
@@ -153,7 +164,7 @@ function replace.step(round, app)
   end
   app.processes = {}
   for name, goal in pairs(goals) do
-    local all, report = by_process[name] or {}, { release = goal.release, wanted = goal.count }
+    local all, report = by_process[name] or {}, { release = goal.release, wanted = goal.count, successor = goal.successor }
     judge_checks(round, app, all)
     spread_out(round, app, goal, all)
     local group = sorted(round, app, goal, all)

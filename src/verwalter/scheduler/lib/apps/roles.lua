@@ -6,6 +6,7 @@ local instances = require 'stellwerk/apps/instances'
 local releases = require 'stellwerk/apps/releases'
 local rounds = require 'stellwerk/apps/round'
 local router = require 'stellwerk/apps/router'
+local volumes = require 'stellwerk/apps/volumes'
 local roles = {}
 
 local function reach(target) return target:find '^[%l%d][%l%d-]*/' and 'app@' .. target or target end
@@ -27,6 +28,7 @@ local function process_config(app, instance)
     environ = environ,
     ['secret-environ'] = next(spec.secrets) and spec.secrets,
     reaches = program.reaches[1] and func.map(program.reaches, reach),
+    volumes = volumes.expected(app, program),
     door = has_door and { port = app.doors[instance.process], target = tonumber(program.port), drain = program.update.drainMs / 1000 } or nil,
   }
 end
@@ -36,7 +38,7 @@ local function add_app(round, app, schedule, why)
   for name, instance in pairs(app.instances) do
     -- A lost host keeps its entry, so that nothing restarts if it returns in time.
     local node = round.hosts[instance.host] and (schedule.nodes[instance.host] or { roles = {} })
-    if node and not instance.stopping and not instance.pending then
+    if node and not instance.stopping and not instance.pending and not instance.held then
       schedule.nodes[instance.host], node.roles[app.name] = node, node.roles[app.name] or { processes = {} }
       node.roles[app.name].processes[name] = process_config(app, instance)
       why:placed(app.name, instance.host, ('%s.%d: %s'):format(instance.process, instance.index, instance.reason))
@@ -58,6 +60,7 @@ function roles.schedule(round)
   for _, app in pairs(round.apps) do
     if not app.removed then add_app(round, app, schedule, why) end
   end
+  for name, node in pairs(schedule.nodes) do node.machine_id = round.hosts[name].id end
   schedule.explain, schedule.changes = why:result(), round.changes[1] and round.changes
   return schedule
 end
@@ -85,6 +88,7 @@ function roles.others(input)
       end
       if state then rest.state[rounds.key] = nil end
       rest.changes = nil
+      for _, node in pairs(state and rest.nodes or {}) do node.machine_id = nil end
       return { schedule = rest }
     end
   end

@@ -1,5 +1,6 @@
 --- The working copy of one round: the state of the last schedule, and the hosts with their facts.
 local func = require 'stellwerk/func'
+local renames = require 'stellwerk/apps/renames'
 local rounds = {}
 
 --- The key in `state` of the schedule. No role can have this name.
@@ -29,11 +30,12 @@ local function merged(parents)
   return func.copy(state)
 end
 
-local function host_of(input, name, is_alive)
+local function host_of(input, name, is_alive, id)
   local facts = is_alive and (input.hosts or {})[name] or {}
   local memory = facts.memory and facts.memory - math.max(least_reserved, facts.memory * reserved_share // 1) or 0
   return {
     name = name,
+    id = facts.id or id,
     alive = is_alive,
     has_reported = facts.memory ~= nil,
     facts = facts.apps,
@@ -48,11 +50,12 @@ end
 
 function rounds.begin(input)
   local state = merged(input.parents or {})
-  local hosts = { [input.current_host] = host_of(input, input.current_host, true) }
-  for _, peer in pairs(input.peers or {}) do
+  local hosts = { [input.current_host] = host_of(input, input.current_host, true, input.current_id) }
+  for id, peer in pairs(input.peers or {}) do
     local twin = hosts[peer.hostname]
-    if not twin or not twin.alive then hosts[peer.hostname] = host_of(input, peer.hostname, peer.liveness ~= 'dead') end
+    if not twin or not twin.alive then hosts[peer.hostname] = host_of(input, peer.hostname, peer.liveness ~= 'dead', id) end
   end
+  renames.follow(state, hosts)
   local before, count = state.hosts, 0
   state.hosts = {}
   for name, host in pairs(hosts) do
@@ -61,7 +64,7 @@ function rounds.begin(input)
     -- A host that has not reported to this leader keeps its router.
     if host.facts or known and not host.has_reported then
       local facts = host.facts or known
-      state.hosts[name], count = { address = facts.address, router = facts.router, level = facts.level, stopped = host.stopped }, count + 1
+      state.hosts[name], count = { id = host.id, address = facts.address, router = facts.router, level = facts.level, stopped = host.stopped }, count + 1
     end
   end
   return setmetatable({

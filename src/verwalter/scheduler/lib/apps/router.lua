@@ -62,6 +62,15 @@ function router.conflict(round, app, spec)
   return nil
 end
 
+--- A process that has passed its volume on cannot answer any more. Its successor gets the requests if it has the route.
+local function target_of(round, app, claim, next_spec)
+  local successor = (app.processes[claim.process or ''] or {}).successor
+  for _, coming in ipairs(successor and next_spec and claims(round, app, next_spec) or {}) do
+    if coming.process == successor and coming.domain == claim.domain and coming.path == claim.path then return successor end
+  end
+  return claim.process
+end
+
 function router.role(round)
   local role = { template = 'stellwerk/router', sites = {}, paused = {}, files = {} }
   for name, app in pairs(round.apps) do
@@ -70,7 +79,8 @@ function router.role(round)
       local site = role.sites[claim.domain] or { tls = specs[1].tls, redirect = claim.redirect, locations = {} }
       role.sites[claim.domain] = site
       if claim.path and not site.redirect then
-        site.locations[claim.path] = { app = name, process = claim.process, door = app.doors[claim.process], limits = specs[1].limits }
+        local process = target_of(round, app, claim, specs[2])
+        site.locations[claim.path] = { app = name, process = process, door = app.doors[process], limits = specs[1].limits }
         if claim.path == '/' then site.tls = specs[1].tls end
       end
     end

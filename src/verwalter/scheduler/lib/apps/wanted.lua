@@ -1,4 +1,5 @@
 --- Decides how many instances of which release each process should have now.
+local handover = require 'stellwerk/apps/handover'
 local releases = require 'stellwerk/apps/releases'
 local wanted = {}
 
@@ -48,6 +49,10 @@ function wanted.goals(round, app)
       old.canary, new.count = new, 1
     end
   end
+  local is_prepared = update.phase ~= 'backing' and update.phase ~= 'prepare'
+  handover.resolve(round, app, goals, update.release, function(name)
+    return is_prepared and spec.processes[name] and goal(round, app, update.release, name)
+  end)
   return goals
 end
 

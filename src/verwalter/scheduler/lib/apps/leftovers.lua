@@ -1,0 +1,77 @@
+--- Data that a release does not account for: volumes that it leaves unused, and folders that the hosts already have
+-- for its new volumes.
+local func = require 'stellwerk/func'
+local releases = require 'stellwerk/apps/releases'
+local volumes = require 'stellwerk/apps/volumes'
+local leftovers = {}
+
+--- A sentence for each volume that the app stops using with this release.
+---@param app table
+---@param spec table
+---@return string[]
+function leftovers.unused(app, spec)
+  local update, texts = releases.update(app), {}
+  local kept, serving = volumes.users(spec), volumes.users(releases.spec(app, app.release))
+  local coming = volumes.users(update and releases.spec(app, update.release))
+  local added = func.filter(func.keys(kept), function(name) return not app.volumes[name] end)
+  for name, host in pairs(app.volumes) do
+    if not kept[name] and (serving[name] or coming[name] or not app.release) then
+      local instead = added[1] and (' The new volume "%s" does not get this data.'):format(added[1]) or ''
+      texts[#texts + 1] = ('The release does not use the volume "%s". Its data stays on %s.%s'):format(name, host, instead)
+    end
+  end
+  return texts
+end
+
+--- The hosts with the newest files for a volume that the state does not know. Several hosts leave the choice open.
+---@param round table
+---@param app table
+---@param name string
+---@return table[]
+local function candidates(round, app, name)
+  local found = {}
+  for _, host in ipairs(round.host_list) do
+    local copy = volumes.copy_on(host, app, name)
+    -- A host that was away during `remove --volumes` still has the deleted volume.
+    if copy and volumes.has_files(copy) and not (app.was_wiped and copy.id) then found[#found + 1] = { host = host, copy = copy } end
+  end
+  local function is_outdated(one)
+    return #func.filter(found, function(other)
+      local a, b = one.copy, other.copy
+      return a.id and a.id == b.id and (a.generation < b.generation or a.generation == b.generation and a.used < b.used)
+    end) > 0
+  end
+  return func.map(func.filter(found, function(each) return not is_outdated(each) end), function(each) return each.host end)
+end
+
+--- The host of each new volume whose folder exists already, and a refusal if several hosts have one.
+---@param round table
+---@param app table
+---@param spec table
+---@return table<string, table> hosts
+---@return string? refusal
+function leftovers.existing(round, app, spec)
+  local found, refusal = {}, nil
+  for name in pairs(volumes.users(spec)) do
+    local hosts = app.volumes[name] and {} or candidates(round, app, name)
+    found[name] = hosts[1]
+    if hosts[2] then
+      local names = table.concat(func.map(hosts, function(host) return host.name end), ', ')
+      refusal = ('Several hosts have a folder for the volume "%s": %s. Rename it on all but the one with the right data.'):format(name, names)
+    end
+  end
+  return found, refusal
+end
+
+--- Lets the new volumes of an accepted release continue with their existing folders.
+---@param round table
+---@param app table
+---@param spec table
+function leftovers.adopt(round, app, spec)
+  for name, host in pairs((leftovers.existing(round, app, spec))) do
+    local copy = volumes.copy_on(host, app, name)
+    volumes.assign(round, app, name, host, 'keep', copy and copy.id)
+  end
+end
+
+return leftovers

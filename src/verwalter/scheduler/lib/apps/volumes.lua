@@ -1,0 +1,205 @@
+--- Gives each volume an identity, and compares it with the folders that the hosts report. `app.volumes` has the name
+-- of each volume's host, and `app.identities` everything else.
+local volumes = {}
+
+---@alias Claim 'create'|'adopt'|'keep'|'empty'
+---@alias Loss 'missing'|'copy'|'outdated'|'other'|'newer'
+
+---@class Identity
+---@field id string
+---@field generation integer
+---@field since integer When the id was chosen.
+---@field host string Differs from `app.volumes` after a leader of version 0.2.0 has moved the volume.
+---@field host_id? string
+---@field claim? Claim How the host is to write the record. Only `adopt` lets a running process continue.
+---@field lost? Loss Why the folder on the host must not be used.
+---@field rival? string The host with a newer generation than the state knows.
+---@field away? true The host is lost.
+
+--- `VolumeCopy` of src/lithos/volume-record.ts.
+---@class Copy
+---@field state 'original'|'restored'|'copy'|'unmarked'|'empty'|'missing'
+---@field id? string
+---@field generation? integer
+---@field used? integer
+---@field born? integer
+
+---@param host table
+---@param app table
+---@param name string
+---@return Copy?
+function volumes.copy_on(host, app, name)
+  return host.facts and host.facts.volumes and host.facts.volumes[app.name .. '/' .. name]
+end
+
+---@param copy Copy?
+---@return boolean
+function volumes.has_files(copy) return copy ~= nil and copy.state ~= 'missing' and copy.state ~= 'empty' end
+
+--- Whether the tree of the host answers, but has a version without identities.
+---@param host table
+---@return boolean
+function volumes.cannot_check(host) return host.facts ~= nil and host.facts.instances ~= nil and not host.facts.volumes end
+
+--- The highest generation of the volume that a host has, and the name of that host.
+---@param round table
+---@param app table
+---@param name string
+---@param id string
+---@return integer generation
+---@return string? host
+local function newest(round, app, name, id)
+  local generation, where = 0, nil
+  for _, host in ipairs(round.host_list) do
+    local copy = volumes.copy_on(host, app, name)
+    if copy and copy.id == id and copy.generation > generation then generation, where = copy.generation or 0, host.name end
+  end
+  return generation, where
+end
+
+--- Makes the folder on `host` the next generation of the volume. All other folders become outdated.
+---@param round table
+---@param app table
+---@param name string
+---@param host table
+---@param claim Claim
+---@param id? string The id of a volume that the state does not know yet.
+---@return Identity
+function volumes.assign(round, app, name, host, claim, id)
+  ---@type Identity?
+  local before = app.identities[name]
+  id = before and before.id or id or ('%x-%08x'):format(round.now // 1, math.random(0, 0xffffffff))
+  ---@type Identity
+  local identity = {
+    id = id,
+    generation = math.max(before and before.generation or 0, (newest(round, app, name, id))) + 1,
+    since = before and before.since or round.now,
+    host = host.name,
+    host_id = host.id,
+    claim = volumes.cannot_check(host) and 'adopt' or claim,
+  }
+  app.volumes[name], app.identities[name] = host.name, identity
+  return identity
+end
+
+--- Ends the claim if the host has carried it out, or never can.
+---@param identity Identity
+---@param host table
+---@param copy Copy?
+local function follow_claim(identity, host, copy)
+  local is_adoption = identity.claim == 'adopt'
+  identity.host_id = host.id
+  if copy and copy.id == identity.id and copy.generation >= identity.generation then
+    identity.claim = nil
+  elseif is_adoption and copy and copy.id and identity.generation == 1 then
+    -- The state is from a backup that is older than the record.
+    identity.id, identity.claim = copy.id, nil
+  elseif (is_adoption or identity.claim == 'keep') and not volumes.has_files(copy) then
+    -- A program may have left its volume empty.
+    if not (is_adoption and copy and copy.state == 'empty') then identity.claim = nil end
+  elseif is_adoption and copy and copy.state ~= 'unmarked' and copy.state ~= 'original' then
+    identity.claim = 'keep'
+  end
+end
+
+---@param identity Identity
+---@param copy Copy?
+---@return Loss?
+local function loss_of(identity, copy)
+  if not copy or not volumes.has_files(copy) then return 'missing' end
+  if not copy.id then return 'copy' end
+  if copy.id ~= identity.id then return 'other' end
+  if copy.generation < identity.generation then return 'outdated' end
+  return copy.state == 'copy' and 'copy' or nil
+end
+
+---@param round table
+---@param app table
+---@param name string
+---@param identity Identity
+local function judge(round, app, name, identity)
+  local host = round:host(identity.host)
+  identity.away, identity.host_id = not host.alive or nil, identity.host_id or host.id
+  if not (host.facts and host.facts.volumes) then
+    if host.alive and host.id ~= identity.host_id then identity.lost = identity.lost or 'missing' end
+    if volumes.cannot_check(host) then identity.claim = not identity.lost and 'adopt' or nil end
+    return
+  end
+  local copy = volumes.copy_on(host, app, name)
+  if identity.claim then follow_claim(identity, host, copy) end
+  identity.lost, identity.rival = not identity.claim and loss_of(identity, copy) or nil, nil
+  if identity.claim or identity.lost or not copy then return end
+  identity.generation, identity.host_id = copy.generation or 0, host.id
+  local generation, rival = newest(round, app, name, identity.id)
+  if generation > identity.generation then
+    identity.lost, identity.rival = 'newer', rival
+  elseif copy.state == 'restored' then
+    volumes.assign(round, app, name, host, 'keep')
+    round:note(app, ('the volume "%s" continues from a backup on %s'):format(name, host.name))
+  end
+end
+
+--- Brings the identities up to date. Volumes of version 0.2.0 get theirs here.
+---@param round table
+---@param app table
+function volumes.observe(round, app)
+  app.identities = app.identities or {}
+  for name in pairs(app.identities) do
+    if not app.volumes[name] then app.identities[name], app.was_wiped = nil, true end
+  end
+  for name, home in pairs(app.volumes) do
+    local identity = app.identities[name]
+    if not identity or identity.host ~= home then identity = volumes.assign(round, app, name, round:host(home), 'adopt') end
+    judge(round, app, name, identity)
+  end
+end
+
+--- Whether the hosts have confirmed all volumes of the program, or cannot be asked.
+---@param app table
+---@param program table
+---@return boolean
+function volumes.are_usable(app, program)
+  for _, name in ipairs(program.volumes or {}) do
+    local identity = app.identities[name]
+    if identity and (identity.lost or identity.claim and identity.claim ~= 'adopt') then return false end
+  end
+  return true
+end
+
+--- The key `volumes` of the process config. Trees that have not written a record yet may not know this key.
+---@param app table
+---@param program table
+---@return table<string, { id: string, generation: integer }>?
+function volumes.expected(app, program)
+  local expected = {}
+  for _, name in ipairs(program.volumes or {}) do
+    local identity = app.identities[name]
+    if identity and identity.claim ~= 'adopt' then expected[name] = { id = identity.id, generation = identity.generation } end
+  end
+  return next(expected) and expected or nil
+end
+
+--- The process of a release that uses each volume.
+---@param spec table?
+---@return table<string, string>
+function volumes.users(spec)
+  local users = {}
+  for name, process in pairs(spec and spec.processes or {}) do
+    for _, volume in ipairs(process.volumes) do users[volume] = name end
+  end
+  return users
+end
+
+--- The names of the volumes that both programs use.
+---@param one table
+---@param other table
+---@return string[]
+function volumes.shared(one, other)
+  local names = {}
+  for _, name in ipairs(one.volumes or {}) do
+    for _, each in ipairs(other.volumes or {}) do names[#names + 1] = each == name and name or nil end
+  end
+  return names
+end
+
+return volumes
