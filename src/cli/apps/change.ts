@@ -50,24 +50,6 @@ export async function restart(
   return settle(session, { app, revision, names: processes.map(({ name }) => name), deadline, isOld });
 }
 
-export async function move(
-  session: Session,
-  app: string,
-  { process, host }: { readonly process: string; readonly host: string },
-  { deadline, force }: WaitOptions & { readonly force: boolean },
-): Promise<number> {
-  const { cluster, print } = session;
-  const [volume] = processNamed(appNamed(await allApps(cluster), app), process).volumes;
-  const home = (await overviewOf(cluster)).nodes.find(({ hostname }) => hostname === volume?.host);
-  if (!force && home !== undefined && home.hostname !== host && home.liveness !== 'dead')
-    throw new Error(
-      `${home.hostname} is alive and has the volume "${volume?.name}". On ${host}, ${process} would start without this data; if you want that, add --force`,
-    );
-  const { revision, note } = await sendAction(cluster, app, { action: 'move', process, host });
-  if (note !== undefined) print({ app }, note);
-  return settle(session, { app, revision, names: [process], deadline, isOld: (instance) => instance.host !== host });
-}
-
 const renderMs = 15_000;
 
 /** `message` is null to resume. */
@@ -114,9 +96,9 @@ export async function remove(
     );
     return exits.partly;
   }
-  const kept = volumes
-    ? []
-    : (before?.processes.flatMap((each) => each.volumes) ?? []).filter(({ host }) => host !== null);
+  const unused = (before?.idleVolumes ?? []).filter(({ kind }) => kind === 'unused');
+  const all = [...(before?.processes.flatMap((each) => each.volumes) ?? []), ...unused];
+  const kept = volumes ? [] : all.filter(({ host }) => host !== null);
   print(
     { app, removed: true, kept },
     `${app} is removed${volumes ? ', with its volumes' : ''}.`,
@@ -148,14 +130,17 @@ interface Change {
 }
 
 /** Waits until the processes are complete or cannot get further, and prints their state. */
-async function settle(
+export async function settle(
   { cluster, print }: Session,
   { app, revision, names, deadline, isOld = () => false }: Change,
 ): Promise<number> {
   const oldOf = ({ instances }: ProcessView): readonly InstanceView[] =>
     instances.filter((each) => isOld(each) && !['leaving', 'draining', 'lost'].includes(each.state));
   const isComplete = (each: ProcessView): boolean =>
-    each.ready === each.wanted && oldOf(each).length === 0 && each.instances.every(({ state }) => state !== 'leaving');
+    each.ready === each.wanted &&
+    oldOf(each).length === 0 &&
+    // The operator may copy a volume as soon as the command has ended.
+    each.instances.every(({ state }) => state !== 'leaving' && (state !== 'draining' || each.volumes.length === 0));
   const isStuck = ({ unplaced, instances }: ProcessView, { settled }: AppView): boolean =>
     unplaced !== null && settled && instances.every(({ state }) => state !== 'starting');
   const chosen = ({ processes }: AppView): readonly ProcessView[] =>

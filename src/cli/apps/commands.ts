@@ -1,10 +1,12 @@
 import { Command } from 'commander';
 import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
+import { canAsk } from '../ask.ts';
 import { attempt, exits, unconfirmedExit } from '../operate/connection.ts';
 import { plainText } from '../operate/status-text.ts';
 import { countsOf, releaseNumber, releasePattern } from './arguments.ts';
 import { installCertificate, listCertificates, removeCertificate } from './certificate.ts';
-import { move, remove, scale, setPause } from './change.ts';
+import { remove, scale, setPause } from './change.ts';
+import { type MoveOptions, move } from './move.ts';
 import { measuredApps } from './requests.ts';
 import { type AppOptions, inSession, onCluster, type WaitOptions, withAppOptions, withWaiting } from './session.ts';
 import { topLines } from './status-text.ts';
@@ -55,14 +57,16 @@ export function rollbackCommand(): Command {
       'a release that "stellwerk status APP" lists (default: the one that served before)',
       releaseNumber,
     )
-    .action((first: string | undefined, second: number | undefined, options: AppOptions) =>
+    .option('-y, --yes', 'do not ask before a volume is left unused', false)
+    .action((first: string | undefined, second: number | undefined, options: AppOptions & { readonly yes: boolean }) =>
       onCluster('rollback', options, async ({ cluster, appOr, ownApp }) => {
         const isRelease =
           second === undefined && first !== undefined && releasePattern.test(first) && (await ownApp()) !== null;
         const [named, to] = isRelease ? [undefined, releaseNumber(first)] : [first, second];
         const { rollOut } = await import('../deploy/follow.ts');
         const { Report } = await import('../deploy/report.ts');
-        const action = { action: 'rollback', ...(to === undefined ? {} : { to }) } as const;
+        const careful = !options.yes && canAsk();
+        const action = { action: 'rollback', careful, ...(to === undefined ? {} : { to }) } as const;
         return rollOut({
           client: cluster,
           app: await appOr(named),
@@ -148,23 +152,28 @@ export function removeCommand(): Command {
 export function moveCommand(): Command {
   const command = withWaiting(
     new Command('stellwerk move')
-      .description('Start a process with volumes on another host; no data is copied')
-      .argument('<name>', 'APP/PROCESS; in a project folder, PROCESS')
-      .argument('<host>', 'its new host')
-      .option('--force', 'even if the host with the data is alive', false),
-  ).action((name: string, host: string, options: WaitOptions & { readonly force: boolean }) =>
+      .description('Choose the host and the data with which a volume continues; no data is copied')
+      .argument('<name>', 'APP/PROCESS or APP/VOLUME; in a project folder, PROCESS or VOLUME')
+      .argument('<host>', 'its new host, or its present one')
+      .option('--use-copy', 'continue with the files on that host even if they are outdated', false)
+      .option('--empty', 'start with an empty volume; files on that host are kept as an old copy', false)
+      .option('--force', 'start with an empty volume even if the host with the data is alive', false),
+  ).action((name: string, host: string, options: MoveOptions) =>
     onCluster('move', options, async (session) => {
       const slash = name.indexOf('/');
       const app = await session.appOr(slash === -1 ? undefined : name.slice(0, slash));
-      return move(session, app, { process: name.slice(slash + 1), host }, options);
+      return move(session, app, { name: name.slice(slash + 1), host }, options);
     }),
   );
   return withNotes(command, {
     text: [
-      'Use it if the host of a volume is lost for good. The volume is empty unless the new host already has its folder. The data on the old host is not deleted.',
+      'Restore or copy the data to the host first. A copy that is known to be outdated is refused. On another host without a copy, the volume starts empty. The data on the old host is not deleted.',
     ],
     exitStatus: exitStatus('the process is ready on the new host', 'it is assigned to the new host, but not ready'),
-    examples: [['stellwerk move wiki/db web3', 'Start the database on web3, in order to restore its backup there.']],
+    examples: [
+      ['stellwerk move wiki/db web3', 'Start the database on web3, after its backup has been restored there.'],
+      ['stellwerk move wiki/db web1 --empty', 'Give up the missing data of web1, and start there again.'],
+    ],
   });
 }
 

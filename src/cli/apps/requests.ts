@@ -10,6 +10,17 @@ import type { Cluster } from './connection.ts';
 
 export type ActionResult = Exclude<ActionAnswer, { readonly error: string }>;
 
+/** The scheduler has refused an action. */
+export class Refusal extends Error {
+  /** Set if the only reason is that volumes would be left unused. */
+  readonly unused: readonly string[] | undefined;
+
+  constructor({ error, unused }: Extract<ActionAnswer, { readonly error: string }>) {
+    super(error);
+    this.unused = unused;
+  }
+}
+
 /** Long enough for an election or the restart of an agent. */
 const usualPatienceMs = 45_000;
 const roundSeconds = 15;
@@ -39,7 +50,7 @@ export async function sendAction(
         `the scheduler has ignored "${action.action}" for ${role}; does it use the module stellwerk/apps?`,
       );
     if (!('error' in answer)) return answer;
-    if (answer.retry !== true || performance.now() >= endMs) throw new Error(answer.error);
+    if (answer.retry !== true || performance.now() >= endMs) throw new Refusal(answer);
     await sleep(100);
   }
 }
@@ -69,10 +80,14 @@ export async function overviewOf(cluster: Pick<Cluster, 'get'>): Promise<Overvie
   return accepted(await patiently(() => cluster.get('/v1/overview'))) as Overview;
 }
 
-export async function allApps(cluster: Pick<Cluster, 'get'>): Promise<readonly AppView[]> {
+export async function appsView(cluster: Pick<Cluster, 'get'>): Promise<Partial<AppsView>> {
   const reply = await patiently(() => cluster.get('/v1/apps'));
   // Older agents do not know the path.
-  return reply.status === 404 ? [] : ((accepted(reply) as Partial<AppsView>).apps ?? []);
+  return reply.status === 404 ? {} : (accepted(reply) as Partial<AppsView>);
+}
+
+export async function allApps(cluster: Pick<Cluster, 'get'>): Promise<readonly AppView[]> {
+  return (await appsView(cluster)).apps ?? [];
 }
 
 export function appNamed(apps: readonly AppView[], name: string): AppView {
@@ -100,7 +115,15 @@ export async function measuredApps(
   only: string | null,
   seconds: number,
 ): Promise<readonly MeasuredApp[]> {
-  const all = await allApps(cluster);
+  return withUsage(cluster, await allApps(cluster), only, seconds);
+}
+
+export async function withUsage(
+  cluster: Pick<Cluster, 'get'>,
+  all: readonly AppView[],
+  only: string | null,
+  seconds: number,
+): Promise<readonly MeasuredApp[]> {
   const apps = only === null ? all : [appNamed(all, only)];
   const usage = new Map<string, UsageView | null>();
   await workOn(apps, 4, async ({ name }) => void usage.set(name, await usageOf(cluster, name, seconds)));
@@ -109,6 +132,6 @@ export async function measuredApps(
 
 /** The hosts for apps that run version 0.2.0. */
 export async function outdatedHostsOf(cluster: Pick<Cluster, 'get' | 'targets'>): Promise<readonly string[]> {
-  const { outdated } = accepted(await patiently(() => cluster.get('/v1/apps'))) as AppsView;
+  const { outdated } = await appsView(cluster);
   return outdated ?? cluster.targets().slice(0, 1);
 }

@@ -1,6 +1,14 @@
 import { groupBy } from '../../base/group-by.ts';
 import { formatBytes, formatDuration } from '../../base/quantities.ts';
-import type { AppView, CertificateView, JobView, ProcessUsage, ProcessView, UsageView } from '../../deploy/api.ts';
+import type {
+  AppView,
+  CertificateView,
+  IdleVolumeView,
+  JobView,
+  ProcessUsage,
+  ProcessView,
+  UsageView,
+} from '../../deploy/api.ts';
 import { aligned } from '../columns.ts';
 import { durationText, timeText } from '../operate/status-text.ts';
 import type { MeasuredApp } from './requests.ts';
@@ -39,7 +47,7 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
       ...app.jobs.map((job) => [job.name, jobText(job, now)]),
     ]),
     ...notes.map((note) => `  ${note}`),
-    ...processes.flatMap((each) => shortfallLines(name, each, usage)),
+    ...processes.flatMap((each) => shortfallLines(name, each.lacksVolume ? { ...each, unplaced: null } : each, usage)),
   ];
 }
 
@@ -116,6 +124,16 @@ export function certificateText({ domain, source, notAfter, problem }: Certifica
       ? 'no certificate yet'
       : `${source === 'own' ? 'own ' : ''}certificate until ${dateText(notAfter)}`;
   return `${domain}: ${state}${problem === null ? '' : `; ${problem}`}`;
+}
+
+export function idleVolumeLines(volumes: readonly IdleVolumeView[]): readonly string[] {
+  const rows = volumes.map(({ app, name, kind, host, bytes }) => [
+    `${app}/${name}`,
+    kind === 'unused' ? 'unused volume' : 'old copy',
+    host,
+    bytes === null ? 'size unknown' : formatBytes(bytes),
+  ]);
+  return rows.length === 0 ? [] : ['', 'data that no process uses', ...table(rows)];
 }
 
 export function releaseLines({ releases }: AppView): readonly string[] {

@@ -26,6 +26,7 @@ export function deployCommand(): Command {
         .conflicts('image'),
     )
     .option('--image <image>', 'use this OCI archive, layout or registry image for the process web')
+    .option('-y, --yes', 'do not ask before a volume is left unused', false)
     .action(async (app: string | undefined, options: DeployOptions) =>
       (await import('./deploy.ts')).deploy(app, options),
     );

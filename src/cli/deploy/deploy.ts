@@ -10,6 +10,7 @@ import { nothingToDeploy } from '../../deploy/project/sources/sources.ts';
 import type { Release } from '../../deploy/release.ts';
 import { parseReference } from '../../oci/reference.ts';
 import { appView, outdatedHostsOf, patiently } from '../apps/requests.ts';
+import { canAsk, confirm } from '../ask.ts';
 import { accepted, exits, UsageError } from '../operate/connection.ts';
 import { buildText, historyText } from './changes.ts';
 import { decisionLines, settingsLines } from './plan-text.ts';
@@ -18,6 +19,7 @@ import { inSession, type ReleaseOptions, type Session, secretsOf, start, storedR
 
 export interface DeployOptions extends ReleaseOptions {
   readonly plan: boolean;
+  readonly yes: boolean;
   readonly release?: number;
   readonly image?: string;
 }
@@ -28,7 +30,7 @@ export function deploy(named: string | undefined, options: DeployOptions): Promi
     if (options.release !== undefined) {
       const app = named ?? found?.name;
       if (app === undefined) throw new UsageError('name the app, or run this command in its project folder');
-      return deployStored(await connect(app, found?.cluster ?? []), options.release, options.plan);
+      return deployStored(await connect(app, found?.cluster ?? []), options.release, options);
     }
     const project = options.image === undefined ? found : withImage(found ?? projectAt(process.cwd()), options.image);
     if (project === null) throw nothingToDeploy(process.cwd());
@@ -52,7 +54,7 @@ export function deploy(named: string | undefined, options: DeployOptions): Promi
       ],
       session.cluster.targets(),
     );
-    return deployProject(session, project, settings, options.plan);
+    return deployProject(session, project, settings, options);
   });
 }
 
@@ -69,16 +71,23 @@ function withImage(project: Project, given: string): Project {
   return { ...project, manifest: { ...manifest, processes, originOf } };
 }
 
-async function deployStored(session: Session, number: number, isPlan: boolean): Promise<number> {
+async function deployStored(session: Session, number: number, options: DeployOptions): Promise<number> {
   const { app, report } = session;
   const release = await storedRelease(session, number);
-  if (isPlan)
-    return printPlan(session, new Settings(), { ...(await planOf(session, { release, bytes: 0 })), release: number });
+  const plan = await planOf(session, { release, bytes: 0 });
+  if (options.plan) return printPlan(session, new Settings(), { ...plan, release: number });
+  await confirmUnused(plan, options);
   report.print({ kind: 'release', app, release: number }, [`${app} r${number}   made by ${release.by}`]);
   return start(session, release, number);
 }
 
-async function deployProject(session: Session, project: Project, settings: Settings, isPlan: boolean): Promise<number> {
+async function deployProject(
+  session: Session,
+  project: Project,
+  settings: Settings,
+  options: DeployOptions,
+): Promise<number> {
+  const isPlan = options.plan;
   const { app, cluster, report } = session;
   // A missing key or secret is reported before a long build.
   const sign = isPlan ? null : signerOf(session);
@@ -115,6 +124,7 @@ async function deployProject(session: Session, project: Project, settings: Setti
   if (view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running')
     return unchanged(session, view);
 
+  await confirmUnused(plan, options);
   const header = `${app} r${plan.release}   ${historyText(project.folder, release.commit, serving)}`;
   report.print({ kind: 'release', app, release: plan.release }, [header]);
   report.step('build', buildText(cache, built, old?.image), buildMs);
@@ -173,6 +183,11 @@ async function planOf({ app, cluster, report }: Session, request: PlanRequest): 
   ) as PlanAnswer;
   for (const warning of plan.warnings) report.warn(warning);
   return plan;
+}
+
+/** The plan has printed the warnings. Scripts cannot answer, so they continue. */
+async function confirmUnused({ unused = [], refusal }: PlanAnswer, { yes }: DeployOptions): Promise<void> {
+  if (unused.length > 0 && refusal === null && !yes && canAsk()) await confirm('Deploy anyway?');
 }
 
 function printPlan({ app, report }: Session, { all }: Settings, plan: PlanAnswer): number {

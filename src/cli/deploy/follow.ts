@@ -3,7 +3,8 @@ import { formatDuration } from '../../base/quantities.ts';
 import type { AppAction, AppView, UpdateView } from '../../deploy/api.ts';
 import { AgentUnreachable } from '../../verwalter/commands/client.ts';
 import type { Cluster } from '../apps/connection.ts';
-import { appView, patiently, sendAction } from '../apps/requests.ts';
+import { type ActionResult, appView, patiently, Refusal, sendAction } from '../apps/requests.ts';
+import { confirm } from '../ask.ts';
 import { exits } from '../operate/connection.ts';
 import type { Report } from './report.ts';
 import { UpdatePrinter } from './update-printer.ts';
@@ -35,10 +36,11 @@ const mostAttempts = 5;
 
 /** Starts an update, prints its steps and its result, and returns the exit code. */
 export async function rollOut(wish: RollOut): Promise<number> {
-  const { client, app, report } = wish;
+  const { app, report } = wish;
   let { action } = wish;
   for (let attempts = 0; attempts < mostAttempts; attempts++) {
-    const { revision, release, update, note } = await sendAction(client, app, action);
+    const { revision, release, update, note, unused = [] } = await sendConfirmed({ ...wish, action });
+    for (const text of unused) report.warn(text);
     if (release === undefined || update === undefined) throw new Error(note ?? 'the scheduler has started no update');
     report.print({ kind: 'accepted', app, release, note: note ?? null }, note === undefined ? [] : [note]);
     if (!wish.wait) {
@@ -57,9 +59,21 @@ export async function rollOut(wish: RollOut): Promise<number> {
     if (code !== null) return code;
     report.warn(`The leader has changed and does not know of r${release}. The request is repeated.`);
     // A second rollback without a target could go back two releases.
-    if (action.action === 'rollback') action = { ...action, to: release };
+    if (action.action === 'rollback') action = { ...action, to: release, careful: false };
   }
   throw new AgentUnreachable(`the cluster has lost the request ${mostAttempts} times; see: stellwerk status`);
+}
+
+/** Asks if the scheduler refuses a careful rollback, and then repeats it. */
+async function sendConfirmed({ client, app, action, report }: RollOut): Promise<ActionResult> {
+  try {
+    return await sendAction(client, app, action);
+  } catch (error) {
+    if (!(error instanceof Refusal) || error.unused === undefined || action.action !== 'rollback') throw error;
+    for (const text of error.unused) report.warn(text);
+    await confirm('Roll back anyway?');
+    return sendAction(client, app, { ...action, careful: false });
+  }
 }
 
 /** Null: the leader does not know the update. */

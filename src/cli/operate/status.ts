@@ -3,9 +3,9 @@ import type { Overview } from '../../agent/api.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { type DatacentersView, datacentersPath, type SiteView } from '../../datacenters/api.ts';
 import type { Cluster } from '../apps/connection.ts';
-import { type MeasuredApp, measuredApps } from '../apps/requests.ts';
+import { appsView, type MeasuredApp, withUsage } from '../apps/requests.ts';
 import { type AppOptions, onCluster, withAppOptions } from '../apps/session.ts';
-import { appLines, hasProblem, releaseLines } from '../apps/status-text.ts';
+import { appLines, hasProblem, idleVolumeLines, releaseLines } from '../apps/status-text.ts';
 import { watch } from '../apps/watch.ts';
 import { accepted, exits } from './connection.ts';
 import { datacenterLines } from './datacenter-lines.ts';
@@ -59,11 +59,14 @@ async function statusOf(
     throw new Error(
       `the agent at ${cluster.targets()[0]} has version ${overview.version}, which lists no problems; ask another node with --to`,
     );
-  const apps = await measuredApps(cluster, app, 60);
+  const view = await appsView(cluster);
+  const apps = await withUsage(cluster, view.apps ?? [], app, 60);
+  const idleVolumes = (view.idleVolumes ?? []).filter((volume) => volume.app === (app ?? volume.app));
   return {
     text: json
-      ? `${JSON.stringify({ ...summaryOf(overview), apps, ...(datacenters === null ? {} : { datacenters }) })}\n`
+      ? `${JSON.stringify({ ...summaryOf(overview), apps, idleVolumes, ...(datacenters === null ? {} : { datacenters }) })}\n`
       : textOf(overview, apps, app === null) +
+        plainText(idleVolumeLines(idleVolumes)) +
         plainText(datacenters === null ? [] : ['', ...datacenterLines(datacenters)]),
     isFine: overview.problems.length === 0 && !apps.some(hasProblem) && !datacenters?.sites.some(needsAttention),
   };

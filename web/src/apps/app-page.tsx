@@ -54,20 +54,22 @@ function Sections({ app, now }: { app: AppView; now: number }) {
         {app.urls.length > 0 && <Pause app={app} now={now} />}
         <Warnings app={app} />
       </section>
-      {app.processes.map((process) => (
-        <Unplaced
-          key={process.name}
-          process={process}
-          peakBytes={usage?.processes[process.name]?.peakMemoryBytes ?? null}
-        />
-      ))}
+      {app.processes
+        .filter(({ lacksVolume }) => !lacksVolume)
+        .map((process) => (
+          <Unplaced
+            key={process.name}
+            process={process}
+            peakBytes={usage?.processes[process.name]?.peakMemoryBytes ?? null}
+          />
+        ))}
       {update !== undefined && <Update update={update} now={now} />}
       <Processes app={app} usage={usage} />
       {app.urls.length > 0 && <Traffic app={app.name} />}
       <Releases app={app} now={now} />
       <Instances app={app} now={now} />
       <Jobs jobs={app.jobs} now={now} />
-      <Volumes processes={app.processes} />
+      <Volumes app={app} />
       <Certificates certificates={app.certificates} now={now} />
       {(app.processes.length + app.jobs.length > 0 || update?.failure) && <AppLog app={app.name} />}
     </>

@@ -82,12 +82,17 @@ function Actions({ app, process: { name, wanted, volumes } }: { app: string; pro
   );
 }
 
-export function Volumes({ processes }: { processes: readonly ProcessView[] }) {
+export function Volumes({ app: { processes, idleVolumes = [] } }: { app: AppView }) {
+  const used = processes.flatMap(({ name: process, volumes }) => volumes.map((volume) => ({ ...volume, process })));
+  const idle = idleVolumes.map((volume) => ({
+    ...volume,
+    process: volume.kind === 'unused' ? 'none (unused)' : 'none (old copy)',
+  }));
   return (
     <TableSection
       title="Volumes"
-      rows={processes.flatMap(({ name: process, volumes }) => volumes.map((volume) => ({ ...volume, process })))}
-      keyOf={({ process, name }) => `${process} ${name}`}
+      rows={[...used, ...idle]}
+      keyOf={({ process, name, host }) => `${process} ${name} ${host}`}
       columns={[
         { title: 'Volume', cell: ({ name }) => name },
         { title: 'Process', cell: ({ process }) => process },

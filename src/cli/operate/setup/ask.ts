@@ -1,28 +1,7 @@
-import { createInterface } from 'node:readline';
-import { Writable } from 'node:stream';
 import { text as readAll } from 'node:stream/consumers';
 import { type Invitation, parseInvitation } from '../../../agent/invitations/text.ts';
+import { askLine } from '../../ask.ts';
 import type { CandidateAddress } from './addresses.ts';
-
-/** Reads a line from the terminal, hidden unless `echo` is set. Rejects on Ctrl-C and Ctrl-D. */
-function askLine(question: string, echo: boolean): Promise<string> {
-  const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
-  const lines = createInterface({ input: process.stdin, output: echo ? process.stderr : silent, terminal: true });
-  // Prompt only after the terminal's echo is disabled.
-  process.stderr.write(question);
-  return new Promise((resolve, reject) => {
-    lines.once('line', (line) => {
-      lines.removeAllListeners('close');
-      lines.close();
-      if (!echo) process.stderr.write('\n');
-      resolve(line.trim());
-    });
-    lines.once('close', () => {
-      process.stderr.write('\n');
-      reject(new Error('nothing was changed'));
-    });
-  });
-}
 
 /** Asks for a secret, or reads it from standard input if that is not a terminal. */
 export async function askSecret(question: string): Promise<string> {

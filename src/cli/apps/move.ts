@@ -1,0 +1,56 @@
+import type { MoveAction, ProcessView } from '../../deploy/api.ts';
+import { exits, UsageError } from '../operate/connection.ts';
+import { settle } from './change.ts';
+import { appView, overviewOf, Refusal, sendAction } from './requests.ts';
+import type { Session, WaitOptions } from './session.ts';
+
+export interface MoveOptions extends WaitOptions {
+  readonly force: boolean;
+  readonly empty: boolean;
+  readonly useCopy: boolean;
+}
+
+/** `name` is a process or a volume. */
+export async function move(
+  session: Session,
+  app: string,
+  { name, host }: { readonly name: string; readonly host: string },
+  { deadline, force, empty, useCopy }: MoveOptions,
+): Promise<number> {
+  if (empty && useCopy) throw new UsageError('--empty and --use-copy exclude each other');
+  const { cluster, print } = session;
+  const processes = (await appView(cluster, app))?.processes ?? [];
+  const process =
+    processes.find((each) => each.name === name) ??
+    processes.find(({ volumes }) => volumes.some((volume) => volume.name === name));
+  const data = empty ? 'empty' : useCopy ? 'copy' : undefined;
+  if (!(await survey(session, app))) {
+    if (data !== undefined) throw new Error('the leader has a version without this option; upgrade it first');
+    if (!force && process !== undefined) await refuseLivingHome(session, process, host);
+  }
+  const action: MoveAction = { action: 'move', process: name, host, careful: !force, ...(data && { data }) };
+  const { revision, note } = await sendAction(cluster, app, action);
+  if (note !== undefined) print({ app }, note);
+  if (process === undefined) return exits.fine;
+  return settle(session, { app, revision, names: [process.name], deadline, isOld: (each) => each.host !== host });
+}
+
+/** Returns false if the leader has version 0.2.0, which does not look at the data. */
+async function survey({ cluster }: Session, app: string): Promise<boolean> {
+  try {
+    await sendAction(cluster, app, { action: 'survey' });
+    return true;
+  } catch (error) {
+    if (error instanceof Refusal && error.message.includes('has no action')) return false;
+    throw error;
+  }
+}
+
+async function refuseLivingHome({ cluster }: Session, { name, volumes }: ProcessView, host: string): Promise<void> {
+  const [volume] = volumes;
+  const home = (await overviewOf(cluster)).nodes.find(({ hostname }) => hostname === volume?.host);
+  if (home === undefined || home.hostname === host || home.liveness === 'dead') return;
+  throw new Error(
+    `${home.hostname} is alive and has the volume "${volume?.name}". On ${host}, ${name} would start without this data; if you want that, add --force`,
+  );
+}

@@ -1,0 +1,32 @@
+import { createInterface } from 'node:readline';
+import { Writable } from 'node:stream';
+
+/** Reads a line from the terminal, hidden unless `echo` is set. Rejects on Ctrl-C and Ctrl-D. */
+export function askLine(question: string, echo: boolean): Promise<string> {
+  const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const lines = createInterface({ input: process.stdin, output: echo ? process.stderr : silent, terminal: true });
+  // Prompt only after the terminal's echo is disabled.
+  process.stderr.write(question);
+  return new Promise((resolve, reject) => {
+    lines.once('line', (line) => {
+      lines.removeAllListeners('close');
+      lines.close();
+      if (!echo) process.stderr.write('\n');
+      resolve(line.trim());
+    });
+    lines.once('close', () => {
+      process.stderr.write('\n');
+      reject(new Error('nothing was changed'));
+    });
+  });
+}
+
+/** Whether a person can see a question and answer it. */
+export function canAsk(): boolean {
+  return process.stdin.isTTY === true && process.stderr.isTTY === true;
+}
+
+/** Rejects unless the answer is yes. */
+export async function confirm(question: string): Promise<void> {
+  if (!/^y(?:es)?$/i.test(await askLine(`${question} [y/N] `, true))) throw new Error('nothing was changed');
+}
