@@ -2,7 +2,7 @@
 import type { IdleVolumeView } from './api.ts';
 import type { HostNotes } from './host/notes.ts';
 import { appOfSandbox, sandboxOf } from './names.ts';
-import { type AppState, type AppsState, identityOf, type VolumeState, volumesOf } from './state.ts';
+import { type AppState, type AppsState, identityOf, specOf, type VolumeState, volumesOf } from './state.ts';
 
 export interface LostVolume {
   readonly process: string;
@@ -79,8 +79,11 @@ export function idleVolumes(state: AppsState, notes: ReadonlyMap<string, HostNot
   return [...found].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, view]) => view);
 }
 
-function isUsed({ specs }: AppState, volume: string): boolean {
-  return Object.values(specs).some(({ processes }) =>
-    Object.values(processes).some(({ volumes }) => volumes.includes(volume)),
-  );
+/** An old release stays in `specs` while any of its processes runs, so its volumes alone prove nothing. */
+function isUsed(app: AppState, volume: string): boolean {
+  const [update] = app.updates;
+  const releases = [app.release, update?.outcome === 'running' ? update.release : undefined];
+  const processes = releases.flatMap((release) => Object.values(specOf(app, release)?.processes ?? {}));
+  const held = Object.values(app.instances).flatMap((instance) => volumesOf(app, instance));
+  return held.includes(volume) || processes.some(({ volumes }) => volumes.includes(volume));
 }
