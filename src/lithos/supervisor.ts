@@ -90,8 +90,8 @@ export interface Supervisor extends Pick<DoorNetwork, 'putDoors' | 'putChecks'> 
   restart(name: string, by: string): RestartAnswer | null;
   /** Returns the target for running an additional program in a container. */
   entranceOf(name: string): ExecTarget | { readonly refusal: string };
-  /** Stops all containers. `stopped` is called when they have exited. */
-  shutdown(): void;
+  /** Stops all containers. `stopped` is called when they have exited. Returns the longest kill-timeout. */
+  shutdown(): number;
   /** Adopts running knots, reads the configs and starts missing instances. */
   start(): void;
   /** Writes the journal for the next tree. */
@@ -653,6 +653,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       for (const { name, stopSentAtMs } of state.instances.values()) if ((stopSentAtMs ?? 0) > nowMs()) terminate(name);
       dispatch({ kind: 'shutdown', nowMs: nowMs() });
       schedule();
+      return Math.max(0, ...[...state.instances.values()].map(({ knot }) => knot?.killTimeoutMs ?? 0));
     },
     clean() {
       for (const until = Date.now() + unclearMs; cgroupsToRemove.size > 0 && Date.now() < until; ) {

@@ -29,6 +29,8 @@ export interface TreeOptions {
 const fatal = 1;
 /** Exit code if the program `knot` is missing. */
 const missingBinary = 127;
+/** Time for the tree's own work after its last container has ended. */
+const cleanUpMs = 30_000;
 /** Holds the descriptor of tree.lock across a re-exec. */
 const lockVariable = 'STELLWERK_TREE_LOCK';
 
@@ -85,7 +87,8 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
   const sockets = listeners();
   sockets.adopt(containerAddon().ownSockets());
   // From here on, cgroups need cleanup. The start is synchronous, so the handler runs after it.
-  for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => tree.shutdown());
+  for (const signal of ['SIGTERM', 'SIGINT'] as const)
+    process.on(signal, () => manager.needsTime(tree.shutdown() + cleanUpMs));
   const programs = execs({ master, log, entranceOf: (name) => tree.entranceOf(name) });
   const tree = supervisor({
     master,

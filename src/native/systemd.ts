@@ -14,11 +14,13 @@ export interface ServiceManager {
   /** The configuration is being reloaded; `ready` must follow. */
   reloading(status: string): void;
   stopping(status: string): void;
+  /** The stop that is under way may take this long from now, even if the unit's TimeoutStopSec is shorter. */
+  needsTime(ms: number): void;
 }
 
 type SdNotify = (unsetEnvironment: number, state: string) => number;
 
-const nobody: ServiceManager = { ready() {}, alive() {}, reloading() {}, stopping() {} };
+const nobody: ServiceManager = { ready() {}, alive() {}, reloading() {}, stopping() {}, needsTime() {} };
 /** The interface that every libsystemd has: sd_notify has been in version 0 since systemd 209. */
 const library = 'libsystemd.so.0';
 /** With a watchdog shorter than this many scans, one missed scan would end the agent. */
@@ -58,6 +60,7 @@ export function serviceManager(
     alive: () => tell('WATCHDOG=1'),
     reloading: (status) => tell('RELOADING=1', `MONOTONIC_USEC=${monotonicUs()}`, `STATUS=${oneLine(status)}`),
     stopping: (status) => tell('STOPPING=1', `STATUS=${oneLine(status)}`),
+    needsTime: (ms) => tell(`EXTEND_TIMEOUT_USEC=${Math.round(ms * 1000)}`),
   };
 }
 

@@ -1,6 +1,6 @@
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { AppsView, AppView } from '../../deploy/api.ts';
-import { type HostNotes, refusalWarnings } from '../../deploy/host/notes.ts';
+import { type HostNotes, killWarnings, refusalWarnings } from '../../deploy/host/notes.ts';
 import type { HostSettings } from '../../deploy/host-settings.ts';
 import { sandboxOf } from '../../deploy/names.ts';
 import { type AppState, type AppsState, appsOf, specOf } from '../../deploy/state.ts';
@@ -35,7 +35,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       certificates: options.certificates,
       httpsPort: options.settings()?.router?.https ?? 443,
       volumeBytes: (host, volume) => notes.get(host)?.volumes[sandboxOf(app.name)]?.[volume] ?? null,
-      warnings: refusalWarnings(state, app.name, notes.values()),
+      warnings: [...killWarnings(app.name, notes.values()), ...refusalWarnings(state, app.name, notes.values())],
     });
     return { ...view, idleVolumes: idle.filter((volume) => volume.app === app.name) };
   }

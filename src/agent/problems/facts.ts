@@ -4,7 +4,7 @@ import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { DatacentersView } from '../../datacenters/api.ts';
 import type { AppsState } from '../../deploy/state.ts';
-import type { ContainerStatus } from '../../lithos/status.ts';
+import type { ContainerStatus, Kill } from '../../lithos/status.ts';
 import type { SyncView } from '../../sync/api.ts';
 import type { Member } from '../../verwalter/ports.ts';
 import type { VerwalterStatus } from '../../verwalter/verwalter.ts';
@@ -39,6 +39,7 @@ export type TreeFacts =
       readonly version: string;
       readonly containers: readonly ContainerFacts[];
       readonly problems: readonly ConfigProblem[];
+      readonly kills?: readonly Kill[];
     }
   | { readonly kind: 'silent'; readonly reason: string }
   /** lithos is not set up on this host. */

@@ -1,6 +1,7 @@
 import { formatProblem } from '../../config/problem.ts';
 import type { NodeFacts } from './facts.ts';
 import { instanceFindings } from './instances.ts';
+import { killFindings } from './kills.ts';
 import type { Finding } from './problem.ts';
 
 /** A tree that starts again in place answers within a second. */
@@ -18,7 +19,10 @@ export function treeFindings({ tree, version, nowMs, verwalter }: Facts): readon
       return [treeSilent(tree.reason)];
     case 'answers':
       return [
-        ...instanceFindings(tree.containers, nowMs).map((each) => ({ ...each, role: roleOf(each.sandbox) })),
+        ...[...instanceFindings(tree.containers, nowMs), ...killFindings(tree.kills ?? [])].map((each) => ({
+          ...each,
+          role: roleOf(each.sandbox),
+        })),
         ...tree.problems.map(
           (problem): Finding => ({
             kind: 'config-refused',

@@ -152,8 +152,8 @@ export async function treeFacts(
   if (ask === null) return { kind: 'absent', status: null };
   try {
     const status = await ask();
-    const { version, containers, problems } = status;
-    return { kind: 'answers', version, containers, problems, status };
+    const { version, containers, problems, kills = [] } = status;
+    return { kind: 'answers', version, containers, problems, kills, status };
   } catch (error) {
     if (error instanceof NoMaster) return { kind: 'absent', status: null };
     return { kind: 'silent', reason: error instanceof Error ? error.message : String(error), status: null };

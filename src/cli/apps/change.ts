@@ -3,6 +3,7 @@ import { suggestion } from '../../config/suggest.ts';
 import type { AppView, InstanceView, ProcessView } from '../../deploy/api.ts';
 import { exits } from '../operate/connection.ts';
 import { plainText } from '../operate/status-text.ts';
+import { KillWatch } from './kill-watch.ts';
 import { allApps, appNamed, appView, overviewOf, sendAction, usageOf } from './requests.ts';
 import type { Session, WaitOptions } from './session.ts';
 import { placeText, shortfallLines } from './status-text.ts';
@@ -145,10 +146,11 @@ export async function settle(
     unplaced !== null && settled && instances.every(({ state }) => state !== 'starting');
   const chosen = ({ processes }: AppView): readonly ProcessView[] =>
     processes.filter(({ name }) => names.includes(name));
-  const told = new Set<string>();
+  const [told, kills] = [new Set<string>(), new KillWatch()];
   const look = async (): Promise<AppView> => {
     const view = await appView(cluster, app);
     if (view === null || view.removing) throw new Error(`${app} has been removed`);
+    kills.see(view);
     for (const line of chosen(view).flatMap((each) => shortfallLines(app, { ...each, unplaced: null }, null))) {
       if (!told.has(line)) process.stderr.write(plainText([line]));
       told.add(line);
@@ -160,6 +162,7 @@ export async function settle(
     look,
     (now) => now.revision >= revision && chosen(now).every((each) => isComplete(each) || isStuck(each, now)),
   );
+  for (const text of await kills.warnings(cluster)) process.stderr.write(plainText([`warning: ${text}`]));
   if (view.revision < revision) {
     print(
       { app, done: false },

@@ -3,6 +3,7 @@ import { formatDuration } from '../../base/quantities.ts';
 import type { AppAction, AppView, UpdateView } from '../../deploy/api.ts';
 import { AgentUnreachable } from '../../verwalter/commands/client.ts';
 import type { Cluster } from '../apps/connection.ts';
+import { KillWatch } from '../apps/kill-watch.ts';
 import { type ActionResult, appView, patiently, Refusal, sendAction } from '../apps/requests.ts';
 import { confirm } from '../ask.ts';
 import { exits } from '../operate/connection.ts';
@@ -79,15 +80,20 @@ async function sendConfirmed({ client, app, action, report }: RollOut): Promise<
 /** Null: the leader does not know the update. */
 async function follow({ client, app, report, stepMs = 0 }: RollOut, expected: Expected): Promise<number | null> {
   const printer = new UpdatePrinter(client, app, report);
+  const kills = new KillWatch();
   let last = { state: '', changedMs: performance.now(), checkedMs: performance.now(), isConfirmed: false };
   for (; ; await sleep(pollMs)) {
     const view = await appView(client, app);
+    kills.see(view);
     const update = view && updateIn(view, expected);
     const [state, nowMs] = [JSON.stringify(update), performance.now()];
     if (state !== last.state) last = { state, changedMs: nowMs, checkedMs: nowMs, isConfirmed: false };
     if (view !== null && update !== null) {
       await printer.steps(view, update);
-      if (update.outcome !== 'running') return printer.result(view, update);
+      if (update.outcome !== 'running') {
+        for (const text of await kills.warnings(client)) report.warn(text);
+        return printer.result(view, update);
+      }
     } else if (last.isConfirmed) return null;
     if (nowMs - last.changedMs > stalledMs + stepMs) {
       report.print({ kind: 'result', app, release: expected.release, outcome: 'running' }, [

@@ -1,3 +1,4 @@
+import { constants } from 'node:os';
 import type { ContainerEnd, ContainerStatus } from '../../lithos/status.ts';
 
 /** The part of a container's status that shows the progress of a restart. */
@@ -36,6 +37,11 @@ export function restartProgress(watched: Watched, seen: Seen | null, nowMs: numb
   }
   if (nowMs > watched.untilMs) return { kind: 'failed', reason: `it is still ${seen.phase}` };
   return { kind: 'waits', watched };
+}
+
+/** Whether the program ended by SIGKILL at the requested restart. */
+export function wasKilled(seen: Seen | null): boolean {
+  return seen?.lastEnd?.signal === constants.signals.SIGKILL && !seen.lastEnd.oomKilled;
 }
 
 function programOf({ pid, startTime }: Seen): string | null {

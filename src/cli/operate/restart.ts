@@ -5,7 +5,7 @@ import { type AgentClient, errorOf } from '../../verwalter/commands/client.ts';
 import { overviewOf } from '../apps/requests.ts';
 import type { Session } from '../apps/session.ts';
 import { exits } from './connection.ts';
-import { restartProgress, type Seen, type Watched } from './restart-progress.ts';
+import { restartProgress, type Seen, type Watched, wasKilled } from './restart-progress.ts';
 
 export interface RestartOptions {
   readonly host?: string;
@@ -94,6 +94,8 @@ async function restartOne(client: AgentClient, target: Target): Promise<boolean>
       continue;
     }
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
+    if (progress.kind === 'back' && wasKilled(container))
+      say(target, 'it did not end within its kill-timeout and was killed');
     say(target, progress.kind === 'back' ? `runs again (${seconds} s)` : `did not come back: ${progress.reason}`);
     return progress.kind === 'back';
   }

@@ -4,8 +4,9 @@ import type { PeerClient } from '../../http/peer-http.ts';
 import { json, type Route } from '../../http/route.ts';
 import type { TreeClient } from '../../lithos/client.ts';
 import { doorAddress } from '../../lithos/doors/api.ts';
-import type { TreeStatus, VolumeCopies, VolumeSizes } from '../../lithos/status.ts';
+import type { Kill, TreeStatus, VolumeCopies, VolumeSizes } from '../../lithos/status.ts';
 import type { Peers } from '../../verwalter/ports.ts';
+import { describeKill } from '../kill-text.ts';
 import { appOfSandbox, parseInstance } from '../names.ts';
 import { type AppsState, appsOf } from '../state.ts';
 
@@ -20,6 +21,8 @@ export interface HostNotes {
     readonly target: string;
     readonly count: number;
   }[];
+  /** Version 0.2.0 omits the field. */
+  readonly kills?: readonly Kill[] | undefined;
 }
 
 export interface NotesOptions {
@@ -39,7 +42,7 @@ export async function ownNotes(
   status: TreeStatus | null,
 ): Promise<HostNotes> {
   const [volumes, copies] = await Promise.all([tree.volumes(), status?.checksVolumes && tree.copies()]);
-  return { volumes, copies, refused: refusedOf(status) };
+  return { volumes, copies, refused: refusedOf(status), kills: status?.kills };
 }
 
 export function refusedOf(status: TreeStatus | null): HostNotes['refused'] {
@@ -96,6 +99,12 @@ export function refusalWarnings(state: AppsState, app: string, notes: Iterable<H
     const advice = allowed === undefined ? '' : ` To allow it: reaches: [${allowed}]`;
     return `${process} was not allowed to connect to ${target} (${count === 1 ? 'once' : `${count} times`}).${advice}`;
   });
+}
+
+/** The processes of an app that were killed recently because they did not end in time. */
+export function killWarnings(app: string, notes: Iterable<HostNotes>): readonly string[] {
+  const own = [...notes].flatMap(({ kills = [] }) => kills).filter(({ sandbox }) => appOfSandbox(sandbox) === app);
+  return [...new Set(own.map(describeKill).map(({ text, advice }) => `${text}. ${advice}`))];
 }
 
 function reachesFor(state: AppsState, target: string): string | undefined {

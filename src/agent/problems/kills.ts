@@ -1,0 +1,23 @@
+import { groupBy } from '../../base/group-by.ts';
+import { describeKill } from '../../deploy/kill-text.ts';
+import type { Kill } from '../../lithos/status.ts';
+import type { Finding } from './problem.ts';
+
+/** Processes whose instances were killed because they did not end in time, one finding for each. Oldest kill first. */
+export function killFindings(kills: readonly Kill[]): readonly Finding[] {
+  const described = kills.map((kill) => ({ ...kill, ...describeKill(kill) }));
+  return [...groupBy(described, ({ subject }) => subject).values()].flatMap((all) =>
+    all.slice(-1).map(
+      ({ name, sandbox, subject, text, advice, atMs }): Finding => ({
+        kind: 'instance-killed',
+        severity: 'warning',
+        subject,
+        message: all.length === 1 ? text : `${text} (${all.length} instances)`,
+        sandbox,
+        instance: name,
+        sinceMs: atMs,
+        advice,
+      }),
+    ),
+  );
+}
