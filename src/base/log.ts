@@ -1,6 +1,7 @@
 import { fstatSync, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { pino } from 'pino';
+import { redactCredentials } from './credentials.ts';
 
 export type Logger = pino.Logger;
 
@@ -11,7 +12,21 @@ export type Logger = pino.Logger;
 export function logTo(fd: number, level: string): Logger {
   const destination = pino.destination({ dest: fd, sync: true });
   destination.on('error', () => {});
-  return pino({ level, base: null, timestamp: pino.stdTimeFunctions.isoTime }, destination);
+  return pino(optionsOf(level), destination);
+}
+
+function optionsOf(level: string): pino.LoggerOptions {
+  return {
+    level,
+    base: null,
+    timestamp: pino.stdTimeFunctions.isoTime,
+    hooks: {
+      logMethod(parts, write) {
+        const safe = parts.map((part) => (typeof part === 'string' ? redactCredentials(part) : part));
+        write.apply(this, safe as typeof parts);
+      },
+    },
+  };
 }
 
 const standardError = 2;
@@ -115,5 +130,5 @@ function logText(level: string, style: Exclude<LogStyle, { kind: 'json' }>): Log
       // The disk is full or the reader has gone. The daemon continues.
     }
   };
-  return pino({ level, base: null, timestamp: pino.stdTimeFunctions.isoTime }, { write });
+  return pino(optionsOf(level), { write });
 }

@@ -1,4 +1,5 @@
 import { type Alias, isAlias, isMap, isScalar, isSeq, type Node, YAMLMap } from 'yaml';
+import { redactCredentials } from '../base/credentials.ts';
 import type { ConfigProblem, Position } from './problem.ts';
 import { decodeYaml } from './yaml-bytes.ts';
 import { mostProblems, parseDocument } from './yaml-document.ts';
@@ -19,14 +20,14 @@ export interface YamlSource {
   target(alias: Alias): Node | null;
 }
 
-/** Creates a problem that is safe to print. Text from the file may be very long or contain control characters. */
+/** Creates a problem that is safe to print. Text from the file may be long, or have credentials or control characters. */
 export function makeProblem(file: string, position: Position | null, key: string, message: string): ConfigProblem {
   return {
     file: position?.file ?? file,
     line: position?.line ?? 0,
     column: position?.column ?? 0,
-    key: printable(key),
-    message: printable(message),
+    key: printable(redactCredentials(key)),
+    message: printable(redactCredentials(message)),
   };
 }
 

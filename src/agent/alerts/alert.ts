@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { redactCredentials } from '../../base/credentials.ts';
 import type { Problem } from '../problems/problem.ts';
 
 /** A problem as receivers get it. The output of programs is not part of it, because it may contain secrets. */
@@ -32,9 +33,14 @@ export function alertOf(key: string, problem: Problem, labels: Alert['labels'], 
     message: problem.message.slice(0, most.text),
     advice: problem.advice.slice(0, most.text),
     labels: Object.fromEntries(
-      pairs.slice(0, most.labels).map((pair) => pair.map((text) => text.slice(0, most.label))),
+      pairs.slice(0, most.labels).map((pair) => pair.map((text) => redactCredentials(text).slice(0, most.label))),
     ),
   };
+}
+
+/** For an alert from a file or from another node. Version 0.2.0 has left credentials in its messages. */
+export function redactedAlert(alert: Alert): Alert {
+  return { ...alert, message: redactCredentials(alert.message) };
 }
 
 export function isAlert(value: unknown): value is Alert {

@@ -1,7 +1,7 @@
 import pLimit from 'p-limit';
 import { writeDurably } from '../../base/durable-file.ts';
 import { listOfVersion1, readStoredFile } from '../../base/stored-file.ts';
-import { type Alert, isAlert } from './alert.ts';
+import { type Alert, isAlert, redactedAlert } from './alert.ts';
 
 /** The last notification about one alert that one receiver has accepted. */
 export interface Delivery {
@@ -36,7 +36,7 @@ export function openLedger(file: string | null, nowMs: () => number, log: (line:
       const key = `${entry.receiver} ${entry.id}`;
       const old = entries.get(key);
       if (old === undefined ? isExpired(entry) : old.at >= entry.at) continue;
-      entries.set(key, entry);
+      entries.set(key, { ...entry, alert: entry.alert && redactedAlert(entry.alert) });
       changed = true;
     }
     for (const [key, entry] of entries) if (isExpired(entry)) entries.delete(key);

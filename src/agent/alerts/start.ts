@@ -9,7 +9,7 @@ import type { CantalPart } from '../cantal-part.ts';
 import type { Stops } from '../daemon.ts';
 import { type ProblemWatch, type WatchOptions, watchProblems } from '../problems/watch.ts';
 import type { RecordStore } from '../records/store.ts';
-import { isAlert } from './alert.ts';
+import { isAlert, redactedAlert } from './alert.ts';
 import { openLedger } from './ledger.ts';
 import { notifier as createNotifier, type Notifier, type PeerAlerts } from './notifier.ts';
 import { requestOf } from './payload.ts';
@@ -78,7 +78,13 @@ export function startAlerting(
     },
     async send(receiver, notifications) {
       const { url, body } = requestOf(receiver, notifications, clusterName, nowMs());
-      const target = { url, tokenFile: receiver.tokenFile, protocol, userAgent: `cantal/${version}` };
+      const target = {
+        ...receiver,
+        url,
+        hasSecretPath: receiver.kind === 'webhook',
+        protocol,
+        userAgent: `cantal/${version}`,
+      };
       return (await post(target, Buffer.from(JSON.stringify(body)), stopped.signal)).reason;
     },
   });
@@ -121,5 +127,5 @@ function readPeerAlerts(value: unknown): PeerAlerts | null {
   const answer = (value ?? {}) as PeerAlerts;
   const { id, firing, active, away, receivers } = answer;
   if (typeof id !== 'string' || ![firing, active, away, receivers].every(Array.isArray)) return null;
-  return { ...answer, firing: firing.filter(isAlert) };
+  return { ...answer, firing: firing.filter(isAlert).map(redactedAlert) };
 }

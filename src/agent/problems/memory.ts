@@ -1,3 +1,4 @@
+import { redactCredentials } from '../../base/credentials.ts';
 import type { Finding, Problem } from './problem.ts';
 
 /** The times at which a finding was observed. */
@@ -50,7 +51,7 @@ export function remember(
       problem: {
         kind: finding.kind,
         severity: finding.severity,
-        message: finding.message,
+        message: redactCredentials(finding.message),
         host,
         sandbox: finding.sandbox ?? null,
         instance: finding.instance ?? null,

@@ -1,3 +1,4 @@
+import { redactCredentials } from '../../base/credentials.ts';
 import { bySeverity, type Severity, severities } from '../../base/severity.ts';
 
 /** Something in the cluster that needs attention, as GET /v1/problems shows it. */
@@ -67,7 +68,7 @@ function readProblem(value: unknown): readonly Problem[] {
     {
       kind,
       severity: severities.find((each) => each === severity) ?? 'error',
-      message,
+      message: redactCredentials(message),
       host: textOf('host'),
       sandbox: textOf('sandbox'),
       instance: textOf('instance'),

@@ -8,15 +8,13 @@ import { list, mapping, optional, record, required } from '../../config/record.t
 import { checked, matching, oneOf, text } from '../../config/schema.ts';
 import { typeOf } from '../promql/ast.ts';
 import { parsePromql } from '../promql/parse.ts';
-import { pushFields } from '../sinks/push/config.ts';
+import { type Endpoint, endpointFields, loadEndpoint } from '../sinks/push/endpoint.ts';
 import { builtInRules } from './built-in.ts';
 import { type AlertRule, templateProblem } from './rule.ts';
 
-export interface AlertReceiver {
+export interface AlertReceiver extends Endpoint {
   readonly kind: 'webhook' | 'alertmanager';
   readonly file: string;
-  readonly url: string;
-  readonly tokenFile: string | null;
   readonly minSeverity: Severity;
 }
 
@@ -58,14 +56,7 @@ const rulesSchema = record('alert rules', {
 });
 
 const receiverSchema = record('alert receiver', {
-  url: required(
-    checked<string, string>(pushFields.url.schema, (url) =>
-      URL.canParse(url) && !/^\w+:\/\/[^/]*@/.test(url)
-        ? { value: url }
-        : { problem: 'expected a valid URL without user and password; use token-file for a secret' },
-    ),
-  ),
-  'token-file': pushFields['token-file'],
+  ...endpointFields,
   'min-severity': optional(oneOf(severities), 'warning'),
 });
 
@@ -108,7 +99,7 @@ function namesIn(folder: string): readonly string[] {
 }
 
 function readReceiver(file: string, kind: AlertReceiver['kind'], before: FileContent): FileContent {
-  const loaded = loadConfig(file, receiverSchema);
+  const loaded = loadEndpoint(file, receiverSchema);
   if (loaded.kind === 'refused') return { ...before, problems: loaded.problems };
   return { ...empty, receivers: [{ kind, file, ...loaded.value }] };
 }

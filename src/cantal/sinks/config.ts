@@ -5,6 +5,7 @@ import { formatProblem } from '../../config/problem.ts';
 import { alertSuffixes } from '../alerts/config.ts';
 import { type CarbonConfig, carbonSchema } from './carbon/config.ts';
 import { type OtlpConfig, otlpSchema } from './otlp/config.ts';
+import { type Endpoint, loadEndpoint } from './push/endpoint.ts';
 import { type RemoteWriteConfig, remoteWriteSchema } from './remote-write/config.ts';
 
 /** A receiver. The suffix of the file name determines its protocol. */
@@ -55,7 +56,7 @@ export function loadSinks(folder: string): SinkFiles {
       );
       continue;
     }
-    const loaded = loadConfig<object>(file, schemas[kind]);
+    const loaded = kind === 'carbon' ? loadConfig(file, schemas.carbon) : loadEndpoint<Endpoint>(file, schemas[kind]);
     if (loaded.kind === 'loaded') {
       sinks.set(name.slice(0, -'.yaml'.length), { kind, ...loaded.value } as SinkConfig);
       continue;

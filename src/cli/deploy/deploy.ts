@@ -7,6 +7,7 @@ import { lastCommit } from '../../deploy/project/git.ts';
 import { type Project, projectAt, projectIn } from '../../deploy/project/locate.ts';
 import { Settings } from '../../deploy/project/settings.ts';
 import { nothingToDeploy } from '../../deploy/project/sources/sources.ts';
+import { judgeUnbuiltSite } from '../../deploy/project/unbuilt-site.ts';
 import type { Release } from '../../deploy/release.ts';
 import { parseReference } from '../../oci/reference.ts';
 import { appView, outdatedHostsOf, patiently } from '../apps/requests.ts';
@@ -118,7 +119,10 @@ async function deployProject(
   const old = serving && (await storedRelease(session, serving.number).catch(() => undefined));
   const present = [old, ...Object.values({ ...old?.processes, ...old?.jobs })].map((each) => each?.image);
   const bytes = built.images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
-  const plan = await planOf(session, { release, bytes });
+  const site = judgeUnbuiltSite(project, release, old);
+  if (site.warning !== undefined) warn(site.warning);
+  const planned = await planOf(session, { release, bytes });
+  const plan = { ...planned, refusal: site.refusal ?? planned.refusal };
   if (sign === null) return printPlan(session, settings, { ...plan, refusal: secrets.refusal ?? plan.refusal });
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
   if (view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running')

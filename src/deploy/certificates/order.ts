@@ -1,6 +1,7 @@
 // The work of the leader. It is loaded when the first certificate is due.
 import { readFileSync } from 'node:fs';
 import pLimit from 'p-limit';
+import { redactCredentials } from '../../base/credentials.ts';
 import { type AcmeClient, type AcmeOptions, AcmeRefusal, acmeClient } from './acme.ts';
 import { bundleOf } from './bundle.ts';
 import { type Entry, withIssued } from './catalog.ts';
@@ -68,7 +69,7 @@ async function orderOne(entry: Entry, connect: () => Promise<AcmeClient>, orderi
     const { pem, ...life } = bundleOf(domain, chain, key, nowMs());
     return withIssued(domain, { digest: await files.share(pem), ...life }, entry);
   } catch (error) {
-    const text = `the order failed: ${(error as Error).message}`.slice(0, longestText);
+    const text = `the order failed: ${redactCredentials((error as Error).message)}`.slice(0, longestText);
     log(`certificate for ${domain}: ${text}`);
     const count = (entry.failure?.count ?? 0) + 1;
     const failed = { ...withoutOrder, failure: { text, count, retryAt: nowMs() + retryDelayMs(count) } };

@@ -8,6 +8,7 @@ import { buildProject } from '../../../src/deploy/project/build.ts';
 import { BuildCache } from '../../../src/deploy/project/cache.ts';
 import { projectAt, projectIn } from '../../../src/deploy/project/locate.ts';
 import { Settings } from '../../../src/deploy/project/settings.ts';
+import { judgeUnbuiltSite } from '../../../src/deploy/project/unbuilt-site.ts';
 import type { Program } from '../../../src/deploy/release.ts';
 import { type ContainerConfig, readContainer } from '../../../src/lithos/config/container.ts';
 import type { ImageConfig } from '../../../src/oci/layout.ts';
@@ -311,5 +312,32 @@ describe('the program of an image', () => {
     await expect(built({}, 'stop-signal: SIGINT', ['web3'])).rejects.toThrow(
       /stellwerk.yaml:2:.*stop-signal needs a newer version of Stellwerk on web3/,
     );
+  });
+});
+
+describe('a front end with a build script', () => {
+  const scripts = '{"scripts": {"build": "vite build"}}';
+  async function judged(manifest: string, served?: string, packageJson = scripts) {
+    write({ 'index.html': '', 'src/main.ts': '', 'dist/index.html': '', 'package.json': packageJson });
+    const { content } = await build(manifest);
+    return judgeUnbuiltSite(projectAt(folder), content, served === undefined ? served : { static: { '/': served } });
+  }
+
+  it('is refused unless its folder is public already', async () => {
+    const refused = { refusal: expect.stringMatching(/would be public.*static: \{\/: dist\}/s) };
+    expect(await judged('')).toEqual(refused);
+    expect(await judged('', '/work/dist')).toEqual(refused);
+    expect(await judged('', undefined, `\ufeff${scripts}`)).toEqual(refused);
+    expect(await judged('', undefined, `${scripts},`)).toEqual(refused);
+    expect(await judged('', '/work')).toEqual({ warning: expect.stringContaining('is public, with its sources') });
+  });
+
+  it('gets a warning if static leaves the folder at its address', async () => {
+    expect(await judged('static: {/assets: dist}')).toEqual({ warning: expect.stringContaining('static: {/: dist}') });
+  });
+
+  it('is accepted if static names what is served, or if the script is another one', async () => {
+    expect([await judged('static: {/: dist}'), await judged('static: {/: .}')]).toEqual([{}, {}]);
+    expect(await judged('', undefined, '{"scripts": {"lint": "build"}}')).toEqual({});
   });
 });

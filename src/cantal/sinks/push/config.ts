@@ -1,8 +1,8 @@
-import { optional, required } from '../../../config/record.ts';
-import { absolutePath, boolean, checked, integer, matching, nullable, text } from '../../../config/schema.ts';
+import { optional } from '../../../config/record.ts';
+import { boolean, checked, integer, text } from '../../../config/schema.ts';
 import { compileRegex } from '../../query/regex.ts';
+import { endpointFields } from './endpoint.ts';
 
-const httpUrl = matching(/^https?:\/\/[^\s/]+(\/\S*)?$/, 'an address as http://host:port/path');
 const regex = checked(text, (pattern) => {
   const compiled = compileRegex(pattern);
   return compiled.kind === 'bad' ? { problem: compiled.reason } : { value: pattern };
@@ -10,7 +10,7 @@ const regex = checked(text, (pattern) => {
 
 /** Keys for all receivers that accept batches of samples by HTTP POST. */
 export const pushFields = {
-  url: required(httpUrl),
+  ...endpointFields,
   /** Seconds between two requests. Each contains all samples since the previous one. */
   interval: optional(integer({ min: 1, max: 86_400 }, 'seconds'), 10),
   /** Selects metrics by their original names; empty: all. */
@@ -19,6 +19,4 @@ export const pushFields = {
   processes: optional(boolean, false),
   /** Sends missed samples from the history after the receiver was unavailable. */
   replay: optional(boolean, true),
-  /** The first line is sent as "Authorization: Bearer". The file is read for each request. */
-  'token-file': optional(nullable(absolutePath), null),
 } as const;

@@ -1,9 +1,10 @@
-import { readTextFile } from '../../../base/text-file.ts';
+import { redactCredentials } from '../../../base/credentials.ts';
+import { type Endpoint, requestTo } from './endpoint.ts';
 import type { Protocol } from './protocol.ts';
 
-export interface PostOptions {
-  readonly url: string;
-  readonly tokenFile: string | null;
+export interface PostOptions extends Endpoint {
+  /** The path of a webhook is often its only credential. */
+  readonly hasSecretPath?: boolean;
   readonly protocol: Omit<Protocol, 'encode'>;
   readonly userAgent: string;
   /** Default 10 s. */
@@ -18,15 +19,17 @@ export type Outcome =
 const usualTimeoutMs = 10_000;
 const mostReplyBytes = 64 * 1024;
 
-/** Sends one request to a receiver. Never rejects. */
+/** Sends one request to a receiver. Never rejects. A reason has no credentials, even if the receiver repeats them. */
 export async function post(options: PostOptions, body: Uint8Array, stopped: AbortSignal): Promise<Outcome> {
-  const { url, tokenFile, protocol, userAgent, timeoutMs = usualTimeoutMs } = options;
-  let authorization: Readonly<Record<string, string>> = {};
+  const { protocol, userAgent, hasSecretPath, timeoutMs = usualTimeoutMs } = options;
+  const hidden: string[] = [];
+  const safe = (text: string): string => printable(redactCredentials(text, hidden));
   try {
-    if (tokenFile !== null) authorization = { authorization: `Bearer ${firstLine(tokenFile)}` };
+    const { url, headers, secrets } = requestTo(options);
+    hidden.push(...secrets, ...(hasSecretPath ? [new URL(url).pathname.slice(1)] : []));
     const reply = await fetch(url, {
       method: 'POST',
-      headers: { 'user-agent': userAgent, ...protocol.headers, ...authorization },
+      headers: { 'user-agent': userAgent, ...protocol.headers, ...headers },
       body,
       // A redirect could send the token to another host.
       redirect: 'error',
@@ -35,18 +38,14 @@ export async function post(options: PostOptions, body: Uint8Array, stopped: Abor
     const said = await read(reply);
     if (reply.ok) {
       const partly = protocol.partly?.(said) ?? null;
-      return { kind: 'taken', refused: partly?.samples ?? 0, reason: partly?.reason ?? null };
+      return { kind: 'taken', refused: partly?.samples ?? 0, reason: partly && safe(partly.reason) };
     }
-    const reason = [reply.status, printable(said)].filter((word) => word !== '').join(': ');
+    const reason = [reply.status, safe(Buffer.from(said).toString())].filter((word) => word !== '').join(': ');
     if (!protocol.retries(reply.status)) return { kind: 'refused', reason };
     return { kind: 'later', reason, afterMs: retryAfterMs(reply.headers.get('retry-after')) };
   } catch (error) {
-    return { kind: 'later', reason: reasonOf(error as Error, timeoutMs), afterMs: null };
+    return { kind: 'later', reason: safe(reasonOf(error as Error, timeoutMs)), afterMs: null };
   }
-}
-
-function firstLine(file: string): string {
-  return readTextFile(file).split('\n')[0]?.trim() ?? '';
 }
 
 /** Reads only the beginning, which is sufficient. */
@@ -61,9 +60,9 @@ async function read(reply: Response): Promise<Uint8Array> {
   return Buffer.concat(chunks);
 }
 
-function printable(bytes: Uint8Array): string {
-  return Buffer.from(bytes.subarray(0, 300))
-    .toString('utf8')
+function printable(text: string): string {
+  return text
+    .slice(0, 300)
     .replace(/[^\x20-\x7e]+/g, ' ')
     .trim();
 }

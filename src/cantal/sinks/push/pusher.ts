@@ -1,3 +1,4 @@
+import { redactCredentials } from '../../../base/credentials.ts';
 import type { SeriesSource } from '../../query/source.ts';
 import { retryDelayMs } from '../backoff.ts';
 import { startOf } from '../moment.ts';
@@ -17,6 +18,7 @@ export interface PusherOptions extends PostOptions {
 }
 
 export interface PushStatus {
+  /** Its credentials are masked. */
   readonly url: string;
   /** Whether the last request was accepted. */
   readonly connected: boolean;
@@ -182,7 +184,7 @@ export function startPusher(options: PusherOptions): Pusher {
   return {
     poke,
     status: () => ({
-      url: options.url,
+      url: redactCredentials(options.url),
       connected,
       queued: source().scanTimes.filter((time) => time > sentUntilMs).length,
       ...counts,

@@ -1,14 +1,13 @@
 import type { BulkJobs } from '../../bulk/jobs.ts';
 import type { Moment } from '../moment.ts';
 import type { Sink } from '../sink.ts';
+import type { Endpoint } from './endpoint.ts';
 import { type PushTarget, protocolOf } from './part.ts';
 import { startPusher } from './pusher.ts';
 
-export interface PushConfig {
-  readonly url: string;
+export interface PushConfig extends Endpoint {
   readonly interval: number;
   readonly replay: boolean;
-  readonly tokenFile: string | null;
 }
 
 /** Without `replay`, a receiver still gets the data of a few lost intervals, and of at least a minute. */
@@ -22,8 +21,7 @@ export function pushSink(
 ): Sink {
   const { config, version } = target;
   const pusher = startPusher({
-    url: config.url,
-    tokenFile: config.tokenFile,
+    ...config,
     protocol: protocolOf(target),
     source: () => moment().source,
     part: (batch) => jobs().pushPart({ target, batch }),
