@@ -1,5 +1,6 @@
 #include "scanner/file_systems.hpp"
 
+#include "base/fd.hpp"
 #include "base/number.hpp"
 
 #include <algorithm>
@@ -98,6 +99,12 @@ std::vector<std::string> keptFileSystems(std::string_view mountinfo) {
   return paths;
 }
 
+MountView hostMountView(const std::string& procRoot) {
+  const std::string root = procRoot + "/1/root";
+  const Fd opened(open(root.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  return opened ? MountView{procRoot + "/1/mountinfo", root} : MountView{procRoot + "/self/mountinfo", ""};
+}
+
 // Shared with threads that may hang and outlive the collector.
 struct FileSystems::Asking {
   explicit Asking(StatFileSystem stat) : stat(std::move(stat)) {}
@@ -140,8 +147,8 @@ struct FileSystems::Asking {
   }
 };
 
-FileSystems::FileSystems(const std::string& procRoot, StatFileSystem stat)
-    : path_(procRoot + "/self/mountinfo"), asking_(std::make_shared<Asking>(std::move(stat))) {}
+FileSystems::FileSystems(const MountView& view, StatFileSystem stat)
+    : path_(view.mountinfo), asking_(std::make_shared<Asking>(std::move(stat))) {}
 
 // Waits for a thread that ends soon, and leaves a hanging one behind with its data.
 FileSystems::~FileSystems() {
@@ -215,9 +222,10 @@ void FileSystems::askAgain(ScanContext& context) {
 }
 
 std::unique_ptr<Collector> makeFileSystems(const ScanOptions& options) {
-  return std::make_unique<FileSystems>(options.procRoot, [](const std::string& path) -> std::optional<FileSystemUse> {
+  const MountView view = hostMountView(options.procRoot);
+  return std::make_unique<FileSystems>(view, [root = view.root](const std::string& path) -> std::optional<FileSystemUse> {
     struct statvfs use{};
-    if (statvfs(path.c_str(), &use) != 0) {
+    if (statvfs((root + path).c_str(), &use) != 0) {
       return std::nullopt;
     }
     return FileSystemUse{use.f_blocks * use.f_frsize, use.f_bfree * use.f_frsize, use.f_bavail * use.f_frsize, use.f_files,

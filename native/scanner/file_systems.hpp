@@ -28,9 +28,19 @@ using StatFileSystem = std::function<std::optional<FileSystemUse>(const std::str
 // file systems that exist only in the kernel or in memory, except at `/`.
 std::vector<std::string> keptFileSystems(std::string_view mountinfo);
 
+// The mounts of one mount namespace.
+struct MountView {
+  std::string mountinfo; // the file that lists them
+  std::string root;      // the prefix by which their paths are reached
+};
+
+// The view of process 1, or the own one if that is not accessible. A service has its own mount namespace, which gets
+// later mounts of the host only if these are shared (mount_namespaces(7)).
+MountView hostMountView(const std::string& procRoot);
+
 class FileSystems final : public Collector {
 public:
-  FileSystems(const std::string& procRoot, StatFileSystem stat);
+  FileSystems(const MountView& view, StatFileSystem stat);
   ~FileSystems() override;
   void collect(ScanContext& context) override;
 

@@ -15,6 +15,8 @@ export interface TreeStatus {
   readonly sockets: readonly string[];
   /** Those of the last 15 minutes. Trees that do not know `stop-signal` omit the field. */
   readonly kills?: readonly Kill[];
+  /** The latest measurement, which a request repeats after 10 s. Older trees omit the field. */
+  readonly disks?: readonly VolumeDisk[];
   readonly doors?: DoorsStatus;
   /** The valid sandbox patterns, such as `app@`. */
   readonly patterns?: readonly string[];
@@ -119,6 +121,20 @@ export interface Kill extends Pick<ContainerStatus, 'name' | 'sandbox' | 'proces
   readonly atMs: number;
   /** The time that it had after its stop signal. */
   readonly timeoutMs: number;
+}
+
+/** A file system with volumes. */
+export interface VolumeDisk {
+  /** The folder of the first volume. */
+  readonly path: string;
+  /** `SANDBOX/NAME` */
+  readonly volumes: readonly string[];
+  readonly bytes: number;
+  /** For users other than root. */
+  readonly freeBytes: number;
+  /** 0: it has no fixed number. */
+  readonly inodes: number;
+  readonly freeInodes: number;
 }
 
 export interface StartFailure {

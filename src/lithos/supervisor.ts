@@ -55,6 +55,7 @@ import { isRefused, keptInstances } from './supervise/keep.ts';
 import { type Effect, type Event, type Instance, initialState, type State } from './supervise/state.ts';
 import { knotGraceMs, nextDeadlineMs, step } from './supervise/step.ts';
 import type { TreeLog } from './tree-log.ts';
+import { diskMeter } from './volume-disks.ts';
 import { isSuperseded, noteUse, type VolumeClaim } from './volume-identity.ts';
 import { volumeMeter } from './volume-sizes.ts';
 import { claimNamedVolume, removeVolumes, volumeCopies, volumesDirs } from './volumes.ts';
@@ -145,6 +146,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
   const placed = (instance: DesiredInstance): DesiredInstance =>
     withAddress(instance, network.addressOf(instance.name));
   const measureVolumes = volumeMeter();
+  const measureDisks = diskMeter(() => volumesDirs(configs));
   const enqueue = slicedQueue(startSliceMs, () => performance.now());
   let choresAtMs = 0;
   let tickAtMs = 0;
@@ -601,6 +603,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       containers: [...state.instances.values()].map(statusOf).sort(byName),
       problems: desired.problems,
       kills: recentKills(timeoutKills, nowMs()),
+      disks: measureDisks(),
       sockets: listeners.addresses(),
       patterns: [...configs.patterns.keys()],
       refused: refusalTexts(configs),

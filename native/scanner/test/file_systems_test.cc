@@ -38,11 +38,20 @@ TEST(FileSystems, OfAnyBytesAreSafe) {
   }
 }
 
+TEST(FileSystems, AreThoseOfProcessOneIfItsRootIsAccessible) {
+  TempDir machine;
+  EXPECT_EQ(hostMountView(machine.path).mountinfo, machine.path + "/self/mountinfo");
+  EXPECT_EQ(hostMountView(machine.path).root, "");
+  machine.write("1/root/file", "");
+  EXPECT_EQ(hostMountView(machine.path).mountinfo, machine.path + "/1/mountinfo");
+  EXPECT_EQ(hostMountView(machine.path).root, machine.path + "/1/root");
+}
+
 // A host with two mounts. A query of /slow blocks while it is held.
 struct Host {
   Host() {
     machine.write("self/mountinfo", "22 1 8:1 / / rw - ext4 /dev/a rw\n23 1 8:2 / /slow rw - nfs4 s:/x rw\n");
-    collector = std::make_unique<FileSystems>(machine.path, [state = state](const std::string& path) {
+    collector = std::make_unique<FileSystems>(hostMountView(machine.path), [state = state](const std::string& path) {
       std::unique_lock lock(state->mutex);
       ++state->asked;
       state->changed.wait(lock, [&] { return path != "/slow" || !state->held; });

@@ -4,7 +4,7 @@ import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { DatacentersView } from '../../datacenters/api.ts';
 import type { AppsState } from '../../deploy/state.ts';
-import type { ContainerStatus, Kill } from '../../lithos/status.ts';
+import type { ContainerStatus, Kill, VolumeDisk } from '../../lithos/status.ts';
 import type { SyncView } from '../../sync/api.ts';
 import type { Member } from '../../verwalter/ports.ts';
 import type { VerwalterStatus } from '../../verwalter/verwalter.ts';
@@ -40,6 +40,7 @@ export type TreeFacts =
       readonly containers: readonly ContainerFacts[];
       readonly problems: readonly ConfigProblem[];
       readonly kills?: readonly Kill[];
+      readonly disks?: readonly VolumeDisk[];
     }
   | { readonly kind: 'silent'; readonly reason: string }
   /** lithos is not set up on this host. */
@@ -69,6 +70,8 @@ export interface Space {
   readonly all: number;
   /** Decrease per millisecond in the last hour; null: no decrease, or unknown. */
   readonly shrinkPerMs: number | null;
+  /** The volumes on it, as `SANDBOX/NAME`. */
+  readonly volumes?: readonly string[];
 }
 
 /** What a node knows about the cluster without asking others. */

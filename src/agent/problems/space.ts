@@ -1,5 +1,8 @@
 import { formatBytes } from '../../base/quantities.ts';
 import type { SeriesSource } from '../../cantal/query/source.ts';
+import { isBelow } from '../../config/paths.ts';
+import { appOfSandbox } from '../../deploy/names.ts';
+import type { VolumeDisk } from '../../lithos/status.ts';
 import type { NodeFacts, Space } from './facts.ts';
 import type { Finding } from './problem.ts';
 
@@ -14,7 +17,7 @@ const soonMs = { memory: 3_600_000, disk: 24 * 3_600_000, inodes: 24 * 3_600_000
 
 export function spaceFindings({ spaces }: Pick<NodeFacts, 'spaces'>): readonly Finding[] {
   return spaces.flatMap((space) => {
-    const { what, mount, free, all, shrinkPerMs } = space;
+    const { what, mount, free, all, shrinkPerMs, volumes = [] } = space;
     const share = free / all;
     const leftMs = shrinkPerMs === null ? Number.POSITIVE_INFINITY : free / shrinkPerMs;
     const isLow = share < lowShare && (what !== 'disk' || free < plentyBytes);
@@ -26,20 +29,52 @@ export function spaceFindings({ spaces }: Pick<NodeFacts, 'spaces'>): readonly F
         kind: what === 'memory' ? 'memory-low' : 'disk-full',
         severity: isLow && share < emptyShare ? 'error' : 'warning',
         subject: `${what} ${mount}`,
-        message: `${names[what]}${mount === '' ? '' : ` on ${mount}`} run${what === 'inodes' ? '' : 's'} out: ${left}${until}`,
+        message: `${names[what]}${mount === '' ? '' : ` on ${mount}`} run${what === 'inodes' ? '' : 's'} out: ${left}${until}${volumesText(volumes)}`,
         file: mount === '' ? null : mount,
         // A short peak of memory is normal.
         afterMs: what === 'memory' ? 10_000 : 0,
-        advice:
-          what === 'memory'
-            ? 'Set memory limits, move containers to other hosts, or add memory.'
-            : 'Delete what is not needed, such as unused images (stellwerk lithos clean --unused), or enlarge the disk.',
+        advice: adviceFor(space),
       },
     ];
   });
 }
 
 const names = { memory: 'Memory', disk: 'Disk space', inodes: 'Inodes' } as const;
+
+const mostNamedVolumes = 3;
+
+function volumesText(volumes: readonly string[]): string {
+  if (volumes.length === 0) return '';
+  const named = volumes.slice(0, mostNamedVolumes).map((name) => appOfSandbox(name) ?? name);
+  const more = volumes.length > named.length ? ` and ${volumes.length - named.length} more` : '';
+  return `. It has the volume${volumes.length === 1 ? '' : 's'} ${named.join(', ')}${more}`;
+}
+
+function adviceFor({ what, volumes = [] }: Space): string {
+  if (what === 'memory') return 'Set memory limits, move containers to other hosts, or add memory.';
+  const risk = volumes.length === 0 ? '' : 'Programs cannot save their data on a full disk. ';
+  return `${risk}Delete what is not needed, such as unused images (stellwerk lithos clean --unused), or enlarge the disk.`;
+}
+
+/** Names the volumes of each scanned file system, and adds the disks of volumes that the scan does not know. */
+export function withVolumes(scanned: readonly Space[], disks: readonly VolumeDisk[]): readonly Space[] {
+  const spaces = [...scanned];
+  for (const { path, volumes, bytes, freeBytes, inodes, freeInodes } of disks) {
+    const [nearest] = scanned
+      .filter(({ what, mount }) => what === 'disk' && isBelow(path, mount))
+      .sort((a, b) => b.mount.length - a.mount.length);
+    if (nearest?.all === bytes) {
+      for (const [index, space] of spaces.entries())
+        if (space.mount === nearest.mount)
+          spaces[index] = { ...space, volumes: [...(space.volumes ?? []), ...volumes] };
+      continue;
+    }
+    const common = { mount: path, volumes, shrinkPerMs: null };
+    if (bytes > 0) spaces.push({ ...common, what: 'disk', free: freeBytes, all: bytes });
+    if (inodes > 0) spaces.push({ ...common, what: 'inodes', free: freeInodes, all: inodes });
+  }
+  return spaces;
+}
 
 /** Reads few series, and their history only where little is left. */
 export function readSpaces(source: SeriesSource): readonly Space[] {

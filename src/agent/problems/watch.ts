@@ -15,7 +15,7 @@ import type { AppsFacts, NodeFacts, TreeFacts } from './facts.ts';
 import { type Memory, remember } from './memory.ts';
 import { type Finding, type Problem, readProblems, sortProblems } from './problem.ts';
 import { type AskedNode, reportFindings } from './reports.ts';
-import { readSpaces } from './space.ts';
+import { readSpaces, withVolumes } from './space.ts';
 
 export interface WatchOptions {
   /** Machine id. */
@@ -73,7 +73,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
       version,
       tree,
       verwalter: verwalter?.status() ?? { errors: {}, roles: [], held: null },
-      spaces: readSpaces(cantal.moment()),
+      spaces: withVolumes(readSpaces(cantal.moment()), tree.kind === 'answers' ? (tree.disks ?? []) : []),
       receivers: options.receivers(),
       sync: options.sync?.(),
       apps: options.apps?.(),
@@ -152,8 +152,8 @@ export async function treeFacts(
   if (ask === null) return { kind: 'absent', status: null };
   try {
     const status = await ask();
-    const { version, containers, problems, kills = [] } = status;
-    return { kind: 'answers', version, containers, problems, kills, status };
+    const { version, containers, problems, kills = [], disks = [] } = status;
+    return { kind: 'answers', version, containers, problems, kills, disks, status };
   } catch (error) {
     if (error instanceof NoMaster) return { kind: 'absent', status: null };
     return { kind: 'silent', reason: error instanceof Error ? error.message : String(error), status: null };

@@ -1,0 +1,79 @@
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { clusterObstacle, DeployCluster } from '../../bench/deploy/cluster.ts';
+import { succeed } from '../../bench/deploy/running.ts';
+import type { Problem } from '../../src/agent/problems/problem.ts';
+import { writeArchive } from '../deploy/project/oci-archive.ts';
+import { skipped } from '../skipped.ts';
+import { patiently } from './deployed-shop.ts';
+
+const obstacle = clusterObstacle();
+const program = `echo kept >> $HOME/.notes/db; httpd -p 8080 -h /etc
+trap 'echo clean end; exit' INT; trap 'echo waiting for clients' TERM; while :; do sleep 0.1; done`;
+
+describe.skipIf(skipped(obstacle === null, 'deployed images', obstacle ?? ''))('a deployed image', () => {
+  let cluster: DeployCluster;
+  let cwd = '';
+
+  const output = async (...words: readonly string[]) => (await succeed(cluster.run(words, { cwd }))).output;
+  const problemsOf = async (wanted: string) =>
+    (await cluster.entry.get<{ readonly problems: readonly Problem[] }>('/v1/problems')).problems
+      .filter(({ kind }) => kind === wanted)
+      .map(({ message }) => message);
+
+  function deploy(more = ''): Promise<string> {
+    const manifest = `image: ./image.tar\nmemory: 32Mi\nport: 8080\nvolumes: {/home/ada/.notes: notes}
+environ: {WEB_HOST: files.example.com}\nupdate: {watch: 0s, drain: 0s}\n${more}`;
+    writeFileSync(join(cwd, 'stellwerk.yaml'), manifest);
+    return output('deploy');
+  }
+
+  beforeAll(async () => {
+    cluster = new DeployCluster(1);
+    await cluster.start();
+    cwd = join(cluster.home, 'notes');
+    mkdirSync(cwd);
+    const libraries = spawnSync('ldd', ['/bin/busybox'], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
+    await writeArchive(join(cwd, 'image.tar'), { Cmd: ['sh', '-c', program], User: 'ada', StopSignal: 'SIGINT' }, [
+      ...['/bin/busybox', ...libraries].map((name) => ({ name, mode: 0o755, content: readFileSync(name) })),
+      ...['sh', 'httpd', 'sleep'].map(
+        (name) => ({ name: `bin/${name}`, type: 'link', linkname: 'bin/busybox' }) as const,
+      ),
+      { name: 'etc/passwd', content: 'ada:x:1000:1000::/home/ada:/bin/sh\n' },
+    ]);
+    await deploy();
+  }, 240_000);
+  afterAll(() => cluster?.stop(), 60_000);
+
+  it('has its home, its stop signal and the addresses of the user', async () => {
+    expect(await output('restart')).not.toContain('killed');
+    expect(await output('logs')).toMatch(/clean end\n.*exit code 0/);
+    const script = 'busybox cat /home/ada/.notes/db; echo $WEB_HOST $WEB_PORT';
+    expect(await output('exec', '--', 'sh', '-c', script)).toMatch(/^kept\nkept\nfiles.example.com 2\d{4}\n/);
+  });
+
+  it('is reported when it has to be killed', async () => {
+    const text = 'notes/web did not end within 1 s after its stop signal and was killed';
+    expect(await deploy('stop-signal: SIGTERM\nstop-within: 1s')).not.toContain('killed');
+    expect(await output('restart')).toContain(`warning: On web1, ${text}`);
+    expect(await deploy()).toContain(`warning: On web1, ${text}`);
+    expect(await output('logs')).toMatch(/waiting for clients\n.*did not end within 1 s after SIGTERM and was killed/s);
+    expect(await problemsOf('instance-killed')).toEqual([expect.stringContaining(text)]);
+    expect((await cluster.app('notes')).warnings).toEqual([expect.stringContaining(text)]);
+  });
+
+  it('has a problem when a disk that is mounted later at its volume is full', async () => {
+    const volume = cluster.entry.path('data/volumes/notes/notes');
+    const script = 'mount -t tmpfs -o size=1m,nr_inodes=2 small "$0" && busybox fallocate -l 1048576 "$0/file"';
+    await succeed(cluster.entry.exec(['sh', '-c', script, volume]));
+    const own = async () => (await problemsOf('disk-full')).filter((message) => message.includes(volume)).sort();
+    await expect
+      .poll(own, patiently)
+      .toEqual([
+        `Disk space on ${volume} runs out: 0 B of 1.0 MiB left. It has the volume notes/notes`,
+        `Inodes on ${volume} run out: 0 of 2 left. It has the volume notes/notes`,
+      ]);
+  });
+});
