@@ -146,7 +146,7 @@ TEST(FileSystems, ThatAreUnmountedAreMissing) {
   Host host;
   host.scan();
   host.machine.write("self/mountinfo", "22 1 8:1 / / rw - ext4 /dev/a rw\n");
-  host.collector = std::make_unique<FileSystems>(host.machine.path, [](const std::string&) { return std::optional(FileSystemUse{}); });
+  host.collector = std::make_unique<FileSystems>(hostMountView(host.machine.path), [](const std::string&) { return std::optional(FileSystemUse{}); });
   host.count = 0;
   host.scan();
   EXPECT_EQ(host.value("fs.size", "/"), 0u);
