@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import type { Danger, LastWork } from '../../agent/removal/remove.ts';
-import { type ClientReply, errorOf } from '../../verwalter/commands/client.ts';
-import { attempt, type ConnectionOptions, connect, exits, withConnection } from './connection.ts';
+import type { ClientReply } from '../../verwalter/commands/client.ts';
+import { accepted, attempt, type ConnectionOptions, connect, exits, withConnection } from './connection.ts';
 
 interface ForgetOptions extends ConnectionOptions {
   readonly force: boolean;
@@ -66,11 +66,10 @@ async function forget(node: string, options: ForgetOptions): Promise<number> {
     reply = await ask();
   }
   const answer = reply.value as Answer;
-  if (reply.status === 200) {
-    process.stdout.write(`${doneText(node, answer).join('\n')}\n`);
+  if (answer?.danger === undefined) {
+    process.stdout.write(`${doneText(node, accepted(reply) as Answer).join('\n')}\n`);
     return exits.fine;
   }
-  if (answer?.danger === undefined) throw new Error(errorOf(reply));
   const option = answer.danger === 'alive' ? '--force' : '--without-majority';
   process.stderr.write(
     `stellwerk forget: ${answer.error}.\nNothing was changed. To ${options.undo ? 'take it back' : 'remove it'} nevertheless, add ${option}.\n`,
