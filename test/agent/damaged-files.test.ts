@@ -5,11 +5,12 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { openLedger } from '../../src/agent/alerts/ledger.ts';
 import { keptFilesIn } from '../../src/base/stored-file.ts';
 import { openMemory } from '../../src/cluster/memory.ts';
+import { keepFileWriter } from '../../src/deploy/host/keep-files.ts';
 import { type Choices, readChoices, writeChoices } from '../../src/deploy/setup/choices.ts';
 import { openTlsNodes } from '../../src/http/tls-nodes.ts';
 import { readSavedDoors } from '../../src/lithos/doors/saved.ts';
 import { loadRecords } from '../../src/verwalter/render/render-records.ts';
-import { loadSchedule } from '../../src/verwalter/schedule/storage.ts';
+import { hasDamagedSchedule, loadSchedule } from '../../src/verwalter/schedule/storage.ts';
 
 let folder = '';
 beforeEach(() => {
@@ -58,4 +59,17 @@ test('setup.json keeps unknown keys, and an invalid value is not replaced', () =
   expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual({ later: 1, ...choices });
   writeFileSync(file, '{"http": "8080"}');
   expect(() => readChoices(folder)).toThrow('setup.json: http has an invalid value');
+});
+
+test('the images of apps stay until a damaged schedule is given up', async () => {
+  const [list, write] = [join(folder, 'keep-apps'), keepFileWriter(() => hasDamagedSchedule(folder))];
+  writeFileSync(list, 'shop/a\n');
+  mkdirSync(join(folder, 'schedule'));
+  writeFileSync(join(folder, 'schedule/schedule.json'), '{"cut');
+  loadSchedule(folder, () => {});
+  await write(folder, { 'keep-apps': 'blog/b\n' });
+  expect(readFileSync(list, 'utf8')).toBe('shop/a\nblog/b\n');
+  rmSync(join(folder, 'schedule/damaged-1.schedule.json'));
+  await write(folder, { 'keep-apps': 'blog/b\n' });
+  expect(readFileSync(list, 'utf8')).toBe('blog/b\n');
 });

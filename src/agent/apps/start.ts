@@ -5,6 +5,7 @@ import type { Cluster } from '../../cluster/shell.ts';
 import { AppHost } from '../../deploy/host/app-host.ts';
 import { FactExchange } from '../../deploy/host/exchange.ts';
 import type { HostFacts } from '../../deploy/host/facts.ts';
+import { keepFileWriter } from '../../deploy/host/keep-files.ts';
 import { clusterNotes, ownNotes } from '../../deploy/host/notes.ts';
 import { type HostSettings, hostSettingsOf } from '../../deploy/host-settings.ts';
 import { repeater } from '../../deploy/repeater.ts';
@@ -17,6 +18,7 @@ import type { OwnMetric } from '../../native/scanner.ts';
 import type { Sync } from '../../sync/shell.ts';
 import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
 import { nameInSchedule, rolesOfNode } from '../../verwalter/render/variables.ts';
+import { hasDamagedSchedule } from '../../verwalter/schedule/storage.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import type { Stops } from '../daemon.ts';
 import type { AppsFacts } from '../problems/facts.ts';
@@ -35,6 +37,7 @@ export interface AppsOptions {
   readonly http: PeerClient;
   readonly tree: TreeAccess;
   readonly keys: readonly Uint8Array[];
+  readonly storageDir: string;
   readonly neverLeader: boolean;
   readonly dryRun: boolean;
 }
@@ -77,6 +80,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     router,
     tree: tree.client,
     sync: () => sync.summary,
+    writeKeepLists: keepFileWriter(() => hasDamagedSchedule(options.storageDir)),
     onChange: () => loop.wake(),
   });
   const notes = clusterNotes({

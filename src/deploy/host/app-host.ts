@@ -1,6 +1,4 @@
-import { join } from 'node:path';
 import { splitAddr } from '../../base/address.ts';
-import { writeDurably } from '../../base/durable-file.ts';
 import type { TreeClient } from '../../lithos/client.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TreeStatus } from '../../lithos/status.ts';
@@ -19,6 +17,7 @@ import { checkMetrics, containerFacts, type LocalInstance, localInstances, tendD
 import { doorTable } from './door-table.ts';
 import type { AppFacts, RequestCounts } from './facts.ts';
 import { imageFacts, keepLists } from './images.ts';
+import type { KeepFileWriter } from './keep-files.ts';
 import { probe } from './probe.ts';
 import { HostVolumes } from './volumes.ts';
 
@@ -29,6 +28,7 @@ export interface AppHostOptions {
   readonly tree: () => TreeClient;
   readonly router: Pick<Router, 'requests' | 'isServing'>;
   readonly sync: () => SyncView;
+  readonly writeKeepLists: KeepFileWriter;
   /** Asks for the next pass. */
   readonly onChange: () => void;
 }
@@ -46,7 +46,6 @@ export class AppHost {
   readonly #checker: Checker;
   readonly #wiped: Record<string, number> = {};
   readonly #volumes = new HostVolumes();
-  readonly #written = new Map<string, string>();
   #dead: ReadonlyMap<string, number> = new Map();
   #applied = { doors: 0, roles: 0, routes: 0 };
   #locals: readonly LocalInstance[] = [];
@@ -153,10 +152,7 @@ export class AppHost {
   }
 
   async #clean(state: AppsState, settings: HostSettings): Promise<void> {
-    for (const [name, text] of Object.entries(keepLists(state))) {
-      if (this.#written.get(name) !== text) await writeDurably(join(settings.state, name), text, 0o644);
-      this.#written.set(name, text);
-    }
+    await this.#options.writeKeepLists(settings.state, keepLists(state));
     for (const { name, wipe, instances, revision } of appsOf(state)) {
       if (!wipe || Object.keys(instances).length > 0 || this.#wiped[name] === revision) continue;
       await this.#options.tree().removeVolumes(sandboxOf(name));

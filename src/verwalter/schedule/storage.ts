@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
-import { readStoredFile } from '../../base/stored-file.ts';
+import { dirname, join } from 'node:path';
+import { keptFilesIn, readStoredFile } from '../../base/stored-file.ts';
 import { parseJson } from '../canonical.ts';
 import { replaceDurably } from '../render/file-journal.ts';
 import { readSchedule, type Schedule } from './schedule.ts';
@@ -12,6 +12,11 @@ function fileOf(storageDir: string): string {
 /** This node's last schedule. Null if there is none, or if it is damaged. */
 export function loadSchedule(storageDir: string, report: (line: string) => void): Schedule | null {
   return readStoredFile(fileOf(storageDir), parseSchedule, report);
+}
+
+/** True until the operator deletes the file that was moved aside. */
+export function hasDamagedSchedule(storageDir: string): boolean {
+  return keptFilesIn(dirname(fileOf(storageDir))).length > 0;
 }
 
 function parseSchedule(bytes: Buffer): Schedule {
