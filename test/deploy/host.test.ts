@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { processOf, releaseOf } from '../../bench/deploy-model.ts';
 import { appFindings } from '../../src/agent/problems/apps.ts';
+import { missingImageFindings } from '../../src/agent/problems/images.ts';
 import { doorTable } from '../../src/deploy/host/door-table.ts';
 import { instanceFacts } from '../../src/deploy/host/instance-facts.ts';
 import { probe } from '../../src/deploy/host/probe.ts';
@@ -57,5 +58,15 @@ it('lists missing instances as a problem, with the reasons', async () => {
       severity: 'warning',
       message: 'shop/web has 1 of 3 instances ready. h1: 256 MiB free of 768 MiB',
     },
+  ]);
+}, 60_000);
+
+it('lists the image of a serving release as a problem while no living host has it', async () => {
+  const { state } = await shopWith(releaseOf('a'));
+  const findings = (ready: Record<string, string[]>) =>
+    missingImageFindings({ apps: { host: [], router: [], state }, sync: { shares: [], problems: [], ready } });
+  expect(findings({ h1: [], h2: ['/apps/shop/a'] })).toEqual([]);
+  expect(findings({ h1: ['/apps/shop/b'], h2: ['/apps/wiki/a'] })).toMatchObject([
+    { kind: 'image-missing', message: 'shop r1 needs /apps/shop/a, which no living host has.' },
   ]);
 }, 60_000);

@@ -2,6 +2,7 @@ import { appFindings } from './apps.ts';
 import { clockFindings, goneFindings, leaderFindings, noteFindings, twinFindings, versionFindings } from './cluster.ts';
 import { datacenterFindings } from './datacenters.ts';
 import type { ClusterFacts, NodeFacts } from './facts.ts';
+import { missingImageFindings } from './images.ts';
 import type { Finding } from './problem.ts';
 import { receiverFindings } from './receivers.ts';
 import { alertFindings } from './rules.ts';
@@ -26,6 +27,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   alertFindings,
   syncFindings,
   appFindings,
+  missingImageFindings,
   datacenterFindings,
 ];
 

@@ -3,6 +3,7 @@ import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { DatacentersView } from '../../datacenters/api.ts';
+import type { PlacedImages } from '../../deploy/missing-images.ts';
 import type { AppsState } from '../../deploy/state.ts';
 import type { ContainerStatus, Kill, VolumeDisk } from '../../lithos/status.ts';
 import type { SyncView } from '../../sync/api.ts';
@@ -19,7 +20,7 @@ export interface NodeFacts {
   readonly spaces: readonly Space[];
   readonly receivers: readonly SinkStatus[];
   /** Absent: the agent only monitors. */
-  readonly sync?: SyncView | undefined;
+  readonly sync?: (SyncView & { readonly ready?: PlacedImages }) | undefined;
   readonly apps?: AppsFacts | undefined;
   readonly records?: RecordFacts | undefined;
   readonly keptFiles?: readonly KeptFile[] | undefined;

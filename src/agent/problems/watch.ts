@@ -4,7 +4,6 @@ import type { Cantal } from '../../cantal/shell.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { TreeStatus } from '../../lithos/status.ts';
-import type { SyncView } from '../../sync/api.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { type Alert, alertOf } from '../alerts/alert.ts';
 import type { NodeAlerts } from '../alerts/decide.ts';
@@ -28,7 +27,7 @@ export interface WatchOptions {
   readonly cluster: Pick<Cluster, 'peerViews' | 'electionView'> | null;
   readonly receivers: () => readonly SinkStatus[];
   readonly treeStatus: (() => Promise<TreeStatus>) | null;
-  readonly sync?: () => SyncView;
+  readonly sync?: () => NodeFacts['sync'];
   readonly apps?: () => AppsFacts;
   readonly stored?: () => Pick<NodeFacts, 'records' | 'keptFiles'>;
   readonly datacenters?: () => NodeFacts['datacenters'];

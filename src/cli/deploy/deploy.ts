@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { AppView, PlanAnswer, PlanRequest, SecretsView } from '../../deploy/api.ts';
+import type { PlanAnswer, PlanRequest, SecretsView } from '../../deploy/api.ts';
 import { buildProject, packRelease } from '../../deploy/project/build.ts';
 import { BuildCache } from '../../deploy/project/cache.ts';
 import { lastCommit } from '../../deploy/project/git.ts';
@@ -17,6 +17,7 @@ import { buildText, historyText } from './changes.ts';
 import { decisionLines, settingsLines } from './plan-text.ts';
 import { send, signerOf } from './send.ts';
 import { inSession, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
+import { deployUnchanged } from './unchanged.ts';
 
 export interface DeployOptions extends ReleaseOptions {
   readonly plan: boolean;
@@ -126,7 +127,7 @@ async function deployProject(
   if (sign === null) return printPlan(session, settings, { ...plan, refusal: secrets.refusal ?? plan.refusal });
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
   if (view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running')
-    return unchanged(session, view);
+    return deployUnchanged(session, sign, { release, packed, images: built.images }, view);
 
   await confirmUnused(plan, options);
   const header = `${app} r${plan.release}   ${historyText(project.folder, release.commit, serving)}`;
@@ -136,17 +137,6 @@ async function deployProject(
   const code = await start(session, release, packed.id);
   cache.removeUnused();
   return code;
-}
-
-function unchanged({ app, report }: Session, { release, urls, processes }: AppView): number {
-  const lacking = processes.filter(({ ready, wanted }) => ready < wanted);
-  report.print({ kind: 'result', app, release, outcome: 'unchanged', urls }, [
-    `Nothing has changed since ${app} r${release}${urls.length > 0 ? `: ${urls.join(', ')}` : '.'}`,
-    ...lacking.map(
-      ({ name, ready, wanted }) => `${name}: only ${ready} of ${wanted} ready. See:  stellwerk status ${app}`,
-    ),
-  ]);
-  return lacking.length === 0 ? exits.fine : exits.partly;
 }
 
 function chooseSecrets(

@@ -1,4 +1,5 @@
 import { formatBytes, formatDuration } from '../../base/quantities.ts';
+import { imagePath, releasePath } from '../../deploy/missing-images.ts';
 import type { PackedImage } from '../../deploy/project/image/pack.ts';
 import { hostIdentity } from '../../deploy/setup/keys.ts';
 import { stateText } from '../../sync/api.ts';
@@ -25,8 +26,8 @@ export async function send(
 ): Promise<void> {
   const { app, cluster, report } = session;
   const startMs = performance.now();
-  const scans = new Map(images.map(({ id, scan }) => [`/apps/${app}/${id}`, scan]));
-  scans.set(`/releases/${app}/${release.id}`, release.scan);
+  const scans = new Map(images.map(({ id, scan }) => [imagePath(app, id), scan]));
+  scans.set(releasePath(app, release.id), release.scan);
   const total = [...scans.values()].reduce((sum, { bytes }) => sum + bytes, 0);
   const targets = await resolveTargets(cluster.targets());
   const link = await cluster.link();

@@ -1,0 +1,33 @@
+import { imagePath, missingImages } from '../../deploy/missing-images.ts';
+import { appsOf } from '../../deploy/state.ts';
+import type { NodeFacts } from './facts.ts';
+import type { Finding } from './problem.ts';
+
+/** A new leader needs a moment to learn which images the other hosts have. */
+const afterMs = 5_000;
+
+/** Serving releases whose images no living host has. A static site has no instance that could show this. */
+export function missingImageFindings({ apps, sync }: Pick<NodeFacts, 'apps' | 'sync'>): readonly Finding[] {
+  const placed = sync?.ready;
+  if (placed === undefined) return [];
+  return appsOf(apps?.state ?? null).flatMap(({ name, release, releases }): readonly Finding[] => {
+    const ids = releases.find(({ number }) => number === release)?.images.split(' ') ?? [];
+    const missing = missingImages(
+      ids.map((id) => imagePath(name, id)),
+      placed,
+    );
+    if (missing.length === 0) return [];
+    return [
+      {
+        kind: 'image-missing',
+        severity: 'error',
+        host: null,
+        role: name,
+        subject: name,
+        message: `${name} r${release} needs ${missing.join(' and ')}, which no living host has.`,
+        afterMs,
+        advice: `Run stellwerk deploy in the project folder of ${name}. It uploads what is missing.`,
+      },
+    ];
+  });
+}
