@@ -10,6 +10,8 @@ export interface AppSandbox {
   readonly routerPorts?: readonly number[];
 }
 
+export const appIdRanges = { first: 2 ** 30, count: 8192 } as const;
+
 /** The content of sandboxes/app@.yaml. */
 export function appSandboxText({ images, volumes, secretsKeyFile, routerPorts = [80, 443] }: AppSandbox): string {
   return `# What apps may do. lithos derives the sandbox app@NAME from this file.
@@ -22,7 +24,7 @@ allow-remove-volumes: true
 records-dir: ${JSON.stringify(join(volumes, '.lithos'))}
 
 # Each app gets one of these ranges of 65536 user and group ids.
-id-ranges: { first: 1073741824, count: 8192 }
+id-ranges: { first: ${appIdRanges.first}, count: ${appIdRanges.count} }
 allow-users: [0-65535]
 allow-groups: [0-65535]
 default-user: 1000

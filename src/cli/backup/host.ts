@@ -1,12 +1,15 @@
 import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { parse } from 'yaml';
+import { shortHostname } from '../../agent/identity.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { isObject } from '../../verwalter/canonical.ts';
+import { isObject, parseJson } from '../../verwalter/canonical.ts';
 import { certificatesFolder, refuseLinkedCertificates } from './certificates.ts';
-import { isBelow } from './manifest.ts';
+import { isBelow, type Manifest } from './manifest.ts';
 
 /** The files of a host that belong to Stellwerk. `base` is "/", or the folder with another system. */
+
+export const agentConfigFile = '/etc/verwalter/verwalter.yaml';
 
 const usualRoots = [
   '/etc/verwalter',
@@ -51,7 +54,7 @@ function targetOfLink(base: string, path: string): readonly string[] {
 /** The keys of verwalter.yaml; `_` and `-` are the same. Empty if there is none or it cannot be read. */
 export function agentOptions(base: string): Readonly<Record<string, unknown>> {
   try {
-    const value: unknown = parse(readTextFile(join(base, '/etc/verwalter/verwalter.yaml')));
+    const value: unknown = parse(readTextFile(join(base, agentConfigFile)));
     if (!isObject(value)) return {};
     return Object.fromEntries(Object.entries(value).map(([key, each]) => [key.replaceAll('_', '-'), each]));
   } catch {
@@ -67,6 +70,38 @@ export function machineIdOf(base: string): string | null {
     return readFileSync(join(base, '/etc/machine-id'), 'utf8').trim() || null;
   } catch {
     return null;
+  }
+}
+
+export function isMachineOf(base: string, { machineId }: Manifest): boolean {
+  return machineId !== null && machineId === machineIdOf(base);
+}
+
+/** The name of the host in its cluster. */
+export function hostnameOf(base: string): string {
+  const { hostname } = agentOptions(base);
+  if (typeof hostname === 'string') return hostname;
+  const file = join(base, '/etc/hostname');
+  return base !== '/' && existsSync(file) ? firstLabel(readTextFile(file).trim()) : shortHostname();
+}
+
+function firstLabel(name: string): string {
+  return name.split('.')[0] ?? name;
+}
+
+export function storageDirOf(base: string): string {
+  const given = agentOptions(base)['storage-dir'];
+  return join(base, typeof given === 'string' ? given : '/var/lib/verwalter');
+}
+
+/** Whether this host knows other nodes, and is neither the saved host nor its replacement of the same name. */
+export function isOtherMember(base: string, manifest: Manifest): boolean {
+  if (isMachineOf(base, manifest) || firstLabel(manifest.hostname) === firstLabel(hostnameOf(base))) return false;
+  try {
+    const peers = parseJson(readTextFile(join(storageDirOf(base), 'peers.json')));
+    return isObject(peers) && Array.isArray(peers.ip_addresses) && peers.ip_addresses.length > 0;
+  } catch {
+    return false;
   }
 }
 

@@ -1,3 +1,4 @@
+import type { VolumeRecord } from '../../lithos/volume-record.ts';
 import { isObject } from '../../verwalter/canonical.ts';
 
 /** The last entry of a backup. It lists everything before it. */
@@ -12,7 +13,21 @@ export interface Manifest {
   /** Files and folders that are restored as a whole, absolute paths. */
   readonly roots: readonly string[];
   readonly entries: readonly Entry[];
+  /** Absent in backups of 0.2.0. */
+  readonly volumes?: SavedVolumes;
 }
+
+/** The volumes of apps on the saved host, whether or not the backup has them. */
+export interface SavedVolumes {
+  /** Contains APP/NAME. */
+  readonly dir: string;
+  /** The same without symbolic links. */
+  readonly realDir: string;
+  /** By `APP/NAME`. */
+  readonly records: Readonly<Record<string, VolumeUse>>;
+}
+
+export type VolumeUse = Pick<VolumeRecord, 'id' | 'generation' | 'usedAtMs'>;
 
 export type Entry = {
   readonly path: string;
@@ -36,13 +51,18 @@ export function readManifest(text: string): Manifest {
   if (!isObject(value)) throw new Error('the manifest is not an object');
   if (value.format !== 1)
     throw new Error(`format ${JSON.stringify(value.format)} is unknown; a newer version wrote it`);
-  const { version, createdMs, hostname, machineId, roots, entries } = value as Partial<Manifest>;
+  const { version, createdMs, hostname, machineId, roots, entries, volumes } = value as Partial<Manifest>;
   const isText = [version, hostname].every((each) => typeof each === 'string');
   if (!isText || typeof createdMs !== 'number' || !(machineId === null || typeof machineId === 'string')) {
     throw new Error('the manifest is incomplete');
   }
   if (!Array.isArray(roots) || !roots.every(isPlainPath)) throw new Error('the manifest has no valid list of folders');
   if (!Array.isArray(entries)) throw new Error('the manifest has no list of files');
+  if (
+    volumes !== undefined &&
+    !(isPlainPath(volumes?.dir) && isPlainPath(volumes.realDir) && isObject(volumes.records))
+  )
+    throw new Error('the manifest has no valid description of the volumes');
   const seen = new Set<string>();
   for (const entry of entries as readonly Entry[]) {
     const { path } = entry ?? {};

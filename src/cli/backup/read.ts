@@ -88,8 +88,8 @@ export interface UnpackOptions {
   readonly file: string;
   readonly passphrase: string | null;
   readonly manifest: Manifest;
-  /** The destination of each root. Other roots are skipped. */
-  readonly places: ReadonlyMap<string, string>;
+  /** The destination of each root, and how its user and group ids change. Other roots are skipped. */
+  readonly places: ReadonlyMap<string, { readonly place: string; readonly idOf: (saved: number) => number }>;
   readonly users: Names;
   readonly groups: Names;
 }
@@ -104,10 +104,13 @@ export async function unpackBackup({
   groups,
 }: UnpackOptions): Promise<void> {
   const wanted = new Map<string, { readonly entry: Entry; readonly place: string }>();
+  const roots = [...places];
   for (const entry of manifest.entries) {
-    const root = [...places.keys()].find((each) => isBelow(entry.path, each));
-    if (root === undefined) continue;
-    wanted.set(entry.path, { entry, place: `${places.get(root)}${entry.path.slice(root.length)}` });
+    const found = roots.find(([root]) => isBelow(entry.path, root));
+    if (found === undefined) continue;
+    const [root, { place, idOf }] = found;
+    const translated = { ...entry, uid: idOf(entry.uid), gid: idOf(entry.gid) };
+    wanted.set(entry.path, { entry: translated, place: `${place}${entry.path.slice(root.length)}` });
   }
   const all = [...wanted.values()];
   for (const { entry, place } of all) if (entry.kind === 'folder') mkdirSync(place, { mode: 0o700 });

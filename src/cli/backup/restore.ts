@@ -9,15 +9,22 @@ import {
   rmdirSync,
   rmSync,
   statSync,
+  writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { inspectFolder, readVolumeRecord, recordPathOf } from '../../lithos/volume-record.ts';
+import { isObject, parseJson } from '../../verwalter/canonical.ts';
 import { certificatesFolder, prepareForCertificates } from './certificates.ts';
-import { machineIdOf, namesOf } from './host.ts';
+import { holdersOf, stopCommand } from './holders.ts';
+import { isMachineOf, namesOf } from './host.ts';
 import { isBelow, type Manifest } from './manifest.ts';
+import { claimOwners, type Owners } from './owners.ts';
+import { type Place, type Plan, planRestore } from './plan.ts';
 import { unpackBackup } from './read.ts';
 import type { Services } from './services.ts';
 import { carriedOver, continueState, isStateFolder } from './state-folder.ts';
 import { isLeftByRestore, isThere, type Swap, swapAll, undoInterrupted } from './swap.ts';
+import { volumesDirOf } from './volumes.ts';
 
 export interface RestoreOptions {
   readonly file: string;
@@ -36,18 +43,40 @@ export interface Restored {
   /** Where the replaced files are now. */
   readonly kept: readonly string[];
   readonly isSameMachine: boolean;
+  /** Containers that are not apps and were running with a replaced folder. */
+  readonly stale: readonly { readonly container: string; readonly path: string }[];
   /** Services that do not start. */
   readonly failed: readonly string[];
 }
 
-/** The files and folders that would be replaced or created. Throws if `only` names something that is not there. */
-export function placesOf(manifest: Manifest, only: readonly string[]): readonly string[] {
-  if (only.length === 0) return manifest.roots;
-  for (const path of only) {
-    if (manifest.entries.some((entry) => entry.path === path)) continue;
-    throw new Error(`${path} is not in the backup, which has ${manifest.roots.join(', ')}`);
-  }
-  return only.filter((path) => !only.some((other) => other !== path && isBelow(path, other)));
+/** What would be replaced or created on this host. Throws if `only` names something that is not in the backup. */
+export function planFor(base: string, manifest: Manifest, only: readonly string[]): Plan {
+  return planRestore(manifest, only, {
+    isSameMachine: isMachineOf(base, manifest),
+    volumesDir: volumesDirOf(base),
+    has: (path) => isThere(join(base, path)),
+    volumeAt(path) {
+      if (inspectFolder(join(base, path))?.isEmpty !== false) return null;
+      const record = readVolumeRecord(join(base, path));
+      return record === null || record === 'unreadable' ? 'unrecorded' : record;
+    },
+  });
+}
+
+/** Such a container would go on writing to the former folder, and these writes would be gone at its next start. */
+export function volumesInUse(base: string, places: readonly Place[]): readonly string[] {
+  return places.flatMap(({ to, volume }) => {
+    if (volume === undefined) return [];
+    const { app, name } = volume;
+    return holdersOf(base, to).map(
+      (holder) => `${holder} is running with the volume ${app}/${name}. Stop it first: ${stopCommand(app, holder)}`,
+    );
+  });
+}
+
+function refuseVolumesInUse(base: string, places: readonly Place[]): void {
+  const lines = volumesInUse(base, places);
+  if (lines.length > 0) throw new Error([...lines, 'To restore only other files, name them with --only.'].join('\n'));
 }
 
 /**
@@ -60,40 +89,79 @@ export async function restoreBackup(options: RestoreOptions): Promise<Restored> 
   mkdirSync(dirname(journal), { recursive: true });
   undoInterrupted(journal);
   const stamp = new Date(options.nowMs).toISOString().replace(/[-:]|\..*/g, '');
-  const isSameMachine = manifest.machineId !== null && manifest.machineId === machineIdOf(base);
-  const targets = placesOf(manifest, options.only).map((path) => targetOf(path, join(base, path), stamp));
+  const isSameMachine = isMachineOf(base, manifest);
+  const { places } = planFor(base, manifest, options.only);
+  const claims: Owners[] = [];
+  let targets: readonly Target[] = [];
   let isStopped = false;
   try {
-    if (targets.some(({ path }) => isBelow(path, certificatesFolder))) prepareForCertificates(base);
-    for (const { restored, kept } of targets) {
-      if (isThere(kept)) throw new Error(`${kept} exists already`);
-      rmSync(restored, { recursive: true, force: true });
-      mkdirSync(dirname(restored), { recursive: true });
+    refuseVolumesInUse(base, places);
+    if (places.some(({ path }) => isBelow(path, certificatesFolder))) prepareForCertificates(base);
+    targets = places.flatMap((place) => {
+      const owners = claimOwners(base, manifest, place);
+      claims.push(owners);
+      return targetsOf(place, owners, options, stamp);
+    });
+    await unpack(targets, options);
+    const stale = staleContainers(base, places);
+    // The agent writes no volume. After the loss of a host, the cluster may need it for a majority.
+    isStopped = places.some(({ to }) => !isBelow(to, volumesDirOf(base)));
+    if (isStopped) services.stop();
+    for (const { kind, current, restored } of targets) {
+      if (kind === 'files' && isFolder(restored) && isStateFolder(restored))
+        continueState(restored, { former: current, isSameMachine });
     }
-    const places = new Map(targets.map(({ path, restored }) => [path, restored]));
-    await unpackBackup({ ...options, places, users: namesOf(base, 'passwd'), groups: namesOf(base, 'group') });
-    isStopped = true;
-    services.stop();
-    for (const { current, restored } of targets) {
-      if (isFolder(restored) && isStateFolder(restored)) continueState(restored, { former: current, isSameMachine });
-    }
-    swapAll(targets.flatMap(swapsOf), journal);
+    // A container may have started meanwhile. None can start while its volume is away.
+    swapAll(targets.flatMap(swapsOf), journal, () => refuseVolumesInUse(base, places));
     for (const target of targets) if (target.isMount) finishMount(target);
     isStopped = false;
     const kept = targets.filter((target) => isThere(target.kept)).map((target) => target.kept);
-    return { kept, isSameMachine, failed: services.start() };
+    return { kept, isSameMachine, stale, failed: services.start() };
   } catch (error) {
     for (const { restored, kept, isMount } of targets) {
       rmSync(restored, { recursive: true, force: true });
       if (isMount && isFolder(kept) && readdirSync(kept).length === 0) rmdirSync(kept);
     }
+    for (const { release } of claims) release();
     const failed = isStopped ? services.start() : [];
     const more = failed.length === 0 ? '' : `; and a service does not start again: ${failed.join('; ')}`;
     throw new Error(`nothing was restored: ${(error as Error).message}${more}`);
   }
 }
 
-interface Target {
+async function unpack(targets: readonly Target[], options: RestoreOptions): Promise<void> {
+  const { base } = options;
+  for (const { restored, kept } of targets) {
+    if (isThere(kept)) throw new Error(`${kept} exists already`);
+    rmSync(restored, { recursive: true, force: true });
+    mkdirSync(dirname(restored), { recursive: true });
+  }
+  const places = new Map(targets.map(({ path, restored, idOf }) => [path, { place: restored, idOf }]));
+  await unpackBackup({ ...options, places, users: namesOf(base, 'passwd'), groups: namesOf(base, 'group') });
+  for (const target of targets) if (target.kind === 'record') markRestored(target);
+}
+
+/** Tells the tree that the operator wants this copy. A backup without a record continues the one of this host. */
+function markRestored({ current, restored }: Target): void {
+  const text = readFileSync(isThere(restored) ? restored : current, 'utf8');
+  let marked = text;
+  try {
+    const record = parseJson(text);
+    if (isObject(record)) marked = `${JSON.stringify({ ...record, restored: true })}\n`;
+  } catch {
+    // A damaged record must not block the data. The volume then waits for `stellwerk move`.
+  }
+  writeFileSync(restored, marked, { mode: 0o644, flush: true });
+}
+
+function staleContainers(base: string, places: readonly Place[]): Restored['stale'] {
+  return places
+    .filter(({ to, volume }) => volume === undefined && !isBelow(to, certificatesFolder))
+    .flatMap(({ to }) => holdersOf(base, to).map((container) => ({ container, path: to })));
+}
+
+interface Target extends Pick<Owners, 'idOf'> {
+  readonly kind: 'files' | 'volume' | 'record';
   /** In the backup. */
   readonly path: string;
   /** On this host. */
@@ -106,14 +174,28 @@ interface Target {
   readonly isMount: boolean;
 }
 
-function targetOf(path: string, current: string, stamp: string): Target {
-  const isMount = isMountPoint(current);
-  const beside = isMount ? `${current}/` : current;
-  return { path, current, isMount, restored: `${beside}.restoring`, kept: `${beside}.before-restore-${stamp}` };
+/** The record of a volume comes after its folder, so that it never describes a folder that is incomplete. */
+function targetsOf(
+  { path, to, volume }: Place,
+  { idOf }: Owners,
+  { base, manifest }: RestoreOptions,
+  stamp: string,
+): readonly Target[] {
+  const target = (kind: Target['kind'], saved: string, current: string): Target => {
+    const isMount = isMountPoint(current);
+    const beside = isMount ? `${current}/` : current;
+    const [restored, kept] = [`${beside}.restoring`, `${beside}.before-restore-${stamp}`];
+    return { kind, path: saved, current, isMount, restored, kept, idOf };
+  };
+  const current = join(base, to);
+  if (volume === undefined) return [target('files', path, current)];
+  const record = target('record', recordPathOf(path), recordPathOf(current));
+  const isSaved = manifest.entries.some((entry) => entry.path === record.path && entry.kind === 'file');
+  return [target('volume', path, current), ...(volume.isWhole && (isSaved || isThere(record.current)) ? [record] : [])];
 }
 
-function swapsOf({ current, restored, kept, isMount }: Target): readonly Swap[] {
-  const carried = isFolder(restored) ? carriedOver(current, restored) : [];
+function swapsOf({ kind, current, restored, kept, isMount }: Target): readonly Swap[] {
+  const carried = kind === 'files' && isFolder(restored) ? carriedOver(current, restored) : [];
   if (!isMount) return [{ path: current, restored, kept, had: isThere(current), carried }];
   mkdirSync(kept, { mode: 0o700 });
   const stays = new Set(['lost+found', ...carried]);

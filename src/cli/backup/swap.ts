@@ -19,12 +19,18 @@ export function isLeftByRestore(name: string): boolean {
   return /\.(before-restore-\d{8}T\d{6}|restoring)$/.test(name);
 }
 
-/** Performs all swaps or none. The journal file lists them so that undoInterrupted() can roll back after a crash. */
-export function swapAll(swaps: readonly Swap[], journal: string): void {
+/**
+ * Performs all swaps or none. The journal file lists them so that undoInterrupted() can roll back after a crash.
+ *
+ * All current files leave before the first restored one arrives, so nobody sees a mix of both. `whenVacant` is called
+ * between the two, and may throw to undo everything.
+ */
+export function swapAll(swaps: readonly Swap[], journal: string, whenVacant: () => void): void {
   replaceFile(journal, `${JSON.stringify(swaps)}\n`, { mode: 0o600, temporary: `${journal}.new`, durable: true });
   try {
-    for (const { path, restored, kept, had, carried } of swaps) {
-      if (had) renameSync(path, kept);
+    for (const { path, kept, had } of swaps.toReversed()) if (had) renameSync(path, kept);
+    whenVacant();
+    for (const { path, restored, kept, carried } of swaps) {
       if (restored !== null) renameSync(restored, path);
       for (const name of carried) renameSync(join(kept, name), join(path, name));
       syncFolder(dirname(path));
@@ -55,6 +61,8 @@ function undo(swaps: readonly Swap[]): void {
       }
       renameSync(path, restored);
     }
+  }
+  for (const { path, restored, kept, had } of swaps) {
     if (had && !isThere(path) && isThere(kept)) renameSync(kept, path);
     if (restored !== null) rmSync(restored, { recursive: true, force: true });
     syncFolder(dirname(path));

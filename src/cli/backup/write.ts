@@ -9,9 +9,10 @@ import { type Pack, pack } from 'tar-stream';
 import { syncFolder } from '../../base/replace-file.ts';
 import { encrypting } from './cipher.ts';
 import { type Names, namesOf } from './host.ts';
-import { type Entry, type Manifest, manifestName } from './manifest.ts';
+import { type Entry, isBelow, type Manifest, manifestName, type SavedVolumes } from './manifest.ts';
 import { isHistory, isNeverSaved, isStateFolder } from './state-folder.ts';
 import { isLeftByRestore } from './swap.ts';
+import { describeVolumes } from './volumes.ts';
 
 export interface BackupOptions {
   /** "/", or the folder with another system. */
@@ -52,8 +53,9 @@ async function fill(archive: Pack, options: BackupOptions): Promise<Manifest> {
     const entries: Entry[] = [];
     const users = namesOf(options.base, 'passwd');
     const groups = namesOf(options.base, 'group');
-    for (const root of options.roots) await add(archive, entries, root, { ...options, users, groups });
-    const manifest: Manifest = { format: 1, ...options.about, roots: options.roots, entries };
+    const volumes = describeVolumes(options.base);
+    for (const root of options.roots) await add(archive, entries, root, { ...options, users, groups, volumes });
+    const manifest: Manifest = { format: 1, ...options.about, roots: options.roots, entries, volumes };
     await put(archive, { name: manifestName, mode: 0o600 }, Buffer.from(`${JSON.stringify(manifest, null, 1)}\n`));
     archive.finalize();
     return manifest;
@@ -63,7 +65,7 @@ async function fill(archive: Pack, options: BackupOptions): Promise<Manifest> {
   }
 }
 
-type Context = BackupOptions & { readonly users: Names; readonly groups: Names };
+type Context = BackupOptions & { readonly users: Names; readonly groups: Names; readonly volumes: SavedVolumes };
 
 async function add(archive: Pack, entries: Entry[], path: string, context: Context): Promise<void> {
   const place = join(context.base, path);
@@ -81,7 +83,9 @@ async function add(archive: Pack, entries: Entry[], path: string, context: Conte
   } else if (stat.isDirectory()) {
     await put(archive, { ...header, name: `${header.name}/`, type: 'directory' });
     entries.push({ ...common, kind: 'folder' });
-    const isState = isStateFolder(place);
+    // An app may give its files any name.
+    const { dir, realDir } = context.volumes;
+    const isState = !isBelow(path, dir) && !isBelow(path, realDir) && isStateFolder(place);
     for (const name of (await readdir(place)).sort()) {
       if (isLeftByRestore(name)) continue;
       if (isState && (isNeverSaved(name) || (!context.withHistory && isHistory(name)))) continue;

@@ -3,9 +3,11 @@ import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { version } from '../../base/version.ts';
-import { machineIdOf, rootsOf } from '../backup/host.ts';
+import { hostnameOf, machineIdOf, rootsOf } from '../backup/host.ts';
+import { volumeNotes } from '../backup/left-out.ts';
 import { isBelow } from '../backup/manifest.ts';
 import { askPassphrase } from '../backup/passphrase.ts';
+import { withRecords } from '../backup/volumes.ts';
 import { writeBackup } from '../backup/write.ts';
 import { attempt, exits } from './connection.ts';
 
@@ -19,12 +21,12 @@ interface Options {
 export function backupCommand(): Command {
   return new Command('backup')
     .description(
-      'Writes all Stellwerk data on this host into one file: configuration, cluster key and tokens, schedules, shared records and the state of the node. Run it as root; the agent can continue to run. The file contains secrets; only its owner can read it.',
+      'Writes all Stellwerk data on this host into one file: configuration, cluster key and tokens, schedules, shared records and the state of the node. Volumes are saved only with --include; the command names those that it leaves out. Run it as root; the agent can continue to run. The file contains secrets; only its owner can read it.',
     )
     .argument('<file>', 'the new file')
     .option(
       '--include <path>',
-      'another file or folder, such as a volume of a container; can be repeated',
+      'another file or folder, such as /var/lib/stellwerk/volumes with the volumes of all apps; can be repeated',
       (path: string, all: readonly string[]) => [...all, path],
       [],
     )
@@ -42,17 +44,23 @@ async function backup(given: string, options: Options): Promise<number> {
     if (!path.startsWith('/')) throw new Error(`--include ${path}: expected an absolute path`);
     if (!existsSync(resolve(base, `.${path}`))) throw new Error(`--include ${path}: it does not exist`);
   }
-  const roots = rootsOf(base, options.include);
+  const roots = rootsOf(base, withRecords(base, options.include));
   if (roots.length === 0) throw new Error(`there are no Stellwerk files in ${base}`);
   const around = roots.find((root) => isBelow(file, resolve(base, `.${root}`)));
   if (around !== undefined) throw new Error(`${given} is in ${around}, which is saved: choose another place`);
   const passphrase = options.encrypt ? await askPassphrase('Passphrase: ', true) : null;
-  const about = { version, createdMs: Date.now(), hostname: hostname(), machineId: machineIdOf(base) };
+  const about = {
+    version,
+    createdMs: Date.now(),
+    hostname: base === '/' ? hostname() : hostnameOf(base),
+    machineId: machineIdOf(base),
+  };
   const { entries } = await writeBackup(file, { base, roots, withHistory: options.withHistory, passphrase, about });
   const files = entries.filter(({ kind }) => kind === 'file').length;
   process.stdout.write(
     `${given}: ${files} files, ${Math.ceil(statSync(file).size / 1024)} KiB, of ${roots.join(', ')}\n` +
       (passphrase === null ? 'It contains the keys of the cluster in readable form. Keep it in a safe place.\n' : ''),
   );
+  for (const line of volumeNotes(base, { entries })) process.stdout.write(`${line}\n`);
   return exits.fine;
 }
