@@ -1,23 +1,33 @@
 import { execFileSync } from 'node:child_process';
 import type { Booted } from './booted.ts';
 
+export interface MachineNetwork {
+  /** Connects another machine, which gets the address 10.78.0.NUMBER. */
+  connect(machine: Booted, number: number): void;
+  remove(): void;
+}
+
 /**
  * Connects machines by a bridge in a network namespace, so that this host's network is not affected. Machine N gets the
  * address 10.78.0.N on eth0. The interfaces disappear with the machines.
  */
-export function connectMachines(name: string, machines: readonly Booted[]): { remove(): void } {
+export function connectMachines(name: string, machines: readonly Booted[]): MachineNetwork {
   const ip = (...words: readonly string[]): void => void execFileSync('ip', words);
+  let links = 0;
+  function connect({ pid }: Booted, number: number): void {
+    const end = `machine${++links}`;
+    // A replacement keeps the hardware address, so that the other machines reach it at once.
+    const own = ['name', 'eth0', 'address', `02:78:00:00:00:${number.toString(16).padStart(2, '0')}`];
+    const inside = (...words: readonly string[]): void =>
+      void execFileSync('nsenter', [`--target=${pid}`, '--net', 'ip', ...words]);
+    ip('-n', name, 'link', 'add', end, 'type', 'veth', 'peer', ...own, 'netns', String(pid));
+    ip('-n', name, 'link', 'set', end, 'master', 'bridge', 'up');
+    inside('address', 'add', `10.78.0.${number}/24`, 'dev', 'eth0');
+    inside('link', 'set', 'eth0', 'up');
+  }
   ip('netns', 'add', name);
   ip('-n', name, 'link', 'add', 'bridge', 'type', 'bridge');
   ip('-n', name, 'link', 'set', 'bridge', 'up');
-  for (const [index, { pid }] of machines.entries()) {
-    const end = `machine${index + 1}`;
-    const inside = (...words: readonly string[]): void =>
-      void execFileSync('nsenter', [`--target=${pid}`, '--net', 'ip', ...words]);
-    ip('-n', name, 'link', 'add', end, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', String(pid));
-    ip('-n', name, 'link', 'set', end, 'master', 'bridge', 'up');
-    inside('address', 'add', `10.78.0.${index + 1}/24`, 'dev', 'eth0');
-    inside('link', 'set', 'eth0', 'up');
-  }
-  return { remove: () => ip('netns', 'del', name) };
+  for (const [index, machine] of machines.entries()) connect(machine, index + 1);
+  return { connect, remove: () => ip('netns', 'del', name) };
 }

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { routerSandbox } from '../../deploy/router/layout.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
 import { loadSandbox } from '../../lithos/config/sandbox.ts';
 import { isObject } from '../../verwalter/canonical.ts';
@@ -52,6 +53,8 @@ export function lastWorkOf({ lastAnswers, scheduleData, lithosMaster }: LastWork
   return ({ id, hostname }: { readonly id: string; readonly hostname: string }): LastWork => {
     const containers = lastAnswers.get(id)?.report?.containers ?? null;
     const sandboxes = new Set(containers?.map(({ sandbox }) => sandbox));
+    // Each host writes the files of its router itself.
+    sandboxes.delete(routerSandbox);
     return {
       containers: containers?.map(({ name }) => name).sort() ?? null,
       roles: rolesOn(scheduleData(), hostname),

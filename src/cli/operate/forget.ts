@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import type { Danger, LastWork } from '../../agent/removal/remove.ts';
+import { appOfSandbox } from '../../deploy/names.ts';
 import type { ClientReply } from '../../verwalter/commands/client.ts';
 import { accepted, attempt, type ConnectionOptions, connect, exits, withConnection } from './connection.ts';
 
@@ -108,7 +109,10 @@ function workText({ containers, roles, folders }: LastWork): readonly string[] {
   return [
     ...ran,
     `They could write to ${folders.join(', ')}. What these folders contained exists only on that host and in your backups.`,
-    'On other hosts the containers start with what is in these folders there. To continue with a backup, run on the host that takes over:',
+    'On other hosts, containers that are not apps start with what is in these folders there. To continue with a backup, run on the host that takes over:',
     ...folders.map((folder) => `  stellwerk restore BACKUP --only ${folder}`),
+    ...(containers?.some((name) => appOfSandbox(name) !== null)
+      ? ['Processes of apps wait for their volumes. After the restore, run: stellwerk move APP/PROCESS HOST']
+      : []),
   ];
 }

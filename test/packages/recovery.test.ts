@@ -1,0 +1,131 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { writeSample } from '../../bench/deploy/sample.ts';
+import { missingPrograms, skipped } from '../skipped.ts';
+import { type Booted, boot, cannotBoot } from './booted.ts';
+import { installedCheckout } from './installed.ts';
+import { type Block, blocksOf, nameMachine, runBlock, blockTimeoutMs as timeoutMs } from './manual.ts';
+import { connectMachines, type MachineNetwork } from './network.ts';
+
+const blocks = blocksOf('docs/recovery.md');
+const hosts = ['web1', 'web2', 'web3'];
+const reason = cannotBoot() ?? missingPrograms('ip');
+const withVolume = 'config: /config/web.yaml, port: 8080, memory: 32Mi, volumes: { /data: data }';
+const projects = {
+  wiki: `update: { watch: 0s }\nprocesses:\n  web: { memory: 32Mi }\n  db: { ${withVolume} }\n`,
+  // It has a volume on the host that takes over.
+  notes: `processes:\n  web: { ${withVolume} }\n`,
+};
+
+describe.skipIf(skipped(reason === null, 'the procedure of docs/recovery.md', reason ?? ''))(
+  'the procedure of docs/recovery.md',
+  { timeout: timeoutMs },
+  () => {
+    const machines = new Map<string, Booted>();
+    const backups = new Map<string, Buffer>();
+    const kept = new Map<string, string>();
+    let installed: ReturnType<typeof installedCheckout>;
+    let network: MachineNetwork;
+
+    const machine = (name: string): Booted => machines.get(name) ?? expect.unreachable(`there is no host ${name}`);
+    const on = (name: string, script: string, input = ''): Promise<string> =>
+      machine(name).must(`set -e\n${script}`, { timeoutMs, input });
+    const curl = (app: string): string => `curl -sSf -m 10 -H 'Host: ${app}.apps.test' http://127.0.0.1`;
+    const rowsOf = (process: string): Promise<string> => on('web1', `stellwerk exec ${process} /bin/cat /data/rows`);
+    const addRow = (process: string, row: string): Promise<string> =>
+      on('web1', `stellwerk exec ${process} /bin/sh -c 'echo ${row} >> /data/rows'`);
+
+    /** Puts a new machine in the place of each of these hosts. */
+    async function replace(names: readonly string[]): Promise<void> {
+      await Promise.all(names.map((name) => machines.get(name)?.stop()));
+      const start = async (name: string): Promise<void> => {
+        machines.set(name, await boot({ layers: [installed.folder] }));
+        network.connect(machine(name), hosts.indexOf(name) + 1);
+        await nameMachine(machine(name), name, hosts);
+      };
+      await Promise.all(names.map(start));
+      for (const { root } of machines.values())
+        for (const [name, bytes] of backups) writeFileSync(join(root, 'root', `${name}.backup`), bytes);
+    }
+
+    /** The host `new` of the page stands for `joining`. Returns all output. */
+    async function follow(chosen: readonly Block[], joining: readonly string[] = []): Promise<string> {
+      let output = '';
+      for (const block of chosen)
+        for (const name of block.hosts.flatMap((host) => (host === 'new' ? joining : [host])))
+          output += await runBlock(machine(name), block, kept);
+      return output;
+    }
+    const only = (name: string): readonly Block[] => blocks.filter(({ onlyIf }) => onlyIf === name);
+    const steps = (name: string): readonly Block[] => blocks.filter(({ onlyIf }) => onlyIf === null || onlyIf === name);
+
+    async function expectRecovered(): Promise<void> {
+      expect(await rowsOf('wiki/db')).toBe('saved\n');
+      await addRow('wiki/db', 'later');
+      for (const name of hosts) expect(await on(name, `${curl('wiki')}; ${curl('blog')}`)).toBe('v1Hello');
+    }
+
+    beforeAll(async () => {
+      installed = installedCheckout();
+      network = connectMachines(`recovery-${process.pid}`, []);
+      for (const [app, manifest] of Object.entries(projects))
+        mkdirSync(join(writeSample(join(installed.folder, 'srv', app), { manifest }), 'data'));
+      mkdirSync(join(installed.folder, 'srv/blog'));
+      writeFileSync(join(installed.folder, 'srv/blog/index.html'), 'Hello');
+      await replace(hosts);
+      await on('web1', 'stellwerk setup --domain apps.test --acme off');
+      const invitation = await on('web1', 'stellwerk invite --hosts 2 2> /dev/null');
+      await on('web1', 'cd /srv/notes; stellwerk deploy; cd /srv/blog; stellwerk deploy');
+      for (const name of ['web2', 'web3']) await on(name, 'stellwerk setup --join web1', invitation);
+      await on('web1', 'stellwerk drain web2; stellwerk drain web1 || [ $? = 4 ]; cd /srv/wiki; stellwerk deploy');
+      await on('web1', 'stellwerk undrain web1; stellwerk undrain web2');
+      await addRow('wiki/db', 'saved');
+      await addRow('notes/web', 'own');
+    }, timeoutMs);
+    afterAll(async () => {
+      await Promise.all([...machines.values()].map((each) => each.stop()));
+      network?.remove();
+      installed?.remove();
+    }, timeoutMs);
+
+    it('saves the hosts, and names what each backup lacks', async () => {
+      const output = await follow(only('before'));
+      expect(output).toContain('left out  the volume wiki/data, which is on web3.');
+      expect(output).toContain('in use    the volume notes/data');
+      expect(output).not.toContain('in use    the volume wiki/data');
+      for (const name of hosts) backups.set(name, readFileSync(join(machine(name).root, 'root', `${name}.backup`)));
+    });
+
+    it('recovers from the loss of one host, and leaves the volume of the survivor alone', async () => {
+      await addRow('notes/web', 'unsaved');
+      await replace(['web3']);
+      await follow(steps('some'), ['web3']);
+      await expectRecovered();
+      expect(await rowsOf('notes/web')).toBe('own\nunsaved\n');
+    });
+
+    it('takes a volume back to a backup, but not while its process runs', async () => {
+      const restore = 'stellwerk restore /root/web3.backup --only /var/lib/stellwerk/volumes/wiki/data';
+      expect(await machine('web1').run(restore)).toEqual({
+        code: 1,
+        output: expect.stringContaining('Stop it first: stellwerk scale wiki db=0'),
+      });
+      expect(await rowsOf('wiki/db')).toBe('saved\nlater\n');
+      await follow(only('back'));
+      expect(await rowsOf('wiki/db')).toBe('saved\n');
+    });
+
+    it('recovers from the loss of all hosts, and reports the missing images until then', async () => {
+      await replace(hosts);
+      const all = steps('all');
+      const upload = all.findIndex(({ script }) => script.includes('stellwerk deploy'));
+      await follow(all.slice(0, upload), ['web2', 'web3']);
+      await machine('web1').until('stellwerk status blog | grep "blog r1 needs /apps/blog/"');
+      expect(await on('web1', 'cd /srv/notes; stellwerk deploy')).toContain('notes r1 has its images again');
+      expect(await follow(all.slice(upload))).toMatch(/wiki r1 has its images again.*blog r1 has its images again/s);
+      await expectRecovered();
+      expect(await rowsOf('notes/web')).toBe('own\n');
+    });
+  },
+);
