@@ -83,7 +83,7 @@ export async function buildTools() {
   await makeIfStale('tools', {
     what: 'the simulator, the soak run and the benches',
     inputs: [...bundleInputs, 'bench'],
-    outputs: ['build/tools/bench.js', 'build/tools/sim.js', 'build/tools/soak.js'],
+    outputs: ['build/tools/bench.js', 'build/tools/sim.js', 'build/tools/soak.js', 'build/tools/soak-apps.js'],
     make: bundleTools,
   });
   lock.release();

@@ -145,6 +145,11 @@ export async function bundleTools(outdir = 'build/tools') {
   const { build } = await import('esbuild');
   await build({
     ...modules(outdir),
-    entryPoints: { bench: 'bench/main.ts', sim: 'src/sim/main.ts', soak: 'examples/quickstart/soak/main.ts' },
+    entryPoints: {
+      bench: 'bench/main.ts',
+      sim: 'src/sim/main.ts',
+      soak: 'examples/quickstart/soak/main.ts',
+      'soak-apps': 'bench/soak/main.ts',
+    },
   });
 }

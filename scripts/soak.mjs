@@ -1,5 +1,5 @@
 // npm run soak -- [--seconds N] [--round N] [--seed N] [--log FILE]: causes random faults in a real cluster on this
-// host.
+// host. With --apps, it does so to three hosts with a deployed database.
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { buildCluster, buildTools } from './build.mjs';
@@ -7,7 +7,9 @@ import { root } from './run.mjs';
 
 await buildCluster();
 await buildTools();
-const soak = spawn(process.execPath, [join(root, 'build', 'tools', 'soak.js'), ...process.argv.slice(2)], {
+const given = process.argv.slice(2);
+const program = join(root, 'build', 'tools', given.includes('--apps') ? 'soak-apps.js' : 'soak.js');
+const soak = spawn(process.execPath, [program, ...given.filter((word) => word !== '--apps')], {
   stdio: 'inherit',
 });
 // Ctrl-C also reaches the child through the terminal's process group. This process only waits until the child has

@@ -4,7 +4,8 @@ import { Agent, get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command } from 'commander';
+import { whole } from '../../../bench/soak/whole.ts';
 import { seeded } from '../../../src/base/random.ts';
 import { type RunningCluster, type RunningNode, startCluster } from '../launch/cluster.ts';
 import { planLayout } from '../launch/layout.ts';
@@ -31,18 +32,11 @@ const healthyLooks = 3;
 const diskMegabytes = 96;
 const readerConnections = 50;
 
-function whole(least: number, most: number) {
-  return (text: string): number => {
-    if (/^\d{1,10}$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
-    throw new InvalidArgumentError(`A whole number from ${least} to ${most}.`);
-  };
-}
-
 const command = new Command('npm run soak --')
   .description(
     'Runs the quickstart cluster on free ports of this host and breaks parts of it at random: agents, trees, containers ' +
       'and programs are killed or stopped, a disk is full, readers crowd an agent. After each round everything must be ' +
-      'as the schedule wants it. Exit code: 0, or 1 if a guarantee was violated.',
+      'as the schedule wants it. Exit code: 0, or 1 if a guarantee was violated. For deployed apps, see --apps --help.',
   )
   .option('--seconds <n>', 'how long to inject faults', whole(5, 10_000_000), 600)
   .option('--round <n>', 'seconds of faults before the cluster gets time to heal', whole(5, 100_000), 95)

@@ -1,0 +1,106 @@
+// The app of the soak: a CGI program that stores numbers in this machine's PostgreSQL.
+import { spawnSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { stringify } from 'yaml';
+import { ensureText } from '../../src/deploy/setup/files.ts';
+import { findProgram } from '../../src/deploy/setup/find-program.ts';
+
+export const app = 'ledger';
+export const volume = 'data';
+export const databaseNames = ['db', 'pg'] as const;
+
+/** What the releases of the soak differ in. */
+export interface Shape {
+  readonly version: number;
+  readonly database: (typeof databaseNames)[number];
+  /** The other one of `databaseNames` exists too, without a volume. */
+  readonly hasSpare: boolean;
+  /** Null: the database is in a temporary folder. */
+  readonly volume: string | null;
+}
+
+const installations = '/usr/lib/postgresql';
+
+/** Null: PostgreSQL is not installed. */
+export function postgresVersion(): string | null {
+  const versions = existsSync(installations) ? readdirSync(installations) : [];
+  return versions.find((version) => existsSync(join(installations, version, 'bin', 'initdb'))) ?? null;
+}
+
+export function otherName(database: Shape['database']): Shape['database'] {
+  return database === 'db' ? 'pg' : 'db';
+}
+
+const databaseScript = `set -eu
+if [ ! -d "$FOLDER/db" ]; then
+  rm -rf "$FOLDER/new"
+  echo "$PGPASSWORD" > /tmp/password
+  initdb --username=postgres --pwfile=/tmp/password --locale=C "$FOLDER/new"
+  echo 'host all all all scram-sha-256' > "$FOLDER/new/pg_hba.conf"
+  mv "$FOLDER/new" "$FOLDER/db"
+fi
+exec postgres -D "$FOLDER/db" -k /tmp -h 0.0.0.0 -c shared_buffers=8MB -c dynamic_shared_memory_type=sysv -c jit=off
+`;
+
+/** Only `?create` makes the table. So a database without the data refuses writes, and the outage needs a reason. */
+const cgiScript = `#!/bin/sh
+eval "export PGHOST=\\$\${DATABASE}_HOST PGPORT=\\$\${DATABASE}_PORT"
+case $QUERY_STRING in
+  create) sql='CREATE TABLE IF NOT EXISTS writes (id bigint)' ;;
+  all) sql='SELECT id FROM writes' ;;
+  '' | *[!0-9]*) sql='SELECT 1' ;;
+  *) sql="INSERT INTO writes VALUES ($QUERY_STRING)" ;;
+esac
+if rows=$(PGCONNECT_TIMEOUT=3 psql -XAtq -U postgres -c "$sql" 2>&1)
+then printf 'Content-Type: text/plain\\r\\n\\r\\n%s\\ndone' "$rows"
+else printf 'Status: 503 Unavailable\\r\\nContent-Type: text/plain\\r\\n\\r\\n%s' "$rows"
+fi
+`;
+
+/** Makes the folder a lithos image. */
+export function writeImage(folder: string, version: string): void {
+  const home = join(installations, version);
+  const programs = ['postgres', 'initdb', 'psql'].map((name) => join(home, 'bin', name));
+  const modules = ['plpgsql.so', 'dict_snowball.so'].map((name) => join(home, 'lib', name));
+  const busybox = findProgram('busybox') ?? 'busybox';
+  const linked = spawnSync('ldd', [...programs, ...modules, busybox], { encoding: 'utf8' }).stdout;
+  const libraries = linked.match(/\/\S+(?= \()/g) ?? [];
+  for (const path of new Set([...programs, ...modules, ...libraries, `/usr/share/postgresql/${version}`]))
+    cpSync(path, join(folder, path), { recursive: true, dereference: true });
+  for (const name of ['bin', 'data', 'dev', 'proc', 'sys', 'tmp', 'usr/share/zoneinfo'])
+    mkdirSync(join(folder, name), { recursive: true });
+  cpSync(busybox, join(folder, 'bin/busybox'), { dereference: true });
+  for (const name of ['sh', 'httpd', 'mv', 'rm']) symlinkSync('busybox', join(folder, 'bin', name));
+  ensureText(join(folder, 'etc/passwd'), 'app:x:1000:1000::/tmp:/bin/sh\n');
+  ensureText(join(folder, 'database.sh'), databaseScript);
+  ensureText(join(folder, 'www/index.html'), 'ledger\n');
+  ensureText(join(folder, 'www/cgi-bin/sql'), cgiScript, 0o755);
+  const common = `environ: { PATH: "${home}/bin:/bin" }\nvolumes: { /tmp: !Tmpfs { size: 128Mi } }\n`;
+  ensureText(
+    join(folder, 'config/web.yaml'),
+    `executable: /bin/httpd\narguments: [-f, -p, "8080", -h, /www]\n${common}`,
+  );
+  ensureText(join(folder, 'config/database.yaml'), `executable: /bin/sh\narguments: [/database.sh]\n${common}`);
+}
+
+export function writeManifest(folder: string, shape: Shape): void {
+  const update = { watch: '1s', drain: '5s' };
+  const server = { config: '/config/web.yaml', files: [], port: 8080, memory: '128Mi', update };
+  const processes = {
+    web: { ...server, environ: { VERSION: `${shape.version}`, DATABASE: shape.database.toUpperCase() } },
+    [shape.database]: {
+      config: '/config/database.yaml',
+      files: [],
+      port: 5432,
+      memory: '256Mi',
+      'stop-signal': 'SIGINT',
+      update,
+      environ: { FOLDER: shape.volume === null ? '/tmp' : '/data' },
+      ...(shape.volume !== null && { volumes: { '/data': shape.volume } }),
+    },
+    ...(shape.hasSpare && { [otherName(shape.database)]: server }),
+  };
+  const manifest = { secrets: ['PGPASSWORD', 'TOKEN'], processes };
+  ensureText(join(folder, 'stellwerk.yaml'), stringify(manifest, { aliasDuplicateObjects: false }));
+}
