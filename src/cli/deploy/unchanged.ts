@@ -54,11 +54,11 @@ async function started(session: Session, release: Release): Promise<AppView | nu
     if (view === null || performance.now() > endMs) return view;
     const hosts = files === null ? [] : Object.entries(await placedImages(session));
     const awaited = [
-      ...lacking(view).map(({ name }) => name),
+      // Only the operator can end the wait for a volume.
+      ...lacking(view).flatMap(({ name, lacksVolume }) => (lacksVolume ? [] : [name])),
       ...hosts.flatMap(([host, own]) => (own.some((path) => path === files) ? [] : [`the files on ${host}`])),
     ];
     if (awaited.length === 0) return view;
-    for (const warning of view.warnings) report.warn(warning);
     report.progress('start', `waiting for ${awaited.join(', ')}`);
   }
 }
@@ -74,6 +74,7 @@ function result({ app, report }: Session, view: AppView, uploaded: readonly stri
   const lines = lacking(view).map(
     ({ name, ready, wanted }) => `${name}: only ${ready} of ${wanted} ready. See:  stellwerk status ${app}`,
   );
+  if (lines.length > 0) for (const warning of view.warnings) report.warn(warning);
   report.print({ kind: 'result', app, release, outcome: 'unchanged', urls, uploaded }, [
     `${headline}${urls.length > 0 ? `: ${urls.join(', ')}` : '.'}`,
     ...lines,
