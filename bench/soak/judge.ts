@@ -1,6 +1,6 @@
 // Decides from what a soak of apps has observed whether the promises were kept. Times count from its start.
 import type { Problem } from '../../src/agent/problems/problem.ts';
-import type { AppView } from '../../src/deploy/api.ts';
+import type { AppView, IdleVolumeView } from '../../src/deploy/api.ts';
 
 export interface Write {
   readonly id: number;
@@ -118,23 +118,28 @@ function longestSilence({ fromMs, toMs }: Period, statuses: readonly Status[]): 
 /** The part of `stellwerk status --json` that the soak reads. */
 export interface StatusOutput {
   readonly problems: readonly Pick<Problem, 'kind' | 'message'>[];
-  readonly apps: readonly Pick<AppView, 'processes' | 'updates' | 'warnings'>[];
+  readonly apps: readonly Pick<AppView, 'processes' | 'updates'>[];
+  readonly idleVolumes?: readonly Pick<IdleVolumeView, 'name' | 'kind'>[];
 }
 
 /** Problems that stay for a while without stopping an app. They must not excuse an outage. */
-const harmlessKinds = ['instance-killed', 'disk-full', 'memory-low', 'clock-skew'];
+const harmlessKinds = ['instance-killed', 'disk-full', 'memory-low', 'clock-difference'];
 
 /** `volume` is the name of the volume with the database. */
-export function reasonsIn({ problems, apps }: StatusOutput, volume: string): readonly string[] {
+export function reasonsIn({ problems, apps, idleVolumes = [] }: StatusOutput, volume: string): readonly string[] {
   const ofApps = apps.flatMap(({ processes, updates: [update] }) => [
     ...(update?.outcome === 'running' ? [`r${update.release} is being deployed`] : []),
     ...processes.flatMap(({ name, ready, wanted }) =>
       ready < wanted || wanted === 0 ? [`${name} has ${ready} of ${wanted} instances`] : [],
     ),
-    ...(processes.some(({ volumes }) => volumes.some(({ name }) => name === volume)) ? [] : [`${volume} is unused`]),
   ]);
+  const isUnused = idleVolumes.some(({ name, kind }) => name === volume && kind === 'unused');
   const serious = problems.filter(({ kind }) => !harmlessKinds.includes(kind));
-  return [...serious.map(({ kind, message }) => `${kind}: ${message}`), ...ofApps];
+  return [
+    ...serious.map(({ kind, message }) => `${kind}: ${message}`),
+    ...ofApps,
+    ...(isUnused ? [`${volume} is unused`] : []),
+  ];
 }
 
 export function seconds(ms: number): string {

@@ -72,7 +72,7 @@ export function writeImage(folder: string, version: string): void {
     mkdirSync(join(folder, name), { recursive: true });
   cpSync(busybox, join(folder, 'bin/busybox'), { dereference: true });
   for (const name of ['sh', 'httpd', 'mv', 'rm']) symlinkSync('busybox', join(folder, 'bin', name));
-  ensureText(join(folder, 'etc/passwd'), 'app:x:1000:1000::/tmp:/bin/sh\n');
+  ensureText(join(folder, 'etc/passwd'), 'nobody:x:65534:65534::/tmp:/bin/sh\n');
   ensureText(join(folder, 'database.sh'), databaseScript);
   ensureText(join(folder, 'www/index.html'), 'ledger\n');
   ensureText(join(folder, 'www/cgi-bin/sql'), cgiScript, 0o755);
