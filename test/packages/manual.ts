@@ -4,7 +4,7 @@ import { type Booted, repository } from './booted.ts';
 
 /**
  * A block of the manual that starts with ```sh run HOST…. After the hosts, `if CASE` limits it to one case, `> NAME`
- * keeps the output, `< NAME` is the input, and `until` waits for its success.
+ * keeps the output, `< NAME` is the input, `until` waits for its success, and `partly` allows exit code 4.
  */
 export interface Block {
   readonly line: number;
@@ -14,32 +14,35 @@ export interface Block {
   readonly into: string | null;
   readonly from: string | null;
   readonly waits: boolean;
+  readonly mayEndPartly: boolean;
 }
 
 export const blockTimeoutMs = 240_000;
 
 export function blocksOf(file: string): readonly Block[] {
   const page = readFileSync(join(repository, file), 'utf8');
-  const pattern = /^```sh run ([\w ]+?)(?: if (\w+))?(?: > (\w+))?(?: < (\w+))?( until)?\n([\s\S]*?)^```$/gm;
+  const pattern = /^```sh run ([\w ]+?)(?: if (\w+))?(?: > (\w+))?(?: < (\w+))?( until| partly)?\n([\s\S]*?)^```$/gm;
   return [...page.matchAll(pattern)].map(
-    ({ index, 1: hosts = '', 2: onlyIf, 3: into, 4: from, 5: until, 6: script }) => ({
+    ({ index, 1: hosts = '', 2: onlyIf, 3: into, 4: from, 5: ending, 6: script }) => ({
       line: page.slice(0, index).split('\n').length,
       hosts: hosts.split(' '),
       script: script ?? '',
       onlyIf: onlyIf ?? null,
       into: into ?? null,
       from: from ?? null,
-      waits: until !== undefined,
+      waits: ending === ' until',
+      mayEndPartly: ending === ' partly',
     }),
   );
 }
 
 /** Returns the output. `kept` has the outputs of earlier blocks by name. */
 export async function runBlock(machine: Booted, block: Block, kept: Map<string, string>): Promise<string> {
-  const { script, into, from, waits } = block;
+  const { script, into, from, waits, mayEndPartly } = block;
   const input = from === null ? {} : { input: kept.get(from) ?? '' };
   // Capture only standard output, as a pipe would.
-  const whole = `set -e\n${into === null ? script : `{ ${script} } 2> /dev/null`}`;
+  const captured = into === null ? script : `{ ${script} } 2> /dev/null`;
+  const whole = `set -e\n${mayEndPartly ? `{ ${captured} } || [ $? = 4 ]` : captured}`;
   const said = await (waits
     ? machine.until(whole, 60_000)
     : machine.must(whole, { timeoutMs: blockTimeoutMs, ...input }));

@@ -120,7 +120,7 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/recovery.md', re
       await replace(hosts);
       const all = steps('all');
       const upload = all.findIndex(({ script }) => script.includes('stellwerk deploy'));
-      await follow(all.slice(0, upload), ['web2', 'web3']);
+      expect(await follow(all.slice(0, upload), ['web2', 'web3'])).toContain('The change is made, but wiki r1 needs');
       await machine('web1').until('stellwerk status blog | grep "blog r1 needs /apps/blog/"');
       expect(await on('web1', 'cd /srv/notes; stellwerk deploy')).toContain('notes r1 has its images again');
       expect(await follow(all.slice(upload))).toMatch(/wiki r1 has its images again.*blog r1 has its images again/s);

@@ -147,10 +147,12 @@ export async function settle(
   const chosen = ({ processes }: AppView): readonly ProcessView[] =>
     processes.filter(({ name }) => names.includes(name));
   const [told, kills] = [new Set<string>(), new KillWatch()];
+  let noImage = null as string | null;
   const look = async (): Promise<AppView> => {
     const view = await appView(cluster, app);
     if (view === null || view.removing) throw new Error(`${app} has been removed`);
     kills.see(view);
+    noImage = chosen(view).some(({ unplaced }) => unplaced !== null) ? await missingImageText(cluster, app) : null;
     for (const line of chosen(view).flatMap((each) => shortfallLines(app, { ...each, unplaced: null }, null))) {
       if (!told.has(line)) process.stderr.write(plainText([line]));
       told.add(line);
@@ -160,7 +162,9 @@ export async function settle(
   const view = await poll(
     deadline,
     look,
-    (now) => now.revision >= revision && chosen(now).every((each) => isComplete(each) || isStuck(each, now)),
+    (now) =>
+      now.revision >= revision &&
+      (noImage !== null || chosen(now).every((each) => isComplete(each) || isStuck(each, now))),
   );
   for (const text of await kills.warnings(cluster)) process.stderr.write(plainText([`warning: ${text}`]));
   if (view.revision < revision) {
@@ -168,6 +172,10 @@ export async function settle(
       { app, done: false },
       `The leader has accepted it, but ${cluster.targets()[0]} does not have the new schedule yet.`,
     );
+    return exits.partly;
+  }
+  if (noImage !== null) {
+    print({ app, done: false }, noImage);
     return exits.partly;
   }
   const isDone = chosen(view).every(isComplete);
@@ -182,4 +190,10 @@ export async function settle(
     );
   }
   return isDone ? exits.fine : exits.partly;
+}
+
+/** The scheduler waits for an image without a limit, also if nobody can send it. */
+async function missingImageText(cluster: Session['cluster'], app: string): Promise<string | null> {
+  const found = (await overviewOf(cluster)).problems.find(({ kind, role }) => kind === 'image-missing' && role === app);
+  return found === undefined ? null : `The change is made, but ${found.message} ${found.advice}`;
 }
