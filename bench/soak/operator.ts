@@ -20,6 +20,7 @@ export class Operator {
   isDisturbed = false;
   readonly #note: (event: object) => void;
   #counter = 0;
+  #turn = 0;
 
   constructor(cluster: DeployCluster, note: (event: object) => void) {
     this.cluster = cluster;
@@ -36,13 +37,15 @@ export class Operator {
     return this.cluster.hosts.filter((host) => !this.switchedOff.has(host) && !this.isolated.has(host));
   }
 
-  #addresses(): readonly string[] {
-    return this.reachable().flatMap(({ hasAgent, addr }) => (hasAgent ? [addr] : []));
+  /** The reachable agents take turns, because each must give the same answers. */
+  #nextAgent(): readonly string[] {
+    const addresses = this.reachable().flatMap(({ hasAgent, addr }) => (hasAgent ? [addr] : []));
+    return [addresses[this.#turn++ % addresses.length] ?? this.cluster.entry.addr];
   }
 
   /** Runs `stellwerk` in the project folder. */
-  async attempt(words: readonly string[], input = '', to = this.#addresses()): Promise<Ended> {
-    const ended = await this.cluster.run(words, { cwd: this.folder, to, input });
+  async attempt(words: readonly string[], input = ''): Promise<Ended> {
+    const ended = await this.cluster.run(words, { cwd: this.folder, to: this.#nextAgent(), input });
     this.#note({ command: words.join(' '), code: ended.code, output: ended.output });
     return ended;
   }
@@ -56,7 +59,7 @@ export class Operator {
 
   /** Null: no agent has answered. */
   async status(): Promise<StatusOutput | null> {
-    const { stdout } = await this.cluster.run(['status', '--all', '--json'], { to: this.#addresses() });
+    const { stdout } = await this.cluster.run(['status', '--all', '--json'], { to: this.#nextAgent() });
     return stdout === '' ? null : (JSON.parse(stdout) as StatusOutput);
   }
 

@@ -121,7 +121,7 @@ async function prepare(operator: Operator, postgres: string): Promise<void> {
   writeImage(folder, postgres);
   writeManifest(folder, { version: 0, database: 'db', hasSpare: false, volume });
   await cluster.start();
-  await operator.attempt(['allow', person], '', [cluster.entry.addr]);
+  await operator.run(['allow', person]);
   for (const name of ['PGPASSWORD', 'TOKEN']) await operator.run(['secret', app, name], `first-${name}`);
   await operator.run(['deploy']);
   await query(cluster.entry, 'create');

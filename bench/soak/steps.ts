@@ -149,9 +149,7 @@ async function reinstall(operator: Operator, { lastsMs }: Step, host: Host): Pro
   const rescued = join(cluster.dir, 'rescued', volume);
   await whileOff(operator, host, async () => {
     if (host === home) copyVolume(volumeOn(host), rescued);
-    const formerId = await host.reinstall();
-    const { code, output } = await operator.attempt(['forget', formerId], '', [cluster.entry.addr]);
-    if (code !== 0) throw new Error(`stellwerk forget ended with ${code}:\n${output}`);
+    await operator.run(['forget', await host.reinstall()]);
   });
   if (host !== home) return;
   await sleep(lastsMs);
@@ -173,7 +171,7 @@ async function changeKey(operator: Operator): Promise<void> {
   }
   cluster.clusterKey = next;
   await cluster.leader();
-  const people = await operator.attempt(['allow'], '', [cluster.entry.addr]);
+  const people = await operator.run(['allow']);
   const secrets = await operator.run(['secret', app]);
   if (!people.stdout.includes(person) || !secrets.stdout.includes('PGPASSWORD'))
     throw new Error(`records are gone after the change of the key:\n${people.output}${secrets.output}`);
