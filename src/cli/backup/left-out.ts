@@ -5,7 +5,7 @@ import { appOfSandbox } from '../../deploy/names.ts';
 import { routerSandbox } from '../../deploy/router/layout.ts';
 import { appsStateOf } from '../../deploy/state.ts';
 import { loadSandbox } from '../../lithos/config/sandbox.ts';
-import { loadSchedule } from '../../verwalter/schedule/storage.ts';
+import { peekSchedule } from '../../verwalter/schedule/storage.ts';
 import { holdersOf, stopCommand } from './holders.ts';
 import { hostnameOf, storageDirOf } from './host.ts';
 import type { Manifest } from './manifest.ts';
@@ -50,8 +50,7 @@ function inUseNote(base: string, dir: string, volume: string): readonly string[]
 
 /** From the stored schedule, so that the agent need not run. */
 function scheduledVolumes(base: string): readonly { readonly volume: string; readonly host: string }[] {
-  const schedule = loadSchedule(storageDirOf(base));
-  const state = schedule === null || 'error' in schedule ? null : appsStateOf(schedule.data);
+  const state = appsStateOf(peekSchedule(storageDirOf(base))?.data);
   return Object.values(state?.apps ?? {}).flatMap(({ name, volumes }) =>
     Object.entries(volumes).map(([volume, host]) => ({ volume: `${name}/${volume}`, host })),
   );

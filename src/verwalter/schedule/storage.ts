@@ -1,4 +1,4 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { keptFilesIn, readStoredFile } from '../../base/stored-file.ts';
 import { parseJson } from '../canonical.ts';
@@ -12,6 +12,15 @@ function fileOf(storageDir: string): string {
 /** This node's last schedule. Null if there is none, or if it is damaged. */
 export function loadSchedule(storageDir: string, report: (line: string) => void): Schedule | null {
   return readStoredFile(fileOf(storageDir), parseSchedule, report);
+}
+
+/** The same for programs other than the agent: it leaves a damaged file where it is. */
+export function peekSchedule(storageDir: string): Schedule | null {
+  try {
+    return parseSchedule(readFileSync(fileOf(storageDir)));
+  } catch {
+    return null;
+  }
 }
 
 /** True until the operator deletes the file that was moved aside. */
