@@ -145,6 +145,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
   const network = doorNetwork({ runtimeDir: master.runtimeDir, log, nowMs, drained: terminate });
   const placed = (instance: DesiredInstance): DesiredInstance =>
     withAddress(instance, network.addressOf(instance.name));
+  const holder = (path: string): string | null => holderOf(state, path);
   const measureVolumes = volumeMeter();
   const measureDisks = diskMeter(() => volumesDirs(configs));
   const enqueue = slicedQueue(startSliceMs, () => performance.now());
@@ -564,9 +565,9 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     putDoors: network.putDoors,
     putChecks: network.putChecks,
     volumes: () => measureVolumes(volumesDirs(configs)),
-    copies: () => volumeCopies(volumesDirs(configs)),
+    copies: () => volumeCopies(volumesDirs(configs), holder),
     claimVolume(name, claim) {
-      const text = claimNamedVolume(master, name, claim, { holderOf: (path) => holderOf(state, path), nowMs: nowMs() });
+      const text = claimNamedVolume(master, name, claim, { holderOf: holder, nowMs: nowMs() });
       if (text !== null) log.info(text);
     },
     removeVolumes(sandbox) {

@@ -43,6 +43,8 @@ export interface VolumeCopy extends Partial<VolumeIdentity> {
   readonly used?: number;
   /** When a folder without a record was created, if the file system knows it. */
   readonly born?: number;
+  /** A container has it. */
+  readonly busy?: true;
 }
 
 export const volumeIdPattern = /^[\w-]{1,64}$/;

@@ -14,8 +14,11 @@ import type { MasterConfig } from './config/master-config.ts';
 import { exampleName } from './config/pattern.ts';
 import { loadSandbox, type SandboxConfig } from './config/sandbox.ts';
 import type { VolumeCopies } from './status.ts';
-import { type ClaimContext, claimVolume, type VolumeClaim } from './volume-identity.ts';
+import { claimVolume, type VolumeClaim } from './volume-identity.ts';
 import { inspectVolume, volumeOfRecord } from './volume-record.ts';
+
+/** The container that has a folder, or null. */
+type HolderOf = (path: string) => string | null;
 
 const removedPrefix = '.removed-volumes.';
 
@@ -49,7 +52,7 @@ export function volumesDirs({ patterns, sandboxes }: LoadedConfigs): ReadonlyMap
   return dirs;
 }
 
-export function volumeCopies(dirs: ReadonlyMap<string, string>): VolumeCopies {
+export function volumeCopies(dirs: ReadonlyMap<string, string>, holderOf: HolderOf): VolumeCopies {
   return Object.fromEntries(
     [...dirs].flatMap(([sandbox, dir]) => {
       const names = entriesOf(dir).flatMap((each) =>
@@ -57,7 +60,8 @@ export function volumeCopies(dirs: ReadonlyMap<string, string>): VolumeCopies {
       );
       const copies = [...new Set(names)].sort().flatMap((name) => {
         const copy = inspectVolume(join(dir, name));
-        return copy === null ? [] : [[name, copy] as const];
+        const use = holderOf(join(dir, name)) === null ? {} : ({ busy: true } as const);
+        return copy === null ? [] : [[name, { ...copy, ...use }] as const];
       });
       return copies.length === 0 ? [] : [[sandbox, Object.fromEntries(copies)] as const];
     }),
@@ -76,7 +80,7 @@ export function claimNamedVolume(
   master: MasterConfig,
   name: string,
   claim: VolumeClaim,
-  { holderOf, nowMs }: { readonly holderOf: (path: string) => ClaimContext['holder']; readonly nowMs: number },
+  { holderOf, nowMs }: { readonly holderOf: HolderOf; readonly nowMs: number },
 ): string | null {
   const [, sandbox = '', volume] = /^([^/]*)\/(\w[\w.-]*)$/.exec(name) ?? [];
   if (volume === undefined) throw new BadRequest(`expected SANDBOX/VOLUME, not ${name}`);

@@ -597,3 +597,35 @@ describe('draining', () => {
     expect(nextDeadlineMs(state)).toBe((nextDeadlineMs(play(...stopping).state) ?? 0) + 30_000);
   });
 });
+
+describe('an exclusive volume', () => {
+  const path = '/volumes/data';
+  const holder = (name: string, isExclusive = true) => ({
+    ...wanted(name),
+    volumes: [{ path, isExclusive, expected: null }],
+  });
+  const wants = (...instances: DesiredInstance[]): Event => ({
+    kind: 'configured',
+    desired: desired(instances),
+    nowMs: 0,
+  });
+  const next = holder('box/next.0');
+
+  it('passes to the next instance only when the previous one has ended', () => {
+    const before = [wants(holder(name)), spawned(), reported, wants(next)];
+    expect(acts(play(...before).effects)).toEqual([`stop ${name}`]);
+    expect(nextDeadlineMs(play(...before).state)).toBeGreaterThan(killTimeoutMs);
+    expect(acts(play(...before, ended(5)).effects)).toEqual([`forget ${name}`, 'start box/next.0']);
+  });
+
+  it('goes to one of two instances that are wanted at once, unless the sandbox shares its volumes', () => {
+    expect(acts(play(wants(holder(name), next)).effects)).toEqual([`start ${name}`]);
+    expect(acts(play(wants(holder(name, false), holder(next.name, false))).effects)).toHaveLength(2);
+  });
+
+  it('stays with an adopted container that has mounted a part of it', () => {
+    const { knots } = found() as Event & { kind: 'found' };
+    const adopted: Event = { kind: 'found', knots: [{ ...knots[0]!, holds: [`${path}/part`] }], nowMs: 0 };
+    expect(acts(play(adopted, wants(next)).effects)).toEqual([`stop ${name}`]);
+  });
+});

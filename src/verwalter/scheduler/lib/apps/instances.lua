@@ -45,7 +45,7 @@ function instances.start(round, app, host, instance)
     if not app.volumes[volume] then volumes.assign(round, app, volume, host, 'create') end
   end
   -- No data is written until the state knows that the volume exists. Otherwise it could be created a second time.
-  instance.held = not volumes.are_usable(app, program) or nil
+  instance.held = not volumes.are_usable(app, program) or volumes.are_busy(host, app, program) or nil
   round:note(app, ('%s starts on %s'):format(instances.name(instance), host.name))
   return instance
 end
@@ -73,7 +73,7 @@ function instances.follow_volumes(round, app)
   for _, instance in pairs(next(app.volumes) and app.instances or {}) do
     local program = instances.program(app, instance)
     if volumes.are_usable(app, program) then
-      instance.held = nil
+      if not volumes.are_busy(round:host(instance.host), app, program) then instance.held = nil end
     elseif place.lost_volume(app, program) then
       -- A running program keeps its folder even if the path no longer leads to it.
       if not instance.ready then instances.retire(round, app, instance) end

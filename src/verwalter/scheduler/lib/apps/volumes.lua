@@ -23,6 +23,7 @@ local volumes = {}
 ---@field generation? integer
 ---@field used? integer
 ---@field born? integer
+---@field busy? true
 
 ---@param host table
 ---@param app table
@@ -164,6 +165,19 @@ function volumes.are_usable(app, program)
     if identity and (identity.lost or identity.claim and identity.claim ~= 'adopt') then return false end
   end
   return true
+end
+
+--- Whether a container on the host has a volume of the program. The state may not know that container any more, if
+--- the host was away when it was retired.
+---@param host table
+---@param app table
+---@param program table
+---@return boolean
+function volumes.are_busy(host, app, program)
+  for _, name in ipairs(program.volumes or {}) do
+    if (volumes.copy_on(host, app, name) or {}).busy then return true end
+  end
+  return false
 end
 
 --- The key `volumes` of the process config. Trees that have not written a record yet may not know this key.
