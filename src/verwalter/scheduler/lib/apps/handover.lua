@@ -42,7 +42,8 @@ function handover.resolve(round, app, goals, release, advance)
       goal.count, goal.successor = 0, taker.name
       goals[name] = advance(name) or goal
       -- The new goal may want the volume of a third process.
-      return handover.resolve(round, app, goals, release, advance)
+      handover.resolve(round, app, goals, release, advance)
+      return
     end
   end
 end
