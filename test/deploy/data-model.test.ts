@@ -21,7 +21,16 @@ describe('the data of apps under random edits, actions and faults', { timeout: 2
   );
 
   it.each<[Invariant, string, Defects]>([
-    ['one writer', 'stop-first follows the process', edited('replace', 'instances.holder(app, goal.program)', 'false', edited('volumes', 'or {}).busy then', 'or {}).never then'))],
+    [
+      'one writer',
+      'stop-first follows the process',
+      edited(
+        'replace',
+        'instances.holder(app, goal.program)',
+        'false',
+        edited('volumes', 'or {}).busy then', 'or {}).never then'),
+      ),
+    ],
     ['no lost write', 'hosts start with any folder', { host: ['checks no identity'] }],
     [
       'no lost write',
@@ -33,7 +42,11 @@ describe('the data of apps under random edits, actions and faults', { timeout: 2
     ['a rename stops nothing', 'the scheduler goes by name', edited('round', 'renames.follow(state, hosts)', '')],
     ['unused volumes are announced', 'a release is silent', edited('leftovers', 'not kept[name] and', 'false and')],
     ['idle data is listed', 'hosts list no folders', { host: ['lists no copies'] }],
-    ['status says why', 'an instance is never released', edited('instances', 'then instance.held = nil end', 'then end')],
+    [
+      'status says why',
+      'an instance is never released',
+      edited('instances', 'then instance.held = nil end', 'then end'),
+    ],
     ['its advice helps', 'move changes nothing', edited('move', 'volumes.assign(round, app, name, host, claim)', '')],
   ])('finds a violation of "%s" if %s', async (invariant, _, defects) => {
     let found = false;
