@@ -123,9 +123,9 @@ export interface Kill extends Pick<ContainerStatus, 'name' | 'sandbox' | 'proces
   readonly timeoutMs: number;
 }
 
-/** A file system with volumes. */
+/** A file system that has volumes, or would get new ones. */
 export interface VolumeDisk {
-  /** The folder of the first volume. */
+  /** The first folder on it that has or is a volume. */
   readonly path: string;
   /** `SANDBOX/NAME` */
   readonly volumes: readonly string[];

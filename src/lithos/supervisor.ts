@@ -55,7 +55,7 @@ import { isRefused, keptInstances } from './supervise/keep.ts';
 import { type Effect, type Event, type Instance, initialState, type State } from './supervise/state.ts';
 import { knotGraceMs, nextDeadlineMs, step } from './supervise/step.ts';
 import type { TreeLog } from './tree-log.ts';
-import { diskMeter } from './volume-disks.ts';
+import { diskMeter, volumePlaces } from './volume-disks.ts';
 import { isSuperseded, noteUse, type VolumeClaim } from './volume-identity.ts';
 import { volumeMeter } from './volume-sizes.ts';
 import { claimNamedVolume, removeVolumes, volumeCopies, volumesDirs } from './volumes.ts';
@@ -147,7 +147,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     withAddress(instance, network.addressOf(instance.name));
   const holder = (path: string): string | null => holderOf(state, path);
   const measureVolumes = volumeMeter();
-  const measureDisks = diskMeter(() => volumesDirs(configs));
+  const measureDisks = diskMeter(() => volumePlaces(configs));
   const enqueue = slicedQueue(startSliceMs, () => performance.now());
   let choresAtMs = 0;
   let tickAtMs = 0;

@@ -30,7 +30,7 @@ function entriesOf(dir: string): readonly Dirent[] {
   }
 }
 
-function isVolumeFolder(entry: Dirent): boolean {
+export function isVolumeFolder(entry: Dirent): boolean {
   return entry.isDirectory() && entry.name !== 'lost+found';
 }
 

@@ -35,9 +35,11 @@ it('reports a disk that only the tree sees, and its inodes', () => {
 it('measures each file system with volumes once', async () => {
   const top = mkdtempSync(join(tmpdir(), 'disks-'));
   onTestFinished(() => rmSync(top, { recursive: true }));
-  for (const path of ['a/one', 'a/two', 'a/.record', 'b/one']) mkdirSync(join(top, path), { recursive: true });
+  for (const path of ['a/one', 'a/two', 'a/lost+found', 'b/one']) mkdirSync(join(top, path), { recursive: true });
   writeFileSync(join(top, 'a/file'), '');
   const dirs = new Map(['a', 'b', 'missing'].map((name) => [name, join(top, name)]));
   const bytes = Number(execFileSync('df', ['-B1', '--output=size', top], { encoding: 'utf8' }).split('\n')[1]);
-  expect(await measureDisks(dirs)).toMatchObject([{ volumes: ['a/one', 'a/two', 'b/one'], bytes }]);
+  expect(await measureDisks({ tops: [top], dirs })).toMatchObject([
+    { path: top, volumes: ['a/one', 'a/two', 'b/one'], bytes },
+  ]);
 });
