@@ -23,7 +23,7 @@ export function stoppingOf(input: ProgramDraft, usesSource: boolean): Stopping {
     const key = keys.stopSignal ? 'stop-signal' : 'config';
     throw input.project.manifest.errorAt(
       declared.pathOf(key),
-      `stop-signal needs a newer version of Stellwerk on ${input.outdatedHosts.join(', ')}; upgrade all hosts first`,
+      `a stop signal needs a newer version of Stellwerk on ${input.outdatedHosts.join(', ')}; upgrade all hosts first`,
     );
   }
   const times = [given('stop-within', keys.stopWithin), [own.killTimeout, own.file] as const];

@@ -310,7 +310,7 @@ describe('the program of an image', () => {
     expect([web.stopSignal, content.processes.web?.ownAddresses]).toEqual([15, undefined]);
     expect(warnings.join()).toMatch(/its image asks for SIGINT. Upgrade Stellwerk on web3.*your value of WEB_HOST/);
     await expect(built({}, 'stop-signal: SIGINT', ['web3'])).rejects.toThrow(
-      /stellwerk.yaml:2:.*stop-signal needs a newer version of Stellwerk on web3/,
+      /stellwerk.yaml:2:.*stop-signal: a stop signal needs a newer version of Stellwerk on web3/,
     );
   });
 });
