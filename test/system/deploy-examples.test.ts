@@ -271,14 +271,6 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
       });
       await expectPage(app, '- Migrated\n- Buy milk');
       expect(await containersOf(app, 'db')).toEqual(database);
-
-      const psql = 'PGPASSWORD=$POSTGRES_PASSWORD psql -h 127.0.0.1 -U postgres';
-      const session = `${psql} -c "DO 'BEGIN RAISE LOG ''client is here''; END'" -c 'SELECT pg_sleep(600)'`;
-      const client = run(app, 'exec', `${app}/db`, '--', 'sh', '-c', session);
-      await waitFor('the client', async () => (await output(app, 'logs', `${app}/db`)).includes('client is here'));
-      expect(await output(app, 'restart', `${app}/db`)).not.toContain('killed');
-      await client;
-      expect(await output(app, 'logs', `${app}/db`)).toMatch(/fast shutdown request.*database system is shut down/s);
     });
 
     it.skipIf(noDebian)('a worker with a job', slow, async () => {

@@ -4,12 +4,15 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clusterObstacle, DeployCluster } from '../../bench/deploy/cluster.ts';
 import { succeed } from '../../bench/deploy/running.ts';
+import { postgresVersion, writeImage } from '../../bench/soak/project.ts';
 import type { Problem } from '../../src/agent/problems/problem.ts';
 import { writeArchive } from '../deploy/project/oci-archive.ts';
 import { skipped } from '../skipped.ts';
 import { patiently } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle();
+const postgres = postgresVersion();
+const noPostgres = skipped(postgres !== null, 'the stop of PostgreSQL', 'it is missing (apt-get install postgresql)');
 const program = `echo kept >> $HOME/.notes/db; httpd -p 8080 -h /etc
 trap 'echo clean end; exit' INT; trap 'echo waiting for clients' TERM; while :; do sleep 0.1; done`;
 
@@ -62,6 +65,23 @@ environ: {WEB_HOST: files.example.com}\nupdate: {watch: 0s, drain: 0s}\n${more}`
     expect(await output('logs')).toMatch(/waiting for clients\n.*did not end within 1 s after SIGTERM and was killed/s);
     expect(await problemsOf('instance-killed')).toEqual([expect.stringContaining(text)]);
     expect((await cluster.app('notes')).warnings).toEqual([expect.stringContaining(text)]);
+  });
+
+  it.skipIf(noPostgres)('lets PostgreSQL shut down while a client is connected', async () => {
+    const folder = join(cluster.home, 'ledger');
+    const run = (...words: readonly string[]) => cluster.run(words, { cwd: folder });
+    const log = async () => (await succeed(run('logs'))).output;
+    writeImage(folder, postgres ?? '');
+    const manifest = `config: /config/database.yaml\nport: 5432\nhttp: none\nvolumes: {/data: data}
+environ: {FOLDER: /data, PGPASSWORD: made-up}\nstop-signal: SIGINT`;
+    writeFileSync(join(folder, 'stellwerk.yaml'), manifest);
+    await succeed(run('deploy'));
+    const commands = ['-c', "DO 'BEGIN RAISE LOG ''a client is here''; END'", '-c', 'SELECT pg_sleep(600)'];
+    const client = run('exec', '--', 'psql', '-h', '127.0.0.1', '-U', 'postgres', ...commands);
+    await expect.poll(log, patiently).toContain('a client is here');
+    expect((await succeed(run('restart'))).output).not.toContain('killed');
+    await client;
+    expect(await log()).toMatch(/fast shutdown request.*administrator command.*database system is shut down/s);
   });
 
   it('has a problem when a disk that is mounted later at its volume is full', async () => {
