@@ -186,6 +186,7 @@ export async function settle(
       { app, process: name, done: isComplete(each), ready, wanted, unplaced },
       ...(unplaced === null ? [`${app}/${name}: ${ready} of ${wanted} ready   ${placeText(each)}`.trimEnd()] : []),
       ...shortfallLines(app, each, usage),
+      ...(each.lacksVolume ? view.warnings : []),
       ...oldOf(each).map((old) => `  ${old.name} on ${old.host} runs until its successor is ready`),
     );
   }

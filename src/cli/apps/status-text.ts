@@ -47,7 +47,7 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
       ...app.jobs.map((job) => [job.name, jobText(job, now)]),
     ]),
     ...notes.map((note) => `  ${note}`),
-    ...processes.flatMap((each) => shortfallLines(name, each.lacksVolume ? { ...each, unplaced: null } : each, usage)),
+    ...processes.flatMap((each) => shortfallLines(name, each, usage)),
   ];
 }
 
@@ -150,12 +150,14 @@ export function releaseLines({ releases }: AppView): readonly string[] {
 
 /** The instances that are not ready or have no place, each with the reason. */
 export function shortfallLines(app: string, process: ProcessView, usage: UsageView | null): readonly string[] {
+  const peakBytes = usage?.processes[process.name]?.peakMemoryBytes ?? null;
   const unready = process.instances.filter(({ state }) => ['starting', 'failing', 'lost'].includes(state));
   return [
     ...unready.map(
       ({ name, host, state, detail }) => `  ${name} on ${host} is ${state}${detail === null ? '' : `: ${detail}`}`,
     ),
-    ...unplacedLines(app, process, process.ready, usage?.processes[process.name]?.peakMemoryBytes ?? null),
+    // The warnings of the app explain a lost volume better.
+    ...(process.lacksVolume ? [] : unplacedLines(app, process, process.ready, peakBytes)),
   ];
 }
 

@@ -23,8 +23,9 @@ export function outcomeOf(status: number, body: unknown, done?: string): Outcome
   if (status >= 200 && status < 300) {
     // By convention, the scheduler rejects an action with `error` (docs/verwalter-scheduler.md).
     if (error !== null) return { kind: 'refused', words: error };
-    const note = asText(member(body, 'note'));
-    if (done !== undefined) return { kind: 'done', words: note === null ? done : `${done} (${note})` };
+    // A deployment or a rollback lists the volumes that it leaves in `unused`.
+    const notes = [member(body, 'note'), member(body, 'unused')].flat().flatMap((each) => asText(each) ?? []);
+    if (done !== undefined) return { kind: 'done', words: notes.length === 0 ? done : `${done} (${notes.join(' ')})` };
     if (body === null || body === undefined || body === 'ok') return { kind: 'done', words: 'done' };
     return { kind: 'done', words: answerWords(body) };
   }
