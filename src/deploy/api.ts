@@ -74,10 +74,19 @@ export interface IdleVolumeView {
   /** Of the folder. */
   readonly name: string;
   readonly host: string;
-  /** A later release can use an `unused` volume again. An `old-copy` has been replaced by another folder. */
-  readonly kind: 'unused' | 'old-copy';
+  /**
+   * A later release can use an `unused` volume again. An `old-copy` has been replaced by another folder. A
+   * `copy-of-lost` may be all that is left of a lost volume.
+   */
+  readonly kind: 'unused' | 'old-copy' | 'copy-of-lost';
   readonly bytes: number | null;
 }
+
+export const idleVolumeLabels: Readonly<Record<IdleVolumeView['kind'], string>> = {
+  unused: 'unused volume',
+  'old-copy': 'old copy',
+  'copy-of-lost': 'copy of a lost volume',
+};
 
 /** GET /v1/apps/APP. 404 after a removal is complete. */
 export interface AppView {

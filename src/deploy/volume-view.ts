@@ -57,10 +57,8 @@ export function idleVolumes(state: AppsState, notes: ReadonlyMap<string, HostNot
   const found = new Map<string, IdleVolumeView>();
   const add = (appName: string, name: string, host: string): void => {
     const app = state.apps[appName];
-    const home = app?.volumes[name];
-    if (app !== undefined && home === host && isUsed(app, name)) return;
-    // `@` and `.` mark folders that were set aside by a move or a restore.
-    const kind = home === host || (home === undefined && !/[@.]/.test(name)) ? 'unused' : 'old-copy';
+    if (app?.volumes[name] === host && isUsed(app, name)) return;
+    const kind = kindOf(app, name, host);
     const bytes = notes.get(host)?.volumes[sandboxOf(appName)]?.[name] ?? null;
     found.set(`${appName} ${name} ${host}`, { app: appName, name, host, kind, bytes });
   };
@@ -77,6 +75,15 @@ export function idleVolumes(state: AppsState, notes: ReadonlyMap<string, HostNot
     }
   }
   return [...found].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, view]) => view);
+}
+
+function kindOf(app: AppState | undefined, name: string, host: string): IdleVolumeView['kind'] {
+  const home = app?.volumes[name];
+  // `@` and `.` mark folders that were set aside by a move or a restore.
+  if (app === undefined || home === undefined) return /[@.]/.test(name) ? 'old-copy' : 'unused';
+  if (home === host) return 'unused';
+  const identity = identityOf(app, name);
+  return identity?.lost || identity?.away ? 'copy-of-lost' : 'old-copy';
 }
 
 /** An old release stays in `specs` while any of its processes runs, so its volumes alone prove nothing. */

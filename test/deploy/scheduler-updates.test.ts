@@ -137,6 +137,17 @@ describe('an update', { timeout: 60_000 }, () => {
     ]);
   });
 
+  it('runs prepare with the new database if the image of the old one is lost', async () => {
+    const shop = await shopWith(withDb('a'));
+    shop.images.clear();
+    shop.behave = (image, name) => {
+      if (name.includes('prepare')) return { result: { ok: shop.running().includes('db-r2'), text: 'no database' } };
+      return ['a', 'pg'].includes(image) ? {} : ready;
+    };
+    await shop.settle();
+    expect(await shop.deploy(withDb('b', { prepare: programOf('b') }, 'pg2'))).toMatchObject({ outcome: 'done' });
+  });
+
   it('replaces one instance at a time on full hosts', async () => {
     const shop = await shopWith(releaseOf('a'), 3, roomForOne);
     expect(await shop.deploy(releaseOf('b'))).toMatchObject({ outcome: 'done' });

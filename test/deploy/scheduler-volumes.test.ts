@@ -192,6 +192,14 @@ describe('a restored volume', () => {
     expect(holderOn(home)?.mounts).toMatchObject([{ generation: 2 }]);
   });
 
+  it('is not called an old copy while it waits for a move', async () => {
+    const { cluster, home, other } = await clusterWith();
+    other.disk.set('data', { ...home.disk.get('data')!, folder: cluster.newFolder([0]) });
+    home.link = 'off';
+    await cluster.settle();
+    expect(cluster.idle()).toMatchObject([{ host: other.name, kind: 'copy-of-lost' }]);
+  });
+
   it('is reported if a host has a later generation than the state knows', async () => {
     const { cluster, home, other } = await clusterWith();
     const folder = cluster.newFolder(home.disk.get('data')!.folder!.writes);

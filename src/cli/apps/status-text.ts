@@ -9,6 +9,7 @@ import type {
   ProcessView,
   UsageView,
 } from '../../deploy/api.ts';
+import { idleVolumeLabels } from '../../deploy/api.ts';
 import { aligned } from '../columns.ts';
 import { durationText, timeText } from '../operate/status-text.ts';
 import type { MeasuredApp } from './requests.ts';
@@ -129,7 +130,7 @@ export function certificateText({ domain, source, notAfter, problem }: Certifica
 export function idleVolumeLines(volumes: readonly IdleVolumeView[]): readonly string[] {
   const rows = volumes.map(({ app, name, kind, host, bytes }) => [
     `${app}/${name}`,
-    kind === 'unused' ? 'unused volume' : 'old copy',
+    idleVolumeLabels[kind],
     host,
     bytes === null ? 'size unknown' : formatBytes(bytes),
   ]);

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { AppView, ProcessView, UsageView } from '../../../src/deploy/api.ts';
+import { type AppView, idleVolumeLabels, type ProcessView, type UsageView } from '../../../src/deploy/api.ts';
 import { formatBytes, formatCpu, unknown } from '../format.ts';
 import { AppButton } from './app-button.tsx';
 import { TableSection } from './table.tsx';
@@ -84,10 +84,7 @@ function Actions({ app, process: { name, wanted, volumes } }: { app: string; pro
 
 export function Volumes({ app: { processes, idleVolumes = [] } }: { app: AppView }) {
   const used = processes.flatMap(({ name: process, volumes }) => volumes.map((volume) => ({ ...volume, process })));
-  const idle = idleVolumes.map((volume) => ({
-    ...volume,
-    process: volume.kind === 'unused' ? 'none (unused)' : 'none (old copy)',
-  }));
+  const idle = idleVolumes.map((volume) => ({ ...volume, process: `none (${idleVolumeLabels[volume.kind]})` }));
   return (
     <TableSection
       title="Volumes"

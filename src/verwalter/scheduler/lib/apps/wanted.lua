@@ -25,6 +25,17 @@ local function goal(round, app, number, name)
   return { name = name, release = number, spec = spec, program = spec.processes[name], count = wanted.count(round, app, spec, name) }
 end
 
+--- Whether the goal neither runs nor can start, as after the loss of all hosts.
+local function is_void(round, app, old)
+  for _, instance in pairs(app.instances) do
+    if instance.process == old.name and instance.ready and releases.alike(releases.spec(app, instance.release), old.spec, old.name) then return false end
+  end
+  for _, host in ipairs(round.host_list) do
+    if round:has_image(host, app, old.program.image) then return false end
+  end
+  return true
+end
+
 --- By process: `{ name, release, spec, program, count, [canary] }`. `canary` is a goal of one additional instance.
 function wanted.goals(round, app)
   local goals, update = {}, releases.update(app)
@@ -35,6 +46,7 @@ function wanted.goals(round, app)
   local spec = releases.spec(app, update.release)
   for name, process in pairs(spec.processes) do
     local old, new = goals[name], goal(round, app, update.release, name)
+    if old and is_void(round, app, old) then old = nil end
     if update.phase == 'backing' or update.phase == 'prepare' then
       -- Migrations need their database.
       local is_backing = process.image ~= spec.image or #process.volumes > 0 and not wanted.is_routed(spec, name)
