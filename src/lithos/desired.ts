@@ -1,7 +1,7 @@
 import type { NumberRange } from '../config/ids.ts';
 import type { ConfigProblem } from '../config/problem.ts';
 import type { TreeSocket } from './plan.ts';
-import type { VolumeIdentity } from './volume-record.ts';
+import type { ExpectedVolume } from './volume-record.ts';
 
 /** The cgroup limits of an instance. Null means no limit. */
 export interface InstanceLimits {
@@ -87,7 +87,7 @@ export interface OwnVolume {
   /** The instance does not start while another one has the folder. */
   readonly isExclusive: boolean;
   /** Null: any folder will do, and a missing one is created. */
-  readonly expected: VolumeIdentity | null;
+  readonly expected: ExpectedVolume | null;
 }
 
 /** One container that is to run. */

@@ -6,6 +6,7 @@ import { BadRequest } from './bad-request.ts';
 import type { OwnVolume } from './desired.ts';
 import {
   copyOf,
+  type ExpectedVolume,
   inspectFolder,
   readVolumeRecord,
   recordPathOf,
@@ -96,12 +97,13 @@ function removeEmptyFolder(path: string): void {
 }
 
 /** Why a container that expects this identity must not get the folder, or null. */
-export function identityProblem(path: string, copy: VolumeCopy | null, expected: VolumeIdentity): string | null {
+export function identityProblem(path: string, copy: VolumeCopy | null, expected: ExpectedVolume): string | null {
   if (copy === null || copy.state === 'missing' || copy.state === 'empty') return `the volume ${path} is missing`;
   if (copy.id !== expected.id) return `${path} is not the volume ${expected.id}`;
   if (copy.generation !== expected.generation)
     return `${path} has generation ${copy.generation} of the volume, not ${expected.generation}`;
-  return copy.state === 'original' ? null : `${path} is a copy of the volume that has not been accepted yet`;
+  if (copy.state !== 'original') return `${path} is a copy of the volume that has not been accepted yet`;
+  return (copy.used ?? 0) < (expected.used ?? 0) ? `${path} is an earlier state of the volume` : null;
 }
 
 /** Whether a later generation than that of the folder is expected. */

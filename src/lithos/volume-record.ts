@@ -12,6 +12,11 @@ export interface VolumeIdentity {
   readonly generation: number;
 }
 
+export interface ExpectedVolume extends VolumeIdentity {
+  /** A record with an earlier `usedAtMs` is outdated. */
+  readonly used?: number;
+}
+
 export interface VolumeRecord extends VolumeIdentity {
   /** The last start or end of a container with the volume. Each of them increases it. */
   readonly usedAtMs: number;

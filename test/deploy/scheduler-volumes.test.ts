@@ -107,6 +107,14 @@ describe('a volume that passes to another process', () => {
     expect([...home.containers.keys()]).toEqual(['db-r2-0']);
   });
 
+  it('cannot be moved away from a volume that it is about to join', async () => {
+    const { cluster, home, other } = await clusterWith();
+    cluster.lag = 1;
+    await cluster.round(cluster.upload(releaseFrom({ db: ['data', 'store'] }, 'next')));
+    const answer = await cluster.round({ action: 'move', process: 'db', host: other.name });
+    expect([answer.error, cluster.home('data')]).toEqual([expect.stringContaining('belong together'), home]);
+  });
+
   it('takes the route along, because the old process cannot answer any more', async () => {
     const { cluster } = await clusterWith({ web: ['data'] });
     await cluster.round(
@@ -190,6 +198,19 @@ describe('a restored volume', () => {
     await cluster.move('db', home.name);
     await cluster.settle();
     expect(holderOn(home)?.mounts).toMatchObject([{ generation: 2 }]);
+  });
+
+  it('is outdated if its disk was reset to a time before the last start', async () => {
+    const { cluster, home } = await clusterWith();
+    const snapshot = { ...home.disk.get('data')! };
+    await cluster.round({ action: 'restart' });
+    await cluster.settle();
+    home.containers.clear();
+    home.disk.set('data', snapshot);
+    home.step(false);
+    await cluster.settle();
+    expect([holderOn(home), lossOf(cluster)]).toEqual([undefined, expect.stringContaining('an outdated copy')]);
+    expect((await cluster.move('db', home.name)).error).toContain('--use-copy');
   });
 
   it('is not called an old copy while it waits for a move', async () => {

@@ -37,6 +37,7 @@ const door = record('a door', {
 const volumeIdentity = record('the identity of a volume', {
   id: required(matching(volumeIdPattern, 'up to 64 letters, digits, _ and -')),
   generation: required(integer({ min: 1, max: Number.MAX_SAFE_INTEGER })),
+  used: optional(integer({ min: 0, max: Number.MAX_SAFE_INTEGER }), 0),
 });
 
 const reached = scalar('an IPv4 network as 10.0.3.0/24, or a door as SANDBOX/NAME', (value) =>

@@ -22,6 +22,21 @@ local function program_named(app, name)
   return process or app.volumes[name] and { volumes = { name }, image = '', labels = {}, memory = 0, cpu = 0 } or nil
 end
 
+--- Whether a release of the running update combines one of these volumes with others. The move would separate them.
+---@param app table
+---@param program table
+---@return boolean
+local function is_regrouped(app, program)
+  local update = releases.update(app)
+  for _, number in ipairs(update and { update.release, update.from } or {}) do
+    for _, process in pairs(releases.spec(app, number).processes) do
+      local shared = #volumes.shared(process, program)
+      if shared > 0 and shared < #process.volumes then return true end
+    end
+  end
+  return false
+end
+
 --- Why the copy on another host may lack writes of the volume, or nil.
 ---@param round table
 ---@param app table
@@ -36,6 +51,7 @@ local function doubt_about(round, app, name, host, copy)
   if copy.id and copy.generation < identity.generation then
     return ('is outdated: it has generation %d, and the volume has reached %d'):format(copy.generation, identity.generation)
   end
+  if host.name == identity.host and volumes.is_reset(identity, copy) then return 'is outdated: the volume was used later than this copy' end
   if host.name == identity.host then return identity.rival and ('is older than the copy on %s'):format(identity.rival) end
   if not copy.id and (copy.born or 0) < identity.since then return 'has no record, and may be outdated' end
   if identity.lost or identity.away then return nil end
@@ -104,6 +120,9 @@ function move.apply(round, app, button)
   local names = func.filter(program.volumes, function(name) return app.volumes[name] ~= nil end)
   local affected = func.filter(names, function(name) return app.volumes[name] ~= host.name or app.identities[name].lost end)
   if #affected == 0 and button.data ~= 'empty' then return {} end
+  if host.name ~= home and is_regrouped(app, program) then
+    return { error = 'A deployment is changing which volumes belong together. Try again when it has ended.' }
+  end
   local obstacle = host.name ~= home and place.obstacle({ name = app.name, volumes = {}, identities = {} }, program, host)
     or not (host.facts and host.facts.instances) and 'it does not report its volumes'
   if obstacle then return { error = ('%s cannot take it: %s.'):format(host.name, obstacle) } end

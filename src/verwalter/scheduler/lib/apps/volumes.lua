@@ -11,6 +11,7 @@ local volumes = {}
 ---@field since integer When the id was chosen.
 ---@field host string Differs from `app.volumes` after a leader of version 0.2.0 has moved the volume.
 ---@field host_id? string
+---@field used? integer The last use that the host has reported for this generation.
 ---@field claim? Claim How the host is to write the record. Only `adopt` lets a running process continue.
 ---@field lost? Loss Why the folder on the host must not be used.
 ---@field rival? string The host with a newer generation than the state knows.
@@ -41,6 +42,14 @@ function volumes.has_files(copy) return copy ~= nil and copy.state ~= 'missing' 
 ---@param host table
 ---@return boolean
 function volumes.cannot_check(host) return host.facts ~= nil and host.facts.instances ~= nil and not host.facts.volumes end
+
+--- Whether the host shows an earlier state of the folder than it has reported before, for example from another disk.
+---@param identity Identity
+---@param copy Copy
+---@return boolean
+function volumes.is_reset(identity, copy)
+  return copy.state == 'original' and copy.generation == identity.generation and copy.used < (identity.used or 0)
+end
 
 --- The highest generation of the volume that a host has, and the name of that host.
 ---@param round table
@@ -110,7 +119,7 @@ local function loss_of(identity, copy)
   if not copy or not volumes.has_files(copy) then return 'missing' end
   if not copy.id then return 'copy' end
   if copy.id ~= identity.id then return 'other' end
-  if copy.generation < identity.generation then return 'outdated' end
+  if copy.generation < identity.generation or volumes.is_reset(identity, copy) then return 'outdated' end
   return copy.state == 'copy' and 'copy' or nil
 end
 
@@ -130,7 +139,7 @@ local function judge(round, app, name, identity)
   if identity.claim then follow_claim(identity, host, copy) end
   identity.lost, identity.rival = not identity.claim and loss_of(identity, copy) or nil, nil
   if identity.claim or identity.lost or not copy then return end
-  identity.generation, identity.host_id = copy.generation or 0, host.id
+  identity.generation, identity.used, identity.host_id = copy.generation or 0, copy.used, host.id
   local generation, rival = newest(round, app, name, identity.id)
   if generation > identity.generation then
     identity.lost, identity.rival = 'newer', rival
@@ -183,12 +192,14 @@ end
 --- The key `volumes` of the process config. Trees that have not written a record yet may not know this key.
 ---@param app table
 ---@param program table
----@return table<string, { id: string, generation: integer }>?
+---@return table<string, { id: string, generation: integer, used: integer? }>?
 function volumes.expected(app, program)
   local expected = {}
   for _, name in ipairs(program.volumes or {}) do
     local identity = app.identities[name]
-    if identity and identity.claim ~= 'adopt' then expected[name] = { id = identity.id, generation = identity.generation } end
+    if identity and identity.claim ~= 'adopt' then
+      expected[name] = { id = identity.id, generation = identity.generation, used = identity.used }
+    end
   end
   return next(expected) and expected or nil
 end
