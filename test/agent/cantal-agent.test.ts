@@ -237,7 +237,7 @@ describe('cantal-agent', () => {
     writeFileSync(join(folder, 'b.remote-write.yaml'), 'url: prometheus\npattern: "("\n');
     const { status, stderr } = run('--check-config', '-c', folder, '--http-token-file', join(folder, 'none'));
     expect(status).toBe(2);
-    expect(stderr).toMatch(/b\.remote-write\.yaml:1:6: url: "prometheus"; expected an address as http/);
+    expect(stderr).toMatch(/b\.remote-write\.yaml:1:6: url: invalid; expected an address as http/);
     expect(stderr).toMatch(/b\.remote-write\.yaml:2:10: pattern: /);
     expect(stderr).toContain('none');
     expect(run('--check-config', '-c', join(folder, 'absent'))).toMatchObject({
