@@ -161,6 +161,21 @@ describe('a release', () => {
     expect((await plan(cluster, { db: ['store'] })).refusal).toContain('Several hosts have a folder');
   });
 
+  it('is removed with its volumes only when a slow host has deleted its old copy too', async () => {
+    const { cluster, home, other } = await clusterWith({ db: ['data'] });
+    await cluster.move('db', other.name, { careful: false });
+    await cluster.settle();
+    await cluster.round({ action: 'remove' });
+    await cluster.settle();
+    home.step = () => {};
+    await cluster.round({ action: 'remove', volumes: true });
+    await cluster.settle();
+    expect(cluster.app?.removing).toBe(true);
+    Reflect.deleteProperty(home, 'step');
+    await cluster.settle();
+    expect([cluster.app?.removed, cluster.idle()]).toEqual([true, []]);
+  });
+
   it('does not revive a deleted volume from a host that was away', async () => {
     const { cluster, home, other } = await clusterWith();
     await cluster.move('db', other.name, { careful: false });

@@ -64,6 +64,16 @@ end
 --- Whether an instance of the process in one release can stand for one in the other.
 function releases.alike(a, b, name) return a == b or identity(a, name) == identity(b, name) end
 
+--- Whether a living host has still to delete its folders of the app.
+local function has_copies(round, app)
+  for _, host in ipairs(round.host_list) do
+    for key in pairs(host.facts and host.facts.wiped[app.name] ~= app.revision and host.facts.volumes or {}) do
+      if key:match '^[^/]*' == app.name then return true end
+    end
+  end
+  return false
+end
+
 --- Forgets the releases that neither run nor serve as a way back, and completes a removal.
 function releases.prune(round, app)
   local used, update = { [app.release or 0] = true }, releases.update(app)
@@ -84,7 +94,7 @@ function releases.prune(round, app)
     local facts = round:host(host).facts
     if facts and facts.wiped[app.name] == app.revision then app.volumes[volume] = nil end
   end
-  if app.wipe and next(app.volumes) then return end
+  if app.wipe and (next(app.volumes) or has_copies(round, app)) then return end
   -- The record stays. It locates the volumes, and keeps an old schedule from restoring the app.
   app.removed, app.removing, app.wipe, app.releases, app.updates = true, nil, nil, json.array {}, json.array {}
   round:note(app, 'removed')
