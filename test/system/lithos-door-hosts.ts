@@ -122,7 +122,8 @@ function doorHost(place: Place, address: string): DoorHost {
   const path = (...parts: readonly string[]): string => join(host.dir, ...parts);
   const pattern = appSandboxText({ images: path('apps'), volumes: path('volumes'), secretsKeyFile: path('key') });
   const more = `readonly-paths: {/usr: /usr}\nexecutable-paths: [/usr]\nresolv-conf: ${path('resolv.conf')}\n`;
-  writeFileSync(path('sandboxes/app@.yaml'), pattern + more);
+  // All processes of an app have the same container config here, and so the same volume.
+  writeFileSync(path('sandboxes/app@.yaml'), `${pattern}${more}exclusive-volumes: false\n`);
   for (const file of ['resolv.conf', 'images/app/etc/resolv.conf', 'images/app/etc/hosts'])
     writeFileSync(path(file), '');
   mkdirSync(path('images/app/data'));
