@@ -122,8 +122,11 @@ export interface StatusOutput {
   readonly idleVolumes?: readonly Pick<IdleVolumeView, 'name' | 'kind'>[];
 }
 
-/** Problems that stay for a while without stopping an app. They must not excuse an outage. */
-const harmlessKinds = ['instance-killed', 'disk-full', 'memory-low', 'clock-difference'];
+/**
+ * Problems that stay for a while without stopping an app. They must not excuse an outage. The hosts share one kernel, so
+ * other programs on the machine can cause some of them.
+ */
+const harmlessKinds = ['instance-killed', 'oom-kills', 'disk-full', 'memory-low', 'clock-difference'];
 
 /** `volume` is the name of the volume with the database. */
 export function reasonsIn({ problems, apps, idleVolumes = [] }: StatusOutput, volume: string): readonly string[] {
