@@ -28,8 +28,8 @@ export interface MoveAction {
   /** A process, or a volume. */
   readonly process: string;
   readonly host: string;
-  /** Accepts an outdated copy, or starts with an empty volume. */
-  readonly data?: 'copy' | 'empty';
+  /** `copy` accepts outdated copies. `empty` starts empty. `any` accepts copies, and starts the other volumes empty. */
+  readonly data?: 'copy' | 'empty' | 'any';
   /** Refuses to start with an empty volume while a living host has the data. */
   readonly careful?: boolean;
 }

@@ -35,7 +35,7 @@ describe('the data of apps under random edits, actions and faults', { timeout: 2
     [
       'no lost write',
       'move accepts any copy',
-      edited('move', "doubt and button.data ~= 'copy' then", 'doubt then doubt = nil elseif false then'),
+      edited('move', 'doubt and not button.data then', 'doubt then doubt = nil elseif false then'),
     ],
     ['no lost write', 'move ignores later use', edited('move', '>= original.used', '>= 0')],
     ['a rename stops nothing', 'hosts render by name', { host: ['renders by name'] }],

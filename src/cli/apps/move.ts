@@ -1,5 +1,5 @@
 import type { MoveAction, ProcessView } from '../../deploy/api.ts';
-import { exits, UsageError } from '../operate/connection.ts';
+import { exits } from '../operate/connection.ts';
 import { settle } from './change.ts';
 import { appView, overviewOf, Refusal, sendAction } from './requests.ts';
 import type { Session, WaitOptions } from './session.ts';
@@ -17,13 +17,12 @@ export async function move(
   { name, host }: { readonly name: string; readonly host: string },
   { deadline, force, empty, useCopy }: MoveOptions,
 ): Promise<number> {
-  if (empty && useCopy) throw new UsageError('--empty and --use-copy exclude each other');
   const { cluster, print } = session;
   const processes = (await appView(cluster, app))?.processes ?? [];
   const process =
     processes.find((each) => each.name === name) ??
     processes.find(({ volumes }) => volumes.some((volume) => volume.name === name));
-  const data = empty ? 'empty' : useCopy ? 'copy' : undefined;
+  const data = useCopy ? (empty ? 'any' : 'copy') : empty ? 'empty' : undefined;
   if (!(await survey(session, app))) {
     if (data !== undefined) throw new Error('the leader has a version without this option; upgrade it first');
     if (!force && process !== undefined) await refuseLivingHome(session, process, host);

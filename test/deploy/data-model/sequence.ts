@@ -95,8 +95,10 @@ class Operator {
     return (cluster.below(3) > 0 && cluster.home(cluster.pick(volumeNames))) || cluster.pick(cluster.machines);
   }
 
-  async move(name: string, host: Machine, more: object = {}): Promise<void> {
-    this.tell(`move ${name} ${host.name} ${JSON.stringify(more)}`, await this.cluster.move(name, host.name, more));
+  async move(name: string, host: Machine, more: object = {}): Promise<Answer> {
+    const answer = await this.cluster.move(name, host.name, more);
+    this.tell(`move ${name} ${host.name} ${JSON.stringify(more)}`, answer);
+    return answer;
   }
 
   mount(host: Machine): void {
@@ -256,7 +258,8 @@ class Operator {
       const host = cluster.machines.find((each) => each.name === name);
       const data = option === 'use-copy' ? 'copy' : option;
       // The advice for a host that is gone names no other one.
-      await this.move(process, host ?? cluster.machines[0]!, host ? { data } : { data: 'empty' });
+      const { error } = await this.move(process, host ?? cluster.machines[0]!, host ? { data } : { data: 'empty' });
+      if (host && error?.includes('add --')) await this.move(process, host, { data: 'any' });
       await this.inspect();
     }
     const stopped = [...this.stopped(), ...cluster.lost().map(({ text }) => text)];

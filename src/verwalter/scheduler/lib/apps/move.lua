@@ -9,7 +9,7 @@ local move = {}
 ---@class MoveButton
 ---@field process? string A process, or a volume.
 ---@field host? string
----@field data? 'copy'|'empty' Accepts a doubtful copy, or an empty volume.
+---@field data? 'copy'|'empty'|'any' Accepts doubtful copies, starts empty, or starts empty only where there is no copy.
 ---@field careful? boolean Refuses to leave the data behind on a living host.
 
 --- The program that has the volumes. A volume that no serving process uses stands for itself.
@@ -76,7 +76,7 @@ local function decide(round, app, name, host, button)
   if volumes.cannot_check(host) and button.data == 'empty' then return nil, ('Upgrade %s to use --empty there.'):format(host.name) end
   if copy and volumes.has_files(copy) and button.data ~= 'empty' then
     local doubt = doubt_about(round, app, name, host, copy)
-    if doubt and button.data ~= 'copy' then
+    if doubt and not button.data then
       return nil, ('The copy of the volume "%s" on %s %s. Replace it while the process is stopped. To use it anyway, add --use-copy.')
         :format(name, host.name, doubt)
     end
@@ -84,7 +84,7 @@ local function decide(round, app, name, host, button)
     return 'keep', ('The volume "%s" continues with the copy on %s.%s'):format(name, host.name, loss)
   end
   local is_expected = button.data == 'copy' or host.name == identity.host or copy and copy.state == 'missing'
-  if button.data ~= 'empty' and is_expected and not volumes.cannot_check(host) then
+  if button.data ~= 'empty' and button.data ~= 'any' and is_expected and not volumes.cannot_check(host) then
     return nil, ('%s has no data for the volume "%s". Mount its disk or restore it there, or add --empty.'):format(host.name, name)
   end
   if button.careful and not identity.lost and not identity.away then
