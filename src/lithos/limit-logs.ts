@@ -1,5 +1,6 @@
-import { closeSync, fstatSync, lstatSync, openSync, readdirSync, readSync, renameSync, rmSync } from 'node:fs';
+import { closeSync, fstatSync, lstatSync, openSync, readSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { entriesOf } from '../base/folder-entries.ts';
 import { containerAddon, isFailure } from '../native/container.ts';
 import type { LogLimit } from './config/master-config.ts';
 
@@ -112,12 +113,4 @@ function beginsWithTime(path: string): boolean {
     closeSync(fd);
   }
   return /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z $/.test(start.toString('latin1'));
-}
-
-function entriesOf(folder: string) {
-  try {
-    return readdirSync(folder, { withFileTypes: true });
-  } catch {
-    return [];
-  }
 }

@@ -1,6 +1,7 @@
-import { mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
+import { entriesOf } from '../base/folder-entries.ts';
 import { removeFile, replaceFile } from '../base/replace-file.ts';
 import { containerAddon, isFailure } from '../native/container.ts';
 import { writeDefinition } from './definition.ts';
@@ -145,14 +146,10 @@ export function forgetInstance(stateDir: string, name: string): void {
 }
 
 function foldersOf(dir: string): readonly string[] {
-  try {
-    return readdirSync(dir, { withFileTypes: true })
-      .filter((entry) => entry.isDirectory())
-      .map(({ name }) => name)
-      .sort();
-  } catch {
-    return [];
-  }
+  return entriesOf(dir)
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => name)
+    .sort();
 }
 
 export function readIfThere(path: string): string | null {

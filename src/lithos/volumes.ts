@@ -1,8 +1,10 @@
 // The folders in `volumes-dir` of sandboxes.
+
 import { randomUUID } from 'node:crypto';
 import { type Dirent, existsSync, readdirSync, readFileSync, realpathSync, renameSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { entriesOf } from '../base/folder-entries.ts';
 import type { LoadedConfig } from '../config/load.ts';
 import { formatProblem } from '../config/problem.ts';
 import { BadRequest } from './bad-request.ts';
@@ -21,14 +23,6 @@ import { inspectVolume, volumeOfRecord } from './volume-record.ts';
 type HolderOf = (path: string) => string | null;
 
 const removedPrefix = '.removed-volumes.';
-
-function entriesOf(dir: string): readonly Dirent[] {
-  try {
-    return readdirSync(dir, { withFileTypes: true });
-  } catch {
-    return [];
-  }
-}
 
 export function isVolumeFolder(entry: Dirent): boolean {
   return entry.isDirectory() && entry.name !== 'lost+found';

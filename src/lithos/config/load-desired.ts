@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { entriesOf } from '../../base/folder-entries.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import { type ConfigProblem, sortProblems } from '../../config/problem.ts';
 import { makeProblem } from '../../config/yaml-source.ts';
@@ -309,10 +310,7 @@ export function withoutRepeats(problems: readonly ConfigProblem[]): readonly Con
 }
 
 function foldersOf(dir: string): readonly string[] {
-  try {
-    const entries = readdirSync(dir, { withFileTypes: true });
-    return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
-  } catch {
-    return [];
-  }
+  return entriesOf(dir)
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => name);
 }
