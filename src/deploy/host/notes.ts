@@ -45,7 +45,7 @@ export async function ownNotes(
   return { volumes, copies, refused: refusedOf(status), kills: status?.kills };
 }
 
-export function refusedOf(status: TreeStatus | null): HostNotes['refused'] {
+function refusedOf(status: TreeStatus | null): HostNotes['refused'] {
   return (status?.containers ?? []).flatMap((container) => {
     const [app, process] = [appOfSandbox(container.sandbox), parseInstance(container.process)?.process];
     return app && process

@@ -31,7 +31,7 @@ export function dueClaims(state: AppsState | null, hostId: string): readonly Due
   });
 }
 
-export function volumeFacts(copies: VolumeCopies): NonNullable<AppFacts['volumes']> {
+function volumeFacts(copies: VolumeCopies): NonNullable<AppFacts['volumes']> {
   return Object.fromEntries(
     Object.entries(copies).flatMap(([sandbox, byName]) => {
       const app = appOfSandbox(sandbox);
