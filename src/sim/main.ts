@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { whole } from '../base/whole-option.ts';
 import { mostSites } from './datacenters/faults.ts';
 import { playSeeds } from './datacenters/seeds.ts';
 import { describeFailure, type RunOptions, type RunResult, replayCommand, runSeed } from './runs.ts';
@@ -32,13 +33,6 @@ const terminalEveryMs = 1_000;
 const linesEveryMs = 30_000;
 /** Larger clusters would work, but need minutes for each seed. */
 const largestCluster = 1_000;
-
-function whole(least: number, most: number) {
-  return (text: string): number => {
-    if (/^\d{1,10}$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
-    throw new InvalidArgumentError(`A whole number from ${least} to ${most}.`);
-  };
-}
 
 function sizes(text: string): Sizes {
   const [, first, last] = /^(\d{1,4})(?:(?:-|\.\.)(\d{1,4}))?$/.exec(text) ?? [];
