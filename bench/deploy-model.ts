@@ -1,6 +1,6 @@
-import type { AppFacts, InstanceFacts, RequestCounts } from '../src/deploy/host/facts.ts';
-import type { Program, Release, ReleaseProcess } from '../src/deploy/release.ts';
-import { type AppsState, appsOf, appsStateOf, specOf } from '../src/deploy/state.ts';
+import type { AppFacts, InstanceFacts, RequestCounts } from '../src/apps/host/facts.ts';
+import type { Program, Release, ReleaseProcess } from '../src/apps/model/release.ts';
+import { type AppsState, appsOf, appsStateOf, specOf } from '../src/apps/model/state.ts';
 import type { JsonObject } from '../src/verwalter/canonical.ts';
 import { runInput } from '../src/verwalter/round/round.ts';
 import { runScheduler } from '../src/verwalter/scheduler/engine.ts';

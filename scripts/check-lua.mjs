@@ -19,7 +19,7 @@ if (!succeeds('lua-language-server', ['--version']))
 const folder = join(root, 'build', 'lua-check');
 rmSync(folder, { recursive: true, force: true });
 for (const file of files)
-  cpSync(join(root, file), join(folder, file.replace('src/verwalter/scheduler/lib', 'stellwerk')));
+  cpSync(join(root, file), join(folder, file.replace(/^src\/(verwalter\/scheduler\/lib|apps\/policy)/, 'stellwerk')));
 const settings = {
   'runtime.version': 'Lua 5.4',
   'diagnostics.neededFileStatus': { 'incomplete-signature-doc': 'Any' },

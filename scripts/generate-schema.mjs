@@ -36,7 +36,7 @@ const editorSchemas = {
 };
 const described = {
   ...(await describing('src/vagga/schema/json-schemas.ts')),
-  ...(await describing('src/deploy/project/manifest/json-schema.ts')),
+  ...(await describing('src/apps/project/manifest/json-schema.ts')),
 };
 for (const [name, made] of Object.entries(editorSchemas)) {
   const file = join(root, 'schema', name);

@@ -5,9 +5,9 @@ import { appendFileSync, chownSync, closeSync, existsSync, openSync, readFileSyn
 import { createServer, type Server, type Socket } from 'node:net';
 import { basename, join } from 'node:path';
 import { parse, stringify } from 'yaml';
+import { ensureFolder, ensureText, type Owner } from '../../src/apps/setup/files.ts';
+import { type HostSetup, writeHostFiles } from '../../src/apps/setup/host-files.ts';
 import { writtenOptions } from '../../src/cli/operate/setup/written-options.ts';
-import { ensureFolder, ensureText, type Owner } from '../../src/deploy/setup/files.ts';
-import { type HostSetup, writeHostFiles } from '../../src/deploy/setup/host-files.ts';
 import { type TreeClient, treeClient } from '../../src/lithos/client.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { type AgentClient, agentClient, errorOf } from '../../src/verwalter/commands/client.ts';

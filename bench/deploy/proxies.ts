@@ -1,6 +1,6 @@
 // The proxies that the benchmark compares with.
 import { existsSync, mkdtempSync } from 'node:fs';
-import { ensureText } from '../../src/deploy/setup/files.ts';
+import { ensureText } from '../../src/apps/setup/files.ts';
 import { need } from '../programs.ts';
 import type { Host } from './host.ts';
 import { childrenOf, endProgram } from './machine.ts';

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { findProgram } from '../../src/deploy/setup/find-program.ts';
+import { findProgram } from '../../src/apps/setup/find-program.ts';
 import { packageRoot } from '../../src/native/load.ts';
 
 /**

@@ -1,6 +1,6 @@
 // The same operations on the sample server, by Stellwerk and by a script around another proxy.
 import type { ChildProcess } from 'node:child_process';
-import type { InstanceView } from '../../src/deploy/api.ts';
+import type { InstanceView } from '../../src/apps/model/api.ts';
 import type { DeployCluster } from './cluster.ts';
 import type { Host } from './host.ts';
 import { endProgram } from './machine.ts';

@@ -1,6 +1,6 @@
 // The person who runs commands in the soak, and who knows which hosts are broken on purpose.
 import { join } from 'node:path';
-import type { ProcessView } from '../../src/deploy/api.ts';
+import type { ProcessView } from '../../src/apps/model/api.ts';
 import type { DeployCluster } from '../deploy/cluster.ts';
 import type { Host } from '../deploy/host.ts';
 import type { Ended } from '../deploy/running.ts';

@@ -1,4 +1,4 @@
-import { appOfSandbox } from '../deploy/names.ts';
+import { appOfSandbox } from '../apps/model/names.ts';
 import { type HttpReply, problem, type Route } from '../http/route.ts';
 import { refusalFor } from '../http/token.ts';
 import type { Overview, OverviewNode } from './api.ts';

@@ -1,4 +1,4 @@
-import type { Points } from '../deploy/usage/answer-series.ts';
+import type { Points } from '../apps/usage/answer-series.ts';
 
 /** The scan period: hosts scan at different moments, so their samples meet on a grid of this width. */
 export const gridMs = 2_000;

@@ -1,5 +1,5 @@
+import { type Keyed, type Points, seriesOf } from '../apps/usage/answer-series.ts';
 import type { ByHost } from '../cantal/remote/by-host.ts';
-import { type Keyed, type Points, seriesOf } from '../deploy/usage/answer-series.ts';
 import { gridMs } from './grid.ts';
 
 /** Which series of the nodes are added up. */

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { hasOwnScheduler, removeFirstScheduler } from '../../src/agent/first-scheduler.ts';
-import { ensureText } from '../../src/deploy/setup/files.ts';
+import { ensureText } from '../../src/apps/setup/files.ts';
 
 const written = `-- The scheduler of a new cluster. It keeps what runs and starts nothing.
 -- Replace it by your own, the same on all hosts: docs/verwalter-scheduler.md

@@ -17,7 +17,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { stellwerk } from '../../bench/deploy/host.ts';
-import { appIdRanges, appSandboxText } from '../../src/deploy/app-sandbox.ts';
+import { appIdRanges, appSandboxText } from '../../src/apps/model/app-sandbox.ts';
 import { findIdRange, idsPerRange } from '../../src/lithos/config/id-range.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { skipped } from '../skipped.ts';

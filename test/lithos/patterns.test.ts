@@ -1,7 +1,7 @@
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { appSandboxText } from '../../src/deploy/app-sandbox.ts';
+import { appSandboxText } from '../../src/apps/model/app-sandbox.ts';
 import { checkAll } from '../../src/lithos/config/check.ts';
 import { loadConfigs } from '../../src/lithos/config/load-desired.ts';
 import type { Share } from '../../src/sync/placer/config.ts';

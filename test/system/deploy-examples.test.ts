@@ -17,7 +17,7 @@ import { stellwerk } from '../../bench/deploy/host.ts';
 import { follow, type Running, succeed } from '../../bench/deploy/running.ts';
 import { waitFor } from '../../bench/deploy/wait.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { writeArchive } from '../deploy/project/oci-archive.ts';
+import { writeArchive } from '../apps/project/oci-archive.ts';
 import { skipped } from '../skipped.ts';
 import { missingForRootless } from './vagga/host.ts';
 

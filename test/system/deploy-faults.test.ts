@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { clusterObstacle } from '../../bench/deploy/cluster.ts';
-import type { InstanceView } from '../../src/deploy/api.ts';
+import type { InstanceView } from '../../src/apps/model/api.ts';
 import { skipped } from '../skipped.ts';
 import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
 

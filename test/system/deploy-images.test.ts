@@ -6,7 +6,7 @@ import { clusterObstacle, DeployCluster } from '../../bench/deploy/cluster.ts';
 import { succeed } from '../../bench/deploy/running.ts';
 import { postgresVersion, writeImage } from '../../bench/soak/project.ts';
 import type { Problem } from '../../src/agent/problems/problem.ts';
-import { writeArchive } from '../deploy/project/oci-archive.ts';
+import { writeArchive } from '../apps/project/oci-archive.ts';
 import { skipped } from '../skipped.ts';
 import { patiently } from './deployed-shop.ts';
 

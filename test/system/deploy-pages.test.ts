@@ -3,7 +3,7 @@ import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clusterObstacle, DeployCluster } from '../../bench/deploy/cluster.ts';
 import type { SampleOptions } from '../../bench/deploy/sample.ts';
-import type { UsageView } from '../../src/deploy/api.ts';
+import type { UsageView } from '../../src/apps/model/api.ts';
 import { skipped } from '../skipped.ts';
 import { checkLayout, launch, noBrowser, openPage, results, type Watched } from '../web/browser.ts';
 

@@ -6,8 +6,8 @@ import { clusterObstacle } from '../../bench/deploy/cluster.ts';
 import type { Host } from '../../bench/deploy/host.ts';
 import { succeed } from '../../bench/deploy/running.ts';
 import type { Problem } from '../../src/agent/problems/problem.ts';
-import type { CertificateView, SecretsView } from '../../src/deploy/api.ts';
-import { selfSigned } from '../deploy/self-signed.ts';
+import type { CertificateView, SecretsView } from '../../src/apps/model/api.ts';
+import { selfSigned } from '../apps/self-signed.ts';
 import { skipped } from '../skipped.ts';
 import { deployedShop, patiently } from './deployed-shop.ts';
 

@@ -5,9 +5,9 @@ import { clusterObstacle, DeployCluster } from '../../bench/deploy/cluster.ts';
 import type { Host } from '../../bench/deploy/host.ts';
 import { childrenOf } from '../../bench/deploy/machine.ts';
 import { waitFor } from '../../bench/deploy/wait.ts';
-import type { CertificateView, UsageView } from '../../src/deploy/api.ts';
+import type { CertificateView, UsageView } from '../../src/apps/model/api.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { selfSigned } from '../deploy/self-signed.ts';
+import { selfSigned } from '../apps/self-signed.ts';
 import { missingPrograms, skipped } from '../skipped.ts';
 import { type Pebble, startPebble } from './router/pebble.ts';
 

@@ -2,7 +2,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { appSandboxText } from '../../src/deploy/app-sandbox.ts';
+import { appSandboxText } from '../../src/apps/model/app-sandbox.ts';
 import type { ContainerStatus } from '../../src/lithos/status.ts';
 import { until } from '../until.ts';
 import { type LithosHost, lithosHost } from './lithos-host.ts';

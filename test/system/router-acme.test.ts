@@ -1,10 +1,10 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type Entry, type Records, readCatalog } from '../../src/deploy/certificates/catalog.ts';
-import { type Certificates, startCertificates } from '../../src/deploy/certificates/start.ts';
-import { routerPath } from '../../src/deploy/router/layout.ts';
-import type { Site } from '../../src/deploy/sites.ts';
+import { type Entry, type Records, readCatalog } from '../../src/apps/certificates/catalog.ts';
+import { type Certificates, startCertificates } from '../../src/apps/certificates/start.ts';
+import type { Site } from '../../src/apps/model/sites.ts';
+import { routerPath } from '../../src/apps/router/layout.ts';
 import { peerHttp } from '../../src/http/peer-http.ts';
 import { freePorts } from '../free-port.ts';
 import { missingPrograms, skipped } from '../skipped.ts';

@@ -1,4 +1,4 @@
-import { appsStateOf } from '../../deploy/state.ts';
+import { appsStateOf } from '../../apps/model/state.ts';
 import type { Sync } from '../../sync/shell.ts';
 import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
 import type { Member } from '../../verwalter/ports.ts';

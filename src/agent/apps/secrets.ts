@@ -1,4 +1,4 @@
-import { appNamePattern, secretNamePattern } from '../../deploy/names.ts';
+import { appNamePattern, secretNamePattern } from '../../apps/model/names.ts';
 import { failable, json, problem, type Route } from '../../http/route.ts';
 import { refusalFor } from '../../http/token.ts';
 import { isObject } from '../../verwalter/canonical.ts';

@@ -1,4 +1,4 @@
-import { sandboxOf } from '../../deploy/names.ts';
+import { sandboxOf } from '../../apps/model/names.ts';
 import type { Audit } from '../../http/audit.ts';
 import type { PeerConnector } from '../../http/peer-connector.ts';
 import type { PeerStream } from '../../http/peer-streams.ts';

@@ -1,5 +1,5 @@
-import { type Choices, choicesIn, readChoices } from '../../deploy/setup/choices.ts';
-import { type AppKeys, keyNames, readAppKeys } from '../../deploy/setup/keys.ts';
+import { type Choices, choicesIn, readChoices } from '../../apps/setup/choices.ts';
+import { type AppKeys, keyNames, readAppKeys } from '../../apps/setup/keys.ts';
 import { isObject, type Json, type JsonObject } from '../../verwalter/canonical.ts';
 import { hasOwnScheduler } from '../first-scheduler.ts';
 

@@ -1,4 +1,4 @@
-import { appOfSandbox } from '../../deploy/names.ts';
+import { appOfSandbox } from '../../apps/model/names.ts';
 import type { PeerClient } from '../../http/peer-http.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { type LogAnswer, type LogLine, type LogNote, mostLines } from './api.ts';

@@ -1,5 +1,5 @@
+import { appOfSandbox, parseInstance } from '../../apps/model/names.ts';
 import { closest } from '../../config/suggest.ts';
-import { appOfSandbox, parseInstance } from '../../deploy/names.ts';
 
 /** Selects containers: SANDBOX, SANDBOX/PROCESS or SANDBOX/PROCESS.N. */
 export interface LogName {

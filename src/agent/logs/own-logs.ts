@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
-import type { HostSettings } from '../../deploy/host-settings.ts';
-import { appOfSandbox } from '../../deploy/names.ts';
-import { requestLogOf } from '../../deploy/router/layout.ts';
+import type { HostSettings } from '../../apps/model/host-settings.ts';
+import { appOfSandbox } from '../../apps/model/names.ts';
+import { requestLogOf } from '../../apps/router/layout.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
 import { instanceLogOf, sharedLogOf } from '../../lithos/instance-log.ts';
 import { instanceLogs } from '../../lithos/limit-logs.ts';

@@ -1,4 +1,4 @@
-import { appOfSandbox, sandboxOf } from '../../deploy/names.ts';
+import { appOfSandbox, sandboxOf } from '../../apps/model/names.ts';
 import { json, problem, type Route, type Stream } from '../../http/route.ts';
 import { forOwnApp } from '../find-container.ts';
 import { type LogAnswer, mostLines } from './api.ts';

@@ -1,5 +1,5 @@
-import { type AppState, appsOf } from '../../deploy/state.ts';
-import { appWarnings, reasonsText } from '../../deploy/view.ts';
+import { type AppState, appsOf } from '../../apps/model/state.ts';
+import { appWarnings, reasonsText } from '../../apps/model/view.ts';
 import type { NodeFacts } from './facts.ts';
 import type { Finding } from './problem.ts';
 

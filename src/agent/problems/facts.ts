@@ -1,10 +1,10 @@
+import type { PlacedImages } from '../../apps/model/missing-images.ts';
+import type { AppsState } from '../../apps/model/state.ts';
 import type { KeptFile } from '../../base/stored-file.ts';
 import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { DatacentersView } from '../../datacenters/api.ts';
-import type { PlacedImages } from '../../deploy/missing-images.ts';
-import type { AppsState } from '../../deploy/state.ts';
 import type { ContainerStatus, Kill, VolumeDisk } from '../../lithos/status.ts';
 import type { SyncView } from '../../sync/api.ts';
 import type { Member } from '../../verwalter/ports.ts';

@@ -1,5 +1,5 @@
-import { imagePath, missingImages } from '../../deploy/missing-images.ts';
-import { appsOf } from '../../deploy/state.ts';
+import { imagePath, missingImages } from '../../apps/model/missing-images.ts';
+import { appsOf } from '../../apps/model/state.ts';
 import type { NodeFacts } from './facts.ts';
 import type { Finding } from './problem.ts';
 

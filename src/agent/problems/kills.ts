@@ -1,5 +1,5 @@
+import { describeKill } from '../../apps/model/kill-text.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { describeKill } from '../../deploy/kill-text.ts';
 import type { Kill } from '../../lithos/status.ts';
 import type { Finding } from './problem.ts';
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { routerSandbox } from '../../deploy/router/layout.ts';
+import { routerSandbox } from '../../apps/router/layout.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
 import { loadSandbox } from '../../lithos/config/sandbox.ts';
 import { isObject } from '../../verwalter/canonical.ts';

@@ -1,5 +1,5 @@
+import type { CertificateView } from '../../apps/model/api.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import type { CertificateView } from '../../deploy/api.ts';
 import { accepted, exits } from '../operate/connection.ts';
 import type { Session } from './session.ts';
 import { certificateText } from './status-text.ts';

@@ -1,6 +1,7 @@
 // Commands that send an action and wait for its effect.
+
+import type { AppView, InstanceView, ProcessView } from '../../apps/model/api.ts';
 import { suggestion } from '../../config/suggest.ts';
-import type { AppView, InstanceView, ProcessView } from '../../deploy/api.ts';
 import { exits } from '../operate/connection.ts';
 import { plainText } from '../operate/status-text.ts';
 import { KillWatch } from './kill-watch.ts';

@@ -1,5 +1,5 @@
 import { readProblems } from '../../agent/problems/problem.ts';
-import type { AppView } from '../../deploy/api.ts';
+import type { AppView } from '../../apps/model/api.ts';
 import type { Cluster } from './connection.ts';
 
 /** Finds out which instances had to be killed while a command watched their app. */

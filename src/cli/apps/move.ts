@@ -1,4 +1,4 @@
-import type { MoveAction, ProcessView } from '../../deploy/api.ts';
+import type { MoveAction, ProcessView } from '../../apps/model/api.ts';
 import { exits } from '../operate/connection.ts';
 import { settle } from './change.ts';
 import { appView, overviewOf, Refusal, sendAction } from './requests.ts';

@@ -1,6 +1,6 @@
 // Finds or starts the container in which `exec` and `run` execute a program.
 import { constants } from 'node:os';
-import type { AppView, InstanceView } from '../../deploy/api.ts';
+import type { AppView, InstanceView } from '../../apps/model/api.ts';
 import type { ContainerStatus } from '../../lithos/status.ts';
 import { accepted } from '../operate/connection.ts';
 import { type Execution, exec } from '../operate/exec.ts';

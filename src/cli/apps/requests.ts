@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Overview } from '../../agent/api.ts';
+import type { ActionAnswer, AppAction, AppsView, AppView, HostsAction, UsageView } from '../../apps/model/api.ts';
 import { workOn } from '../../base/at-once.ts';
 import { suggestion } from '../../config/suggest.ts';
-import type { ActionAnswer, AppAction, AppsView, AppView, HostsAction, UsageView } from '../../deploy/api.ts';
 import { AgentUnreachable, type ClientReply, errorOf } from '../../verwalter/commands/client.ts';
 import { accepted } from '../operate/connection.ts';
 import type { Cluster } from './connection.ts';

@@ -75,7 +75,7 @@ export async function inSession(
 
 /** Read only if needed, so that a broken manifest does not block a command that names cluster and app. */
 async function project(): Promise<{ readonly name: string; readonly cluster: readonly string[] } | null> {
-  const { projectIn } = await import('../../deploy/project/locate.ts');
+  const { projectIn } = await import('../../apps/project/locate.ts');
   try {
     return projectIn(process.cwd());
   } catch (error) {

@@ -1,5 +1,3 @@
-import { groupBy } from '../../base/group-by.ts';
-import { formatBytes, formatDuration } from '../../base/quantities.ts';
 import type {
   AppView,
   CertificateView,
@@ -8,8 +6,10 @@ import type {
   ProcessUsage,
   ProcessView,
   UsageView,
-} from '../../deploy/api.ts';
-import { idleVolumeLabels } from '../../deploy/api.ts';
+} from '../../apps/model/api.ts';
+import { idleVolumeLabels } from '../../apps/model/api.ts';
+import { groupBy } from '../../base/group-by.ts';
+import { formatBytes, formatDuration } from '../../base/quantities.ts';
 import { aligned } from '../columns.ts';
 import { durationText, timeText } from '../operate/status-text.ts';
 import type { MeasuredApp } from './requests.ts';

@@ -1,7 +1,7 @@
 import { lchownSync, lstatSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { routerPath } from '../../deploy/router/layout.ts';
-import { installedDataDir } from '../../deploy/setup/host-files.ts';
+import { routerPath } from '../../apps/router/layout.ts';
+import { installedDataDir } from '../../apps/setup/host-files.ts';
 
 /** The only state of the router that the agent cannot write again. */
 export const certificatesFolder = routerPath({ state: join(installedDataDir, 'state') }, 'certificates');

@@ -1,9 +1,9 @@
 // Tells which data a backup does not protect.
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { appOfSandbox } from '../../deploy/names.ts';
-import { routerSandbox } from '../../deploy/router/layout.ts';
-import { appsStateOf } from '../../deploy/state.ts';
+import { appOfSandbox } from '../../apps/model/names.ts';
+import { appsStateOf } from '../../apps/model/state.ts';
+import { routerSandbox } from '../../apps/router/layout.ts';
 import { loadSandbox } from '../../lithos/config/sandbox.ts';
 import { peekSchedule } from '../../verwalter/schedule/storage.ts';
 import { holdersOf, stopCommand } from './holders.ts';

@@ -1,7 +1,7 @@
 // The files of a volume belong to the id range of its app, which may differ from host to host.
 import { join } from 'node:path';
-import { appIdRanges } from '../../deploy/app-sandbox.ts';
-import { sandboxOf } from '../../deploy/names.ts';
+import { appIdRanges } from '../../apps/model/app-sandbox.ts';
+import { sandboxOf } from '../../apps/model/names.ts';
 import { claimIdRange, findIdRange, idsPerRange, releaseIdRange } from '../../lithos/config/id-range.ts';
 import type { Manifest } from './manifest.ts';
 import type { Place } from './plan.ts';

@@ -1,7 +1,7 @@
 // Decides what a restore replaces. Volumes are restored one by one, because their folder also has other data.
 import { dirname, join, resolve } from 'node:path';
+import { appNamePattern } from '../../apps/model/names.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { appNamePattern } from '../../deploy/names.ts';
 import { recordPathOf, volumeOfRecord } from '../../lithos/volume-record.ts';
 import { type Entry, isBelow, type Manifest, type SavedVolumes, type VolumeUse } from './manifest.ts';
 import { isVolumeName, usualVolumesDir } from './volumes.ts';

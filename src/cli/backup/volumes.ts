@@ -1,8 +1,8 @@
 // Where a host has the volumes of its apps. Paths are those of the host, without `base`.
 import { readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { appNamePattern, sandboxOf } from '../../deploy/names.ts';
-import { installedDataDir } from '../../deploy/setup/host-files.ts';
+import { appNamePattern, sandboxOf } from '../../apps/model/names.ts';
+import { installedDataDir } from '../../apps/setup/host-files.ts';
 import { loadMaster, type MasterConfig } from '../../lithos/config/master.ts';
 import { loadSandbox, type SandboxConfig } from '../../lithos/config/sandbox.ts';
 import { readVolumeRecord, recordPathOf } from '../../lithos/volume-record.ts';

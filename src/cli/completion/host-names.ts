@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import type { Overview } from '../../agent/api.ts';
-import type { AppsView } from '../../deploy/api.ts';
-import { appOfSandbox } from '../../deploy/names.ts';
+import type { AppsView } from '../../apps/model/api.ts';
+import { appOfSandbox } from '../../apps/model/names.ts';
 import type { Asked } from './complete.ts';
 
 /** The user is waiting for the list, so a slow agent is ignored. */

@@ -1,8 +1,8 @@
 // Describes how a new release differs from the one that serves.
-import type { ReleaseView } from '../../deploy/api.ts';
-import type { Built } from '../../deploy/project/build.ts';
-import type { BuildCache } from '../../deploy/project/cache.ts';
-import { distanceTo } from '../../deploy/project/git.ts';
+import type { ReleaseView } from '../../apps/model/api.ts';
+import type { Built } from '../../apps/project/build.ts';
+import type { BuildCache } from '../../apps/project/cache.ts';
+import { distanceTo } from '../../apps/project/git.ts';
 import { counted } from './report.ts';
 
 export function historyText(folder: string, commit: string | undefined, serving: ReleaseView | undefined): string {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { AppAction, AppView, UpdateView } from '../../apps/model/api.ts';
 import { formatDuration } from '../../base/quantities.ts';
-import type { AppAction, AppView, UpdateView } from '../../deploy/api.ts';
 import { AgentUnreachable } from '../../verwalter/commands/client.ts';
 import type { Cluster } from '../apps/connection.ts';
 import { KillWatch } from '../apps/kill-watch.ts';

@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
+import type { PlanAnswer } from '../../apps/model/api.ts';
+import type { Setting } from '../../apps/project/settings.ts';
 import { groupBy } from '../../base/group-by.ts';
-import type { PlanAnswer } from '../../deploy/api.ts';
-import type { Setting } from '../../deploy/project/settings.ts';
 import { unplacedLines } from '../apps/status-text.ts';
 
 /** What an empty value means. */

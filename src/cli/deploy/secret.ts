@@ -1,10 +1,10 @@
+import type { SecretsView } from '../../apps/model/api.ts';
+import { appNamePattern } from '../../apps/model/names.ts';
+import type { Release } from '../../apps/model/release.ts';
+import { packRelease } from '../../apps/project/build.ts';
+import { projectIn } from '../../apps/project/locate.ts';
+import { variablePattern } from '../../apps/project/manifest/values.ts';
 import { suggestion } from '../../config/suggest.ts';
-import type { SecretsView } from '../../deploy/api.ts';
-import { appNamePattern } from '../../deploy/names.ts';
-import { packRelease } from '../../deploy/project/build.ts';
-import { projectIn } from '../../deploy/project/locate.ts';
-import { variablePattern } from '../../deploy/project/manifest/values.ts';
-import type { Release } from '../../deploy/release.ts';
 import { sealSecret } from '../../lithos/secrets/secret.ts';
 import { AgentUnreachable } from '../../verwalter/commands/client.ts';
 import { appView, patiently } from '../apps/requests.ts';

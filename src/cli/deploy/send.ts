@@ -1,7 +1,7 @@
+import { imagePath, releasePath } from '../../apps/model/missing-images.ts';
+import type { PackedImage } from '../../apps/project/image/pack.ts';
+import { hostIdentity } from '../../apps/setup/keys.ts';
 import { formatBytes, formatDuration } from '../../base/quantities.ts';
-import { imagePath, releasePath } from '../../deploy/missing-images.ts';
-import type { PackedImage } from '../../deploy/project/image/pack.ts';
-import { hostIdentity } from '../../deploy/setup/keys.ts';
 import { stateText } from '../../sync/api.ts';
 import { openGate, resolveTargets, streamGate } from '../../sync/push/gate.ts';
 import { findSigner, type Signer } from '../../sync/push/signer.ts';

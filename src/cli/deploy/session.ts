@@ -1,8 +1,8 @@
 // What `deploy` and `secret` have in common.
-import type { SecretsView } from '../../deploy/api.ts';
-import { ManifestError } from '../../deploy/project/failure.ts';
-import { appNameProblem } from '../../deploy/project/manifest/values.ts';
-import type { Release } from '../../deploy/release.ts';
+import type { SecretsView } from '../../apps/model/api.ts';
+import type { Release } from '../../apps/model/release.ts';
+import { ManifestError } from '../../apps/project/failure.ts';
+import { appNameProblem } from '../../apps/project/manifest/values.ts';
 import { PushFailure, pushExits } from '../../sync/push/failure.ts';
 import { AgentUnreachable } from '../../verwalter/commands/client.ts';
 import { type Cluster, type ClusterOptions, connectCluster } from '../apps/connection.ts';

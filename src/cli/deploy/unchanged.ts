@@ -1,9 +1,9 @@
 // `deploy` of the release that already serves.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { AppView } from '../../deploy/api.ts';
-import { imagePath, missingImages, type PlacedImages, releasePath } from '../../deploy/missing-images.ts';
-import type { PackedImage } from '../../deploy/project/image/pack.ts';
-import type { Release } from '../../deploy/release.ts';
+import type { AppView } from '../../apps/model/api.ts';
+import { imagePath, missingImages, type PlacedImages, releasePath } from '../../apps/model/missing-images.ts';
+import type { Release } from '../../apps/model/release.ts';
+import type { PackedImage } from '../../apps/project/image/pack.ts';
 import type { Signer } from '../../sync/push/signer.ts';
 import { appView, patiently } from '../apps/requests.ts';
 import { accepted, exits } from '../operate/connection.ts';

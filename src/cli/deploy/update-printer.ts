@@ -1,6 +1,6 @@
 import { type LogAnswer, type LogLine, mostLines } from '../../agent/logs/api.ts';
-import type { AppView, UpdateStep, UpdateView } from '../../deploy/api.ts';
-import { parseInstance } from '../../deploy/names.ts';
+import type { AppView, UpdateStep, UpdateView } from '../../apps/model/api.ts';
+import { parseInstance } from '../../apps/model/names.ts';
 import type { AgentClient } from '../../verwalter/commands/client.ts';
 import { unplacedLines } from '../apps/status-text.ts';
 import { accepted, exits } from '../operate/connection.ts';

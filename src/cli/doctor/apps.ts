@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import type { AgentOptions } from '../../agent/agent-options.ts';
+import type { RouterSettings } from '../../apps/model/host-settings.ts';
+import { nginxProblem } from '../../apps/router/nginx.ts';
+import { readChoices } from '../../apps/setup/choices.ts';
+import { findProgram } from '../../apps/setup/find-program.ts';
+import { masterOf, readHostSettings } from '../../apps/setup/host-files.ts';
 import { isLoopback } from '../../base/address.ts';
 import { systemAddresses } from '../../cluster/own-addresses.ts';
-import type { RouterSettings } from '../../deploy/host-settings.ts';
-import { nginxProblem } from '../../deploy/router/nginx.ts';
-import { readChoices } from '../../deploy/setup/choices.ts';
-import { findProgram } from '../../deploy/setup/find-program.ts';
-import { masterOf, readHostSettings } from '../../deploy/setup/host-files.ts';
 import { type TreeClient, treeClient } from '../../lithos/client.ts';
 import type { TreeStatus } from '../../lithos/status.ts';
 import { candidates, isPrivate, isWildcard } from '../operate/setup/addresses.ts';

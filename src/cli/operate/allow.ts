@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { Command, Option } from 'commander';
+import { hostIdentity } from '../../apps/setup/keys.ts';
 import { withNotes } from '../../base/command-notes.ts';
-import { hostIdentity } from '../../deploy/setup/keys.ts';
 import { type TokenRole, tokenRoles } from '../../http/token.ts';
 import type { AgentClient } from '../../verwalter/commands/client.ts';
 import { signGrant } from '../sync/grant.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { AppView, ProcessView } from '../../apps/model/api.ts';
 import { formatDuration } from '../../base/quantities.ts';
-import type { AppView, ProcessView } from '../../deploy/api.ts';
 import type { Cluster } from '../apps/connection.ts';
 import { allApps, overviewOf, sendAction } from '../apps/requests.ts';
 import type { Session, WaitOptions } from '../apps/session.ts';

@@ -1,10 +1,10 @@
 import type { ContainerReport } from '../../agent/api.ts';
 import { appInstanceOf } from '../../agent/logs/name.ts';
+import type { AppView, ProcessView } from '../../apps/model/api.ts';
+import { appOfSandbox } from '../../apps/model/names.ts';
+import { routerSandbox } from '../../apps/router/layout.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { formatBytes } from '../../base/quantities.ts';
-import type { AppView, ProcessView } from '../../deploy/api.ts';
-import { appOfSandbox } from '../../deploy/names.ts';
-import { routerSandbox } from '../../deploy/router/layout.ts';
 
 /** The instances of one process of an app on a host, or one container of another sandbox. */
 export interface Work {

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import type { Danger, LastWork } from '../../agent/removal/remove.ts';
-import { appOfSandbox } from '../../deploy/names.ts';
+import { appOfSandbox } from '../../apps/model/names.ts';
 import type { ClientReply } from '../../verwalter/commands/client.ts';
 import { accepted, attempt, type ConnectionOptions, connect, exits, withConnection } from './connection.ts';
 

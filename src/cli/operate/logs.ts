@@ -1,8 +1,8 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { type LogAnswer, type LogLine, mostLines } from '../../agent/logs/api.ts';
 import { appInstanceOf } from '../../agent/logs/name.ts';
+import { appOfSandbox, sandboxOf } from '../../apps/model/names.ts';
 import { withNotes } from '../../base/command-notes.ts';
-import { appOfSandbox, sandboxOf } from '../../deploy/names.ts';
 import { releaseNumber } from '../apps/arguments.ts';
 import { type Cluster, withCluster } from '../apps/connection.ts';
 import { allApps } from '../apps/requests.ts';

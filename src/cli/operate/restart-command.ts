@@ -1,6 +1,6 @@
 import { Command } from 'commander';
+import { sandboxOf } from '../../apps/model/names.ts';
 import { withNotes } from '../../base/command-notes.ts';
-import { sandboxOf } from '../../deploy/names.ts';
 import { allApps } from '../apps/requests.ts';
 import { onCluster, type WaitOptions, withWaiting } from '../apps/session.ts';
 import type { RestartOptions } from './restart.ts';

@@ -1,7 +1,7 @@
 import type { Overview } from '../../agent/api.ts';
 import type { Problem } from '../../agent/problems/problem.ts';
+import { appOfSandbox } from '../../apps/model/names.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { appOfSandbox } from '../../deploy/names.ts';
 
 /** What `stellwerk status` prints: a summary of the cluster, then its problems. */
 export function clusterText(overview: Overview, troubledApps: readonly string[] = []): string {

@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { shortRequest } from '../../../src/deploy/short-request.ts';
-import { selfSigned } from '../../deploy/self-signed.ts';
+import { shortRequest } from '../../../src/http/short-request.ts';
+import { selfSigned } from '../../apps/self-signed.ts';
 import { freePorts } from '../../free-port.ts';
 import { until } from '../../until.ts';
 

@@ -2,12 +2,12 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node
 import type { RequestOptions } from 'node:https';
 import { userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
-import type { HostSettings } from '../../../src/deploy/host-settings.ts';
-import { installRouter } from '../../../src/deploy/router/install.ts';
-import { nginxProblem } from '../../../src/deploy/router/nginx.ts';
-import { type RouterOptions, startRouter } from '../../../src/deploy/router/start.ts';
-import { type ShortAnswer, shortRequest } from '../../../src/deploy/short-request.ts';
-import type { RouterRole } from '../../../src/deploy/sites.ts';
+import type { HostSettings } from '../../../src/apps/model/host-settings.ts';
+import type { RouterRole } from '../../../src/apps/model/sites.ts';
+import { installRouter } from '../../../src/apps/router/install.ts';
+import { nginxProblem } from '../../../src/apps/router/nginx.ts';
+import { type RouterOptions, startRouter } from '../../../src/apps/router/start.ts';
+import { type ShortAnswer, shortRequest } from '../../../src/http/short-request.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 import { hashJson, type JsonObject } from '../../../src/verwalter/canonical.ts';
 import { startRenderer } from '../../../src/verwalter/render/renderer.ts';

@@ -1,4 +1,4 @@
-import type { AppAction } from '../../../src/deploy/api.ts';
+import type { AppAction } from '../../../src/apps/model/api.ts';
 import { useSession } from '../session.ts';
 import type { ButtonKind } from '../verwalter/roles/button.ts';
 import { actionOf, PressButton } from '../verwalter/roles/press-button.tsx';

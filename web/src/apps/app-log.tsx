@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks';
-import { parseInstance, sandboxOf } from '../../../src/deploy/names.ts';
+import { parseInstance, sandboxOf } from '../../../src/apps/model/names.ts';
 import { Lines, Notes } from '../container-log/lines.tsx';
 import { useLog } from '../container-log/use-log.ts';
 import { Link } from '../link.tsx';

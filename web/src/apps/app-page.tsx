@@ -1,7 +1,7 @@
 import './apps.css';
 import { useState } from 'preact/hooks';
-import type { AppView, UsageView } from '../../../src/deploy/api.ts';
-import { appNamePattern } from '../../../src/deploy/names.ts';
+import type { AppView, UsageView } from '../../../src/apps/model/api.ts';
+import { appNamePattern } from '../../../src/apps/model/names.ts';
 import { usePoll } from '../cantal/poll.ts';
 import type { PageProps } from '../lazy-page.tsx';
 import { Link } from '../link.tsx';

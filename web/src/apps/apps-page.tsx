@@ -1,5 +1,5 @@
 import './apps.css';
-import type { AppsView, AppView, UsageView } from '../../../src/deploy/api.ts';
+import type { AppsView, AppView, UsageView } from '../../../src/apps/model/api.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
 import type { PageProps } from '../lazy-page.tsx';

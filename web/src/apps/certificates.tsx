@@ -1,4 +1,4 @@
-import type { CertificateView } from '../../../src/deploy/api.ts';
+import type { CertificateView } from '../../../src/apps/model/api.ts';
 import { Mark } from '../mark.tsx';
 import { Moment } from '../verwalter/roles/moment.tsx';
 import { TableSection } from './table.tsx';

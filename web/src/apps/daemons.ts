@@ -1,5 +1,5 @@
 // Each instance of an app is a lithos process of its own. Pages about all roles group them like other daemons.
-import { appOfSandbox, parseInstance } from '../../../src/deploy/names.ts';
+import { appOfSandbox, parseInstance } from '../../../src/apps/model/names.ts';
 import type { Container } from '../api.ts';
 import { asRecord, type JsonRecord, member } from '../json.ts';
 

@@ -1,4 +1,4 @@
-import type { AppView } from '../../../src/deploy/api.ts';
+import type { AppView } from '../../../src/apps/model/api.ts';
 import { formatAge } from '../format.ts';
 import { Mark } from '../mark.tsx';
 import { stateOf } from './words.ts';

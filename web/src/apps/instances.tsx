@@ -1,4 +1,4 @@
-import type { AppView, InstanceView, ProcessView } from '../../../src/deploy/api.ts';
+import type { AppView, InstanceView, ProcessView } from '../../../src/apps/model/api.ts';
 import { containerLogHref } from '../container-log/address.ts';
 import { formatAge, formatBytes } from '../format.ts';
 import { Link } from '../link.tsx';

@@ -1,4 +1,4 @@
-import type { JobView } from '../../../src/deploy/api.ts';
+import type { JobView } from '../../../src/apps/model/api.ts';
 import { formatDuration } from '../format.ts';
 import { Mark } from '../mark.tsx';
 import { Moment } from '../verwalter/roles/moment.tsx';

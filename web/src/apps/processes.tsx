@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { type AppView, idleVolumeLabels, type ProcessView, type UsageView } from '../../../src/deploy/api.ts';
+import { type AppView, idleVolumeLabels, type ProcessView, type UsageView } from '../../../src/apps/model/api.ts';
 import { formatBytes, formatCpu, unknown } from '../format.ts';
 import { AppButton } from './app-button.tsx';
 import { TableSection } from './table.tsx';

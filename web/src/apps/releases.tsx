@@ -1,4 +1,4 @@
-import type { AppView, ReleaseView } from '../../../src/deploy/api.ts';
+import type { AppView, ReleaseView } from '../../../src/apps/model/api.ts';
 import { Mark, type Tone } from '../mark.tsx';
 import { Moment } from '../verwalter/roles/moment.tsx';
 import { AppButton } from './app-button.tsx';

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { UsageView } from '../../../src/deploy/api.ts';
+import type { UsageView } from '../../../src/apps/model/api.ts';
 import { Chart } from '../cantal/chart.tsx';
 import { usePoll } from '../cantal/poll.ts';
 import { formatNumber, perSecond, type Unit } from '../cantal/units.ts';

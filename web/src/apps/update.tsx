@@ -1,4 +1,4 @@
-import type { UpdateView } from '../../../src/deploy/api.ts';
+import type { UpdateView } from '../../../src/apps/model/api.ts';
 import { containerLogHref } from '../container-log/address.ts';
 import { formatDuration } from '../format.ts';
 import { Link } from '../link.tsx';

@@ -1,4 +1,4 @@
-import type { AppView, InstanceView, ProcessUsage, ReleaseView } from '../../../src/deploy/api.ts';
+import type { AppView, InstanceView, ProcessUsage, ReleaseView } from '../../../src/apps/model/api.ts';
 import { formatNumber, formatPercent } from '../cantal/units.ts';
 import { formatMs } from '../format.ts';
 import type { Tone } from '../mark.tsx';

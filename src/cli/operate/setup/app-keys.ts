@@ -1,5 +1,5 @@
 import type { AppsOffer } from '../../../agent/invitations/welcome.ts';
-import { type AppKeys, keyFileOf, keyNames, newAppKeys, publicLineOf } from '../../../deploy/setup/keys.ts';
+import { type AppKeys, keyFileOf, keyNames, newAppKeys, publicLineOf } from '../../../apps/setup/keys.ts';
 
 /** What another host of the cluster has. */
 export interface PeerOffer extends AppsOffer {

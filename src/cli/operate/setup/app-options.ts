@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { type Command, InvalidArgumentError } from 'commander';
+import { isDomain } from '../../../apps/router/names.ts';
+import { type Choices, isChoice } from '../../../apps/setup/choices.ts';
 import { readTextFile } from '../../../base/text-file.ts';
-import { isDomain } from '../../../deploy/router/names.ts';
-import { type Choices, isChoice } from '../../../deploy/setup/choices.ts';
 
 /** They have no defaults here, because an option that is left out keeps its earlier value. */
 export function withAppOptions(command: Command): Command {

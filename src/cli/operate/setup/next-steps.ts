@@ -1,5 +1,5 @@
+import type { RouterSettings } from '../../../apps/model/host-settings.ts';
 import { joinAddr } from '../../../base/address.ts';
-import type { RouterSettings } from '../../../deploy/host-settings.ts';
 import type { Finding } from '../../doctor/finding.ts';
 
 /** The cluster as this host sees it. */

@@ -6,12 +6,12 @@ import { readKeys, readMachineId, shortHostname } from '../../../agent/identity.
 import type { Joining } from '../../../agent/invitations/exchange.ts';
 import { memberInvitation } from '../../../agent/invitations/text.ts';
 import type { Welcome } from '../../../agent/invitations/welcome.ts';
+import { type Choices, choicesIn, readChoices } from '../../../apps/setup/choices.ts';
+import { readHostSettings } from '../../../apps/setup/host-files.ts';
 import { isLoopback } from '../../../base/address.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { systemAddresses } from '../../../cluster/own-addresses.ts';
-import { type Choices, choicesIn, readChoices } from '../../../deploy/setup/choices.ts';
-import { readHostSettings } from '../../../deploy/setup/host-files.ts';
 import { type AgentClient, agentClient } from '../../../verwalter/commands/client.ts';
 import { appFindings } from '../../doctor/apps.ts';
 import { accepted, exits, secretFor } from '../connection.ts';

@@ -1,6 +1,6 @@
 import { copyFileSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Owner } from '../../../deploy/setup/files.ts';
+import type { Owner } from '../../../apps/setup/files.ts';
 import { packageRoot } from '../../../native/load.ts';
 import { programNames } from '../../names.ts';
 import { accountOf, must, run } from './programs.ts';

@@ -1,0 +1,68 @@
+// Which certificate a site uses, and when it is renewed.
+import { formatDuration } from '../../base/quantities.ts';
+import type { CertificateView } from '../model/api.ts';
+import type { Site } from '../model/sites.ts';
+import { wildcardsOf } from '../router/names.ts';
+import type { Catalog, Entry, Issued, Source } from './catalog.ts';
+
+export interface TlsSite extends Pick<Site, 'tls'> {
+  readonly domain: string;
+}
+
+export interface Choice {
+  readonly domain: string;
+  readonly source: Source;
+  readonly entry: Entry | undefined;
+}
+
+/** Parts of the lifetime that are left. */
+const left = { renewAtNight: 1 / 3, warn: 1 / 5, renewNow: 1 / 10 };
+/** Local time. A reload closes idle connections, which disturbs the fewest clients then. */
+const nightHours = [2, 3, 4];
+
+/** With `auto`, an own certificate is preferred until it expires. */
+export function choose({ domain, tls }: TlsSite, catalog: Catalog, nowMs: number): Choice {
+  const own = [domain, ...wildcardsOf(domain).slice(0, 1)].flatMap((name) => catalog.own.get(name) ?? []);
+  const valid = own.find(({ issued }) => issued !== undefined && issued.notAfter > nowMs);
+  if (valid !== undefined || tls === 'own') return { domain, source: 'own', entry: valid ?? own[0] };
+  // The expired one stays until it is replaced, so that the site does not fall back to http.
+  const entry = catalog.acme.get(domain);
+  const expired = own[0]?.issued;
+  const isWaiting = entry?.issued === undefined && expired !== undefined;
+  return { domain, source: 'acme', entry: isWaiting ? { ...entry, domain, issued: expired } : entry };
+}
+
+export function lifeLeft({ notBefore, notAfter }: Issued, nowMs: number): number {
+  return Math.min(1, Math.max(0, (notAfter - nowMs) / Math.max(1, notAfter - notBefore)));
+}
+
+/** `isLost`: no host has the file of the certificate. */
+export function isDue(entry: Entry | undefined, now: Date, isLost: boolean): boolean {
+  if (entry?.failure !== undefined) return now.getTime() >= entry.failure.retryAt;
+  if (entry?.issued === undefined || entry.order !== undefined || isLost) return true;
+  const rest = lifeLeft(entry.issued, now.getTime());
+  return rest < left.renewNow || (rest <= left.renewAtNight && nightHours.includes(now.getHours()));
+}
+
+export function retryDelayMs(failures: number): number {
+  return Math.min(60_000 * 2 ** (failures - 1), 6 * 3_600_000);
+}
+
+/** The text stays the same until the certificate is replaced, so that it causes one alert. */
+export function warningOf({ domain, entry }: Choice, nowMs: number): string | null {
+  if (entry?.issued === undefined || lifeLeft(entry.issued, nowMs) >= left.warn) return null;
+  return `The certificate of ${domain} is valid only until ${new Date(entry.issued.notAfter).toUTCString()}.`;
+}
+
+/** `obstacle`: why this host cannot get or serve the certificate. */
+export function viewOf({ domain, source, entry }: Choice, obstacle: string | null, nowMs: number): CertificateView {
+  const issued = entry?.issued;
+  const problems = [obstacle ?? entry?.failure?.text ?? []].flat();
+  if (issued === undefined) {
+    if (source === 'own') problems.push(`none was added (stellwerk certificate ${domain} CERT KEY)`);
+  } else if (issued.notAfter <= nowMs) problems.unshift('it has expired');
+  else if (lifeLeft(issued, nowMs) < left.warn) {
+    problems.unshift(`it expires in ${formatDuration(issued.notAfter - nowMs)}`);
+  }
+  return { domain, source, notAfter: issued?.notAfter ?? null, problem: problems.join('; ') || null };
+}

@@ -1,0 +1,61 @@
+import { failable, type HttpReply, json, problem, type Route } from '../../http/route.ts';
+import { isObject } from '../../verwalter/canonical.ts';
+import type { CertificateView } from '../model/api.ts';
+import { isDomain } from '../router/names.ts';
+import { type Bundle, bundleOf } from './bundle.ts';
+import { type Records, readCatalog, setOwn, withIssued } from './catalog.ts';
+import { viewOf } from './decide.ts';
+import type { KeyFileOptions, KeyFiles } from './key-files.ts';
+
+interface RouteOptions extends Pick<KeyFileOptions, 'settings'> {
+  readonly records: Records;
+  readonly files: KeyFiles;
+  readonly views: () => readonly CertificateView[];
+  readonly nowMs: () => number;
+}
+
+const path = '/v1/certificates';
+const usage = 'expected {domain, certificate, key} with texts in PEM format, or {domain, remove: true}';
+
+export function certificateRoutes(options: RouteOptions): readonly Route[] {
+  return [
+    {
+      method: 'GET',
+      path,
+      access: 'read',
+      summary: 'the certificates of apps, and why one is missing',
+      handle: () => json(options.views()),
+    },
+    {
+      method: 'POST',
+      path,
+      access: 'admin',
+      summary: 'adds or removes a certificate of your own',
+      handle: failable(({ body }) => change(body, options)),
+    },
+  ];
+}
+
+async function change(body: unknown, { settings, records, files, nowMs }: RouteOptions): Promise<HttpReply> {
+  if (!isObject(body) || typeof body.domain !== 'string') return problem(400, usage);
+  const domain = body.domain.toLowerCase();
+  if (!isDomain(domain)) return problem(400, 'domain: expected a name such as shop.example.com or *.example.com');
+  const before = readCatalog(records).own.get(domain);
+  if (body.remove === true) {
+    if (before === undefined) return problem(404, `no certificate was added for ${domain}`);
+    await setOwn(records, domain, null);
+    return json({ removed: domain });
+  }
+  if (typeof body.certificate !== 'string' || typeof body.key !== 'string') return problem(400, usage);
+  if (settings() === null) return problem(409, 'this host is not set up for apps (stellwerk setup)');
+  let bundle: Bundle;
+  try {
+    bundle = bundleOf(domain, body.certificate, body.key, nowMs());
+  } catch (error) {
+    return problem(400, (error as Error).message);
+  }
+  const { pem, ...life } = bundle;
+  const entry = withIssued(domain, { digest: await files.share(pem), ...life }, before);
+  await setOwn(records, domain, entry);
+  return json(viewOf({ domain, source: 'own', entry }, null, nowMs()));
+}

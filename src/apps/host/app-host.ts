@@ -1,0 +1,196 @@
+import { splitAddr } from '../../base/address.ts';
+import type { TreeClient } from '../../lithos/client.ts';
+import type { DoorTable } from '../../lithos/doors/api.ts';
+import type { TreeStatus } from '../../lithos/status.ts';
+import type { OwnMetric } from '../../native/scanner.ts';
+import type { SyncView } from '../../sync/api.ts';
+import type { JsonObject } from '../../verwalter/canonical.ts';
+import type { Peers } from '../../verwalter/ports.ts';
+import { nameInSchedule } from '../../verwalter/render/variables.ts';
+import type { Verwalter } from '../../verwalter/verwalter.ts';
+import type { HostSettings } from '../model/host-settings.ts';
+import { appOfSandbox, sandboxOf } from '../model/names.ts';
+import { type AppsState, appsOf, appsStateOf } from '../model/state.ts';
+import type { Router } from '../router/start.ts';
+import { Checker } from './checker.ts';
+import { checkMetrics, containerFacts, type LocalInstance, localInstances, tendDoors } from './containers.ts';
+import { doorTable } from './door-table.ts';
+import type { AppFacts, RequestCounts } from './facts.ts';
+import { imageFacts, keepLists } from './images.ts';
+import type { KeepFileWriter } from './keep-files.ts';
+import { probe } from './probe.ts';
+import { HostVolumes } from './volumes.ts';
+
+export interface AppHostOptions {
+  readonly peers: Pick<Peers, 'self' | 'members'>;
+  readonly verwalter: Pick<Verwalter, 'schedule' | 'status'>;
+  /** Throws if lithos is not set up. */
+  readonly tree: () => TreeClient;
+  readonly router: Pick<Router, 'requests' | 'isServing'>;
+  readonly sync: () => SyncView;
+  readonly writeKeepLists: KeepFileWriter;
+  /** Asks for the next pass. */
+  readonly onChange: () => void;
+}
+
+/** Errors during a watch are compared with this period, which ends shortly before the new instance got requests. */
+const beforeMs = 300_000;
+const gapMs = 2_000;
+/** Pauses between passes. The tree assumes that there is no agent after 6 s. */
+const pauses = { changing: 50, busy: 250, running: 1_000, idle: 4_000 } as const;
+const changeMs = 5_000;
+
+/** Applies the apps' part of the schedule to this host, apart from rendering, and observes the result. */
+export class AppHost {
+  readonly #options: AppHostOptions;
+  readonly #checker: Checker;
+  readonly #wiped: Record<string, number> = {};
+  readonly #volumes = new HostVolumes();
+  #dead: ReadonlyMap<string, number> = new Map();
+  #applied = { doors: 0, roles: 0, routes: 0 };
+  #locals: readonly LocalInstance[] = [];
+  #schedule = { hash: '', sinceMs: 0 };
+  table: DoorTable | null = null;
+  status: TreeStatus | null = null;
+  problems: readonly string[] = [];
+
+  constructor(options: AppHostOptions) {
+    this.#options = options;
+    this.#checker = new Checker(probe, options.onChange);
+  }
+
+  /** Passes must not overlap. */
+  async pass(settings: HostSettings, nowMs: number): Promise<{ readonly facts: AppFacts; readonly pauseMs: number }> {
+    const { peers, verwalter, router } = this.#options;
+    // Read before the tree is asked, so that its answer is at least as new as the rendered schedule.
+    const { hash = '', data } = verwalter.schedule() ?? {};
+    const { renderedHash, roles, scheduleStatus } = verwalter.status();
+    const isRendered = renderedHash === hash;
+    const isServing = isRendered && (settings.router === undefined || router.isServing());
+    const state = appsStateOf(data);
+    this.#follow(state, data ?? {}, hash, nowMs);
+
+    const { status, problem } = await this.#askTree();
+    const serial = state?.serial ?? 0;
+    const hasDoors = status !== null && status.doors?.version === this.table?.version;
+    this.status = status;
+    this.#applied = {
+      doors: hasDoors ? serial : this.#applied.doors,
+      roles: isRendered && status !== null ? serial : this.#applied.roles,
+      routes: hasDoors && isServing ? serial : this.#applied.routes,
+    };
+    // A stored schedule may be out of date, so nothing is deleted until a leader has confirmed it.
+    const confirmed = scheduleStatus === 'ok' ? state : null;
+    const failure = confirmed && (await this.#clean(confirmed, settings).catch((error: Error) => error.message));
+    const volumes = status?.checksVolumes
+      ? await this.#volumes.pass(this.#options.tree(), { state: confirmed, hostId: peers.self.id, hash, status, nowMs })
+      : undefined;
+    this.problems = [status && problem, failure, ...(volumes?.problems ?? [])].filter(
+      (text) => typeof text === 'string',
+    );
+
+    // Instances without volumes would look like the report of an older tree, which checks no identities.
+    const lacksVolumes = volumes !== undefined && volumes.copies === undefined;
+    const renderErrors = new Map(isRendered ? roles.map(({ role, error }) => [role, error]) : []);
+    const others = (status?.containers ?? []).filter(({ sandbox }) => appOfSandbox(sandbox) === null);
+    const facts: AppFacts = {
+      address: splitAddr(peers.self.addr)?.host ?? '',
+      router: settings.router?.http,
+      // A tree that does not answer starts again with the installed version.
+      level: status === null || status.kills !== undefined ? 2 : undefined,
+      problem,
+      applied: this.#applied,
+      instances:
+        status === null || lacksVolumes
+          ? undefined
+          : containerFacts(this.#locals, status, this.#checker, renderErrors, nowMs),
+      volumes: volumes?.copies,
+      requests: this.#requests(state, nowMs),
+      ...imageFacts(this.#options.sync()),
+      wiped: this.#wiped,
+      sandboxes: Object.fromEntries(others.map(({ sandbox }) => [sandbox, true])),
+    };
+    return { facts, pauseMs: this.#pauseMs(state, facts, nowMs) };
+  }
+
+  metrics(): readonly OwnMetric[] {
+    return checkMetrics(this.#locals, this.#checker);
+  }
+
+  stop(): void {
+    this.#checker.watch(new Map());
+  }
+
+  #follow(state: AppsState | null, data: JsonObject, hash: string, nowMs: number): void {
+    const { peers } = this.#options;
+    const dead = peers.members().filter(({ liveness }) => liveness === 'dead');
+    if (hash === this.#schedule.hash && dead.length + this.#dead.size === 0) return;
+    const alive = new Set(peers.members().flatMap(({ liveness, hostname }) => (liveness === 'dead' ? [] : [hostname])));
+    if (hash !== this.#schedule.hash) this.#schedule = { hash, sinceMs: nowMs };
+    // A reinstalled host is a new member with the name of a dead one.
+    this.#dead = new Map(
+      dead.flatMap(({ hostname }) => (alive.has(hostname) ? [] : [[hostname, this.#dead.get(hostname) ?? nowMs]])),
+    );
+    const name = nameInSchedule(data, peers.self);
+    this.#locals = state === null ? [] : localInstances(state, name);
+    this.table = state === null ? null : doorTable(state, name, this.#dead, nowMs);
+  }
+
+  async #askTree(): Promise<{ readonly status: TreeStatus | null; readonly problem: string | undefined }> {
+    try {
+      const status = await tendDoors(this.#options.tree(), this.#checker, this.#locals, this.table);
+      const hasPattern = status.patterns?.includes(sandboxOf(''));
+      return {
+        status,
+        problem: hasPattern
+          ? (status.doors?.problem ?? undefined)
+          : 'the tree has no sandbox app@: run stellwerk setup',
+      };
+    } catch (error) {
+      return { status: null, problem: `lithos: ${(error as Error).message}` };
+    }
+  }
+
+  async #clean(state: AppsState, settings: HostSettings): Promise<void> {
+    await this.#options.writeKeepLists(settings.state, keepLists(state));
+    for (const { name, wipe, instances, revision } of appsOf(state)) {
+      if (!wipe || Object.keys(instances).length > 0 || this.#wiped[name] === revision) continue;
+      await this.#options.tree().removeVolumes(sandboxOf(name));
+      this.#wiped[name] = revision;
+    }
+  }
+
+  #requests(state: AppsState | null, nowMs: number): AppFacts['requests'] {
+    const { router } = this.#options;
+    const found: Record<string, RequestCounts> = {};
+    for (const {
+      name,
+      updates: [update],
+      processes,
+    } of appsOf(state)) {
+      if (update?.phase !== 'watch') continue;
+      const since = update.entered;
+      for (const process of Object.keys(processes)) {
+        const during = router.requests(name, process, since, nowMs);
+        const before = router.requests(name, process, since - beforeMs, since - gapMs);
+        if (during === null) continue;
+        found[`${name}/${process}`] = {
+          since,
+          ...during,
+          requests_before: before?.requests ?? 0,
+          errors_before: before?.errors ?? 0,
+        };
+      }
+    }
+    return found;
+  }
+
+  #pauseMs(state: AppsState | null, { applied, instances }: AppFacts, nowMs: number): number {
+    if (state === null || appsOf(state).length === 0) return pauses.idle;
+    const isChanging = this.#locals.some(
+      ({ app, name, instance }) => instance.stopping || instance.kind || !instances?.[`${app.name}/${name}`]?.ready,
+    );
+    if (!isChanging && applied.routes >= state.serial) return pauses.running;
+    return nowMs - this.#schedule.sinceMs < changeMs ? pauses.changing : pauses.busy;
+  }
+}

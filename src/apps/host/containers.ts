@@ -1,0 +1,114 @@
+import type { TreeClient } from '../../lithos/client.ts';
+import type { DoorTable } from '../../lithos/doors/api.ts';
+import type { ContainerStatus, TreeStatus } from '../../lithos/status.ts';
+import type { OwnMetric } from '../../native/scanner.ts';
+import { sandboxOf } from '../model/names.ts';
+import type { ReleaseProcess } from '../model/release.ts';
+import {
+  type AppState,
+  type AppsState,
+  appsOf,
+  containerName,
+  domainOf,
+  type InstanceState,
+  specOf,
+} from '../model/state.ts';
+import type { Checker, CheckTarget } from './checker.ts';
+import type { InstanceFacts } from './facts.ts';
+import { instanceFacts, isAdmitted } from './instance-facts.ts';
+
+/** An instance that the schedule assigns to this host. */
+export interface LocalInstance {
+  readonly app: AppState;
+  /** Of its lithos process. */
+  readonly name: string;
+  readonly container: string;
+  readonly instance: InstanceState;
+  readonly process: ReleaseProcess | undefined;
+  readonly domain: string;
+}
+
+export function localInstances(state: AppsState, hostname: string): readonly LocalInstance[] {
+  return appsOf(state).flatMap((app) =>
+    Object.entries(app.instances).flatMap(([name, instance]) => {
+      if (instance.host !== hostname) return [];
+      const spec = specOf(app, instance.release);
+      const route = spec?.routes.find(({ process }) => process === instance.process);
+      const domain = (route && domainOf(state, app.name, route))?.replace('*', 'www') ?? hostname;
+      const process = instance.kind ? undefined : spec?.processes[instance.process];
+      return [{ app, name, container: containerName(app.name, name), instance, process, domain }];
+    }),
+  );
+}
+
+function byName({ containers }: TreeStatus): ReadonlyMap<string, ContainerStatus> {
+  return new Map(containers.map((container) => [container.name, container]));
+}
+
+/** Gives the tree the door table and the results of the checks. Returns its status after that. */
+export async function tendDoors(
+  tree: Pick<TreeClient, 'status' | 'putDoors' | 'putChecks'>,
+  checker: Checker,
+  locals: readonly LocalInstance[],
+  table: DoorTable | null,
+): Promise<TreeStatus> {
+  const status = await tree.status();
+  if (table === null || status.doors === undefined) return status;
+  const containers = byName(status);
+  const targets = new Map<string, CheckTarget>();
+  for (const { container, process, domain } of locals) {
+    const { phase, pid, network } = containers.get(container) ?? {};
+    if (phase !== 'running' || !pid || !network?.port || !process) continue;
+    const { address, port, door } = network;
+    targets.set(container, { pid, address, port, domain, check: process.check, isOpen: door === 'open' });
+  }
+  checker.watch(targets);
+  const verdicts = locals.flatMap(({ container, instance }) => {
+    const [target, result] = [targets.get(container), checker.result(container)];
+    return target && result
+      ? [[container, { pid: target.pid, ok: isAdmitted(result, instance.shut !== undefined) }] as const]
+      : [];
+  });
+  const isNew = status.doors.version !== table.version;
+  if (isNew) await tree.putDoors(table);
+  await tree.putChecks(Object.fromEntries(verdicts));
+  return isNew || verdicts.some(([name, { ok }]) => ok !== targets.get(name)?.isOpen) ? tree.status() : status;
+}
+
+/** `renderErrors` is by app. */
+export function containerFacts(
+  locals: readonly LocalInstance[],
+  status: TreeStatus,
+  checker: Pick<Checker, 'result'>,
+  renderErrors: ReadonlyMap<string, string | null>,
+  nowMs: number,
+): Readonly<Record<string, InstanceFacts>> {
+  const containers = byName(status);
+  const facts: Record<string, InstanceFacts> = {};
+  for (const { app, name, container, instance, process } of locals) {
+    const found = containers.get(container);
+    const refusal = status.refused?.[`${sandboxOf(app.name)}/${name}`] ?? renderErrors.get(app.name);
+    if (found) facts[`${app.name}/${name}`] = instanceFacts(found, process, checker.result(container), nowMs);
+    else if (refusal && !instance.stopping)
+      facts[`${app.name}/${name}`] = { fatal: true, detail: `cannot start: ${refusal}` };
+  }
+  return facts;
+}
+
+export function checkMetrics(locals: readonly LocalInstance[], checker: Pick<Checker, 'result'>): readonly OwnMetric[] {
+  return locals.flatMap(({ app, container, instance }): readonly OwnMetric[] => {
+    const result = checker.result(container);
+    if (result === undefined) return [];
+    const labels = { app: app.name, process: instance.process, index: String(instance.index) };
+    return [
+      {
+        group: 'check',
+        name: 'check.ok',
+        labels,
+        kind: 'integer',
+        value: Number(result.hasPassed && result.problem === null),
+      },
+      { group: 'check', name: 'check.ms', labels, kind: 'integer', value: Math.round(result.ms) },
+    ];
+  });
+}

@@ -1,0 +1,118 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { splitAddr } from '../../base/address.ts';
+import type { PeerClient } from '../../http/peer-http.ts';
+import { json, type Route } from '../../http/route.ts';
+import type { TreeClient } from '../../lithos/client.ts';
+import { doorAddress } from '../../lithos/doors/api.ts';
+import type { Kill, TreeStatus, VolumeCopies, VolumeSizes } from '../../lithos/status.ts';
+import type { Peers } from '../../verwalter/ports.ts';
+import { describeKill } from '../model/kill-text.ts';
+import { appOfSandbox, parseInstance } from '../model/names.ts';
+import { type AppsState, appsOf } from '../model/state.ts';
+
+/** Figures of a host that only people need. They would change the schedule too often. */
+export interface HostNotes {
+  readonly volumes: VolumeSizes;
+  /** Version 0.2.0 omits it. */
+  readonly copies?: VolumeCopies | undefined;
+  readonly refused: readonly {
+    readonly app: string;
+    readonly process: string;
+    readonly target: string;
+    readonly count: number;
+  }[];
+  /** Version 0.2.0 omits the field. */
+  readonly kills?: readonly Kill[] | undefined;
+}
+
+export interface NotesOptions {
+  readonly peers: Pick<Peers, 'self' | 'members'>;
+  readonly http: Pick<PeerClient, 'getJson'>;
+  readonly own: () => Promise<HostNotes>;
+}
+
+const path = '/v1/peer/app-notes';
+const freshMs = 2_000;
+/** Commands poll the view of an app, and a slow host must not delay them. */
+const waitMs = 300;
+const mostWarnings = 5;
+
+export async function ownNotes(
+  tree: Pick<TreeClient, 'volumes' | 'copies'>,
+  status: TreeStatus | null,
+): Promise<HostNotes> {
+  const [volumes, copies] = await Promise.all([tree.volumes(), status?.checksVolumes && tree.copies()]);
+  return { volumes, copies, refused: refusedOf(status), kills: status?.kills };
+}
+
+function refusedOf(status: TreeStatus | null): HostNotes['refused'] {
+  return (status?.containers ?? []).flatMap((container) => {
+    const [app, process] = [appOfSandbox(container.sandbox), parseInstance(container.process)?.process];
+    return app && process
+      ? Object.entries(container.network?.refused ?? {}).map(([target, count]) => ({ app, process, target, count }))
+      : [];
+  });
+}
+
+/** Collects the notes of the hosts with apps on demand. */
+export function clusterNotes({ peers, http, own }: NotesOptions): {
+  readonly route: Route;
+  byHost(state: AppsState): Promise<ReadonlyMap<string, HostNotes>>;
+} {
+  const notes = new Map<string, HostNotes>();
+  let last = { atMs: Number.NEGATIVE_INFINITY, done: Promise.resolve<unknown>(null) };
+  async function ask({ hostname, addr }: Pick<Peers['self'], 'hostname' | 'addr'>): Promise<void> {
+    const answer = hostname === peers.self.hostname ? own() : http.getJson(addr, path, freshMs, 1024 * 1024);
+    notes.set(hostname, (await answer) as HostNotes);
+  }
+  return {
+    route: {
+      method: 'GET',
+      path,
+      access: 'cluster',
+      summary: 'volumes and refused connections of apps, for other agents',
+      handle: async () => json(await own()),
+    },
+    async byHost(state) {
+      if (performance.now() - last.atMs >= freshMs) {
+        const alive = [peers.self, ...peers.members().filter(({ liveness }) => liveness === 'alive')];
+        const asked = alive.filter(({ hostname }) => Object.hasOwn(state.hosts, hostname)).map(ask);
+        last = { atMs: performance.now(), done: Promise.race([Promise.allSettled(asked), sleep(waitMs)]) };
+      }
+      await last.done;
+      for (const name of notes.keys()) if (!Object.hasOwn(state.hosts, name)) notes.delete(name);
+      return notes;
+    },
+  };
+}
+
+/** The most frequent refusals of an app, each with the key that would allow the connection. */
+export function refusalWarnings(state: AppsState, app: string, notes: Iterable<HostNotes>): readonly string[] {
+  const sums = new Map<string, HostNotes['refused'][number]>();
+  for (const each of [...notes].flatMap(({ refused }) => refused)) {
+    const key = `${each.process} ${each.target}`;
+    if (each.app === app) sums.set(key, { ...each, count: each.count + (sums.get(key)?.count ?? 0) });
+  }
+  const worst = [...sums.values()].sort((a, b) => b.count - a.count).slice(0, mostWarnings);
+  return worst.map(({ process, target, count }) => {
+    const allowed = reachesFor(state, target);
+    const advice = allowed === undefined ? '' : ` To allow it: reaches: [${allowed}]`;
+    return `${process} was not allowed to connect to ${target} (${count === 1 ? 'once' : `${count} times`}).${advice}`;
+  });
+}
+
+/** The processes of an app that were killed recently because they did not end in time. */
+export function killWarnings(app: string, notes: Iterable<HostNotes>): readonly string[] {
+  const own = [...notes].flatMap(({ kills = [] }) => kills).filter(({ sandbox }) => appOfSandbox(sandbox) === app);
+  return [...new Set(own.map(describeKill).map(({ text, advice }) => `${text}. ${advice}`))];
+}
+
+function reachesFor(state: AppsState, target: string): string | undefined {
+  const { host, port } = splitAddr(target) ?? {};
+  if (host !== doorAddress) return `${host}/32`;
+  return appsOf(state).flatMap(({ name, doors }) =>
+    Object.keys(doors)
+      .filter((process) => doors[process] === port)
+      .map((process) => `${name}/${process}`),
+  )[0];
+}

@@ -1,0 +1,33 @@
+import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
+
+/** machine/apps.yaml of the config folder, which `stellwerk setup` writes. Templates see it as `machine.apps`. */
+export interface HostSettings {
+  /** The folder of the share /apps. */
+  readonly images: string;
+  /** Contains APP/VOLUME. */
+  readonly volumes: string;
+  /** Belongs to the agent: keep-apps, keep-releases and router/. */
+  readonly state: string;
+  /** The public key for secrets, as a line in the format of OpenSSH. */
+  readonly secrets_key: string;
+  /** Absent: this host has no router. */
+  readonly router?: RouterSettings;
+  readonly acme?: { readonly url?: string; readonly roots?: string };
+}
+
+export interface RouterSettings {
+  /** Path of the program. */
+  readonly nginx: string;
+  readonly http: number;
+  readonly https: number;
+  readonly trusted_proxies: readonly string[];
+}
+
+/** Null: this host is not set up for apps. */
+export function hostSettingsOf({ apps }: JsonObject): HostSettings | null {
+  if (!isObject(apps)) return null;
+  const isComplete = [apps.images, apps.volumes, apps.state, apps.secrets_key].every(
+    (each) => typeof each === 'string',
+  );
+  return isComplete ? (apps as unknown as HostSettings) : null;
+}

@@ -1,0 +1,15 @@
+import { formatDuration } from '../../base/quantities.ts';
+import type { Kill } from '../../lithos/status.ts';
+import { appOfSandbox, parseInstance } from './names.ts';
+
+/** Words a kill in the terms that the user knows: those of stellwerk.yaml for an app, otherwise those of lithos. */
+export function describeKill({ sandbox, process, timeoutMs }: Kill): Record<'subject' | 'text' | 'advice', string> {
+  const app = appOfSandbox(sandbox);
+  const subject = app === null ? `${sandbox}/${process}` : `${app}/${parseInstance(process)?.process ?? process}`;
+  const keys = app === null ? 'kill-timeout in the container config' : 'stop-within in stellwerk.yaml';
+  return {
+    subject,
+    text: `${subject} did not end within ${formatDuration(timeoutMs)} after its stop signal and was killed`,
+    advice: `It may have lost unsaved work. Set stop-signal or ${keys}.`,
+  };
+}

@@ -1,0 +1,146 @@
+import { type Program, type Release, releaseFile } from '../model/release.ts';
+import { type Draft, Drafts } from './image/images.ts';
+import { type PackedImage, pack } from './image/pack.ts';
+import { type Items, Tree } from './image/tree.ts';
+import { kindOfFolder, type Project } from './locate.ts';
+import { type Declared, has } from './manifest/manifest.ts';
+import { processSchema } from './manifest/schema.ts';
+import { addJob, addProcess, addShell, runText } from './program.ts';
+import type { ProgramInput } from './program-input.ts';
+import { routingOf } from './routing.ts';
+import { Settings } from './settings.ts';
+import type { BuildContext } from './sources/source.ts';
+import { openSources, staticSource } from './sources/sources.ts';
+
+export interface Built {
+  /** The part of a release that follows from the project. */
+  readonly content: Omit<Release, 'app' | 'by' | 'commit' | 'note' | 'secrets'>;
+  readonly images: readonly PackedImage[];
+  /** Titles of the roots. */
+  readonly sources: readonly string[];
+  /** The files of the project in the main image. */
+  readonly files: Items;
+}
+
+type Input = ProgramInput & { readonly draft: Draft };
+
+/** Builds the images of a project, and records all values in `settings`. Throws a ManifestError for mistakes. */
+export async function buildProject(context: BuildContext, settings: Settings): Promise<Built> {
+  const { keys, originOf, ...manifest } = context.project.manifest;
+  const site = staticSite(context.project);
+  const daemons = manifest.processes.filter((each) => each !== site);
+  const main = mainProgram(context.project, [...daemons, ...manifest.jobs]);
+  const [drafts, sourceOf] = [new Drafts(context), openSources(context)];
+  const inputOf = async (own: Declared, shared: readonly SharedKey[], below: Settings): Promise<Input> => {
+    const inherits = main !== null && own !== main && !own.keys.image && !own.keys.command;
+    const declared = inherits ? inheriting(own, main, shared) : own;
+    const isLikeMain = inherits && (has(own.keys, 'run') || own.name === 'run');
+    // Without `command`, vagga would look for a child of `run` with the name of this program.
+    const source = await sourceOf(isLikeMain && kindOfFolder(context.project.folder) === 'vagga' ? main : declared);
+    const owner = inherits && !own.keys.files ? main : own;
+    const isApart = owner.keys.files || (owner.keys.image && (owner !== main || site !== null));
+    const draft = drafts.of(source, isApart ? owner : null);
+    return { ...context, declared, source, draft, tree: draft.tree, settings: below };
+  };
+  const packed = new Map<Draft, PackedImage>();
+  const imageOf = (draft: Draft): PackedImage => {
+    const image = packed.get(draft) ?? pack(draft.tree, `the image of ${context.project.folder}`);
+    packed.set(draft, image);
+    return image;
+  };
+  const finished = <T>([{ draft }, program]: readonly [Input, T]): T & Pick<Program, 'image'> => ({
+    image: imageOf(draft).id,
+    ...program,
+  });
+  const byName = <T>(all: readonly (readonly [Input, T])[]) =>
+    Object.fromEntries(all.map((each) => [each[0].declared.name, finished(each)]));
+
+  const mainDraft =
+    site !== null || main === null ? drafts.of(staticSource, null) : (await inputOf(main, [], settings)).draft;
+  settings.pick('files', [[keys.files, originOf('files')]], null);
+  const routing = routingOf(context, mainDraft, site, settings);
+  settings.pick('prepare', [[keys.prepare, originOf('prepare')]], null, runText);
+  const processes = [];
+  for (const process of daemons) {
+    const input = await inputOf(process, sourceKeys, settings.below('processes', process.name));
+    processes.push([input, addProcess(input)] as const);
+  }
+  const jobs = [];
+  for (const job of manifest.jobs) {
+    const input = await inputOf(job, taskKeys, settings.below('jobs', job.name));
+    input.settings.note('at', job.at, originOf(job.pathOf('at')));
+    jobs.push([input, { ...addJob(input), at: job.at }] as const);
+  }
+  const taskOf = (name: string, its: Declared['keys']): Promise<Input> =>
+    inputOf({ name, keys: its, pathOf: () => name }, taskKeys, new Settings());
+  const prepareInput = keys.prepare && (await taskOf('prepare', { run: keys.prepare }));
+  const prepare = prepareInput && addJob(prepareInput);
+  const shellInput = main && (await taskOf('run', {}));
+  const shell = shellInput && addShell(shellInput);
+  return {
+    content: {
+      format: 1,
+      image: imageOf(mainDraft).id,
+      processes: byName(processes),
+      jobs: byName(jobs),
+      ...(prepare ? { prepare: finished([prepareInput, prepare]) } : {}),
+      ...(shell ? { shell: finished([shellInput, shell]) } : {}),
+      ...routing,
+    },
+    images: drafts.all.map(imageOf),
+    sources: [...new Set(drafts.all.map(({ source }) => source.title))],
+    files: mainDraft.files,
+  };
+}
+
+export function packRelease(release: Release): PackedImage {
+  const tree = new Tree();
+  tree.write(`/${releaseFile}`, `${JSON.stringify(release, null, 2)}\n`);
+  return pack(tree, releaseFile);
+}
+
+/** What a process without a source of its own takes from the main program. */
+const sourceKeys = ['image', 'command'] as const;
+/** The same for jobs, `prepare` and `run`, which work on the data of the main program. */
+const taskKeys = [...sourceKeys, 'config', 'environ', 'memory', 'reaches', 'place'] as const;
+type SharedKey = (typeof taskKeys)[number];
+
+function inheriting(own: Declared, main: Declared, shared: readonly SharedKey[]): Declared {
+  const taken: readonly string[] = shared.filter((key) => !has(own.keys, key) && has(main.keys, key));
+  const inherited = new Map(shared.includes('environ') ? main.keys.environ : null);
+  for (const name of own.keys.environ?.keys() ?? []) inherited.delete(name);
+  return {
+    name: own.name,
+    keys: {
+      ...own.keys,
+      ...Object.fromEntries(Object.entries(main.keys).filter(([key]) => taken.includes(key))),
+      environ: new Map([...inherited, ...(own.keys.environ ?? [])]),
+    },
+    pathOf(key) {
+      const [first = '', name = ''] = key.split('.');
+      return (taken.includes(first) || inherited.has(name) ? main : own).pathOf(key);
+    },
+  };
+}
+
+/** `web`, or else the first program that is built from the folder. Null: the app has no programs. */
+function mainProgram({ folder, manifest }: Project, programs: readonly Declared[]): Declared | null {
+  const isBuilt = ['vagga', 'lithos'].includes(kindOfFolder(folder) ?? '');
+  const main = programs.find(({ name, keys }) => name === 'web' || has(keys, 'image') !== isBuilt) ?? programs[0];
+  if (main === undefined && manifest.processes.length === 0 && !manifest.keys.static?.size)
+    throw manifest.errorAt('processes', 'the app has no processes, jobs or static files');
+  return main ?? null;
+}
+
+/** Returns `web` if the router serves it from files. */
+function staticSite({ folder, manifest }: Project): Declared | null {
+  const [web] = manifest.processes;
+  const kind = kindOfFolder(folder) ?? (manifest.keys.static?.size ? 'static' : null);
+  if (web?.name !== 'web' || web.keys.image || kind !== 'static') return null;
+  const key = Object.keys(processSchema.fields).find((each) => each !== 'http' && has(web.keys, each));
+  const hasImage = [...manifest.processes, ...manifest.jobs].some(({ keys }) => keys.image);
+  const task = hasImage ? undefined : (['prepare', 'jobs'] as const).find((each) => manifest.keys[each] !== null);
+  const path = key === undefined ? task : web.pathOf(key);
+  if (path === undefined) return web;
+  throw manifest.errorAt(path, 'a static site runs no program; remove this key, or add image or a vagga.yaml');
+}

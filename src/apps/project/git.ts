@@ -1,0 +1,45 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Release } from '../model/release.ts';
+
+function git(folder: string, ...words: readonly string[]): Buffer | Error {
+  const { status, stdout, stderr, error } = spawnSync('git', words, {
+    cwd: folder,
+    maxBuffer: 2 ** 30,
+    timeout: 60_000,
+  });
+  return status === 0 ? stdout : new Error(`git ${words[0]} failed: ${error?.message ?? stderr.toString().trim()}`);
+}
+
+function isInRepository(folder: string): boolean {
+  return existsSync(join(folder, '.git')) || (folder !== dirname(folder) && isInRepository(dirname(folder)));
+}
+
+/**
+ * Paths as bytes (latin1), without ignored files. Throws if git fails in a repository, because a fallback to all files
+ * could publish ignored ones.
+ */
+export function gitFiles(folder: string, which: 'tracked' | 'untracked'): readonly string[] {
+  if (!isInRepository(folder)) return [];
+  const options = which === 'tracked' ? ['--recurse-submodules'] : ['--others', '--exclude-standard', '--exclude=.*'];
+  const output = git(folder, 'ls-files', '-z', ...options);
+  if (output instanceof Error)
+    throw new Error(`${output.message}\nTo deploy without git, set "files" in stellwerk.yaml.`);
+  return output.toString('latin1').split('\0').slice(0, -1);
+}
+
+export function lastCommit(folder: string): Pick<Release, 'commit' | 'note'> {
+  const output = isInRepository(folder) && git(folder, 'log', '-1', '--no-show-signature', '--format=%H%n%s');
+  if (!Buffer.isBuffer(output)) return {};
+  const [commit = '', subject = ''] = output.toString().split('\n');
+  return { commit, note: [...subject].slice(0, 100).join('') };
+}
+
+/** The number of commits that only HEAD has, and that only `commit` has. Null if this repository lacks it. */
+export function distanceTo(folder: string, commit: string): { readonly ahead: number; readonly behind: number } | null {
+  const output = /^[\da-f]+$/.test(commit) && git(folder, 'rev-list', '--left-right', '--count', `HEAD...${commit}`);
+  if (!Buffer.isBuffer(output)) return null;
+  const [ahead = 0, behind = 0] = output.toString().split('\t').map(Number);
+  return { ahead, behind };
+}

@@ -1,0 +1,118 @@
+// The types of single values in stellwerk.yaml.
+import { isIPv4 } from 'node:net';
+import { domainToASCII } from 'node:url';
+import { isSeq } from 'yaml';
+import { parseHumanDuration } from '../../../config/duration.ts';
+import { parseInteger } from '../../../config/number-text.ts';
+import { normalPath } from '../../../config/paths.ts';
+import { list } from '../../../config/record.ts';
+import { checked, invalid, matching, path, type Schema, scalar, text } from '../../../config/schema.ts';
+import { parseReference } from '../../../oci/reference.ts';
+import { appNamePattern, reservedAppNames, reservedProcessNames } from '../../model/names.ts';
+import type { ReleaseRoute } from '../../model/release.ts';
+import { isDomain, isSitePath } from '../../router/names.ts';
+
+const nameRule = 'a name of at most 32 lower-case letters, digits and inner dashes';
+export const variablePattern = /^[A-Za-z_]\w*$/;
+
+export function appNameProblem(name: string): string | null {
+  if (!appNamePattern.test(name)) return `${JSON.stringify(name)}; expected ${nameRule}`;
+  return reservedAppNames.includes(name) ? `the name ${name} is reserved; choose another` : null;
+}
+
+function nameExcept(reserved: readonly string[]): Schema<string> {
+  return checked(matching(appNamePattern, nameRule), (value) =>
+    reserved.includes(value) ? { problem: `the name ${value} is reserved; choose another` } : { value },
+  );
+}
+
+export const appName = nameExcept(reservedAppNames);
+export const processName = nameExcept(reservedProcessNames);
+export const volumeName = nameExcept([]);
+export const secretName = matching(variablePattern, 'the name of a variable, such as API_KEY');
+
+/** A list whose brackets may be left out if it has one item. */
+export function oneOrMore<T>(item: Schema<T>): Schema<readonly T[]> {
+  const [one, more] = [checked(item, (value) => ({ value: [value] })), list(item)];
+  return {
+    expected: `${item.expected}, or a list of them`,
+    shape: { kind: 'either', of: [item, more] },
+    read(reading, given, key) {
+      const node = reading.resolve(given, key);
+      return node === invalid ? invalid : (isSeq(node) ? more : one).read(reading, node, key);
+    },
+  };
+}
+
+export function duration(least: '0s' | '1s'): Schema<number> {
+  return scalar(`a duration from ${least} to 1h with its unit, such as 30s or 5min`, (value) => {
+    const parsed = value === '0' ? { ms: 0 } : parseHumanDuration(value);
+    return 'ms' in parsed && parsed.ms >= (least === '0s' ? 0 : 1_000) && parsed.ms <= 3_600_000 ? parsed.ms : null;
+  });
+}
+
+export function bytes(least: string): Schema<number> {
+  return scalar(`a size of at least ${least}, such as 256Mi or 2Gi`, (value) => {
+    const [, count, unit] = /^(\d+(?:\.\d+)?) ?([kKMGT]i?)B?$/.exec(value) ?? [];
+    const size = Math.round(Number(count ?? 1) * Number(parseInteger(unit === undefined ? value : `1${unit}`)));
+    return Number.isSafeInteger(size) && size >= Number(parseInteger(least)) ? size : null;
+  });
+}
+
+export const port = scalar<number | 'none'>('a port from 1 to 65535, or none', (value) =>
+  value === 'none' ? value : /^[1-9]\d*$/.test(value) && Number(value) <= 65_535 ? Number(value) : null,
+);
+
+export const check = matching(/^(?:tcp|none|\/[!-~]*)$/, 'a path such as /health, tcp or none');
+
+export const image = checked(text, (value) => {
+  const reference = parseReference(value);
+  return 'problem' in reference ? reference : { value };
+});
+
+/** Relative to the project, or absolute in the image. */
+export const innerPath = checked(path, (value) =>
+  /(?:^!?|\/)\.\.(?:\/|$)/.test(value) ? { problem: `${value}: expected a path without ..` } : { value },
+);
+
+function domainOf(value: string): string | null {
+  const star = value.startsWith('*.') ? '*.' : '';
+  const name = /[/?#\\\s]/.test(value) ? '' : domainToASCII(value.slice(star.length)).replace(/\.$/, '');
+  return isDomain(star + name) ? star + name : null;
+}
+
+function urlPathOf(value: string): string | null {
+  return value.startsWith('/') && isSitePath(normalPath(value)) ? normalPath(value) : null;
+}
+
+export const domain = scalar('a domain such as www.example.com', domainOf);
+export const urlPath = scalar('a path of letters, digits and . _ ~ - such as /assets', urlPathOf);
+
+const route = scalar<ReleaseRoute | 'none'>(
+  'DOMAIN, DOMAIN/PATH or /PATH without scheme and port, or none',
+  (value) => {
+    if (value === 'none') return value;
+    if (/^(?:true|false|yes|no|on|off|\d*)$/i.test(value)) return null;
+    const [host = ''] = value.split('/');
+    const [name, prefix] = [domainOf(host), urlPathOf(value.slice(host.length) || '/')];
+    if (prefix === null) return null;
+    return host === '' ? { path: prefix } : name === null ? null : { domain: name, path: prefix };
+  },
+);
+
+export const routes = checked(oneOrMore(route), (all) =>
+  all.length > 1 && all.includes('none')
+    ? { problem: 'none cannot be combined with addresses' }
+    : { value: all.filter((each) => each !== 'none') },
+);
+
+export function routeText({ domain, path }: ReleaseRoute): string {
+  return domain !== undefined && path === '/' ? domain : `${domain ?? ''}${path}`;
+}
+
+export const reach = scalar('APP/PROCESS, or an IPv4 network such as 10.0.3.0/24', (value) => {
+  const [first = '', second, ...more] = value.split('/');
+  if (more.length > 0) return null;
+  if (isIPv4(first)) return /^(?:[12]?\d|3[0-2])$/.test(second ?? '32') ? `${first}/${second ?? 32}` : null;
+  return appNamePattern.test(first) && appNamePattern.test(second ?? '') ? value : null;
+});

@@ -1,0 +1,64 @@
+import { posix } from 'node:path';
+import { isBelow } from '../../config/paths.ts';
+import type { Release, ReleaseRoute } from '../model/release.ts';
+import type { Draft } from './image/images.ts';
+import { projectFiles } from './image/project-files.ts';
+import { fromBytes } from './image/tree.ts';
+import { type Declared, routesOf } from './manifest/manifest.ts';
+import { routeText } from './manifest/values.ts';
+import { durationText, type Settings, sizeText } from './settings.ts';
+import type { BuildContext } from './sources/source.ts';
+
+export type Routing = Pick<Release, 'routes' | 'redirects' | 'static' | 'limits' | 'tls'>;
+
+const defaultLimits: Release['limits'] = { bodyBytes: 100 * 1024 ** 2, timeMs: 60_000 };
+
+/** The part of a release that concerns the router. `site` is `web` if it consists of static files. */
+export function routingOf(context: BuildContext, main: Draft, site: Declared | null, settings: Settings): Routing {
+  const { keys, processes, originOf, errorAt } = context.project.manifest;
+  const routes = processes.flatMap((process): readonly ReleaseRoute[] =>
+    routesOf(process).map((route) => (process === site ? route : { ...route, process: process.name })),
+  );
+  const siteRoutes = site === null ? [] : routesOf(site);
+  if (site !== null)
+    settings.note('http', siteRoutes.map(routeText), site.keys.http ? originOf(site.pathOf('http')) : 'default');
+  const hasIndex = main.tree.find('/work/index.html') !== undefined;
+  const folders = new Map([
+    ...(hasIndex ? siteRoutes.map(({ path }) => [path, '.'] as const) : []),
+    ...(keys.static ?? []),
+  ]);
+  if (site !== null && folders.size === 0)
+    throw errorAt('files', 'index.html is not among the files; add it to git or to files');
+  settings.note('static', folders, keys.static ? originOf('static') : site === null ? 'default' : 'index.html');
+  if (routes.length === 0 && folders.size > 0) routes.push({ path: '/' });
+  const redirects = settings.pick('redirects', [[keys.redirects, originOf('redirects')]], []);
+  if (redirects.length > 0 && (routes.length === 0 || routes[0]?.domain?.startsWith('*')))
+    throw errorAt('redirects', 'they lead to the first address of http, which must exist and have no wildcard');
+  const limits = settings.below('limits');
+  return {
+    routes,
+    redirects,
+    static: Object.fromEntries([...folders].map(([path, folder]) => [path, staticFolder(context, main, path, folder)])),
+    limits: {
+      bodyBytes: limits.pick('body', [[keys.limits?.body, originOf('limits.body')]], defaultLimits.bodyBytes, sizeText),
+      timeMs: limits.pick('time', [[keys.limits?.time, originOf('limits.time')]], defaultLimits.timeMs, durationText),
+    },
+    tls: settings.pick('tls', [[keys.tls, originOf('tls')]], 'auto'),
+  };
+}
+
+/** Returns the folder in the image. Adds it if necessary, because git usually ignores the output of a build. */
+function staticFolder(context: BuildContext, { tree, source }: Draft, urlPath: string, folder: string): string {
+  const { keys, errorAt } = context.project.manifest;
+  const key = `static.${urlPath}`;
+  const path = posix.resolve(source.kind === 'lithos' ? '/' : '/work', folder);
+  if (tree.find(path) === undefined && !folder.startsWith('/')) {
+    const excluded = keys.files?.filter((pattern) => pattern.startsWith('!')) ?? [];
+    tree.addBelow('/work', projectFiles(context, [folder, ...excluded], key));
+  }
+  if (tree.find(path)?.kind !== 'folder') throw errorAt(key, `${path} is not a folder of the image`);
+  const real = tree.resolve(path);
+  const link = [...tree.items].find(([each, { kind }]) => kind === 'link' && isBelow(fromBytes(each), real));
+  if (link !== undefined) context.warn(`The router does not serve symbolic links such as ${fromBytes(link[0])}.`);
+  return real;
+}

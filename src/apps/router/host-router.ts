@@ -1,0 +1,126 @@
+// Keeps the nginx of this host in step with the role `router`.
+import { existsSync, mkdirSync } from 'node:fs';
+import { repeater } from '../../base/repeater.ts';
+import type { HostSettings, RouterSettings } from '../model/host-settings.ts';
+import type { RouterRole } from '../model/sites.ts';
+import { type ControlOptions, nginxControl } from './control.ts';
+import { routerFolders, routerPath, routerSandbox } from './layout.ts';
+import { type NginxFeatures, nginxFeatures } from './nginx.ts';
+import { writePauses } from './pause.ts';
+import { type RequestLogs, requestLogs } from './request-logs.ts';
+import { locationsOf, type Routing } from './routing.ts';
+import { linkStaticFiles, type MissingImage, unlinkOthers } from './static-files.ts';
+
+export interface Wanted extends Pick<RouterRole, 'paused' | 'files'> {
+  readonly routing: Routing;
+  readonly isDrained: boolean;
+}
+
+export interface HostRouter extends Pick<RequestLogs, 'requests' | 'metrics'> {
+  readonly features: NginxFeatures;
+  want(wanted: Wanted): void;
+  /** The configuration may have been rendered. */
+  wake(): void;
+  isAnswering(): boolean;
+  isServing(): boolean;
+  problem(): string | null;
+  stop(): void;
+}
+
+const pausesMs = { changing: 50, settled: 1_000 };
+/** A start or a reload takes less, including the pause between reloads. */
+const patienceMs = 20_000;
+const probeMs = 5_000;
+
+export function hostRouter(
+  settings: HostSettings,
+  router: RouterSettings,
+  options: ControlOptions & { readonly log: (line: string) => void },
+): HostRouter {
+  const control = nginxControl(settings, router.http, options);
+  const logs = requestLogs(settings);
+  const loop = repeater(step, (problem) => options.log(`router: ${problem}`));
+  let wanted: Wanted | null = null;
+  let written: Wanted | null = null;
+  let missingImages: readonly MissingImage[] = [];
+  let answered: string | null = null;
+  let cleaned: string | null = null;
+  let probedAtMs = 0;
+  let changedAtMs = 0;
+
+  function writeFiles(): void {
+    if (wanted === null || (wanted === written && !missingImages.some(({ folder }) => existsSync(folder)))) return;
+    const locations = locationsOf(wanted.routing);
+    for (const name of routerFolders) mkdirSync(routerPath(settings, name), { recursive: true, mode: 0o700 });
+    logs.follow(locations);
+    writePauses(routerPath(settings, 'pause'), wanted.paused, wanted.isDrained);
+    missingImages = linkStaticFiles(settings, locations, wanted.files);
+    written = wanted;
+  }
+
+  function isIdle(): boolean {
+    return wanted === null || wanted.routing.servers.length === 0;
+  }
+
+  function hasSites(): boolean {
+    return isIdle() || answered === wanted?.routing.version;
+  }
+
+  function isServing(): boolean {
+    return wanted === written && hasSites() && !missingImages.some(({ isCurrent }) => isCurrent);
+  }
+
+  async function step(): Promise<number | null> {
+    writeFiles();
+    if (written !== null && hasSites() && cleaned !== written.routing.version) {
+      unlinkOthers(settings, locationsOf(written.routing));
+      logs.removeOthers();
+      cleaned = written.routing.version;
+    }
+    if (isIdle()) {
+      answered = null;
+      return null;
+    }
+    if (!hasSites() || performance.now() - probedAtMs > probeMs) {
+      answered = await control.version();
+      probedAtMs = performance.now();
+    }
+    // A signal would end an nginx that is still starting. One that stays silent may need the new configuration.
+    if (answered !== null || isLate()) {
+      if (logs.rotate()) await control.reopenLogs();
+      await control.reloadIfDue();
+    }
+    if (isServing()) changedAtMs = performance.now();
+    return isServing() || isLate() ? pausesMs.settled : pausesMs.changing;
+  }
+
+  function isLate(): boolean {
+    return performance.now() - changedAtMs > patienceMs;
+  }
+
+  return {
+    features: nginxFeatures(router.nginx),
+    want(next) {
+      wanted = next;
+      changedAtMs = performance.now();
+      loop.wake();
+    },
+    wake: loop.wake,
+    isAnswering: () => answered !== null,
+    isServing,
+    problem() {
+      if (loop.problem() !== null) return `The router cannot be updated: ${loop.problem()}.`;
+      if (isServing() || !isLate()) return null;
+      if (hasSites()) return `The router waits for ${missingImages.map(({ folder }) => folder).join(', ')}.`;
+      const see = `See the role router and "stellwerk logs ${routerSandbox}".`;
+      if (answered !== null) return `The router still uses an earlier configuration. ${see}`;
+      return `The router does not answer. Does another program use port ${router.http} or ${router.https}? ${see}`;
+    },
+    requests: logs.requests,
+    metrics: logs.metrics,
+    stop() {
+      loop.stop();
+      logs.follow([]);
+    },
+  };
+}

@@ -1,0 +1,107 @@
+// The sandbox and the image in which lithos runs the host's nginx. Both belong to root.
+import { chmodSync, existsSync, lstatSync, mkdirSync, readlinkSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { replaceFile } from '../../base/replace-file.ts';
+import { isBelow } from '../../config/paths.ts';
+import type { MasterConfig } from '../../lithos/config/master-config.ts';
+import type { HostSettings, RouterSettings } from '../model/host-settings.ts';
+import { inContainer, routerSandbox } from './layout.ts';
+
+export interface RouterInstallation {
+  readonly master: Pick<MasterConfig, 'sandboxesDir' | 'processesDir'>;
+  readonly settings: HostSettings;
+  readonly imageDir: string;
+  /** nginx runs with these ids, so that the agent may signal it. */
+  readonly agent: { readonly uid: number; readonly gid: number };
+}
+
+const systemFolders = ['/usr', '/bin', '/sbin', '/lib', '/lib64'];
+
+/** Can be repeated while nginx runs. Without `settings.router` it removes the sandbox. */
+export function installRouter(installation: RouterInstallation): void {
+  const { master, settings, imageDir } = installation;
+  const file = `${routerSandbox}.yaml`;
+  if (settings.router === undefined) {
+    for (const folder of [master.processesDir, master.sandboxesDir]) rmSync(join(folder, file), { force: true });
+    return;
+  }
+  const router = { ...settings.router, nginx: realpathSync(settings.router.nginx) };
+  const present = systemFolders.filter((path) => existsSync(path));
+  const links = present.filter((path) => lstatSync(path).isSymbolicLink());
+  const programs = present.filter((path) => !links.includes(path));
+  if (!programs.some((path) => isBelow(router.nginx, path))) programs.push(dirname(router.nginx));
+
+  const image = join(imageDir, 'nginx');
+  for (const path of ['config', 'dev', 'etc', 'proc', 'sys', ...Object.values(inContainer), ...programs]) {
+    makePublicFolder(join(image, path));
+  }
+  for (const path of links) {
+    const link = join(image, path);
+    if (lstatSync(link, { throwIfNoEntry: false }) === undefined) symlinkSync(readlinkSync(path), link);
+  }
+  write(join(image, 'config', 'nginx.yaml'), containerText(router, programs, true));
+  write(join(image, 'config', 'nginx-ipv4.yaml'), containerText(router, programs, false));
+  // A sandbox without a process config is an error. The agent replaces this one.
+  if (!existsSync(join(master.processesDir, file))) write(join(master.processesDir, file), '{}\n');
+  write(join(master.sandboxesDir, file), sandboxText(installation, router, programs));
+}
+
+function sandboxText(
+  { settings, imageDir, agent }: RouterInstallation,
+  { http, https }: RouterSettings,
+  programs: readonly string[],
+): string {
+  const readonly = Object.fromEntries([...programs.map((path) => [path, path]), [inContainer.images, settings.images]]);
+  // The agent could replace its own folder router/ with a link. lithos follows no link below a mapped folder.
+  const writable = { '/state': settings.state };
+  return `# The router of apps. "stellwerk setup" overwrites this file.
+image-dir: ${JSON.stringify(imageDir)}
+uid-map: [{ inside: 1, outside: ${agent.uid}, count: 1 }]
+gid-map: [{ inside: 1, outside: ${agent.gid}, count: 1 }]
+allow-users: [1]
+allow-groups: [1]
+default-user: 1
+default-group: 1
+allow-tcp-ports: [${http}, ${https}]
+readonly-paths: ${JSON.stringify(readonly)}
+executable-paths: ${JSON.stringify(programs)}
+writable-paths: ${JSON.stringify(writable)}
+`;
+}
+
+function containerText({ nginx, http, https }: RouterSettings, programs: readonly string[], ipv6: boolean): string {
+  // A port can be a key only once, so the second address family names it by a variable.
+  const ports = [http, https, ...(ipv6 ? ['@{http}', '@{https}'] : [])];
+  const sockets = ports.map((port, index) => ({ port, fd: 3 + index, host: index < 2 ? '0.0.0.0' : '::' }));
+  const start = `cp nginx.conf loaded.conf; exec "$0" -e stderr -p ${inContainer.router}/ -c nginx.conf`;
+  return `variables: { http: !TcpPort {}, https: !TcpPort {} }
+executable: /bin/sh
+arguments: ${JSON.stringify(['-c', start, nginx])}
+workdir: ${inContainer.router}
+environ:
+  PATH: /usr/bin:/bin
+  # nginx takes these descriptors as its listening sockets.
+  NGINX: "${sockets.map(({ fd }) => `${fd};`).join('')}"
+fileno-limit: 16384
+restart-timeout: 0.2
+restart-timeout-max: 2
+tcp-ports:
+${sockets.map(({ port, fd, host }) => `  "${port}": { fd: ${fd}, host: "${host}", listen-backlog: 4096, set-non-block: true }`).join('\n')}
+volumes:
+${[...programs, inContainer.images].map((path) => `  ${path}: !Readonly ${path}`).join('\n')}
+  ${inContainer.router}: !Persistent /state/router
+  ${inContainer.router}/run: !Tmpfs { size: 1Mi }
+`;
+}
+
+/** Ignores the umask. */
+function makePublicFolder(path: string): void {
+  if (existsSync(path)) return;
+  makePublicFolder(dirname(path));
+  mkdirSync(path);
+  chmodSync(path, 0o755);
+}
+
+function write(path: string, text: string): void {
+  replaceFile(path, text, { mode: 0o644, temporary: `${path}.new`, durable: true });
+}

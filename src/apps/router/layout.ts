@@ -1,0 +1,22 @@
+// The files that the agent and nginx share. The template stellwerk/router uses the same names.
+import { join } from 'node:path';
+import type { HostSettings } from '../model/host-settings.ts';
+
+export const routerSandbox = 'stellwerk-router';
+
+/** Paths in the container of nginx. */
+export const inContainer = { router: '/router', images: '/apps', empty: '/empty' } as const;
+
+export const routerFolders = ['certificates', 'files', 'log', 'pause', 'run', 'tmp'] as const;
+
+/** `loaded.conf` is a copy of the configuration that nginx has read last. */
+type RouterEntry = (typeof routerFolders)[number] | 'nginx.conf' | 'loaded.conf';
+
+export function routerPath({ state }: Pick<HostSettings, 'state'>, entry: RouterEntry): string {
+  return join(state, 'router', entry);
+}
+
+/** Older lines are in the same path with `.1` appended. */
+export function requestLogOf(settings: Pick<HostSettings, 'state'>, app: string): string {
+  return join(routerPath(settings, 'log'), `${app}.log`);
+}

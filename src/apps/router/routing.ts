@@ -1,0 +1,114 @@
+// Turns the sites of the schedule into values that a template can print without quoting.
+import { isBelow } from '../../config/paths.ts';
+import { hashJson, hashText } from '../../verwalter/canonical.ts';
+import { appNamePattern } from '../model/names.ts';
+import type { RouterRole, Site, SiteLocation } from '../model/sites.ts';
+import { anyDomain, isDomain, isSitePath, wildcardsOf } from './names.ts';
+
+export type Location = {
+  /** Identifies the app and the path. */
+  readonly id: string;
+  readonly app: string;
+  readonly process: string;
+  /** Null for static files. */
+  readonly door: number | null;
+  /** The path without a final slash, so empty for `/`. */
+  readonly prefix: string;
+  readonly body_bytes: number;
+  readonly time_ms: number;
+};
+
+export type Server = {
+  readonly domain: string;
+  readonly tls: Site['tls'];
+  readonly redirect: { readonly domain: string; readonly prefix: string } | null;
+  readonly locations: readonly Location[];
+};
+
+export interface Routing {
+  readonly servers: readonly Server[];
+  /** Identifies `servers`. */
+  readonly version: string;
+  /** What was omitted, because nginx would refuse the whole configuration or read it differently. */
+  readonly problems: readonly string[];
+}
+
+/** The process that static files have in the request log and in metrics. */
+const staticProcess = 'static';
+const dayMs = 86_400_000;
+
+export function routingOf(sites: RouterRole['sites']): Routing {
+  const problems: string[] = [];
+  const omit = (name: string, reason: string): [] => {
+    problems.push(`The router does not serve ${JSON.stringify(name.slice(0, 300))}: ${reason}.`);
+    return [];
+  };
+  const own = sorted(sites).flatMap(([domain, site]): Server[] => {
+    if (domain !== anyDomain && !isDomain(domain)) return omit(domain, 'this is not a domain name in lower case');
+    const tls = domain === anyDomain ? 'off' : site.tls;
+    if (site.redirect !== undefined) {
+      const redirect = redirectOf(String(site.redirect));
+      if (redirect === null) return omit(domain, 'it must redirect to a single domain');
+      return [{ domain, tls, redirect, locations: [] }];
+    }
+    const locations = sorted(site.locations ?? {}).flatMap(([path, location]) => {
+      const reason = locationProblem(path, location);
+      return reason === null ? [locationOf(path, location)] : omit(`${domain}${path}`, reason);
+    });
+    return [{ domain, tls, redirect: null, locations }];
+  });
+  const byDomain = new Map(own.map((server) => [server.domain, server]));
+  const servers = own.map((server) => withWildcards(server, byDomain));
+  return { servers, version: hashJson(servers), problems };
+}
+
+export function locationsOf({ servers }: Routing): readonly Location[] {
+  return servers.flatMap(({ locations }) => locations);
+}
+
+function sorted<T>(record: Readonly<Record<string, T>>): readonly (readonly [string, T])[] {
+  return Object.entries(record).sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+function redirectOf(target: string): Server['redirect'] {
+  const [domain = ''] = target.split('/');
+  const prefix = target.slice(domain.length).replace(/\/$/, '');
+  return isDomain(domain) && !domain.startsWith('*') && isSitePath(prefix || '/') ? { domain, prefix } : null;
+}
+
+function locationProblem(path: string, { app, process, door, limits }: SiteLocation): string | null {
+  if (!isSitePath(path)) return 'the path is reserved, too long or has special characters';
+  if (typeof app !== 'string' || !appNamePattern.test(app)) return 'the name of the app is invalid';
+  if (![limits?.bodyBytes, limits?.timeMs].every(Number.isFinite)) return 'its limits are not numbers';
+  if (process === undefined) return null;
+  if (!/^\w[\w-]{0,63}$/.test(process)) return 'the name of the process is invalid';
+  return door !== undefined && door === within(door, 1, 65_535) ? null : 'the process has no door';
+}
+
+function locationOf(path: string, { app, process, door, limits }: SiteLocation): Location {
+  return {
+    id: `${app}-${hashText(path).slice(0, 16)}`,
+    app,
+    process: process ?? staticProcess,
+    door: process === undefined ? null : (door ?? null),
+    prefix: path === '/' ? '' : path,
+    body_bytes: within(limits.bodyBytes, 1, Number.MAX_SAFE_INTEGER),
+    time_ms: within(limits.timeMs, 1, dayMs),
+  };
+}
+
+function within(value: number, least: number, most: number): number {
+  return Math.min(most, Math.max(least, Math.round(value)));
+}
+
+/** nginx selects one server by name, so that server also needs the paths that only a wildcard serves. */
+function withWildcards(server: Server, byDomain: ReadonlyMap<string, Server>): Server {
+  if (server.redirect !== null) return server;
+  const locations = [...server.locations];
+  const isFree = ({ prefix }: Location): boolean =>
+    !locations.some((taken) => isBelow(prefix || '/', taken.prefix || '/'));
+  for (const wildcard of wildcardsOf(server.domain)) {
+    locations.push(...(byDomain.get(wildcard)?.locations.filter(isFree) ?? []));
+  }
+  return { ...server, locations };
+}

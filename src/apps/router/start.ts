@@ -1,0 +1,95 @@
+// The router and the certificates as a part of the agent. Without sites it has no timer, process or open file.
+import type { Route } from '../../http/route.ts';
+import type { OwnMetric } from '../../native/scanner.ts';
+import type { JsonObject } from '../../verwalter/canonical.ts';
+import { type CertificateOptions, startCertificates } from '../certificates/start.ts';
+import type { CertificateView } from '../model/api.ts';
+import type { RouterRole } from '../model/sites.ts';
+import type { ControlOptions } from './control.ts';
+import { type HostRouter, hostRouter } from './host-router.ts';
+import type { Requests } from './request-counts.ts';
+import { routingOf } from './routing.ts';
+import { routerVariables } from './variables.ts';
+
+export interface RouterOptions extends ControlOptions, CertificateOptions {
+  /** Also on a host without a router, which may have to order certificates. Null: not known. */
+  readonly role: () => (RouterRole & { readonly drained?: boolean }) | null;
+  /** Reports new settings, a new schedule and the end of a render. Returns a function that unsubscribes. */
+  readonly onChange: (listener: () => void) => () => void;
+}
+
+export interface Router {
+  readonly routes: readonly Route[];
+  metrics(): readonly OwnMetric[];
+  /** Of these domains, or all. */
+  certificates(domains?: readonly string[]): readonly CertificateView[];
+  /** What this host's router has answered, within the last 10 minutes. Null if it has no route to the process. */
+  requests(app: string, process: string, fromMs: number, toMs: number): Requests | null;
+  /** `machine.router` of the role `router`. */
+  machine(): JsonObject;
+  /** Whether nginx answers with the current sites and files. True if this host needs no nginx. */
+  isServing(): boolean;
+  /** Complete sentences. */
+  problems(): readonly string[];
+  stop(): void;
+}
+
+export function startRouter(options: RouterOptions): Router {
+  let host: HostRouter | null = null;
+  let routing = routingOf({});
+  let seen = { settings: 'null', role: null as RouterRole | null, text: '' };
+  let isStopped = false;
+  const certificates = startCertificates(options, () => host?.isAnswering() ?? true);
+
+  /** The renderer may ask before the change is reported, so each question calls this first. */
+  function refresh(): void {
+    if (isStopped) return;
+    const settings = options.settings();
+    const settingsText = JSON.stringify(settings);
+    if (settingsText !== seen.settings) {
+      host?.stop();
+      host = settings?.router === undefined ? null : hostRouter(settings, settings.router, options);
+      seen = { settings: settingsText, role: null, text: '' };
+    }
+    const role = options.role();
+    if (role === null || role === seen.role) return;
+    const { sites = {}, paused = {}, files = {}, drained = false } = role;
+    const before = seen.text;
+    seen = { ...seen, role, text: JSON.stringify([sites, paused, files, drained]) };
+    if (seen.text === before) return;
+    routing = routingOf(sites);
+    host?.want({ routing, paused, files, isDrained: drained });
+    certificates.want(routing.servers);
+  }
+
+  const unsubscribe = options.onChange(() => {
+    refresh();
+    host?.wake();
+  });
+  refresh();
+
+  return {
+    routes: certificates.routes,
+    metrics: () => [...(host?.metrics() ?? []), ...certificates.metrics()],
+    certificates: certificates.views,
+    requests: (...question) => host?.requests(...question) ?? null,
+    machine() {
+      refresh();
+      // The strict template fails without these values, so nginx keeps the sites that it has.
+      if (host === null || seen.role === null) return {};
+      const thumbprint = certificates.thumbprint();
+      return routerVariables(routing, { features: host.features, certificates: certificates.files(), thumbprint });
+    },
+    isServing() {
+      refresh();
+      return host?.isServing() ?? true;
+    },
+    problems: () => [routing.problems, host?.problem() ?? [], certificates.warnings()].flat(),
+    stop() {
+      isStopped = true;
+      unsubscribe();
+      host?.stop();
+      certificates.stop();
+    },
+  };
+}

@@ -1,0 +1,171 @@
+// A host with a disk in memory. It uses the product's decisions about records, claims and names.
+import type { AppFacts } from '../../../src/apps/host/facts.ts';
+import { dueClaims } from '../../../src/apps/host/volumes.ts';
+import { appsStateOf, volumesOf } from '../../../src/apps/model/state.ts';
+import { decideClaim, identityProblem } from '../../../src/lithos/volume-identity.ts';
+import { copyOf, type VolumeCopy, type VolumeIdentity, type VolumeRecord } from '../../../src/lithos/volume-record.ts';
+import type { JsonObject } from '../../../src/verwalter/canonical.ts';
+import { nameInSchedule, rolesOfNode } from '../../../src/verwalter/render/variables.ts';
+
+export interface Folder {
+  readonly stamp: string;
+  readonly bornAtMs: number;
+  /** The numbers of the writes that it contains. */
+  readonly writes: number[];
+}
+
+export interface Entry {
+  record: VolumeRecord | null;
+  folder: Folder | null;
+}
+
+export type Disk = Map<string, Entry>;
+
+export interface Mounted {
+  readonly volume: string;
+  readonly folder: Folder;
+  readonly generation: number;
+}
+
+export interface Container {
+  readonly image: string;
+  readonly mounts: readonly Mounted[];
+  /** Rounds until it has ended. Null: it is not stopping. */
+  endsIn: number | null;
+}
+
+type Configs = Record<string, { image: string; kind?: string; volumes?: Record<string, VolumeIdentity> }>;
+
+export interface Surroundings {
+  nowMs: number;
+  /** Faults of the host's software, to prove that the invariants notice them. */
+  readonly defects: ReadonlySet<string>;
+  newFolder(writes?: readonly number[]): Folder;
+  stopRounds(): number;
+  started(machine: Machine, mounted: Mounted): void;
+}
+
+export class Machine {
+  link: 'up' | 'cut' | 'off' = 'up';
+  /** Version 0.2.0 knows no identities. */
+  isOld = false;
+  disk: Disk = new Map();
+  /** The disk while it is not mounted. */
+  hidden: Disk | null = null;
+  schedule: JsonObject = {};
+  wiped: Record<string, number> = {};
+  readonly containers = new Map<string, Container>();
+
+  readonly id: string;
+  name: string;
+  readonly #world: Surroundings;
+
+  constructor(id: string, name: string, world: Surroundings) {
+    this.id = id;
+    this.name = name;
+    this.#world = world;
+  }
+
+  copyOf(volume: string): VolumeCopy | null {
+    const { record = null, folder = null } = this.disk.get(volume) ?? {};
+    return copyOf(record, folder && { ...folder, isEmpty: folder.writes.length === 0 });
+  }
+
+  copies(): Record<string, VolumeCopy> {
+    const found = [...this.disk.keys()].map((volume) => [volume, this.copyOf(volume)]);
+    return Object.fromEntries(found.filter(([, copy]) => copy !== null));
+  }
+
+  /** Unlike lithos, it does not wait for a volume's previous holder. So the schedule alone must ensure one writer. */
+  step(isConfirmed: boolean): void {
+    const name = this.#world.defects.has('renders by name')
+      ? this.name
+      : nameInSchedule(this.schedule, { hostname: this.name, id: this.id });
+    const wanted = (rolesOfNode(this.schedule, name).get('shop')?.processes ?? {}) as unknown as Configs;
+    for (const [process, container] of this.containers) {
+      if (wanted[process] === undefined) container.endsIn ??= this.#world.stopRounds();
+      if (container.endsIn === null || container.endsIn-- > 0) continue;
+      this.containers.delete(process);
+      for (const { volume } of container.mounts) this.#noteUse(volume);
+    }
+    if (isConfirmed) this.#followState();
+    for (const [process, config] of Object.entries(wanted))
+      if (!this.containers.has(process)) this.#start(process, config);
+  }
+
+  facts(): Partial<AppFacts> {
+    const serial = appsStateOf(this.schedule)?.serial ?? 0;
+    const instances = [...this.containers].map(([process, { image, endsIn }]) => {
+      if (process.startsWith('prepare')) return [`shop/${process}`, { result: { ok: true, text: '' } }];
+      if (image.startsWith('bad')) return [`shop/${process}`, { fatal: true, detail: 'is broken' }];
+      return [`shop/${process}`, endsIn === null ? { ready: true, port: 3000 } : {}];
+    });
+    const copies = Object.entries(this.copies()).map(([volume, copy]) => [
+      `shop/${volume}`,
+      { ...copy, busy: this.holds(volume) || undefined },
+    ]);
+    return {
+      address: '10.0.0.1',
+      router: 80,
+      applied: { doors: serial, roles: serial, routes: serial },
+      instances: Object.fromEntries(instances),
+      volumes: this.isOld ? undefined : Object.fromEntries(copies),
+      requests: {},
+      refused_images: {},
+      wiped: this.wiped,
+      sandboxes: {},
+    };
+  }
+
+  holds(volume: string): boolean {
+    return [...this.containers.values()].some(({ mounts }) => mounts.some((each) => each.volume === volume));
+  }
+
+  #entry(volume: string): Entry {
+    if (!this.disk.has(volume)) this.disk.set(volume, { record: null, folder: null });
+    return this.disk.get(volume)!;
+  }
+
+  #followState(): void {
+    const state = appsStateOf(this.schedule);
+    const app = state?.apps.shop;
+    if (app?.wipe && Object.keys(app.instances).length === 0 && this.containers.size === 0) {
+      this.disk.clear();
+      this.wiped = { shop: app.revision };
+    }
+    for (const { volume, ...claim } of this.isOld ? [] : dueClaims(state, this.id)) {
+      const decision = decideClaim(claim, this.copyOf(volume), this.holds(volume) ? 'a container' : null);
+      if (decision !== 'keep' && decision !== 'empty') continue;
+      const entry = this.#entry(volume);
+      if (decision === 'empty' && entry.folder?.writes.length)
+        this.disk.set(`${volume}@${this.#world.nowMs}`, { record: null, folder: entry.folder });
+      if (decision === 'empty') entry.folder = null;
+      const { id, generation } = claim;
+      entry.record = { id, generation, usedAtMs: this.#world.nowMs, folder: entry.folder?.stamp ?? null };
+    }
+  }
+
+  #start(process: string, { image, volumes: expected }: Configs[string]): void {
+    if (this.isOld && expected !== undefined) throw new Error('version 0.2.0 refuses the key "volumes"');
+    const app = appsStateOf(this.schedule)!.apps.shop!;
+    const volumes = volumesOf(app, app.instances[process]!);
+    const isRefused = (volume: string) =>
+      expected?.[volume] && identityProblem(volume, this.copyOf(volume), expected[volume]);
+    if (volumes.some(isRefused) && !this.#world.defects.has('checks no identity')) return;
+    const mounts = volumes.map((volume) => {
+      const entry = this.#entry(volume);
+      entry.folder ??= this.#world.newFolder();
+      this.#noteUse(volume);
+      return { volume, folder: entry.folder, generation: expected?.[volume]?.generation ?? 1 };
+    });
+    this.containers.set(process, { image, mounts, endsIn: null });
+    for (const mounted of mounts) this.#world.started(this, mounted);
+  }
+
+  #noteUse(volume: string): void {
+    const entry = this.#entry(volume);
+    if (entry.record === null || entry.folder === null || this.copyOf(volume)?.state !== 'original') return;
+    const usedAtMs = Math.max(this.#world.nowMs, entry.record.usedAtMs + 1);
+    entry.record = { ...entry.record, usedAtMs, folder: entry.folder.stamp };
+  }
+}

@@ -1,0 +1,92 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Ajv } from 'ajv';
+import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { checkCron } from '../../../src/apps/project/manifest/cron.ts';
+import { manifestJsonSchema } from '../../../src/apps/project/manifest/json-schema.ts';
+import { type Manifest, readManifest } from '../../../src/apps/project/manifest/manifest.ts';
+import { packageRoot } from '../../../src/native/load.ts';
+
+function read(text: string): Manifest {
+  return readManifest(Buffer.from(text));
+}
+
+describe('stellwerk.yaml', () => {
+  it.each([
+    ['', ['web']],
+    ['processes: {a: , b: }', ['a', 'b']],
+    ['environ: {A: b}\nprocesses: {a: }', ['a']],
+    ['http: a.test\nprocesses: {db: }', ['web', 'db']],
+  ])('%j has the processes %j', (text, names) => {
+    expect(read(text).processes.map(({ name }) => name)).toEqual(names);
+  });
+
+  it('gives top-level keys to web and normalises values', () => {
+    const text = `http: [Bücher.Example./shop/, "*.a.test", /api]
+_note: ignored
+cpu_limit: 2
+processes:
+  web: {memory: 1.5 GiB, reaches: [10.0.0.7, billing/api], update: {ready_within: 2 min, watch: 0}}`;
+    expect(read(text).processes[0]?.keys).toMatchObject({
+      http: [{ domain: 'xn--bcher-kva.example', path: '/shop' }, { domain: '*.a.test', path: '/' }, { path: '/api' }],
+      cpuLimit: 2,
+      memory: 1.5 * 1024 ** 3,
+      reaches: ['10.0.0.7/32', 'billing/api'],
+      update: { readyWithin: 120_000, watch: 0 },
+    });
+  });
+
+  it.each([
+    ['name: a\ninstanses: 3', /^stellwerk.yaml:2:1: instanses: unknown key.*did you mean instances\?$/],
+    ['name: router', /reserved/],
+    ['memory: 512', /at least 4Mi/],
+    ['http: https://a.test', /without scheme/],
+    ['http: false', /or none/],
+    ['http: "a.test/x;y"', /expected DOMAIN/],
+    ['http: [none, a.test]', /cannot be combined/],
+    ['update: {watch: 10}', /with its unit/],
+    ['files: ["../x"]', /without \.\./],
+    ['reaches: [10.0.0.0/33]', /IPv4 network/],
+    ['volumes: {/data: d}\ninstances: 2', /:2:1: instances: .*at most one/],
+    ['port: none\ncheck: /', /cannot be checked/],
+    ['cpu: 1\nprocesses: {web: {cpu: 2}}', /:1:1: cpu: processes.web has this key too/],
+    ['processes:\n a: {volumes: {/a: d}}\n b: {volumes: {/b: d}}', /:3:.*already used by processes.a/],
+    ['http: a.test\nredirects: a.test', /already used by http/],
+    ['jobs: {web: {run: x, at: "@daily"}}', /name web is already used/],
+    ['jobs: {a: {at: "@daily"}}', /needs run or command/],
+    ['jobs:\n a: {run: x, at: "0 24 * * *"}', /:2:.*hour "24"; expected 0 to 23/],
+  ])('refuses %j', (text, message) => {
+    expect(() => read(text)).toThrow(message);
+  });
+
+  it('has a JSON Schema that accepts the examples and refuses unknown keys', () => {
+    const isValid = new Ajv({ allowUnionTypes: true, strictTypes: false }).compile(manifestJsonSchema());
+    const top = join(packageRoot(), 'examples/deploy');
+    const names = readdirSync(top).filter((name) => !['README.md', 'static'].includes(name));
+    for (const name of names)
+      expect(isValid(parse(readFileSync(join(top, name, 'stellwerk.yaml'), 'utf8')))).toBe(true);
+    expect(isValid({ processes: { web: { instanses: 3 } } })).toBe(false);
+  });
+});
+
+describe('the times of a job', () => {
+  it.each(['@daily', '*/15 0-6/2,23 1 jan-mar mon,7', '5/10 * * * *', '0 0 29 2 *', '0 0 31 2 fri'])(
+    'may be %s',
+    (value) => {
+      expect(checkCron(` ${value.toUpperCase().replace(' ', '\t ')}`)).toEqual({ value });
+    },
+  );
+
+  it.each([
+    '@reboot',
+    '* * * *',
+    '* * * * * *',
+    '*/0 * * * *',
+    '5-1 * * * *',
+    '1, * * * *',
+    '* * 0 * *',
+    '* * * mon *',
+    '0 0 30 2 *',
+  ])('may not be %s', (text) => expect(checkCron(text)).toHaveProperty('problem'));
+});

@@ -1,0 +1,94 @@
+import { describe, expect, it } from 'vitest';
+import { type Period, parsePeriod } from '../../src/apps/usage/period.ts';
+import { measureUsage } from '../../src/apps/usage/usage.ts';
+import type { ClusterMember } from '../../src/cantal/remote/by-host.ts';
+import { type Cantal, startCantal } from '../../src/cantal/shell.ts';
+import { SeriesKind } from '../../src/native/scanner.ts';
+import { memoryScanner } from '../cantal/memory-scanner.ts';
+
+type ValueAt = (second: number) => number | null;
+type Series = readonly [labels: Record<string, string>, valueAt: ValueAt];
+
+/** A host that has scanned at the seconds 1, 3 … 65. */
+function host(...series: readonly Series[]): Cantal {
+  const scanner = memoryScanner();
+  const cantal = startCantal({ scanner, intervalMs: 2_000, version: '1' });
+  for (const [labels] of series)
+    scanner.series(labels, labels.metric?.includes('memory') ? SeriesKind.integer : SeriesKind.counter);
+  for (let second = 1; second <= 65; second += 2)
+    scanner.scan(
+      second * 1000,
+      series.map(([, valueAt]) => valueAt(second)),
+    );
+  return cantal;
+}
+
+function http(metric: string, valueAt: ValueAt, labels: Record<string, string> = {}): Series {
+  return [{ group: 'http', metric: `http.${metric}`, app: 'shop', process: 'web', ...labels }, valueAt];
+}
+
+function memory(name: string, valueAt: ValueAt): Series {
+  return [{ metric: 'cgroup.memory.working_set', cgroup: `system.lithos.app@${name}.0` }, valueAt];
+}
+
+function measure(hosts: readonly Cantal[], period: Period = { seconds: 60, points: 1 }) {
+  async function queryByHost(rules: Readonly<Record<string, unknown>>) {
+    const answers = hosts.map((cantal) => {
+      const answer = cantal.query(rules);
+      if (answer.kind === 'refused') throw new Error(answer.reason);
+      return answer.values;
+    });
+    return { byHost: Object.fromEntries(answers.entries()), missing: ['c3'], kept: {}, sources: {} };
+  }
+  const members = () => [{ id: 'c3', hostname: 'web3' } as ClusterMember];
+  return measureUsage({ queryByHost, members }, { app: 'shop', processes: ['web', 'web-admin'], ...period }, 65_500);
+}
+
+describe('the usage of an app', () => {
+  it('adds the requests of all routers and weights their times', async () => {
+    const usage = await measure([
+      host(
+        http('requests', (s) => 9 * s),
+        http('time', (s) => 90 * s),
+        http('errors', (s) => 2 * s),
+      ),
+      host(
+        http('requests', (s) => s),
+        http('time', (s) => 110 * s),
+      ),
+      host(
+        http('requests', (s) => s, { app: 'blog' }),
+        http('requests', (s) => s, { pid: '7' }),
+      ),
+    ]);
+    expect(usage.processes.web).toMatchObject({ requestsPerSecond: [10], errorsPerSecond: [2], meanMs: [20] });
+    expect(usage.processes['web-admin']).toMatchObject({ requestsPerSecond: [null], memoryBytes: null });
+    expect(usage.missing).toEqual(['web3']);
+  });
+
+  it('distinguishes unknown from idle intervals and ignores the reset of a counter', async () => {
+    const counter: ValueAt = (s) => (s < 20 ? null : s < 40 ? 100 : 3 * (s - 40));
+    const usage = await measure([host(http('requests', counter), http('time', counter))], { seconds: 60, points: 3 });
+    expect(usage.times).toEqual([20_000, 40_000, 60_000]);
+    expect(usage.processes.web).toMatchObject({ requestsPerSecond: [null, 0, 3], meanMs: [null, null, 1] });
+  });
+
+  it('counts each running instance once, and ended ones only for the peak', async () => {
+    const shared = host(
+      memory('shop:web-r1-1', (s) => (s > 30 ? null : s === 11 ? 900 : 50)),
+      memory('shop:web-r2-1', () => 100),
+      memory('shop:web-admin-r2-1', () => 5_000),
+      memory('shop2:web-r2-1', () => 7_000),
+      [{ metric: 'cgroup.cpu.usage', cgroup: 'lithos.app@shop:web-r2-1.0' }, (s) => 250_000 * s],
+    );
+    const { processes } = await measure([shared, shared, host(memory('shop:web-r2-2', () => 200))]);
+    expect(processes.web).toMatchObject({ memoryBytes: 300, peakMemoryBytes: 900, cores: 0.25 });
+    expect(processes['web-admin']).toMatchObject({ memoryBytes: 5_000, cores: null });
+  });
+
+  it.each(['seconds=x', 'seconds=3601', 'seconds=', 'points=0', 'points=16', 'points=1.5'])('refuses %s', (query) => {
+    expect(parsePeriod(new URLSearchParams(query))).toEqual({
+      error: expect.stringMatching(`^${query.split('=')[0]}`),
+    });
+  });
+});
