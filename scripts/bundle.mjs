@@ -78,7 +78,7 @@ export async function bundleProgram(outdir) {
       ...modules(outdir),
       entryPoints: {
         main: 'src/cli/main.ts',
-        quickstart: 'examples/quickstart/launch/main.ts',
+        quickstart: 'src/quickstart/main.ts',
         'vagga-builder': 'src/vagga/build/builder.ts',
         'vagga-network-keeper': 'src/vagga/test-network/keeper.ts',
         'vagga-image': 'src/vagga/build/image/worker.ts',

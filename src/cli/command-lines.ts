@@ -31,15 +31,15 @@ export function allOf(command: Command): readonly Command[] {
 async function definition(name: CommandName): Promise<Command> {
   switch (name) {
     case 'deploy':
-      return (await import('./deploy/command.ts')).deployCommand();
+      return (await import('./apps/deploy/command.ts')).deployCommand();
     case 'secret':
-      return (await import('./deploy/command.ts')).secretCommand();
+      return (await import('./apps/deploy/command.ts')).secretCommand();
     case 'rollback':
       return (await import('./apps/commands.ts')).rollbackCommand();
     case 'scale':
       return (await import('./apps/commands.ts')).scaleCommand();
     case 'run':
-      return (await import('./operate/exec-command.ts')).runCommand();
+      return (await import('./cluster/exec-command.ts')).runCommand();
     case 'top':
       return (await import('./apps/commands.ts')).topCommand();
     case 'pause':
@@ -65,43 +65,43 @@ async function definition(name: CommandName): Promise<Command> {
     case 'agent':
       return (await import('../agent/commands.ts')).agentCommand();
     case 'setup':
-      return (await import('./operate/setup/command.ts')).setupCommand();
+      return (await import('./host/setup/command.ts')).setupCommand();
     case 'invite':
-      return (await import('./operate/invite.ts')).inviteCommand();
+      return (await import('./cluster/invite.ts')).inviteCommand();
     case 'allow':
-      return (await import('./operate/allow.ts')).allowCommand();
+      return (await import('./cluster/allow.ts')).allowCommand();
     case 'sync':
-      return (await import('./sync/command.ts')).syncCommand();
+      return (await import('./cluster/sync/command.ts')).syncCommand();
     case 'receive':
-      return (await import('./ssh/command.ts')).receiveCommand();
+      return (await import('./host/ssh/command.ts')).receiveCommand();
     case 'logs':
-      return (await import('./operate/logs.ts')).logsCommand();
+      return (await import('./cluster/logs.ts')).logsCommand();
     case 'restart':
-      return (await import('./operate/restart-command.ts')).restartCommand();
+      return (await import('./cluster/restart-command.ts')).restartCommand();
     case 'exec':
-      return (await import('./operate/exec-command.ts')).execCommand();
+      return (await import('./cluster/exec-command.ts')).execCommand();
     case 'quickstart':
       return (await import('./quickstart.ts')).quickstartCommand();
     case 'drain':
-      return (await import('./operate/drain.ts')).drainCommand();
+      return (await import('./cluster/drain.ts')).drainCommand();
     case 'undrain':
-      return (await import('./operate/drain.ts')).undrainCommand();
+      return (await import('./cluster/drain.ts')).undrainCommand();
     case 'forget':
-      return (await import('./operate/forget.ts')).forgetCommand();
+      return (await import('./cluster/forget.ts')).forgetCommand();
     case 'link':
-      return (await import('./operate/link.ts')).linkCommand();
+      return (await import('./cluster/link.ts')).linkCommand();
     case 'backup':
-      return (await import('./operate/backup.ts')).backupCommand();
+      return (await import('./host/backup/backup-command.ts')).backupCommand();
     case 'restore':
-      return (await import('./operate/restore.ts')).restoreCommand();
+      return (await import('./host/backup/restore-command.ts')).restoreCommand();
     case 'doctor':
-      return (await import('./doctor/command.ts')).doctorCommand();
+      return (await import('./host/doctor/command.ts')).doctorCommand();
     case 'status':
-      return (await import('./operate/status.ts')).statusCommand();
+      return (await import('./cluster/status.ts')).statusCommand();
     case 'alerts':
-      return (await import('./operate/alerts.ts')).alertsCommand();
+      return (await import('./cluster/alerts.ts')).alertsCommand();
     case 'silence':
-      return (await import('./operate/alerts.ts')).silenceCommand();
+      return (await import('./cluster/alerts.ts')).silenceCommand();
     case 'completion':
       return (await import('./completion/command.ts')).completionCommand();
     default:
@@ -112,7 +112,7 @@ async function definition(name: CommandName): Promise<Command> {
 /** Adds `cantal top` here because it uses the agent client of the stellwerk commands, which cantal does not import. */
 async function cantalDefinition(): Promise<Command> {
   const { cantalCommand } = await import('../cantal/commands.ts');
-  const { topCommand } = await import('./top/command.ts');
+  const { topCommand } = await import('./cluster/top/command.ts');
   return cantalCommand().addCommand(topCommand());
 }
 

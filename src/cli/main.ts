@@ -31,7 +31,7 @@ if (isSymlinkName) {
 } else if (first === '_manual') {
   await (await import('./manual/write.ts')).manualCommand(rest);
 } else if (first === '_ssh-keys') {
-  (await import('./operate/setup/ssh-keys.ts')).printSshKeys();
+  (await import('./host/setup/ssh-keys.ts')).printSshKeys();
 } else if (isCommandName(first)) {
   await run(first, rest);
 } else {

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { quickstartCommand as definition, installed } from '../../examples/quickstart/launch/command.ts';
+import { quickstartCommand as definition, installed } from '../quickstart/command.ts';
 
 export function quickstartCommand(): Command {
   return definition(installed());

@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { peerTls, service } from '../../src/cli/doctor/host.ts';
-import { packageFiles } from '../../src/cli/doctor/installation.ts';
+import { peerTls, service } from '../../src/cli/host/doctor/host.ts';
+import { packageFiles } from '../../src/cli/host/doctor/installation.ts';
 
 let root: string;
 const files = [

@@ -15,7 +15,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Handlebars from 'handlebars';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { planLayout, writeLayout } from '../../examples/quickstart/launch/layout.ts';
 import { formatProblem } from '../../src/config/problem.ts';
 import { hostnameOf } from '../../src/lithos/config/instances.ts';
 import { loadDesired } from '../../src/lithos/config/load-desired.ts';
@@ -23,6 +22,7 @@ import { loadMaster } from '../../src/lithos/config/master.ts';
 import { fileFollower } from '../../src/lithos/follow-files.ts';
 import { prepareInstance } from '../../src/lithos/prepare.ts';
 import { nativeFile } from '../../src/native/load.ts';
+import { planLayout, writeLayout } from '../../src/quickstart/layout.ts';
 import { type Host, makeHost, processText, sandboxText } from './config-host.ts';
 
 const deadlineMs = 20_000; // a busy two-core machine

@@ -1,6 +1,6 @@
 import { findForest } from '../../../src/lithos/ps/forest.ts';
 import { openProc } from '../../../src/lithos/ps/proc.ts';
-import type { RunningCluster, RunningNode } from '../launch/cluster.ts';
+import type { RunningCluster, RunningNode } from '../../../src/quickstart/cluster.ts';
 
 /** The state of the cluster at one moment. Containers are named `NODE SANDBOX/PROCESS.N`. */
 export interface Look {

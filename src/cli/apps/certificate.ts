@@ -1,6 +1,6 @@
 import type { CertificateView } from '../../apps/model/api.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { accepted, exits } from '../operate/connection.ts';
+import { accepted, exits } from '../../client/connection.ts';
 import type { Session } from './session.ts';
 import { certificateText } from './status-text.ts';
 

@@ -1,9 +1,9 @@
 // Commands that send an action and wait for its effect.
 
 import type { AppView, InstanceView, ProcessView } from '../../apps/model/api.ts';
+import { exits } from '../../client/connection.ts';
 import { suggestion } from '../../config/suggest.ts';
-import { exits } from '../operate/connection.ts';
-import { plainText } from '../operate/status-text.ts';
+import { plainText } from '../cluster/status-text.ts';
 import { KillWatch } from './kill-watch.ts';
 import { allApps, appNamed, appView, overviewOf, sendAction, usageOf } from './requests.ts';
 import type { Session, WaitOptions } from './session.ts';

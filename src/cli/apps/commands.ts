@@ -1,8 +1,8 @@
 import { Command } from 'commander';
 import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
+import { attempt, exits, unconfirmedExit } from '../../client/connection.ts';
 import { canAsk } from '../ask.ts';
-import { attempt, exits, unconfirmedExit } from '../operate/connection.ts';
-import { plainText } from '../operate/status-text.ts';
+import { plainText } from '../cluster/status-text.ts';
 import { countsOf, releaseNumber, releasePattern } from './arguments.ts';
 import { installCertificate, listCertificates, removeCertificate } from './certificate.ts';
 import { remove, scale, setPause } from './change.ts';
@@ -63,8 +63,8 @@ export function rollbackCommand(): Command {
         const isRelease =
           second === undefined && first !== undefined && releasePattern.test(first) && (await ownApp()) !== null;
         const [named, to] = isRelease ? [undefined, releaseNumber(first)] : [first, second];
-        const { rollOut } = await import('../deploy/follow.ts');
-        const { Report } = await import('../deploy/report.ts');
+        const { rollOut } = await import('./deploy/follow.ts');
+        const { Report } = await import('./deploy/report.ts');
         const careful = !options.yes && canAsk();
         const action = { action: 'rollback', careful, ...(to === undefined ? {} : { to }) } as const;
         return rollOut({

@@ -1,7 +1,7 @@
 import { userInfo } from 'node:os';
 import type { Command } from 'commander';
+import { localAgent, secretFor, withToken } from '../../client/connection.ts';
 import { type AgentClient, AgentUnreachable, hostTokens, readableTokens } from '../../verwalter/commands/client.ts';
-import { localAgent, secretFor, withToken } from '../operate/connection.ts';
 import { type Link, openLink } from './link.ts';
 
 export interface ClusterOptions {

@@ -1,7 +1,7 @@
 import type { WebSocket } from 'ws';
+import { UsageError } from '../../client/connection.ts';
+import type { Tunnel } from '../../client/ssh-tunnel.ts';
 import { type AgentClient, AgentUnreachable, agentClient, agentUrl } from '../../verwalter/commands/client.ts';
-import { UsageError } from '../operate/connection.ts';
-import type { Tunnel } from '../ssh/tunnel.ts';
 
 /** The connection to one agent. */
 export interface Link extends AgentClient {
@@ -48,7 +48,7 @@ function urlOf(target: string): string {
 
 async function logIn(target: string, identity: string | undefined): Promise<Tunnel> {
   const { sshStream } = await import('../../sync/push/gate.ts');
-  const { openTunnel } = await import('../ssh/tunnel.ts');
+  const { openTunnel } = await import('../../client/ssh-tunnel.ts');
   const stream = sshStream(target, ['--api'], identity);
   const timer = setTimeout(() => stream.destroy(new Error(`no answer within ${loginMs / 1000} s`)), loginMs);
   try {

@@ -1,5 +1,5 @@
 import type { MoveAction, ProcessView } from '../../apps/model/api.ts';
-import { exits } from '../operate/connection.ts';
+import { exits } from '../../client/connection.ts';
 import { settle } from './change.ts';
 import { appView, overviewOf, Refusal, sendAction } from './requests.ts';
 import type { Session, WaitOptions } from './session.ts';

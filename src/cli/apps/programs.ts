@@ -1,9 +1,9 @@
 // Finds or starts the container in which `exec` and `run` execute a program.
 import { constants } from 'node:os';
 import type { AppView, InstanceView } from '../../apps/model/api.ts';
+import { accepted } from '../../client/connection.ts';
 import type { ContainerStatus } from '../../lithos/status.ts';
-import { accepted } from '../operate/connection.ts';
-import { type Execution, exec } from '../operate/exec.ts';
+import { type Execution, exec } from '../cluster/exec.ts';
 import type { Cluster } from './connection.ts';
 import { appView, patiently, sendAction } from './requests.ts';
 import { poll } from './watch.ts';

@@ -3,9 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Overview } from '../../agent/api.ts';
 import type { ActionAnswer, AppAction, AppsView, AppView, HostsAction, UsageView } from '../../apps/model/api.ts';
 import { workOn } from '../../base/at-once.ts';
+import { accepted } from '../../client/connection.ts';
 import { suggestion } from '../../config/suggest.ts';
 import { AgentUnreachable, type ClientReply, errorOf } from '../../verwalter/commands/client.ts';
-import { accepted } from '../operate/connection.ts';
 import type { Cluster } from './connection.ts';
 
 export type ActionResult = Exclude<ActionAnswer, { readonly error: string }>;

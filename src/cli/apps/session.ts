@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { attempt, UsageError } from '../operate/connection.ts';
-import { duration } from '../operate/duration-option.ts';
-import { plainText } from '../operate/status-text.ts';
+import { attempt, UsageError } from '../../client/connection.ts';
+import { plainText } from '../cluster/status-text.ts';
+import { duration } from '../duration-option.ts';
 import { type Cluster, type ClusterOptions, connectCluster, withCluster } from './connection.ts';
 import { allApps } from './requests.ts';
 

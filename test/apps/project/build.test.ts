@@ -9,7 +9,7 @@ import { BuildCache } from '../../../src/apps/project/cache.ts';
 import { projectAt, projectIn } from '../../../src/apps/project/locate.ts';
 import { Settings } from '../../../src/apps/project/settings.ts';
 import { judgeUnbuiltSite } from '../../../src/apps/project/unbuilt-site.ts';
-import { settingsLines } from '../../../src/cli/deploy/plan-text.ts';
+import { settingsLines } from '../../../src/cli/apps/deploy/plan-text.ts';
 import { type ContainerConfig, readContainer } from '../../../src/lithos/config/container.ts';
 import type { ImageConfig } from '../../../src/oci/layout.ts';
 import { readIndex } from '../../../src/sync/image/index-text.ts';

@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { candidates } from '../../../src/cli/operate/setup/addresses.ts';
-import { type AgentConfig, readAgentConfig, serviceWords } from '../../../src/cli/operate/setup/agent-config.ts';
-import { nextSteps } from '../../../src/cli/operate/setup/next-steps.ts';
-import { withOptions } from '../../../src/cli/operate/setup/options-text.ts';
-import { configuredAddress, missingOptions } from '../../../src/cli/operate/setup/wanted-options.ts';
-import { writtenOptions } from '../../../src/cli/operate/setup/written-options.ts';
+import { candidates } from '../../../src/cli/host/setup/addresses.ts';
+import { type AgentConfig, readAgentConfig, serviceWords } from '../../../src/cli/host/setup/agent-config.ts';
+import { nextSteps } from '../../../src/cli/host/setup/next-steps.ts';
+import { withOptions } from '../../../src/cli/host/setup/options-text.ts';
+import { configuredAddress, missingOptions } from '../../../src/cli/host/setup/wanted-options.ts';
+import { writtenOptions } from '../../../src/cli/host/setup/written-options.ts';
 
 let folder = '';
 beforeEach(() => {

@@ -1,0 +1,88 @@
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { type CommandNotes, withNotes } from '../../../base/command-notes.ts';
+import { withCluster } from '../connection.ts';
+import type { DeployOptions } from './deploy.ts';
+import type { SecretOptions } from './secret.ts';
+
+const sharedNotes: CommandNotes = {
+  exitStatus: [
+    ['0', 'the release serves; with --no-wait, the cluster has accepted it'],
+    ['1', 'refused, rolled back, or replaced by a later release'],
+    ['2', 'wrong options, or a mistake in stellwerk.yaml'],
+    ['3', 'no agent answered, or there is no leader'],
+    ['4', 'done in part: some instances have no host, or the update makes no progress'],
+  ],
+  environment: [['STELLWERK_SYNC_KEY', 'text of the private key that signs the release, if -i is not given']],
+};
+
+export function deployCommand(): Command {
+  const command = new Command('stellwerk deploy')
+    .description('Build the project in this folder, send it to the cluster, and wait until it serves')
+    .argument('[app]', 'name of the app (default: name in stellwerk.yaml, or that of the folder)')
+    .option('--plan', 'print all settings with their origin, and the placement; send nothing', false)
+    .addOption(
+      new Option('--release <rN>', 'deploy a release that the cluster has kept')
+        .argParser(releaseNumber)
+        .conflicts('image'),
+    )
+    .option('--image <image>', 'use this OCI archive, layout or registry image for the process web')
+    .option('-y, --yes', 'do not ask before a volume is left unused', false)
+    .action(async (app: string | undefined, options: DeployOptions) =>
+      (await import('./deploy.ts')).deploy(app, options),
+    );
+  return withNotes(withRelease(command), {
+    ...sharedNotes,
+    text: [
+      'The program comes from the first of: "image" in stellwerk.yaml, the command "run" of vagga.yaml, config/NAME.yaml of a lithos image, index.html of a static site.',
+      'A release that does not start or causes errors is rolled back. Once the cluster has accepted a release, interrupting this command does not stop the update.',
+    ],
+    examples: [
+      ['stellwerk deploy --plan', 'Show what would be deployed, and where.'],
+      ['stellwerk deploy shop --image shop.tar --to ssh://deploy@web1', 'Deploy the output of "docker save".'],
+    ],
+    files: [
+      ['stellwerk.yaml', 'settings of the app; optional'],
+      ['~/.cache/stellwerk/', 'unpacked images and digests of files; can be deleted'],
+    ],
+  });
+}
+
+export function secretCommand(): Command {
+  const command = new Command('stellwerk secret')
+    .description('Set secrets of an app from standard input, or list its secrets')
+    .argument('[app]', 'name of the app; optional in its project folder')
+    .argument('[name]', 'name of the environment variable, such as API_KEY')
+    .option('--remove', 'remove the secret', false)
+    .option('--from <file>', 'set all NAME=VALUE lines of this file; - waits for standard input')
+    .action(async (app: string | undefined, name: string | undefined, options: SecretOptions) =>
+      (await import('./secret.ts')).secret(app, name, options),
+    );
+  return withNotes(withRelease(command), {
+    ...sharedNotes,
+    text: [
+      'The value is encrypted on this machine. One final line break is removed. If the app runs, the change is deployed as a new release of the same images; if that fails, the old value stays.',
+      'Without a name, standard input has NAME=VALUE lines as in a .env file, and all values go into one release. Without input, the secrets are listed.',
+      'Exit code 4 also means that the change is stored, but a majority has not confirmed it or the result of its release is unknown.',
+    ],
+    examples: [
+      ['stellwerk secret shop API_KEY', 'Ask for the value without showing it.'],
+      ['openssl rand -hex 32 | stellwerk secret SECRET_KEY', 'Set a random value for the app in this folder.'],
+      ['stellwerk secret < .env', 'Set all values of the file in one release.'],
+    ],
+  });
+}
+
+function withRelease(command: Command): Command {
+  return withCluster(command)
+    .option(
+      '-i, --identity <file>',
+      'private ssh-ed25519 key (default: STELLWERK_SYNC_KEY, ~/.ssh/id_ed25519, the ssh-agent)',
+    )
+    .option('--no-wait', 'end as soon as the cluster has accepted the release')
+    .option('--json', 'print one JSON object per line', false);
+}
+
+function releaseNumber(text: string): number {
+  if (!/^r?[1-9]\d{0,8}$/.test(text)) throw new InvalidArgumentError('Expected a release such as r7.');
+  return Number(text.replace('r', ''));
+}

@@ -1,0 +1,196 @@
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { PlanAnswer, PlanRequest, SecretsView } from '../../../apps/model/api.ts';
+import type { Release } from '../../../apps/model/release.ts';
+import { buildProject, packRelease } from '../../../apps/project/build.ts';
+import { BuildCache } from '../../../apps/project/cache.ts';
+import { lastCommit } from '../../../apps/project/git.ts';
+import { type Project, projectAt, projectIn } from '../../../apps/project/locate.ts';
+import { Settings } from '../../../apps/project/settings.ts';
+import { nothingToDeploy } from '../../../apps/project/sources/sources.ts';
+import { judgeUnbuiltSite } from '../../../apps/project/unbuilt-site.ts';
+import { accepted, exits, UsageError } from '../../../client/connection.ts';
+import { parseReference } from '../../../oci/reference.ts';
+import { canAsk, confirm } from '../../ask.ts';
+import { appView, outdatedHostsOf, patiently } from '../requests.ts';
+import { buildText, historyText } from './changes.ts';
+import { decisionLines, settingsLines } from './plan-text.ts';
+import { send, signerOf } from './send.ts';
+import { inSession, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
+import { deployUnchanged } from './unchanged.ts';
+
+export interface DeployOptions extends ReleaseOptions {
+  readonly plan: boolean;
+  readonly yes: boolean;
+  readonly release?: number;
+  readonly image?: string;
+}
+
+export function deploy(named: string | undefined, options: DeployOptions): Promise<void> {
+  return inSession('deploy', options, async (connect) => {
+    const found = projectIn(process.cwd());
+    if (options.release !== undefined) {
+      const app = named ?? found?.name;
+      if (app === undefined) throw new UsageError('name the app, or run this command in its project folder');
+      return deployStored(await connect(app, found?.cluster ?? []), options.release, options);
+    }
+    const project = options.image === undefined ? found : withImage(found ?? projectAt(process.cwd()), options.image);
+    if (project === null) throw nothingToDeploy(process.cwd());
+    const session = await connect(named ?? project.name, project.cluster);
+    const { keys, originOf } = project.manifest;
+    const settings = new Settings();
+    settings.pick(
+      'name',
+      [
+        [named, 'command line'],
+        [keys.name, originOf('name')],
+        [project.name, 'name of the folder'],
+      ],
+      '',
+    );
+    settings.pick<unknown>(
+      'cluster',
+      [
+        [options.to, '--to'],
+        [keys.cluster, originOf('cluster')],
+      ],
+      session.cluster.targets(),
+    );
+    return deployProject(session, project, settings, options);
+  });
+}
+
+function withImage(project: Project, given: string): Project {
+  const image = existsSync(given) || /^\.|\.t(?:ar|gz)(?:\.\w+)?$/.test(given) ? resolve(given) : given;
+  const reference = parseReference(image);
+  if ('problem' in reference) throw new UsageError(`--image: ${reference.problem}`);
+  const { manifest } = project;
+  const [first, ...others] = manifest.processes;
+  if (first === undefined || (first.name !== 'web' && others.length > 0))
+    throw new UsageError('--image needs a process web, or a single process; set image in stellwerk.yaml instead');
+  const processes = [{ ...first, keys: { ...first.keys, image, command: null } }, ...others];
+  const originOf = (path: string): string => (path === first.pathOf('image') ? '--image' : manifest.originOf(path));
+  return { ...project, manifest: { ...manifest, processes, originOf } };
+}
+
+async function deployStored(session: Session, number: number, options: DeployOptions): Promise<number> {
+  const { app, report } = session;
+  const release = await storedRelease(session, number);
+  const plan = await planOf(session, { release, bytes: 0 });
+  if (options.plan) return printPlan(session, new Settings(), { ...plan, release: number });
+  await confirmUnused(plan, options);
+  report.print({ kind: 'release', app, release: number }, [`${app} r${number}   made by ${release.by}`]);
+  return start(session, release, number);
+}
+
+async function deployProject(
+  session: Session,
+  project: Project,
+  settings: Settings,
+  options: DeployOptions,
+): Promise<number> {
+  const isPlan = options.plan;
+  const { app, cluster, report } = session;
+  // A missing key or secret is reported before a long build.
+  const sign = isPlan ? null : signerOf(session);
+  // Makes the nodes start their placers during the build.
+  if (!isPlan) cluster.get('/v1/sync/ticket').catch(() => {});
+  const secrets = chooseSecrets(session, project, await secretsOf(session), settings);
+  if (secrets.refusal !== null && !isPlan) throw new Error(secrets.refusal);
+
+  const startMs = performance.now();
+  const cache = new BuildCache(process.env);
+  const tell = (text: string): void => report.progress('build', text);
+  const outdatedHosts = await outdatedHostsOf(cluster);
+  const warn = (text: string): void => report.warn(text);
+  const built = await buildProject({ project, cache, outdatedHosts, tell, warn }, settings);
+  const release: Release = {
+    ...built.content,
+    app,
+    by: cluster.user,
+    ...lastCommit(project.folder),
+    secrets: secrets.sealed,
+  };
+  const packed = packRelease(release);
+  const buildMs = performance.now() - startMs;
+
+  const view = await appView(cluster, app);
+  const serving = view?.releases.find(({ number }) => number === view.release);
+  // The old release only improves estimates and texts.
+  const old = serving && (await storedRelease(session, serving.number).catch(() => undefined));
+  const present = [old, ...Object.values({ ...old?.processes, ...old?.jobs })].map((each) => each?.image);
+  const bytes = built.images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
+  const site = judgeUnbuiltSite(project, release, old);
+  if (site.warning !== undefined) warn(site.warning);
+  const planned = await planOf(session, { release, bytes });
+  const plan = { ...planned, refusal: site.refusal ?? planned.refusal };
+  if (sign === null) return printPlan(session, settings, { ...plan, refusal: secrets.refusal ?? plan.refusal });
+  if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
+  if (view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running')
+    return deployUnchanged(session, sign, { release, packed, images: built.images }, view);
+
+  await confirmUnused(plan, options);
+  const header = `${app} r${plan.release}   ${historyText(project.folder, release.commit, serving)}`;
+  report.print({ kind: 'release', app, release: plan.release }, [header]);
+  report.step('build', buildText(cache, built, old?.image), buildMs);
+  await send(session, sign, packed, built.images);
+  const code = await start(session, release, packed.id);
+  cache.removeUnused();
+  return code;
+}
+
+function chooseSecrets(
+  { app, report }: Session,
+  { manifest }: Project,
+  { secrets, unverified = [] }: SecretsView,
+  settings: Settings,
+): { readonly sealed: Release['secrets']; readonly refusal: string | null } {
+  const set = Object.keys(secrets).sort();
+  const origin = manifest.originOf('secrets');
+  const names = settings.pick(
+    'secrets',
+    [
+      [manifest.keys.secrets, origin],
+      [set, 'stellwerk secret'],
+    ],
+    [],
+  );
+  const unused = set.filter((name) => !names.includes(name));
+  if (unused.length > 0)
+    report.warn(`Not listed in secrets (${origin}), and therefore left out: ${unused.join(', ')}.`);
+  const missing = names
+    .filter((name) => !set.includes(name))
+    .map((name) => `the secret ${name} (${origin}) is not set. Set it:  stellwerk secret ${app} ${name}`);
+  if (unverified.length > 0)
+    missing.unshift(`no cluster key verifies the secrets ${unverified.join(', ')}. See:  stellwerk status`);
+  return {
+    sealed: Object.fromEntries(
+      set.filter((name) => names.includes(name)).map((name) => [name, secrets[name]?.sealed ?? '']),
+    ),
+    refusal: missing.join('\n') || null,
+  };
+}
+
+async function planOf({ app, cluster, report }: Session, request: PlanRequest): Promise<PlanAnswer> {
+  const plan = accepted(
+    await patiently(() => cluster.post(`/v1/apps/${app}/plan`, request, { timeoutMs: 30_000 })),
+  ) as PlanAnswer;
+  for (const warning of plan.warnings) report.warn(warning);
+  return plan;
+}
+
+/** The plan has printed the warnings. Scripts cannot answer, so they continue. */
+async function confirmUnused({ unused = [], refusal }: PlanAnswer, { yes }: DeployOptions): Promise<void> {
+  if (unused.length > 0 && refusal === null && !yes && canAsk()) await confirm('Deploy anyway?');
+}
+
+function printPlan({ app, report }: Session, { all }: Settings, plan: PlanAnswer): number {
+  const lines = [
+    ...settingsLines(all),
+    ...(all.length > 0 ? [''] : []),
+    ...decisionLines(app, plan),
+    'Nothing was sent.',
+  ];
+  report.print({ kind: 'plan', app, settings: all, ...plan }, lines);
+  return plan.refusal === null ? exits.fine : exits.notFine;
+}

@@ -1,0 +1,127 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { AppAction, AppView, UpdateView } from '../../../apps/model/api.ts';
+import { formatDuration } from '../../../base/quantities.ts';
+import { exits } from '../../../client/connection.ts';
+import { AgentUnreachable } from '../../../verwalter/commands/client.ts';
+import { confirm } from '../../ask.ts';
+import type { Cluster } from '../connection.ts';
+import { KillWatch } from '../kill-watch.ts';
+import { type ActionResult, appView, patiently, Refusal, sendAction } from '../requests.ts';
+import type { Report } from './report.ts';
+import { UpdatePrinter } from './update-printer.ts';
+
+export interface RollOut {
+  readonly client: Pick<Cluster, 'get' | 'post' | 'user'>;
+  readonly app: string;
+  readonly action: Extract<AppAction, { readonly action: 'deploy' | 'rollback' }>;
+  readonly report: Report;
+  readonly wait: boolean;
+  /** The longest time that the release's own settings allow for a step. */
+  readonly stepMs?: number;
+}
+
+/** What the leader has answered. `id` is known if the action names a release by its id. */
+export interface Expected {
+  readonly revision: number;
+  readonly update: number;
+  readonly release: number;
+  readonly id: string | null;
+}
+
+const pollMs = 100;
+/** Without news for this long, the command checks that there is a leader. */
+const doubtMs = 5_000;
+/** More than the scheduler allows for `prepare`. */
+const stalledMs = 12 * 60_000;
+const mostAttempts = 5;
+
+/** Starts an update, prints its steps and its result, and returns the exit code. */
+export async function rollOut(wish: RollOut): Promise<number> {
+  const { app, report } = wish;
+  let { action } = wish;
+  for (let attempts = 0; attempts < mostAttempts; attempts++) {
+    const { revision, release, update, note, unused = [] } = await sendConfirmed({ ...wish, action });
+    for (const text of unused) report.warn(text);
+    if (release === undefined || update === undefined) throw new Error(note ?? 'the scheduler has started no update');
+    report.print({ kind: 'accepted', app, release, note: note ?? null }, note === undefined ? [] : [note]);
+    if (!wish.wait) {
+      report.print({ kind: 'result', app, release, outcome: 'running' }, [
+        `r${release} is being deployed. Follow it:  stellwerk status ${app} --watch`,
+      ]);
+      return exits.fine;
+    }
+    const id = action.action === 'deploy' && typeof action.release === 'string' ? action.release : null;
+    const code = await follow(wish, { revision, release, update, id }).catch((error: Error) => {
+      if (!(error instanceof AgentUnreachable)) throw error;
+      throw new AgentUnreachable(
+        `${error.message}\nThe result of r${release} is unknown. See:  stellwerk status ${app}`,
+      );
+    });
+    if (code !== null) return code;
+    report.warn(`The leader has changed and does not know of r${release}. The request is repeated.`);
+    // A second rollback without a target could go back two releases.
+    if (action.action === 'rollback') action = { ...action, to: release, careful: false };
+  }
+  throw new AgentUnreachable(`the cluster has lost the request ${mostAttempts} times; see: stellwerk status`);
+}
+
+/** Asks if the scheduler refuses a careful rollback, and then repeats it. */
+async function sendConfirmed({ client, app, action, report }: RollOut): Promise<ActionResult> {
+  try {
+    return await sendAction(client, app, action);
+  } catch (error) {
+    if (!(error instanceof Refusal) || error.unused === undefined || action.action !== 'rollback') throw error;
+    for (const text of error.unused) report.warn(text);
+    await confirm('Roll back anyway?');
+    return sendAction(client, app, { ...action, careful: false });
+  }
+}
+
+/** Null: the leader does not know the update. */
+async function follow({ client, app, report, stepMs = 0 }: RollOut, expected: Expected): Promise<number | null> {
+  const printer = new UpdatePrinter(client, app, report);
+  const kills = new KillWatch();
+  let last = { state: '', changedMs: performance.now(), checkedMs: performance.now(), isConfirmed: false };
+  for (; ; await sleep(pollMs)) {
+    const view = await appView(client, app);
+    kills.see(view);
+    const update = view && updateIn(view, expected);
+    const [state, nowMs] = [JSON.stringify(update), performance.now()];
+    if (state !== last.state) last = { state, changedMs: nowMs, checkedMs: nowMs, isConfirmed: false };
+    if (view !== null && update !== null) {
+      await printer.steps(view, update);
+      if (update.outcome !== 'running') {
+        for (const text of await kills.warnings(client)) report.warn(text);
+        return printer.result(view, update);
+      }
+    } else if (last.isConfirmed) return null;
+    if (nowMs - last.changedMs > stalledMs + stepMs) {
+      report.print({ kind: 'result', app, release: expected.release, outcome: 'running' }, [
+        `r${expected.release} has made no progress for ${formatDuration(nowMs - last.changedMs)}. See:  stellwerk status ${app}`,
+      ]);
+      return exits.partly;
+    }
+    if (nowMs - last.checkedMs > doubtMs) {
+      // After this answer, the node has the schedule of the current leader.
+      await patiently(() => client.get('/v1/ready'));
+      last = { ...last, checkedMs: performance.now(), isConfirmed: true };
+    }
+  }
+}
+
+/** Null: the view does not include the update. A new leader may have given its numbers to another one. */
+export function updateIn(
+  view: Pick<AppView, 'revision' | 'updates' | 'releases'>,
+  expected: Expected,
+): UpdateView | null {
+  const release = view.releases.find(({ number }) => number === expected.release);
+  if (view.revision < expected.revision || (release && release.id !== (expected.id ?? release.id))) return null;
+  const found = view.updates.find(({ id, release }) => id === expected.update && release === expected.release);
+  const [newest] = view.updates;
+  if (found !== undefined || newest === undefined || view.updates.some(({ id }) => id <= expected.update))
+    return found ?? null;
+  // Later updates have pushed it out of the list. Repeating it would undo them.
+  const by = view.releases.find(({ number }) => number === newest.release)?.by ?? 'unknown';
+  const successor = { release: newest.release, by };
+  return { id: expected.update, release: expected.release, outcome: 'superseded', steps: [], failure: null, successor };
+}

@@ -1,0 +1,46 @@
+import { stringify } from 'yaml';
+import type { PlanAnswer } from '../../../apps/model/api.ts';
+import type { Setting } from '../../../apps/project/settings.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import { unplacedLines } from '../status-text.ts';
+
+/** What an empty value means. */
+const automatic: Readonly<Record<string, string>> = {
+  files: 'those that git tracks, or all but dot files; none in a ready image',
+  port: 'detected when the program listens',
+  check: 'tcp if the program listens',
+  instances: '2 with http on several hosts, otherwise 1',
+};
+const commentColumn = 44;
+
+/** A complete stellwerk.yaml with the origin of each value as a comment. */
+export function settingsLines(settings: readonly Setting[]): readonly string[] {
+  const lines = (level: readonly Setting[], depth: number): readonly string[] =>
+    [...groupBy(level, ({ path }) => path[depth] ?? '')].flatMap(([key, below]) => {
+      const start = `${'  '.repeat(depth)}${inline(key)}:`;
+      const own = below.find(({ path }) => path.length === depth + 1);
+      if (own === undefined) return [start, ...lines(below, depth + 1)];
+      const meaning = own.value === null && key in automatic ? `: ${automatic[key]}` : '';
+      return [`${`${start} ${inline(own.value)}`.padEnd(commentColumn)} # ${own.origin}${meaning}`];
+    });
+  return lines(settings, 0);
+}
+
+function inline(value: unknown): string {
+  const text = stringify(value, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trimEnd();
+  return text.includes('\n') || /^[|>]/.test(text) ? JSON.stringify(value) : text;
+}
+
+export function decisionLines(app: string, { release, urls, processes, refusal }: PlanAnswer): readonly string[] {
+  if (refusal !== null) return [`${app} would be refused: ${refusal}`];
+  const width = Math.max(...processes.map(({ name }) => name.length));
+  const placements = processes.flatMap((process) => {
+    const hosts = Object.entries(process.hosts).sort();
+    const placed = hosts.reduce((sum, [, count]) => sum + count, 0);
+    return [
+      `  ${process.name.padEnd(width)}   ${placed} of ${process.wanted}   ${hosts.map((each) => each.join(' ')).join(', ')}`,
+      ...unplacedLines(app, process, placed, null),
+    ];
+  });
+  return [`${app} would get r${release}${urls.length > 0 ? ` at ${urls.join(', ')}` : ''}`, ...placements];
+}

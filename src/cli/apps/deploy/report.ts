@@ -1,0 +1,70 @@
+import { stripVTControlCharacters } from 'node:util';
+import type { LogLine } from '../../../agent/logs/api.ts';
+import { plain } from '../../cluster/status-text.ts';
+
+const textWidth = 68;
+/** How often a step that is under way is shown without a terminal. */
+const reminderMs = 10_000;
+
+export function seconds(ms: number): string {
+  return `${(ms / 1000).toFixed(1)} s`;
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** The output of a deployment: one line per step, or one JSON object per event. */
+export class Report {
+  readonly #isJson: boolean;
+  readonly #redraws: boolean;
+  readonly #warnings = new Set<string>();
+  #printedMs = performance.now();
+
+  constructor(isJson: boolean) {
+    this.#isJson = isJson;
+    this.#redraws = !isJson && process.stdout.isTTY;
+  }
+
+  print(event: { readonly kind: string; readonly [field: string]: unknown }, lines: readonly string[]): void {
+    this.clear();
+    this.#printedMs = performance.now();
+    const all = this.#isJson ? [JSON.stringify(event)] : lines.flatMap((line) => line.split('\n')).map(plain);
+    process.stdout.write(all.map((line) => `${line}\n`).join(''));
+  }
+
+  step(step: string, text: string, ms: number): void {
+    const [first = '', ...more] = text.split('\n');
+    this.print({ kind: 'step', step, text, ms: Math.round(ms) }, [
+      `${stepLine(step, first.padEnd(textWidth))} ${seconds(ms).padStart(7)}`,
+      ...more.map((line) => stepLine('', line)),
+    ]);
+  }
+
+  progress(step: string, text: string): void {
+    const line = plain(stepLine(step, `${text} ...`));
+    if (this.#redraws) process.stdout.write(`\r\x1b[K${line.slice(0, (process.stdout.columns || 80) - 1)}`);
+    else if (performance.now() - this.#printedMs >= reminderMs) this.print({ kind: 'progress', step, text }, [line]);
+  }
+
+  log(lines: readonly LogLine[]): void {
+    for (const line of lines) this.print({ kind: 'log', ...line }, [`    ${stripVTControlCharacters(line.text)}`]);
+  }
+
+  /** Each text is printed once. */
+  warn(text: string): void {
+    if (this.#warnings.has(text)) return;
+    this.#warnings.add(text);
+    this.print({ kind: 'warning', text }, []);
+    if (!this.#isJson) process.stderr.write(`warning: ${plain(text)}\n`);
+  }
+
+  /** Removes the line that is being redrawn. */
+  clear(): void {
+    if (this.#redraws) process.stdout.write('\r\x1b[K');
+  }
+}
+
+function stepLine(step: string, text: string): string {
+  return `  ${step.padEnd(8)}${text}`;
+}

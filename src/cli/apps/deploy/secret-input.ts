@@ -1,0 +1,104 @@
+import { isUtf8 } from 'node:buffer';
+import { once } from 'node:events';
+import { createReadStream, fstatSync, readdirSync, readlinkSync } from 'node:fs';
+import type { Readable } from 'node:stream';
+import { secretNamePattern } from '../../../apps/model/names.ts';
+import { decodeText } from '../../../base/text-file.ts';
+import { UsageError } from '../../../client/connection.ts';
+import { askPassphrase } from '../../host/backup/passphrase.ts';
+import { parseDotenv } from './dotenv.ts';
+
+/** Every node holds the sealed values of all apps in its schedule. */
+const mostValueBytes = 16 * 1024;
+const tooLong = `a secret has at most ${mostValueBytes / 1024} KiB`;
+/** Leaves room for comments. */
+const mostFileBytes = 256 * 1024;
+/** ssh and build servers keep standard input open although nothing will come. */
+const silenceMs = 2_000;
+
+/** One value, from the terminal or from standard input. */
+export async function readValue(name: string): Promise<string> {
+  if (process.stdin.isTTY) return askPassphrase(`${name}: `, false);
+  const bytes = await readAll(process.stdin, mostValueBytes, tooLong);
+  if (!isUtf8(bytes) || bytes.includes(0))
+    throw new UsageError('the value is not UTF-8 text; encode it, for example with base64');
+  const value = bytes.toString().replace(/^\ufeff|\r?\n$/g, '');
+  if (value === '') throw new UsageError('standard input is empty; to remove a secret, use --remove');
+  return value;
+}
+
+/**
+ * The NAME=VALUE lines of a file, or else of standard input. Null: there is no input. `hint` is added to the message if
+ * standard input has something else.
+ */
+export async function readAssignments(
+  file: string | undefined,
+  hint: string,
+): Promise<ReadonlyMap<string, string> | null> {
+  if (file === undefined && !(await hasInput())) return null;
+  const isStdin = file === undefined || file === '-';
+  const source = isStdin ? 'standard input' : file;
+  const tooMuch = `${source} has more than ${mostFileBytes / 1024} KiB`;
+  const bytes = await readAll(isStdin ? process.stdin : createReadStream(file), mostFileBytes, tooMuch);
+  if (file === undefined && bytes.length === 0) return null;
+  const values = assignmentsIn(bytes);
+  if (typeof values !== 'string') return values;
+  throw new UsageError(`nothing was set: ${source}${values}${file === undefined ? `. ${hint}` : ''}`);
+}
+
+/** Returns the values, or the words about a mistake that follow the name of the source. */
+export function assignmentsIn(bytes: Buffer): ReadonlyMap<string, string> | string {
+  const text = decodeText(bytes);
+  if (text.includes('\0') || (text.includes('\ufffd') && !isUtf8(bytes))) return ' is not UTF-8 text';
+  // A value in base64 ends with = and would otherwise be published as a name.
+  if (/^\w+=+\s*$/.test(text)) return ' has a single value instead of NAME=VALUE lines';
+  const parsed = parseDotenv(text);
+  if ('problem' in parsed) return `, line ${parsed.line}: ${parsed.problem}`;
+  if (parsed.values.size === 0) return ' has no NAME=VALUE line';
+  for (const [name, value] of parsed.values) {
+    if (!secretNamePattern.test(name)) return ' has a name with more than 90 characters';
+    if (Buffer.byteLength(value) > mostValueBytes) return `, ${name}: ${tooLong}`;
+  }
+  return parsed.values;
+}
+
+async function readAll(stream: Readable, mostBytes: number, tooMuch: string): Promise<Buffer> {
+  let bytes = Buffer.alloc(0);
+  for await (const chunk of stream) {
+    bytes = Buffer.concat([bytes, chunk as Buffer]);
+    if (bytes.length > mostBytes) throw new UsageError(tooMuch);
+  }
+  return bytes;
+}
+
+/** Whether standard input can be read to its end without waiting for ever. */
+async function hasInput(): Promise<boolean> {
+  const stats = fstatSync(0);
+  if (!stats.isFIFO() && !stats.isSocket()) return stats.isFile();
+  if (isOutputOfProcess(`pipe:[${stats.ino}]`)) return true;
+  const silence = new AbortController();
+  const timer = setTimeout(() => silence.abort(), silenceMs);
+  try {
+    await once(process.stdin, 'readable', { signal: silence.signal });
+    return true;
+  } catch (error) {
+    if (!silence.signal.aborted) throw error;
+    process.stdin.destroy();
+    process.stderr.write('Standard input is open but silent, so nothing is set. To wait for it, add: --from -\n');
+    return false;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** The earlier command of a pipeline may take any time, for example to ask for a passphrase. */
+function isOutputOfProcess(pipe: string): boolean {
+  return readdirSync('/proc').some((pid) => {
+    try {
+      return /^\d+$/.test(pid) && readlinkSync(`/proc/${pid}/fd/1`) === pipe;
+    } catch {
+      // The process has ended, or belongs to another user.
+      return false;
+    }
+  });
+}

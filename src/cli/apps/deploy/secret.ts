@@ -1,0 +1,150 @@
+import type { SecretsView } from '../../../apps/model/api.ts';
+import { appNamePattern } from '../../../apps/model/names.ts';
+import type { Release } from '../../../apps/model/release.ts';
+import { packRelease } from '../../../apps/project/build.ts';
+import { projectIn } from '../../../apps/project/locate.ts';
+import { variablePattern } from '../../../apps/project/manifest/values.ts';
+import { accepted, exits, PartlyDone, UsageError } from '../../../client/connection.ts';
+import { suggestion } from '../../../config/suggest.ts';
+import { sealSecret } from '../../../lithos/secrets/secret.ts';
+import { AgentUnreachable } from '../../../verwalter/commands/client.ts';
+import { timeText } from '../../cluster/status-text.ts';
+import { appView, patiently } from '../requests.ts';
+import { readAssignments, readValue } from './secret-input.ts';
+import { send, signerOf } from './send.ts';
+import { inSession, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
+
+export interface SecretOptions extends ReleaseOptions {
+  readonly remove: boolean;
+  readonly from?: string;
+}
+
+/** Sealed values by name; null removes a secret. */
+type Changes = ReadonlyMap<string, string | null>;
+
+const mostNamed = 3;
+
+export function secret(first: string | undefined, second: string | undefined, options: SecretOptions): Promise<void> {
+  return inSession('secret', options, async (connect) => {
+    const project = projectIn(process.cwd());
+    const namesApp =
+      second !== undefined || (appNamePattern.test(first ?? '') && !(options.remove && project !== null));
+    const [app, name] = namesApp ? [first, second] : [project?.name, first];
+    // The word is not repeated, because it may be NAME=VALUE or the value.
+    if ((name !== undefined && !variablePattern.test(name)) || (namesApp && !appNamePattern.test(app ?? '')))
+      throw new UsageError('expected [APP] NAME, such as "shop API_KEY"; the value is read from standard input');
+    if (app === undefined) throw new UsageError('name the app, or run this command in its project folder');
+    if (options.remove && name === undefined) throw new UsageError('--remove needs the name of a secret');
+    if (options.from !== undefined && name !== undefined) throw new UsageError('--from takes the names from its file');
+    // A single word in lower case may be meant as the name of a secret.
+    const hint = namesApp
+      ? `"${app}" was taken as an app. For one secret, run: stellwerk secret ${project?.name ?? 'APP'} ${app}`
+      : 'For one secret, run: stellwerk secret NAME';
+    const several = name === undefined ? await readAssignments(options.from, hint) : null;
+    const session = await connect(app, project?.cluster ?? []);
+    const known = await secretsOf(session);
+    const names = Object.keys(known.secrets);
+
+    let changes: Changes;
+    if (name === undefined) {
+      if (several === null) return list(session, known);
+      const isUnknown = names.length === 0 && (await appView(session.cluster, app)) === null;
+      if (isUnknown && project !== null && project.name !== app && options.from === undefined)
+        throw new UsageError(
+          `nothing was set: there is no app ${app}. ${hint}\nFor NAME=VALUE lines of a new app, add: --from -`,
+        );
+      changes = new Map([...several].map(([each, value]) => [each, seal(session, known, value)]));
+    } else if (options.remove) {
+      if (!names.includes(name)) throw new Error(`${app} has no secret ${name}${suggestion(name, names)}`);
+      changes = new Map([[name, null]]);
+    } else changes = new Map([[name, seal(session, known, await readValue(name))]]);
+
+    const listed = project?.name === app ? project.manifest.keys.secrets : null;
+    const amiss = [...changes.keys()].filter((each) => listed?.includes(each) === options.remove).join(', ');
+    if (amiss !== '')
+      session.report.warn(
+        `${options.remove ? `Remove ${amiss} from` : `Add ${amiss} to`} secrets in stellwerk.yaml before the next deployment.`,
+      );
+    return change(session, changes, known);
+  });
+}
+
+function list({ app, report }: Session, { secrets }: SecretsView): number {
+  const all = Object.entries(secrets).sort(([a], [b]) => a.localeCompare(b));
+  const width = Math.max(...all.map(([name]) => name.length));
+  const lines = all.map(([name, { at, by }]) => `${name.padEnd(width)}   ${timeText(at)}   ${by}`);
+  report.print(
+    { kind: 'secrets', app, secrets: all.map(([name, { at, by }]) => ({ name, at, by })) },
+    lines.length > 0 ? lines : [`${app} has no secrets. Set one:  stellwerk secret ${app} NAME`],
+  );
+  return exits.fine;
+}
+
+function seal({ app, cluster }: Session, { publicKey }: SecretsView, value: string): string {
+  if (publicKey === null) throw new Error(`${cluster.targets()[0]} is not set up for apps; run there: stellwerk setup`);
+  const sealed = sealSecret(publicKey, app, value);
+  if ('problem' in sealed) throw new Error(sealed.problem);
+  return sealed.wire;
+}
+
+async function store({ app, cluster }: Session, changes: Changes, { takesSeveral }: SecretsView): Promise<void> {
+  const bodies =
+    takesSeveral === true && changes.size > 1
+      ? [{ secrets: Object.fromEntries(changes) }]
+      : [...changes].map(([name, sealed]) => ({ name, sealed }));
+  for (const body of bodies)
+    accepted(await patiently(() => cluster.post(`/v1/apps/${app}/secrets`, body, { timeoutMs: 30_000 })));
+}
+
+/** Puts back the values of `known`, except those that somebody else has changed meanwhile. */
+async function restore(session: Session, changes: Changes, known: SecretsView): Promise<void> {
+  const now = await secretsOf(session);
+  const sealedIn = ({ secrets }: SecretsView, name: string): string | null => secrets[name]?.sealed ?? null;
+  const own = [...changes].filter(([name, sealed]) => sealedIn(now, name) === sealed);
+  await store(session, new Map(own.map(([name]) => [name, sealedIn(known, name)])), now);
+}
+
+async function change(session: Session, changes: Changes, known: SecretsView): Promise<number> {
+  const { app, cluster, report } = session;
+  const names = [...changes.keys()];
+  const isRemoval = [...changes.values()].includes(null);
+  const view = await appView(cluster, app);
+  // A release that is based on the serving one would cancel that update.
+  if (view?.updates[0]?.outcome === 'running')
+    throw new Error(`r${view.updates[0].release} of ${app} is being deployed; try again when that has ended`);
+  const old = view?.release && !view.removing ? await storedRelease(session, view.release) : null;
+  if (view === null || old === null || (isRemoval && !names.some((name) => Object.hasOwn(old.secrets, name)))) {
+    await store(session, changes, known);
+    const [verb, pronoun] = names.length > 1 ? ['are', 'them'] : ['is', 'it'];
+    const text = isRemoval
+      ? `${names[0]} of ${app} is removed.`
+      : `${names.join(', ')} ${verb} set. The first release of ${app} gets ${pronoun}.`;
+    report.print({ kind: 'result', app, release: null, outcome: 'stored' }, [text]);
+    return exits.fine;
+  }
+  const sign = signerOf(session);
+  // The note is part of the schedule, so a long list of names is left out.
+  const subject =
+    names.length > mostNamed ? `${names.length} secrets` : `secret${names.length > 1 ? 's' : ''} ${names.join(', ')}`;
+  const note = `${subject}${isRemoval ? ' removed' : ''}`;
+  const secrets = [...new Map([...Object.entries(old.secrets), ...changes])].flatMap(([name, sealed]) =>
+    sealed === null ? [] : [[name, sealed] as const],
+  );
+  const release: Release = { ...old, by: cluster.user, note, secrets: Object.fromEntries(secrets) };
+  const packed = packRelease(release);
+  const number = Math.max(...view.releases.map((each) => each.number)) + 1;
+  report.print({ kind: 'release', app, release: number }, [`${app} r${number}   r${view.release} with ${note}`]);
+  await send(session, sign, packed, []);
+  // Stored first, so that the next deployment has the values even if this command is interrupted.
+  await store(session, changes, known);
+  const leftStored = ({ message }: Error): never => {
+    throw new PartlyDone(`${message}\nThe change of the ${subject} is stored, so the next deployment has it.`);
+  };
+  const code = await start(session, release, packed.id).catch(async (error: Error) => {
+    if (error instanceof AgentUnreachable) leftStored(error);
+    await restore(session, changes, known).catch(() => leftStored(error));
+    throw error;
+  });
+  if (code === exits.notFine) await restore(session, changes, known).catch(leftStored);
+  return code;
+}

@@ -1,0 +1,79 @@
+import { imagePath, releasePath } from '../../../apps/model/missing-images.ts';
+import type { PackedImage } from '../../../apps/project/image/pack.ts';
+import { hostIdentity } from '../../../apps/setup/keys.ts';
+import { formatBytes, formatDuration } from '../../../base/quantities.ts';
+import { localAgent } from '../../../client/connection.ts';
+import { stateText } from '../../../sync/api.ts';
+import { openGate, resolveTargets, streamGate } from '../../../sync/push/gate.ts';
+import { findSigner, type Signer } from '../../../sync/push/signer.ts';
+import { type UploadEvent, type UploadOptions, upload } from '../../../sync/push/upload.ts';
+import type { Session } from './session.ts';
+
+/** The limit is on the time without progress, because a large image on a slow link may take any time. */
+const stalledMs = 180_000;
+
+export function signerOf({ cluster, options }: Session): Signer {
+  const ofHost = cluster.targets()[0] === localAgent ? hostIdentity(process.env) : undefined;
+  return findSigner(options.identity ?? ofHost, process.env);
+}
+
+/** Uploads a release and its images, until the cluster no longer needs this command to distribute them. */
+export async function send(
+  session: Session,
+  sign: Signer,
+  release: PackedImage,
+  images: readonly PackedImage[],
+): Promise<void> {
+  const { app, cluster, report } = session;
+  const startMs = performance.now();
+  const scans = new Map(images.map(({ id, scan }) => [imagePath(app, id), scan]));
+  scans.set(releasePath(app, release.id), release.scan);
+  const total = [...scans.values()].reduce((sum, { bytes }) => sum + bytes, 0);
+  const targets = await resolveTargets(cluster.targets());
+  const link = await cluster.link();
+  const stop = new AbortController();
+  const timer = setTimeout(() => stop.abort(), stalledMs);
+  let sent = 0;
+  const uploadOne = async ([path, scan]: readonly [string, PackedImage['scan']]): Promise<void> => {
+    const enough = new AbortController();
+    let { tunnel } = link;
+    let last = { sentBytes: 0, states: '' };
+    const onEvent = (event: UploadEvent): void => {
+      if (event.kind === 'lost') tunnel = null;
+      if (event.kind !== 'progress') return;
+      const { sentBytes, nodes, outcome } = event;
+      const states = nodes.map(({ state, percent }) => `${state} ${percent}`).join();
+      if (sentBytes !== last.sentBytes || states !== last.states) timer.refresh();
+      sent += sentBytes - last.sentBytes;
+      last = { sentBytes, states };
+      report.progress(
+        'send',
+        [`${formatBytes(sent)} of ${formatBytes(total)}`, ...outcome.others.slice(0, 2)].join('; '),
+      );
+      const unable = nodes.filter(({ state }) => state === 'waits: disk' || state === 'refused');
+      for (const node of unable) report.warn(`${node.host} does not take the release (${stateText(node)}).`);
+      // The scheduler leaves out hosts that lack the image.
+      if (outcome.ready > 0 && outcome.ready + unable.length === outcome.total) enough.abort();
+    };
+    const open: UploadOptions['openGate'] = (target, sender) =>
+      tunnel !== null && target === link.target ? streamGate(tunnel.open('upload'), sender) : openGate(target, sender);
+    const signal = AbortSignal.any([stop.signal, enough.signal]);
+    try {
+      await upload({ path, scan, mode: 'append', targets, sign, wait: 'safe', signal, onEvent, openGate: open });
+    } catch (error) {
+      if (enough.signal.aborted) return;
+      throw stop.signal.aborted
+        ? new Error(`no progress for ${formatDuration(stalledMs)}: ${(error as Error).message}`)
+        : error;
+    }
+  };
+  try {
+    await Promise.all([...scans].map(uploadOne));
+  } finally {
+    clearTimeout(timer);
+    stop.abort();
+  }
+  const text =
+    sent < total ? `${formatBytes(total)}, of which ${formatBytes(sent)} were new to the cluster` : formatBytes(sent);
+  report.step('send', text, performance.now() - startMs);
+}

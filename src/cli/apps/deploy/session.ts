@@ -1,0 +1,78 @@
+// What `deploy` and `secret` have in common.
+import type { SecretsView } from '../../../apps/model/api.ts';
+import type { Release } from '../../../apps/model/release.ts';
+import { ManifestError } from '../../../apps/project/failure.ts';
+import { appNameProblem } from '../../../apps/project/manifest/values.ts';
+import { accepted, attempt, UsageError } from '../../../client/connection.ts';
+import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
+import { AgentUnreachable } from '../../../verwalter/commands/client.ts';
+import { type Cluster, type ClusterOptions, connectCluster } from '../connection.ts';
+import { patiently } from '../requests.ts';
+import { rollOut } from './follow.ts';
+import { Report } from './report.ts';
+
+export interface ReleaseOptions extends ClusterOptions {
+  readonly wait: boolean;
+  readonly json: boolean;
+}
+
+export interface Session {
+  readonly app: string;
+  readonly cluster: Cluster;
+  readonly report: Report;
+  readonly options: ReleaseOptions;
+}
+
+type Connect = (app: string, listed: readonly string[]) => Promise<Session>;
+
+/** Runs a command, closes its connection, and sets the exit code. */
+export function inSession(
+  name: string,
+  options: ReleaseOptions,
+  run: (connect: Connect) => Promise<number>,
+): Promise<void> {
+  const report = new Report(options.json);
+  let cluster: Cluster | undefined;
+  const connect: Connect = async (app, listed) => {
+    const problem = appNameProblem(app);
+    if (problem !== null) throw new UsageError(`name of the app: ${problem}`);
+    cluster = await connectCluster(options, listed);
+    return { app, cluster, report, options };
+  };
+  return attempt(name, async () => {
+    try {
+      return await run(connect);
+    } catch (error) {
+      const { message } = error as Error;
+      const code = error instanceof PushFailure ? error.exitCode : null;
+      report.print({ kind: 'error', message }, []);
+      if (error instanceof ManifestError || code === pushExits.usage) throw new UsageError(message);
+      throw code === pushExits.unreachable ? new AgentUnreachable(message) : error;
+    } finally {
+      cluster?.close();
+    }
+  });
+}
+
+export async function secretsOf({ cluster, app }: Session): Promise<SecretsView> {
+  const reply = await patiently(() => cluster.get(`/v1/apps/${app}/secrets`));
+  if (reply.status === 404) throw new Error(`the agent at ${cluster.targets()[0]} does not support apps; upgrade it`);
+  return accepted(reply) as SecretsView;
+}
+
+export async function storedRelease({ cluster, app }: Session, number: number): Promise<Release> {
+  return accepted(await patiently(() => cluster.get(`/v1/apps/${app}/releases/${number}`))) as Release;
+}
+
+/** Deploys a release that the cluster has, by its id or number. Returns the exit code. */
+export function start(
+  { app, cluster, report, options }: Session,
+  { processes }: Release,
+  release: string | number,
+): Promise<number> {
+  const limits = Object.values(processes).map(
+    ({ update, stopWithinMs = 0 }) => update.readyWithinMs + update.watchMs + update.drainMs + stopWithinMs,
+  );
+  const action = { action: 'deploy', release } as const;
+  return rollOut({ client: cluster, app, action, report, wait: options.wait, stepMs: Math.max(0, ...limits) });
+}

@@ -1,0 +1,83 @@
+// `deploy` of the release that already serves.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { AppView } from '../../../apps/model/api.ts';
+import { imagePath, missingImages, type PlacedImages, releasePath } from '../../../apps/model/missing-images.ts';
+import type { Release } from '../../../apps/model/release.ts';
+import type { PackedImage } from '../../../apps/project/image/pack.ts';
+import { accepted, exits } from '../../../client/connection.ts';
+import type { Signer } from '../../../sync/push/signer.ts';
+import { appView, patiently } from '../requests.ts';
+import { send } from './send.ts';
+import type { Session } from './session.ts';
+
+export interface Built {
+  readonly release: Release;
+  readonly packed: PackedImage;
+  readonly images: readonly PackedImage[];
+}
+
+const pollMs = 250;
+/** For the distribution of the images, in addition to the time that the release allows for a start. */
+const arrivalMs = 30_000;
+
+/** Uploads what the cluster has lost, and waits for the app in that case. Returns the exit code. */
+export async function deployUnchanged(session: Session, sign: Signer, built: Built, view: AppView): Promise<number> {
+  const { app, report, options } = session;
+  const { release, packed, images } = built;
+  const paths = [releasePath(app, packed.id), ...images.map(({ id }) => imagePath(app, id))];
+  const uploaded = missingImages(paths, await placedImages(session));
+  if (uploaded.length === 0) return result(session, view, uploaded);
+
+  report.print({ kind: 'release', app, release: view.release }, [
+    `${app} r${view.release}   unchanged, but no host has ${uploaded.join(', ')}`,
+  ]);
+  await send(session, sign, packed, images);
+  if (options.wait) return result(session, (await started(session, release)) ?? view, uploaded);
+  report.print({ kind: 'result', app, release: view.release, outcome: 'unchanged', urls: view.urls, uploaded }, [
+    `r${view.release} is starting. Follow it:  stellwerk status ${app} --watch`,
+  ]);
+  return exits.fine;
+}
+
+async function placedImages({ cluster }: Session): Promise<PlacedImages> {
+  return accepted(await patiently(() => cluster.get('/v1/sync/ready'))) as PlacedImages;
+}
+
+/** The scheduler starts the instances without an update, so there are no steps to follow. Returns the last view. */
+async function started(session: Session, release: Release): Promise<AppView | null> {
+  const { app, cluster, report } = session;
+  const limitMs =
+    arrivalMs + Math.max(0, ...Object.values(release.processes).map(({ update }) => update.readyWithinMs));
+  const files = Object.keys(release.static).length > 0 ? imagePath(app, release.image) : null;
+  for (const endMs = performance.now() + limitMs; ; await sleep(pollMs)) {
+    const view = await appView(cluster, app);
+    if (view === null || performance.now() > endMs) return view;
+    const hosts = files === null ? [] : Object.entries(await placedImages(session));
+    const awaited = [
+      // Only the operator can end the wait for a volume.
+      ...lacking(view).flatMap(({ name, lacksVolume }) => (lacksVolume ? [] : [name])),
+      ...hosts.flatMap(([host, own]) => (own.some((path) => path === files) ? [] : [`the files on ${host}`])),
+    ];
+    if (awaited.length === 0) return view;
+    report.progress('start', `waiting for ${awaited.join(', ')}`);
+  }
+}
+
+function lacking({ processes }: AppView): AppView['processes'] {
+  return processes.filter(({ ready, wanted }) => ready < wanted);
+}
+
+function result({ app, report }: Session, view: AppView, uploaded: readonly string[]): number {
+  const { release, urls } = view;
+  const headline =
+    uploaded.length === 0 ? `Nothing has changed since ${app} r${release}` : `${app} r${release} has its images again`;
+  const lines = lacking(view).map(
+    ({ name, ready, wanted }) => `${name}: only ${ready} of ${wanted} ready. See:  stellwerk status ${app}`,
+  );
+  if (lines.length > 0) for (const warning of view.warnings) report.warn(warning);
+  report.print({ kind: 'result', app, release, outcome: 'unchanged', urls, uploaded }, [
+    `${headline}${urls.length > 0 ? `: ${urls.join(', ')}` : '.'}`,
+    ...lines,
+  ]);
+  return lines.length === 0 ? exits.fine : exits.partly;
+}

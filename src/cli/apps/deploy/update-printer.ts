@@ -1,0 +1,116 @@
+import { type LogAnswer, type LogLine, mostLines } from '../../../agent/logs/api.ts';
+import type { AppView, UpdateStep, UpdateView } from '../../../apps/model/api.ts';
+import { parseInstance } from '../../../apps/model/names.ts';
+import { accepted, exits } from '../../../client/connection.ts';
+import type { AgentClient } from '../../../verwalter/commands/client.ts';
+import { unplacedLines } from '../status-text.ts';
+import { type Report, seconds } from './report.ts';
+
+interface Container {
+  readonly container: string;
+  readonly host?: string;
+}
+
+/** Enough for a stack trace. */
+const lastLines = 30;
+const logEveryMs = 1_000;
+
+/** Prints what is new in the successive views of one update. */
+export class UpdatePrinter {
+  readonly #client: Pick<AgentClient, 'get'>;
+  readonly #app: string;
+  readonly #report: Report;
+  #printedSteps = 0;
+  #prepare: Container | undefined;
+  #prepareLog = { lines: 0, readMs: 0 };
+
+  constructor(client: Pick<AgentClient, 'get'>, app: string, report: Report) {
+    this.#client = client;
+    this.#app = app;
+    this.#report = report;
+  }
+
+  async steps(view: AppView, { steps, release }: UpdateView): Promise<void> {
+    this.#prepare =
+      view.runs.findLast((run) => run.release === release && processOf(run) === 'prepare') ?? this.#prepare;
+    for (const step of steps.slice(this.#printedSteps)) {
+      if (step.name === 'prepare') await this.#printPrepare(step);
+      if (step.to === undefined) return this.#report.progress(step.name, step.text);
+      this.#report.step(step.name, step.text, step.to - step.from);
+      this.#printedSteps += 1;
+    }
+  }
+
+  async #printPrepare({ to }: UpdateStep): Promise<void> {
+    if (this.#prepare === undefined || (to === undefined && performance.now() - this.#prepareLog.readMs < logEveryMs))
+      return;
+    const fresh = (await this.#logOf(this.#prepare, mostLines)).lines.slice(this.#prepareLog.lines);
+    this.#report.log(fresh);
+    this.#prepareLog = { lines: this.#prepareLog.lines + fresh.length, readMs: performance.now() };
+  }
+
+  /** A missing log must not hide the result. */
+  async #logOf({ container, host }: Container, lines: number): Promise<LogAnswer> {
+    const query = new URLSearchParams({ lines: `${lines}`, ...(host === undefined ? {} : { host }) });
+    try {
+      const answer = accepted(await this.#client.get(`/v1/logs/${container}?${query}`)) as LogAnswer;
+      return { ...answer, lines: lastRun(answer.lines, container) };
+    } catch (error) {
+      return { lines: [], notes: [{ host: host ?? '', text: (error as Error).message }] };
+    }
+  }
+
+  /** Returns the exit code. */
+  async result(view: AppView, { release, outcome, failure, successor }: UpdateView): Promise<number> {
+    const app = this.#app;
+    const end = (...lines: readonly string[]): void =>
+      this.#report.print({ kind: 'result', app, release, outcome, urls: view.urls, failure, successor }, lines);
+    if (outcome === 'done') {
+      const missing = missingInstances(view);
+      end(`Serves after ${seconds(performance.now())}.${remarkOn(view)}`, ...missing);
+      return missing.length === 0 ? exits.fine : exits.partly;
+    }
+    const verdict = `r${release} was not deployed`;
+    const isLogPrinted = this.#prepareLog.lines > 0 && failure?.container === this.#prepare?.container;
+    if (isLogPrinted) end(`${verdict}: prepare has failed. Its output is above.`);
+    else if (failure?.container !== undefined) {
+      await this.#printFailure(verdict, { ...failure, container: failure.container });
+      end(`All of it:  stellwerk logs ${app} --release r${release}`);
+    } else if (successor !== null) end(`${verdict}: r${successor.release} by ${successor.by} has replaced it.`);
+    else end(`${verdict}: ${failure?.text ?? outcome}`);
+    return exits.notFine;
+  }
+
+  async #printFailure(verdict: string, failed: Container): Promise<void> {
+    const { lines, notes } = await this.#logOf(failed, lastLines);
+    const who = `${this.#app}/${processOf(failed)}${failed.host === undefined ? '' : ` on ${failed.host}`}`;
+    const silence = notes[0] === undefined ? 'wrote nothing.' : `has no readable log: ${notes[0].text}`;
+    this.#report.print({ kind: 'failure', ...failed }, [
+      `${verdict}. ${who} ${lines.length > 0 ? 'wrote last:' : silence}`,
+    ]);
+    this.#report.log(lines);
+  }
+}
+
+/** The lines of the last run that wrote any, without the marks that lithos puts around each run. */
+function lastRun(lines: readonly LogLine[], container: string): readonly LogLine[] {
+  const isMark = ({ text }: LogLine): boolean => text.startsWith('----- ') && text.includes(container);
+  const written = lines.slice(0, lines.findLastIndex((line) => !isMark(line)) + 1);
+  return written.slice(written.findLastIndex(isMark) + 1);
+}
+
+function processOf({ container }: Container): string {
+  return parseInstance(container.replace(/^.*\/|\.\d+$/g, ''))?.process ?? container;
+}
+
+function missingInstances({ name, processes }: AppView): readonly string[] {
+  return processes.flatMap((process) => unplacedLines(name, process, process.ready, null));
+}
+
+function remarkOn({ name, paused, certificates }: AppView): string {
+  if (paused !== null) return ` The app is paused; visitors reach it after: stellwerk resume ${name}`;
+  const missing = certificates.find(({ notAfter }) => notAfter === null);
+  if (missing === undefined) return '';
+  if (missing.problem !== null) return ` ${missing.domain} has no certificate: ${missing.problem}`;
+  return ' A certificate is ordered; https and the redirect follow by themselves.';
+}

@@ -1,0 +1,53 @@
+import { Command, InvalidArgumentError } from 'commander';
+import { withNotes } from '../../base/command-notes.ts';
+import { attempt, type ConnectionOptions, connect, exits, withConnection } from '../../client/connection.ts';
+
+const longestMs = 15_000;
+
+export function inviteCommand(): Command {
+  const command = withConnection(
+    new Command('stellwerk invite').description(
+      'Print an invitation, with which a new host can join the cluster within an hour (stellwerk setup --join)',
+    ),
+  )
+    .option('--hosts <n>', 'number of hosts that may join with it', hosts, 1)
+    .action((options: ConnectionOptions & { readonly hosts: number }) => attempt('invite', () => invite(options)));
+  return withNotes(command, {
+    text: [
+      'Only the invitation goes to standard output. Hosts ask for it when they join, or read it from standard input.',
+    ],
+    exitStatus: [
+      ['0', 'printed'],
+      ['1', 'refused'],
+      ['2', 'wrong options'],
+      ['3', 'no agent answered'],
+    ],
+    examples: [['stellwerk invite --hosts 2', 'Print an invitation for two hosts.']],
+  });
+}
+
+function hosts(text: string): number {
+  const count = Number(text);
+  if (/^\d+$/.test(text) && count >= 1 && count <= 100) return count;
+  throw new InvalidArgumentError('An invitation is for 1 to 100 hosts.');
+}
+
+async function invite(options: ConnectionOptions & { readonly hosts: number }): Promise<number> {
+  const { errorOf } = await import('../../verwalter/commands/client.ts');
+  const { invitePath } = await import('../../agent/invitations/paths.ts');
+  const reply = await connect(options).post(invitePath, { hosts: options.hosts }, { timeoutMs: longestMs });
+  if (reply.status !== 200) throw new Error(errorOf(reply));
+  const { invitation, expires, untold } = reply.value as {
+    readonly invitation: string;
+    readonly expires: number;
+    readonly untold: readonly string[];
+  };
+  process.stdout.write(`${invitation}\n`);
+  const count = options.hosts === 1 ? 'one host' : `${options.hosts} hosts`;
+  const until = new Date(expires).toTimeString().slice(0, 5);
+  process.stderr.write(`For ${count}, until ${until}. On the new host: stellwerk setup --join HOST\n`);
+  if (untold.length > 0) {
+    process.stderr.write(`These hosts do not know it yet; join through another one: ${untold.join(', ')}\n`);
+  }
+  return exits.fine;
+}

@@ -1,0 +1,59 @@
+import { homedir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
+import { resolveTargets } from '../../../sync/push/gate.ts';
+import type { Wait } from '../../../sync/push/outcome.ts';
+import { type ScanOptions, scanFolder } from '../../../sync/push/scan.ts';
+import { findSigner } from '../../../sync/push/signer.ts';
+import { upload } from '../../../sync/push/upload.ts';
+import { plain } from '../status-text.ts';
+import { Reporter } from './reporter.ts';
+
+export interface Source {
+  /** Null: the path is removed. */
+  readonly folder: string | null;
+  readonly path: string;
+}
+
+export interface PushOptions {
+  readonly to: readonly string[];
+  readonly identity?: string;
+  readonly wait: Wait;
+  readonly deadline: number;
+  readonly json: boolean;
+  readonly replace?: boolean;
+  readonly owners?: ScanOptions['owners'];
+}
+
+const longestTimerMs = 2 ** 31 - 1;
+
+/** `sync push` and `sync remove`. Sets the exit code. */
+export async function push(sources: readonly Source[], options: PushOptions): Promise<void> {
+  const { env } = process;
+  const { wait, json, owners = 'root' } = options;
+  const signal = AbortSignal.timeout(Math.min(options.deadline, longestTimerMs));
+  let reporter: Reporter | undefined;
+  try {
+    const sign = findSigner(options.identity, env);
+    const targets = await resolveTargets(options.to.length === 0 ? ['127.0.0.1:8379'] : options.to);
+    if (!/^\d*$/.test(env.SOURCE_DATE_EPOCH ?? ''))
+      throw new PushFailure('usage', 'SOURCE_DATE_EPOCH: expected a number of seconds');
+    const latest = env.SOURCE_DATE_EPOCH ? Number(env.SOURCE_DATE_EPOCH) : null;
+    const cacheDir = join(env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'stellwerk', 'sync');
+    for (const { folder, path } of sources) {
+      reporter = new Reporter(path, folder === null ? 'removed' : 'ready', json);
+      const scan =
+        folder === null ? null : scanFolder(resolve(folder), { owners, latest, cacheDir, onRead: reporter.onRead });
+      if (scan !== null) reporter.scanned(scan);
+      const mode = folder === null ? 'remove' : options.replace ? 'replace' : 'append';
+      await upload({ path, mode, scan, targets, sign, wait, signal, onEvent: reporter.onEvent });
+    }
+  } catch (error) {
+    const { message } = error as Error;
+    const exitCode = error instanceof PushFailure ? error.exitCode : pushExits.refused;
+    reporter?.clear();
+    if (json) process.stdout.write(`${JSON.stringify({ kind: 'error', message, exitCode })}\n`);
+    process.stderr.write(`stellwerk sync: ${message.split('\n').map(plain).join('\n')}\n`);
+    process.exitCode = exitCode;
+  }
+}

@@ -1,0 +1,78 @@
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { withNotes } from '../../../base/command-notes.ts';
+import type { Range } from '../../../cantal/top/answer.ts';
+import { type Resource, resources } from '../../../cantal/top/record.ts';
+import type { TopAnswer } from '../../../cantal/top/routes.ts';
+import {
+  accepted,
+  attempt,
+  type ConnectionOptions,
+  connect,
+  exits,
+  withConnection,
+} from '../../../client/connection.ts';
+import { rangeOf } from './time.ts';
+
+interface TopOptions extends ConnectionOptions {
+  readonly at?: Range;
+  readonly by: Resource;
+  readonly lines: number;
+  readonly json: boolean;
+}
+
+/** `cantal top`. */
+export function topCommand(): Command {
+  const command = new Command('top')
+    .description('Print the top resource consumers, now or at a time in the last hour, even exited ones')
+    .option(
+      '--at <time>',
+      'local time such as 12:03, which is the whole minute, or 12:03:10; or a duration ago: 10m',
+      at,
+    )
+    .addOption(new Option('--by <resource>', 'what to compare').choices(resources).default('memory'))
+    .option('-n, --lines <number>', 'number of processes, at most 100', count, 10)
+    .option('--json', 'print the answer of GET /v1/top', false)
+    .action((options: TopOptions) => attempt('top', () => run(options), 'cantal'));
+  return withNotes(withConnection(command), {
+    text: [
+      'The agent records the largest consumers every 10 s and keeps them for an hour. A shorter-lived process may be missing.',
+    ],
+    exitStatus: [
+      ['0', 'success'],
+      ['1', 'nothing is recorded for this time, or the agent refused the request'],
+      ['2', 'wrong options'],
+      ['3', 'no agent answered'],
+    ],
+    examples: [
+      ['cantal top --at 12:03', 'Show what used the memory at 12:03.'],
+      ['cantal top --by cpu --at 10m --to n2', 'Show what used the processors of the host n2 ten minutes ago.'],
+    ],
+  });
+}
+
+function at(text: string): Range {
+  const found = rangeOf(text, Date.now());
+  if ('problem' in found) throw new InvalidArgumentError(found.problem);
+  return found;
+}
+
+function count(text: string): number {
+  if (/^\d{1,3}$/.test(text) && Number(text) >= 1 && Number(text) <= 100) return Number(text);
+  throw new InvalidArgumentError('Expected a number from 1 to 100.');
+}
+
+async function run({ at: range, by, lines, json, ...connection }: TopOptions): Promise<number> {
+  const query = new URLSearchParams({ by, limit: `${lines}` });
+  if (range !== undefined) for (const [name, time] of Object.entries(range)) query.set(name, `${time}`);
+  const reply = await connect(connection).get(`/v1/top?${query}`);
+  // Version 0.1.0 answers with its web page.
+  if (reply.status === 200 && typeof reply.value === 'string')
+    throw new Error(`the agent at ${connection.to} is too old: it keeps no record of consumers`);
+  const answer = accepted(reply) as TopAnswer;
+  if (json) process.stdout.write(`${JSON.stringify(answer)}\n`);
+  else {
+    const { topText } = await import('./text.ts');
+    process.stdout.write(topText(answer, process.stdout.isTTY ? process.stdout.columns : null));
+  }
+  return exits.fine;
+}

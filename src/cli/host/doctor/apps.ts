@@ -1,0 +1,112 @@
+import { join } from 'node:path';
+import type { AgentOptions } from '../../../agent/agent-options.ts';
+import type { RouterSettings } from '../../../apps/model/host-settings.ts';
+import { nginxProblem } from '../../../apps/router/nginx.ts';
+import { readChoices } from '../../../apps/setup/choices.ts';
+import { findProgram } from '../../../apps/setup/find-program.ts';
+import { masterOf, readHostSettings } from '../../../apps/setup/host-files.ts';
+import { isLoopback } from '../../../base/address.ts';
+import { systemAddresses } from '../../../cluster/own-addresses.ts';
+import { type TreeClient, treeClient } from '../../../lithos/client.ts';
+import type { TreeStatus } from '../../../lithos/status.ts';
+import { candidates, isPrivate, isWildcard } from '../setup/addresses.ts';
+import { readAgentConfig } from '../setup/agent-config.ts';
+import { sshFinding } from '../setup/ssh.ts';
+import type { Finding } from './finding.ts';
+import { forwarding } from './forwarding.ts';
+import { tcpIsFree } from './host.ts';
+
+/** Empty unless root asks on a host that is set up for apps. */
+export async function apps(): Promise<readonly Finding[]> {
+  if (process.getuid?.() !== 0) return [];
+  try {
+    return await appFindings(readAgentConfig().options);
+  } catch (error) {
+    return [{ feature: 'configuration', available: false, detail: (error as Error).message }];
+  }
+}
+
+export async function appFindings({ configDir, lithosMaster, host }: AgentOptions): Promise<readonly Finding[]> {
+  const { router, http, https, sshUser } = readChoices(configDir) ?? {};
+  if (http === undefined || https === undefined || sshUser === undefined) return [];
+  const tree = await treeAt(lithosMaster)
+    .status()
+    .catch(() => null);
+  const installed = readHostSettings(configDir)?.router;
+  const obstacle = router ? await routerObstacle([http, https], installed, tree) : null;
+  return [
+    doorsFinding(tree),
+    ...(router ? [obstacle ?? routerFinding(installed)] : []),
+    sshFinding(sshUser),
+    addressFinding(isWildcard(host) ? (candidates(systemAddresses())[0]?.ip ?? host) : host),
+    ...forwarding(),
+  ];
+}
+
+export function treeAt(lithosMaster: string): TreeClient {
+  return treeClient(join(masterOf(lithosMaster).runtimeDir, 'tree.sock'), 30_000);
+}
+
+export function doorsFinding(tree: Pick<TreeStatus, 'doors'> | null): Finding {
+  const feature = 'doors';
+  const missing = (reason: string, fix: string): Finding => ({
+    feature,
+    available: false,
+    detail: `this host gets no apps: ${reason}`,
+    fix,
+  });
+  if (tree === null) return missing('the tree does not answer', 'systemctl restart lithos-tree');
+  if (tree.doors === undefined)
+    return missing('the tree has not loaded app@.yaml', 'lithos check && systemctl reload lithos-tree');
+  if (tree.doors.problem !== null)
+    return missing(tree.doors.problem, 'apps need a kernel with nf_tables and a tree that runs as root');
+  return { feature, available: true, detail: 'the tree has set up the network of apps' };
+}
+
+/** Why a router cannot run on these ports; null: it can. */
+export async function routerObstacle(
+  ports: readonly number[],
+  installed: RouterSettings | undefined,
+  tree: TreeStatus | null,
+): Promise<Finding | null> {
+  const nginx = findProgram('nginx');
+  const problem = nginx === null ? 'nginx is not installed' : nginxProblem(nginx);
+  if (problem !== null)
+    return noRouter(problem, 'apt-get install nginx && systemctl disable --now nginx && stellwerk setup');
+  for (const port of ports) {
+    // The router outlives its tree, so without a tree the port counts as the router's.
+    const isOurs =
+      [installed?.http, installed?.https].includes(port) &&
+      (tree?.sockets.some((each) => each.endsWith(`:${port}`)) ?? true);
+    if (isOurs || (await tcpIsFree(port, null))) continue;
+    return noRouter(
+      `another program uses port ${port} (ss -lntp 'sport = :${port}')`,
+      'stop it (systemctl disable --now nginx) and run stellwerk setup, or use other ports: stellwerk setup --http 8080 --https 8443',
+    );
+  }
+  return null;
+}
+
+function routerFinding(installed: RouterSettings | undefined): Finding {
+  if (installed === undefined) return noRouter('it is not set up', 'stellwerk setup');
+  return {
+    feature: 'router',
+    available: true,
+    detail: `${installed.nginx}, ports ${installed.http} and ${installed.https}`,
+  };
+}
+
+function noRouter(reason: string, fix: string): Finding {
+  return { feature: 'router', available: false, detail: `the router cannot run: ${reason}`, fix };
+}
+
+export function addressFinding(ip: string): Finding {
+  const feature = 'privateAddress';
+  if (isPrivate(ip) || isLoopback(ip)) return { feature, available: true, detail: ip };
+  return {
+    feature,
+    available: false,
+    detail: `${ip} is a public address, and requests to apps are not encrypted between hosts`,
+    fix: 'connect the hosts by a private network or a VPN, then run: stellwerk setup --address IP',
+  };
+}

@@ -1,0 +1,98 @@
+import { join } from 'node:path';
+import type { AgentOptions } from '../../../agent/agent-options.ts';
+import { removeFirstScheduler } from '../../../agent/first-scheduler.ts';
+import { publicAuthority } from '../../../apps/certificates/authority.ts';
+import type { AppsView } from '../../../apps/model/api.ts';
+import { type Choices, readChoices, writeChoices } from '../../../apps/setup/choices.ts';
+import { ensureText } from '../../../apps/setup/files.ts';
+import { findProgram } from '../../../apps/setup/find-program.ts';
+import { installedDataDir, readHostSettings, writeHostFiles } from '../../../apps/setup/host-files.ts';
+import { readAppKeys } from '../../../apps/setup/keys.ts';
+import { UsageError } from '../../../client/connection.ts';
+import type { AgentClient } from '../../../verwalter/commands/client.ts';
+import { sendAction } from '../../apps/requests.ts';
+import { routerObstacle, treeAt } from '../doctor/apps.ts';
+import { chooseKeys, type PeerOffer, refuseOtherKeys } from './app-keys.ts';
+import { agentOwner, reloadAgent, startTree } from './service.ts';
+import { installSshLogin } from './ssh.ts';
+import { writtenOptions } from './written-options.ts';
+
+const defaults: Choices = {
+  router: true,
+  http: 80,
+  https: 443,
+  trustedProxy: [],
+  acme: publicAuthority,
+  acmeRoots: '',
+  sshUser: 'deploy',
+};
+
+export interface AppsSetup {
+  readonly given: Partial<Choices>;
+  /** Of the host named by --join. Its keys replace those of this host. */
+  readonly joined: PeerOffer | undefined;
+  /** Of the other living hosts that are set up for apps. */
+  askPeers(): Promise<readonly PeerOffer[]>;
+}
+
+/** The command line takes precedence over earlier runs, and these over the cluster. */
+export function mergeChoices(
+  given: Partial<Choices>,
+  earlier: Partial<Choices> | null,
+  cluster?: Partial<Choices>,
+): Choices {
+  const before = { ...defaults, ...cluster, router: true, ...earlier };
+  // Roots belong to one authority.
+  const acmeRoots = (given.acme ?? before.acme) === before.acme ? before.acmeRoots : '';
+  const choices = { ...before, acmeRoots, ...given };
+  if (choices.http === choices.https)
+    throw new UsageError(`--http and --https are both ${choices.http}; choose two ports`);
+  return choices;
+}
+
+/** Prepares a host of a running cluster for apps. Returns whether anything changed. */
+export async function setUpApps(options: AgentOptions, { given, joined, askPeers }: AppsSetup): Promise<boolean> {
+  const { configDir, syncDir, lithosMaster, tokenFile = writtenOptions['token-file'] } = options;
+  const peer = joined ?? (await askPeers())[0];
+  const choices = mergeChoices(given, readChoices(configDir), peer?.choices);
+  const keys = chooseKeys([joined?.keys ?? {}, readAppKeys(configDir)], peer, configDir);
+  const { http, https, trustedProxy, acme, acmeRoots } = choices;
+  startTree();
+  const tree = treeAt(lithosMaster);
+  const installed = readHostSettings(configDir)?.router;
+  const obstacle = choices.router
+    ? await routerObstacle([http, https], installed, await tree.status().catch(() => null))
+    : null;
+  if (obstacle !== null && installed !== undefined)
+    throw new Error(`${obstacle.detail}. Its settings stay as they are.\nfix: ${obstacle.fix}`);
+  const nginx = choices.router && obstacle === null ? findProgram('nginx') : null;
+  const roots = join(configDir, 'acme-roots.pem');
+  const agent = agentOwner();
+  const changes = [
+    acmeRoots !== '' && ensureText(roots, acmeRoots),
+    writeHostFiles({
+      ...{ configDir, syncDir, lithosMaster, dataDir: installedDataDir, keys, agent },
+      ...(nginx !== null && { router: { nginx, http, https, trusted_proxies: trustedProxy } }),
+      ...(acme !== 'off' && { acme: { url: acme, ...(acmeRoots !== '' && { roots }) } }),
+    }),
+    writeChoices(configDir, choices),
+    installSshLogin(choices.sshUser, tokenFile, agent),
+    removeFirstScheduler(configDir),
+  ];
+  reloadAgent();
+  // The findings that setup prints afterwards explain a failure.
+  await tree.reload().catch(() => {});
+  if (joined === undefined) refuseOtherKeys(keys, await askPeers());
+  return changes.includes(true);
+}
+
+/** Returns whether it changed. */
+export async function setDomain(agent: AgentClient, name: string): Promise<boolean> {
+  if (((await agent.get('/v1/apps')).value as AppsView | null)?.domain === name) return false;
+  await sendAction({ ...agent, user: 'root' }, 'hosts', { action: 'domain', name }).catch((error: Error) => {
+    throw new Error(
+      `this host is set up, but the domain is not set: ${error.message}\nRun "stellwerk setup" on the other hosts, then the same command again`,
+    );
+  });
+  return true;
+}

@@ -1,0 +1,65 @@
+import type { RouterSettings } from '../../../apps/model/host-settings.ts';
+import { joinAddr } from '../../../base/address.ts';
+import type { Finding } from '../doctor/finding.ts';
+
+/** The cluster as this host sees it. */
+export interface ClusterState {
+  readonly self: string;
+  /** Names of the hosts that are alive, including this one. */
+  readonly hosts: readonly string[];
+  /** Null: there is none. */
+  readonly leader: string | null;
+}
+
+export interface Place {
+  /** The address of this host in the cluster. */
+  readonly address: string;
+  readonly port: number;
+}
+
+const usualPort = 8379;
+
+/** Agents encrypt their requests to each other at the port plus 2. */
+export function portsText(port: number): string {
+  return `TCP ${port}, UDP ${port} and TCP ${port + 2}`;
+}
+
+const twoHosts = 'With two hosts, losing either one leaves the cluster without a leader, so use at least three.';
+
+export interface Outcome {
+  readonly hasJoined: boolean;
+  readonly router: Pick<RouterSettings, 'http' | 'https'> | undefined;
+  /** What `stellwerk doctor` would report. */
+  readonly problems: readonly Finding[];
+}
+
+/** The state of the host and the user's next steps. */
+export function nextSteps({ self, hosts, leader }: ClusterState, place: Place, outcome: Outcome): string {
+  const cluster = outcome.hasJoined
+    ? `${self} has joined: ${hosts.length} hosts.`
+    : `The cluster has ${hosts.length} hosts: ${hosts.join(', ')}. The leader is ${leader}.`;
+  return [
+    ...(hosts.length > 1 ? [cluster] : []),
+    `${self} ${abilities(outcome)}.`,
+    ...(hosts.length === 1 ? firstSteps(place) : []),
+    ...(hosts.length === 2 ? [twoHosts] : []),
+    ...outcome.problems.map(({ detail, fix }) => `warning: ${detail}\n  fix: ${fix}`),
+    '',
+  ].join('\n');
+}
+
+function abilities({ router, problems }: Outcome): string {
+  if (problems.some(({ feature }) => feature === 'doors')) return 'is in the cluster, but runs no apps';
+  return router === undefined
+    ? 'runs apps, but has no router'
+    : `runs apps, and answers on ports ${router.http} and ${router.https}`;
+}
+
+function firstSteps({ address, port }: Place): readonly string[] {
+  const target = port === usualPort ? address : joinAddr(address, port);
+  return [
+    `  next host         stellwerk setup --join ${target}      it asks for the text that "stellwerk invite" prints here`,
+    '  who may deploy    stellwerk allow anna anna.pub',
+    `  between hosts     open ${portsText(port)}; for apps also TCP ${port + 3} and 20000-24999`,
+  ];
+}

@@ -1,0 +1,237 @@
+import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { hasOwnScheduler } from '../../../agent/first-scheduler.ts';
+import { readKeys, readMachineId, shortHostname } from '../../../agent/identity.ts';
+import type { Joining } from '../../../agent/invitations/exchange.ts';
+import { memberInvitation } from '../../../agent/invitations/text.ts';
+import type { Welcome } from '../../../agent/invitations/welcome.ts';
+import { type Choices, choicesIn, readChoices } from '../../../apps/setup/choices.ts';
+import { readHostSettings } from '../../../apps/setup/host-files.ts';
+import { isLoopback } from '../../../base/address.ts';
+import { replaceFile } from '../../../base/replace-file.ts';
+import { readTextFile } from '../../../base/text-file.ts';
+import { accepted, exits, secretFor } from '../../../client/connection.ts';
+import { systemAddresses } from '../../../cluster/own-addresses.ts';
+import { type AgentClient, agentClient } from '../../../verwalter/commands/client.ts';
+import { appFindings } from '../doctor/apps.ts';
+import { candidates, isWildcard } from './addresses.ts';
+import { type AgentConfig, localAddr, readAgentConfig } from './agent-config.ts';
+import type { PeerOffer } from './app-keys.ts';
+import { mergeChoices, setDomain, setUpApps } from './apps.ts';
+import { askAddress, askInvitation } from './ask.ts';
+import { type ClusterState, nextSteps, portsText } from './next-steps.ts';
+import { withOptions } from './options-text.ts';
+import { type Reached, reach, requestWelcome } from './reach.ts';
+import { ensureAdminToken, existingKeys, letAgentRead, newKey, writeKeys } from './secrets.ts';
+import { agentOwner, ensureService, isCurrent, restart } from './service.ts';
+import { configuredAddress, missingOptions } from './wanted-options.ts';
+import { writtenOptions } from './written-options.ts';
+
+export interface SetupOptions extends Partial<Choices> {
+  readonly domain?: string;
+  readonly address?: string;
+  readonly join?: string;
+}
+
+const say = (line: string): void => void process.stderr.write(`${line}\n`);
+
+/**
+ * Creates a cluster or joins one. Each step checks the current state, so a second run completes an interrupted one. All
+ * possible checks run before anything is written.
+ */
+export async function runSetup({ address, join: host, domain, ...rest }: SetupOptions): Promise<number> {
+  if (process.getuid?.() !== 0) throw new Error('this needs root: run it with sudo');
+  // The agent must be able to read the new folders, whatever umask root has.
+  process.umask(0o022);
+  checkAddress(address);
+  const installed = ensureService();
+  if (installed !== null) say(installed);
+  const config = readAgentConfig();
+  const given = choicesIn(rest);
+  // Refuses contradictory options before an invitation is used up.
+  mergeChoices(given, readChoices(config.options.configDir));
+  const keyFile = config.options.clusterKeyFile ?? writtenOptions['cluster-key-file'];
+  const keys = existingKeys(keyFile);
+  const joined = host === undefined ? null : await joinCluster(host, config, keys, keyFile);
+  const chosen = address ?? configuredAddress(config) ?? joined?.ownIp ?? (await chooseAddress());
+  if (config.options.host !== chosen) say(`The address of this host in the cluster is ${chosen}.`);
+  const isNew = await write(config, keyFile, keys === null, chosen, joined?.welcome ?? null);
+  const { options } = readAgentConfig();
+  const agent = agentClient(`http://${localAddr(options)}`, secretFor(options));
+  const state = await waitForCluster(agent, options, joined !== null);
+  const changes = [
+    isNew,
+    await setUpApps(options, {
+      given,
+      joined: joined === null ? undefined : offersOf(joined.welcome)[0],
+      askPeers: () => askPeers(agent, options, keyFile),
+    }),
+    domain !== undefined && (await setDomain(agent, domain)),
+  ];
+  const place = isWildcard(chosen) ? (candidates(systemAddresses())[0]?.ip ?? chosen) : chosen;
+  const outcome = {
+    hasJoined: joined !== null,
+    router: readHostSettings(options.configDir)?.router,
+    problems: (await appFindings(options)).filter(({ available }) => !available),
+  };
+  if (!changes.includes(true)) process.stdout.write('Nothing had to be changed.\n');
+  process.stdout.write(nextSteps(state, { address: place, port: options.port }, outcome));
+  const scheduler = join(options.configDir, 'scheduler');
+  if (hasOwnScheduler(options.configDir))
+    process.stdout.write(`Apps run only if the scheduler in ${scheduler} uses the module stellwerk/apps.\n`);
+  else if (joined?.welcome.ownScheduler)
+    process.stdout.write(
+      `The cluster has its own scheduler. Copy ${scheduler} and the templates from ${joined.welcome.hosts[0]} to this host.\n`,
+    );
+  return exits.fine;
+}
+
+function offersOf({ apps, hosts: [host = ''] }: Welcome): readonly PeerOffer[] {
+  return apps === null ? [] : [{ ...apps, host }];
+}
+
+async function askPeers(
+  agent: AgentClient,
+  options: AgentConfig['options'],
+  keyFile: string,
+): Promise<readonly PeerOffer[]> {
+  const invitation = memberInvitation(readKeys(keyFile)[0]!);
+  const [, ...peers] = await livingHosts(agent);
+  // A host that has just stopped still counts as alive.
+  const replies = await Promise.all(
+    peers.map(({ addr }) => requestWelcome(addr, invitation, joiningAs(options)).catch(() => null)),
+  );
+  return replies.flatMap((reply) => (reply?.kind === 'welcome' ? offersOf(reply.welcome) : []));
+}
+
+function joiningAs({ hostname = shortHostname(), machineId = readMachineId().id }: AgentConfig['options']): Joining {
+  return { hostname, machineId, date: Date.now() };
+}
+
+function checkAddress(address: string | undefined): void {
+  if (address === undefined || isWildcard(address)) return;
+  const own = systemAddresses().map(({ ip }) => ip);
+  if (own.includes(address) && !isLoopback(address)) return;
+  const usable = candidates(systemAddresses()).map(({ ip }) => ip);
+  throw new Error(`--address ${address}: other hosts cannot reach this one there. Its addresses: ${usable.join(', ')}`);
+}
+
+async function chooseAddress(): Promise<string> {
+  const all = candidates(systemAddresses());
+  const [only] = all;
+  if (only === undefined) {
+    throw new Error('this host has no address in a network. Connect it, then run the same command again');
+  }
+  return all.length > 1 ? askAddress(all) : only.ip;
+}
+
+interface Joined extends Pick<Reached, 'ownIp'> {
+  readonly welcome: Welcome;
+}
+
+/** Gets the cluster key. A host that has it already needs no invitation. */
+async function joinCluster(
+  host: string,
+  { options }: AgentConfig,
+  keys: readonly Buffer[] | null,
+  keyFile: string,
+): Promise<Joined> {
+  const { addr, ownIp } = await reach(host);
+  if (readMachineId().random && options.machineId === undefined) {
+    throw new Error('/etc/machine-id is missing or empty, so this host has no identity: run systemd-machine-id-setup');
+  }
+  const [key] = keys ?? [];
+  const invitation = key === undefined ? await askInvitation() : memberInvitation(key);
+  const reply = await requestWelcome(addr, invitation, joiningAs(options));
+  if (reply.kind === 'welcome') return { ownIp, welcome: reply.welcome };
+  if (key !== undefined && reply.status === 403) {
+    throw new Error(
+      `this host is already in another cluster than ${host}. To move it, put its key aside and run the same command again: mv ${keyFile} ${keyFile}.old`,
+    );
+  }
+  throw new Error(reply.error);
+}
+
+/** Writes missing files and restarts the agent unless it already uses them. Returns whether anything changed. */
+async function write(
+  config: AgentConfig,
+  keyFile: string,
+  needsKey: boolean,
+  address: string,
+  welcome: Welcome | null,
+): Promise<boolean> {
+  const { options, file } = config;
+  const group = agentOwner().gid;
+  const tokenFile = options.tokenFile ?? writtenOptions['token-file'];
+  const missing = missingOptions(config, { address, welcome });
+  for (const folder of new Set([keyFile, tokenFile, file].map((each) => dirname(each)))) {
+    mkdirSync(folder, { recursive: true, mode: 0o755 });
+  }
+  const hostname = options.hostname ?? shortHostname();
+  ensureAdminToken(tokenFile, `root@${hostname}`.slice(0, 64), group);
+  if (needsKey) writeKeys(keyFile, welcome?.keys ?? [newKey()], group);
+  for (const secret of [keyFile, tokenFile]) letAgentRead(secret, group);
+  if (Object.keys(missing).length > 0) {
+    const before = existsSync(file) ? readTextFile(file) : '';
+    const mode = existsSync(file) ? statSync(file).mode & 0o777 : 0o644;
+    replaceFile(file, withOptions(before, missing), { mode, temporary: `${file}.new`, durable: true });
+  }
+  if (isCurrent([keyFile, tokenFile, file])) return false;
+  restart(() => {
+    // Hosts of a former cluster would count as missing ones of this cluster, and could prevent a leader.
+    if (needsKey) rmSync(join(options.storageDir, 'peers.json'), { force: true });
+  });
+  return true;
+}
+
+const answerMs = 60_000;
+const againMs = 250;
+
+/** Waits until this host has a leader, and another host if it has joined one. */
+async function waitForCluster(
+  agent: AgentClient,
+  options: AgentConfig['options'],
+  hasJoined: boolean,
+): Promise<ClusterState> {
+  const deadline = Date.now() + answerMs;
+  for (;;) {
+    const state = await stateOf(agent).catch((error: Error) => error);
+    const isComplete = !(state instanceof Error) && state.leader !== null && (!hasJoined || state.hosts.length > 1);
+    if (isComplete) return state;
+    if (Date.now() > deadline) throw new Error(whyNot(state, options, hasJoined));
+    await sleep(againMs);
+  }
+}
+
+function whyNot(state: ClusterState | Error, { port, tokenFile }: AgentConfig['options'], hasJoined: boolean): string {
+  const again = 'then run the same command again; it needs no invitation any more';
+  if (state instanceof Error) {
+    return `the agent runs, but does not answer: ${state.message}\nLook at: journalctl --unit stellwerk-agent --lines 50`;
+  }
+  if (state.hosts.length === 1 && hasJoined) {
+    return `this host has the cluster key, but hears nothing from the other hosts. Let ${portsText(port)} through the firewalls in both directions, ${again}`;
+  }
+  return `no host leads. These are alive: ${state.hosts.join(', ')}. A leader needs a scheduler without errors, and more than half of all hosts. See: verwalter status --token-file ${tokenFile}`;
+}
+
+type Member = Readonly<Record<'id' | 'hostname' | 'addr' | 'liveness', string>>;
+
+/** This host comes first. */
+async function livingHosts(agent: AgentClient): Promise<readonly [Member, ...Member[]]> {
+  const { self, peers } = accepted(await agent.get('/v1/peers', answerMs)) as {
+    readonly self: Member;
+    readonly peers: readonly Member[];
+  };
+  return [self, ...peers.filter(({ liveness }) => liveness === 'alive')];
+}
+
+async function stateOf(agent: AgentClient): Promise<ClusterState> {
+  const alive = await livingHosts(agent);
+  const { leaderId } = accepted(await agent.get('/v1/election', answerMs)) as { readonly leaderId: string | null };
+  return {
+    self: alive[0].hostname,
+    hosts: alive.map(({ hostname }) => hostname).sort(),
+    leader: alive.find(({ id }) => id === leaderId)?.hostname ?? null,
+  };
+}

@@ -1,0 +1,77 @@
+import { chownSync, existsSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { ensureFile, ensureFolder, ensureText, type Owner } from '../../../apps/setup/files.ts';
+import { findProgram } from '../../../apps/setup/find-program.ts';
+import { receiveKeyName } from '../../../http/token.ts';
+import type { Finding } from '../doctor/finding.ts';
+import { accountOf, run } from './programs.ts';
+import { newKey } from './secrets.ts';
+
+const dropIn = '/etc/ssh/sshd_config.d/stellwerk.conf';
+const keysCommand = '/usr/bin/stellwerk _ssh-keys';
+/** Marks the account as ours. The account can act for every person, so it must not be one with other logins. */
+const comment = 'stellwerk receive';
+const feature = 'sshLogin';
+
+/** Lets the people of `stellwerk allow` log in as `user`, to a forced command. Returns whether anything changed. */
+export function installSshLogin(user: string, tokenFile: string, agent: Owner): boolean {
+  if (accountOf(user) === null) {
+    // sshd runs the command through the shell. Without PAM it refuses the default password field "!".
+    const login = ['--shell', '/bin/sh', '--password', '*', '--home-dir', '/', '--no-create-home'];
+    run('useradd', '--system', '--user-group', '--comment', comment, ...login, user);
+  }
+  const account = accountOf(user);
+  if (account?.comment !== comment) return false;
+  const keyFile = join(dirname(tokenFile), receiveKeyName);
+  const hasNewKey = ensureFile(keyFile, `${newKey()}\n`, 0o440);
+  chownSync(keyFile, agent.uid, account.gid);
+  const config = `# Written by "stellwerk setup". The keys are those of "stellwerk allow".
+Match User ${user}
+    AuthenticationMethods publickey
+    AuthorizedKeysFile none
+    TrustedUserCAKeys none
+    AuthorizedKeysCommand ${keysCommand}
+    AuthorizedKeysCommandUser stellwerk
+    DisableForwarding yes
+    PermitTTY no
+`;
+  if (findProgram('sshd') === null) return hasNewKey;
+  // `sshd -t` needs this folder, which is missing while the service is stopped.
+  ensureFolder('/run/sshd', 0o755);
+  if (!ensureText(dropIn, config)) return hasNewKey;
+  // A configuration that sshd refuses would lock the administrator out.
+  if (!run('sshd', '-t').ok) rmSync(dropIn);
+  else for (const unit of ['ssh.service', 'sshd.service']) if (run('systemctl', 'reload', unit).ok) break;
+  return true;
+}
+
+/** Needs root. */
+export function sshFinding(user: string): Finding {
+  const missing = (reason: string, fix: string): Finding => ({
+    feature,
+    available: false,
+    detail: `nobody can deploy through ssh to this host: ${reason}`,
+    fix,
+  });
+  if (accountOf(user)?.comment !== comment)
+    return missing(
+      `the user ${user} was not created by stellwerk setup`,
+      'stellwerk setup --ssh-user stellwerk-deploy',
+    );
+  if (findProgram('sshd') === null)
+    return missing('sshd is not installed', 'apt-get install openssh-server && stellwerk setup');
+  const { ok, output } = run('sshd', '-T', '-C', `user=${user},host=localhost,addr=127.0.0.1`);
+  if (!ok) return missing(`sshd -T: ${output}`, 'correct this, then run: stellwerk setup');
+  if (!existsSync(dropIn)) return missing(`${dropIn} is missing, or sshd has refused it`, 'stellwerk setup');
+  if (!output.includes(keysCommand))
+    return missing(
+      `sshd does not apply ${dropIn}`,
+      `add "Include ${dropIn}" at the top of /etc/ssh/sshd_config and reload sshd`,
+    );
+  for (const key of ['AllowUsers', 'AllowGroups']) {
+    const lists = (name: string): boolean => new RegExp(`^${key} ${name}`, 'im').test(output);
+    if (lists('') && !lists(`(${user}|\\*)(@|$)`))
+      return missing(`${key} of sshd does not list ${user}`, 'add it in /etc/ssh/sshd_config and reload sshd');
+  }
+  return { feature, available: true, detail: `the people of "stellwerk allow" log in as ${user}` };
+}

@@ -1,0 +1,53 @@
+import { dirname, join } from 'node:path';
+import { Duplex } from 'node:stream';
+import { Command } from 'commander';
+import { withNotes } from '../../../base/command-notes.ts';
+import { readTextFile } from '../../../base/text-file.ts';
+import { attempt, exits, localAgent, secretFor } from '../../../client/connection.ts';
+import { receiveKeyName, receiveSecrets } from '../../../http/token.ts';
+import { hostTokens } from '../../../verwalter/commands/client.ts';
+
+interface ReceiveOptions {
+  readonly to: string;
+  readonly keyFile: string;
+  readonly api: boolean;
+}
+
+export function receiveCommand(): Command {
+  const command = new Command('stellwerk receive')
+    .description('Pass requests and uploads from ssh to the agent of this host; commands run it for --to ssh://HOST')
+    .argument('[name]', 'act for this person or key file only; for a forced command in authorized_keys')
+    .option('--to <agent>', 'IP:PORT of the agent', localAgent)
+    .option('--key-file <file>', 'secret shared with the agent', join(dirname(hostTokens), receiveKeyName))
+    .option('--api', 'pass requests as well as uploads; a forced command does so if the client asks for it', false)
+    .action((name: string | undefined, options: ReceiveOptions, self: Command) => {
+      if (process.stdin.isTTY) self.error('error: this command reads from ssh; give other commands --to ssh://HOST');
+      return attempt('receive', () => receive(name ?? null, options));
+    });
+  return withNotes(command, {
+    text: [
+      'Requests have the rights that "stellwerk allow" gave to the name. A login with a shell uses its own token file. A forced command without a name passes uploads only.',
+    ],
+  });
+}
+
+async function receive(name: string | null, options: ReceiveOptions): Promise<number> {
+  const wantsApi = options.api || process.env.SSH_ORIGINAL_COMMAND === 'stellwerk receive --api';
+  const secret = wantsApi ? secretOf(name, options) : null;
+  const stream = Duplex.from({ readable: process.stdin, writable: process.stdout });
+  if (wantsApi) await (await import('./serve.ts')).serveTunnel(stream, { addr: options.to, name, secret });
+  else await (await import('../../../sync/push/gate.ts')).relay(stream, options.to, name);
+  return exits.fine;
+}
+
+function secretOf(name: string | null, { api, keyFile }: ReceiveOptions): string | null {
+  if (name === null) {
+    if (api) return secretFor({});
+    throw new Error('this login may only upload, because its forced command names no person');
+  }
+  try {
+    return receiveSecrets(readTextFile(keyFile))(name);
+  } catch (error) {
+    throw new Error(`${(error as Error).message}; run "stellwerk setup" on this host`);
+  }
+}
