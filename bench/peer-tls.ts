@@ -1,5 +1,5 @@
-import { peerConnector } from '../src/http/peer-connector.ts';
-import { type PeerClient, peerHttp } from '../src/http/peer-http.ts';
+import { peerConnector } from '../src/http/peers/peer-connector.ts';
+import { type PeerClient, peerHttp } from '../src/http/peers/peer-http.ts';
 import { json } from '../src/http/route.ts';
 import { startHttp } from '../src/http/server.ts';
 import { type BenchRow, benchRow, median } from './row.ts';

@@ -6,7 +6,7 @@ import { checkClusterQuery } from '../src/cantal/remote/cluster-query.ts';
 import { type Remote, startRemote } from '../src/cantal/remote/remote.ts';
 import { cantalRoutes } from '../src/cantal/routes.ts';
 import { type Cantal, startCantal } from '../src/cantal/shell.ts';
-import { type PeerClient, peerHttp } from '../src/http/peer-http.ts';
+import { type PeerClient, peerHttp } from '../src/http/peers/peer-http.ts';
 import { startHttp } from '../src/http/server.ts';
 import { createScanner } from '../src/native/scanner.ts';
 import { type BenchRow, benchRow } from './row.ts';

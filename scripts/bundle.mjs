@@ -94,8 +94,8 @@ export async function bundleProgram(outdir) {
       ...resident,
       entryPoints: {
         'bulk-worker': 'src/cantal/bulk/worker.ts',
-        'front-worker': 'src/front/worker.ts',
-        'reader-worker': 'src/front/reader.ts',
+        'front-worker': 'src/agent/http-threads/worker.ts',
+        'reader-worker': 'src/agent/http-threads/reader.ts',
         'scheduler-worker': 'src/verwalter/scheduler/worker.ts',
         'sync-worker': 'src/sync/mover/worker.ts',
       },

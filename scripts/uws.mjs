@@ -9,7 +9,7 @@ import { fail, root } from './run.mjs';
 
 const tool = join(root, 'tools', 'uws');
 /** By "ARCH_ABI": the SHA-256 of the file in the npm package, and of the file that is loaded. */
-const known = JSON.parse(readFileSync(join(root, 'src', 'http', 'uws-binaries.json'), 'utf8'));
+const known = JSON.parse(readFileSync(join(root, 'src', 'http', 'backends', 'uws-binaries.json'), 'utf8'));
 
 /** The available targets `{ arch, abi }`. `abi` is process.versions.modules, such as 137 for Node 24. */
 export const uwsTargets = Object.keys(known).map((key) => {
@@ -51,7 +51,7 @@ function tryUws(targets, into) {
       if (sha256(bytes) !== source) return `${name} of the npm package differs from the reviewed binary`;
       olderGlibc(bytes);
       const file = join(into, uwsFile({ arch, abi }));
-      if (sha256(bytes) !== patched) return `${file} would not be what src/http/uws-binaries.json says`;
+      if (sha256(bytes) !== patched) return `${file} would not be what src/http/backends/uws-binaries.json says`;
       mkdirSync(dirname(file), { recursive: true });
       writeFileSync(`${file}.new`, bytes);
       renameSync(`${file}.new`, file);

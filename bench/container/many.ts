@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { treeClient } from '../../src/lithos/client.ts';
+import { treeClient } from '../../src/lithos/tree/client.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { itself, Peers } from '../peers.ts';
 import { must } from '../programs.ts';

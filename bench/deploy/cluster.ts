@@ -8,7 +8,7 @@ import type { RouterSettings } from '../../src/apps/model/host-settings.ts';
 import { ensureText } from '../../src/apps/setup/files.ts';
 import { findProgram } from '../../src/apps/setup/find-program.ts';
 import { newAppKeys } from '../../src/apps/setup/keys.ts';
-import { besideService, findHierarchies } from '../../src/lithos/cgroups.ts';
+import { besideService, findHierarchies } from '../../src/lithos/instance/cgroups.ts';
 import type { ClientReply } from '../../src/verwalter/commands/client.ts';
 import { Network } from '../sync/network.ts';
 import { Host, stellwerk } from './host.ts';

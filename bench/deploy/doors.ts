@@ -1,6 +1,6 @@
 // What a door and the router's configuration cost, and how soon a door is shut.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ContainerStatus } from '../../src/lithos/status.ts';
+import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
 import { need } from '../programs.ts';
 import { type BenchRow, benchRow, median } from '../row.ts';
 import type { DeployCluster } from './cluster.ts';

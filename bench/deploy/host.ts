@@ -8,7 +8,7 @@ import { parse, stringify } from 'yaml';
 import { ensureFolder, ensureText, type Owner } from '../../src/apps/setup/files.ts';
 import { type HostSetup, writeHostFiles } from '../../src/apps/setup/host-files.ts';
 import { writtenOptions } from '../../src/cli/host/setup/written-options.ts';
-import { type TreeClient, treeClient } from '../../src/lithos/client.ts';
+import { type TreeClient, treeClient } from '../../src/lithos/tree/client.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { type AgentClient, agentClient, errorOf } from '../../src/verwalter/commands/client.ts';
 import type { Network } from '../sync/network.ts';

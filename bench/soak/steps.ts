@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { recordPathOf } from '../../src/lithos/volume-record.ts';
+import { recordPathOf } from '../../src/lithos/volumes/record.ts';
 import type { Host } from '../deploy/host.ts';
 import { type FaultKind, picked, type Step, type StepKind } from './draw.ts';
 import { injectFault, whileOff } from './faults.ts';

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { type CommandNotes, withNotes } from '../base/command-notes.ts';
 import { version } from '../base/version.ts';
-import type { CantalAgentOptions } from './cantal-agent-options.ts';
+import type { CantalAgentOptions } from './options/cantal-agent.ts';
 import {
   collectLabels,
   collectTargets,
@@ -11,7 +11,7 @@ import {
   number,
   peerTlsOption,
   processMetricsOption,
-} from './option-values.ts';
+} from './options/values.ts';
 
 const notes: CommandNotes = {
   exitStatus: [

@@ -8,12 +8,12 @@ import { loadSinks } from '../cantal/sinks/config.ts';
 import { formatProblem } from '../config/problem.ts';
 import { ListenError } from '../http/listen-error.ts';
 import { incurable, mayPass } from '../native/service-exit.ts';
+import { type Identity, readIdentity } from './access/identity.ts';
 import { startAlerting } from './alerts/start.ts';
-import type { CantalAgentOptions } from './cantal-agent-options.ts';
-import { startCantalPart } from './cantal-part.ts';
 import { exitCodes, type Running, runDaemon, type Stops } from './daemon.ts';
-import { type Identity, readIdentity } from './identity.ts';
-import { nodeReport, reportRoute } from './node-report.ts';
+import type { CantalAgentOptions } from './options/cantal-agent.ts';
+import { nodeReport, reportRoute } from './overview/node-report.ts';
+import { startCantalPart } from './parts/cantal.ts';
 import { startRecords } from './records/start.ts';
 
 /** Runs the monitoring without verwalter. Returns the exit code (daemon.ts). */

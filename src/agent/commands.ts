@@ -6,7 +6,7 @@ import { incurable } from '../native/service-exit.ts';
 import { defaultSyncDir } from '../sync/share-names.ts';
 import { defaultLogKeep } from '../verwalter/log/retention.ts';
 import { defaultRecordKeep } from '../verwalter/recording/record-keep.ts';
-import type { AgentOptions } from './agent-options.ts';
+import type { AgentOptions } from './options/agent.ts';
 import {
   collectLabels,
   collectTargets,
@@ -21,7 +21,7 @@ import {
   recordKeep,
   roundInterval,
   uploadRate,
-} from './option-values.ts';
+} from './options/values.ts';
 
 const notes: CommandNotes = {
   text: [

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
-import { toCbor } from '../http/format.ts';
-import type { Format } from '../http/format-name.ts';
-import { gron } from '../http/gron.ts';
+import { toCbor } from '../http/answers/format.ts';
+import type { Format } from '../http/answers/format-name.ts';
+import { gron } from '../http/answers/gron.ts';
 
 /** Size of the rows converted in one turn of the event loop, which takes about two milliseconds. */
 const sliceBytes = 64 * 1024;

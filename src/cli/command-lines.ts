@@ -55,7 +55,7 @@ async function definition(name: CommandName): Promise<Command> {
     case 'vagga':
       return (await import('../vagga/built-ins/definition.ts')).vaggaDefinition();
     case 'lithos':
-      return (await import('../lithos/commands.ts')).lithosCommand();
+      return (await import('../lithos/commands/commands.ts')).lithosCommand();
     case 'cantal':
       return cantalDefinition();
     case 'verwalter':

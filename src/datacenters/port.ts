@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto';
 import { createServer, type Server, type Socket } from 'node:net';
 import { connect, createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
 import { splitAddr } from '../base/address.ts';
-import { sharedKey, tlsClientOptions, tlsServerOptions } from '../http/peer-tls.ts';
+import { sharedKey, tlsClientOptions, tlsServerOptions } from '../http/peers/peer-tls.ts';
 
 export interface PortOptions {
   readonly host: string;

@@ -1,7 +1,7 @@
 // Any node accepts connections from other sites, and passes their bytes to the node that keeps the links.
 import { Duplex } from 'node:stream';
-import { openPeerSocket, type PeerSocketOptions } from '../http/peer-socket.ts';
-import type { PeerStream } from '../http/peer-streams.ts';
+import { openPeerSocket, type PeerSocketOptions } from '../http/peers/peer-socket.ts';
+import type { PeerStream } from '../http/peers/peer-streams.ts';
 
 const path = '/v1/peer/datacenter-link';
 /** The limit of peer-streams.ts. */

@@ -1,6 +1,6 @@
 import { decode } from 'cborg';
 import { parseShallowJson } from '../base/shallow-json.ts';
-import type { Response } from './backend.ts';
+import type { Response } from './backends/backend.ts';
 
 export type Body =
   | { readonly kind: 'whole'; readonly bytes: Buffer }

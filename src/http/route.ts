@@ -1,8 +1,8 @@
-import type { Access } from './access.ts';
-import type { Format } from './format-name.ts';
-import type { OpenFile } from './open-file.ts';
-import type { Grant } from './token.ts';
-import type { Answer } from './written-answer.ts';
+import type { Access } from './access/access.ts';
+import type { Grant } from './access/token.ts';
+import type { Format } from './answers/format-name.ts';
+import type { Answer } from './answers/written-answer.ts';
+import type { OpenFile } from './files/open-file.ts';
 
 /**
  * A request as routes get it. Routes receive and return plain data. The server (server.ts) handles sockets, limits and

@@ -1,5 +1,5 @@
-import { splitSuffix } from './format.ts';
-import type { Format } from './format-name.ts';
+import { splitSuffix } from './answers/format.ts';
+import type { Format } from './answers/format-name.ts';
 import type { Route } from './route.ts';
 
 export type Match =

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ContainerReport, Overview, OverviewNode } from '../agent/api.ts';
+import type { ContainerReport, Overview, OverviewNode } from '../agent/overview/api.ts';
 import type { RunningCluster, RunningNode } from './cluster.ts';
 import { commandLine } from './cluster.ts';
 

@@ -1,6 +1,6 @@
 import { type ConnectionOptions, connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import { splitAddr } from '../base/address.ts';
-import { tlsClientOptions } from '../http/peer-tls.ts';
+import { tlsClientOptions } from '../http/peers/peer-tls.ts';
 
 /** Larger than a TLS record. */
 const buffer = Buffer.allocUnsafeSlow(32 * 1024);

@@ -7,7 +7,7 @@ import { keepFileWriter } from '../../src/apps/host/keep-files.ts';
 import { type Choices, readChoices, writeChoices } from '../../src/apps/setup/choices.ts';
 import { keptFilesIn } from '../../src/base/stored-file.ts';
 import { openMemory } from '../../src/cluster/memory.ts';
-import { openTlsNodes } from '../../src/http/tls-nodes.ts';
+import { openTlsNodes } from '../../src/http/peers/tls-nodes.ts';
 import { readSavedDoors } from '../../src/lithos/doors/saved.ts';
 import { loadRecords } from '../../src/verwalter/render/render-records.ts';
 import { hasDamagedSchedule, loadSchedule } from '../../src/verwalter/schedule/storage.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { drainedNodes, drainRoutes } from '../../src/agent/drain.ts';
+import { drainedNodes, drainRoutes } from '../../src/agent/peers/drain.ts';
 import type { Json } from '../../src/verwalter/canonical.ts';
 import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { OverviewNode } from '../../src/agent/api.ts';
-import { runningContainer } from '../../src/agent/find-container.ts';
+import { runningContainer } from '../../src/agent/containers/find.ts';
+import type { OverviewNode } from '../../src/agent/overview/api.ts';
 
 it('exec asks the named host itself if its report is late', () => {
   const find = (liveness: OverviewNode['liveness']) => {

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { hasOwnScheduler, removeFirstScheduler } from '../../src/agent/first-scheduler.ts';
+import { hasOwnScheduler, removeFirstScheduler } from '../../src/agent/apps/first-scheduler.ts';
 import { ensureText } from '../../src/apps/setup/files.ts';
 
 const written = `-- The scheduler of a new cluster. It keeps what runs and starts nothing.

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { slots, sumOnGrid } from '../../src/agent/grid.ts';
+import { slots, sumOnGrid } from '../../src/agent/overview/grid.ts';
 
 describe('the common grid of several hosts', () => {
   it('has a slot every two seconds between the ends', () => {

@@ -9,7 +9,7 @@ import {
   parseInvitation,
   secretOf,
 } from '../../src/agent/invitations/text.ts';
-import { PeerError } from '../../src/http/peer-http.ts';
+import { PeerError } from '../../src/http/peers/peer-http.ts';
 import type { HttpReply, Route } from '../../src/http/route.ts';
 import type { Json } from '../../src/verwalter/canonical.ts';
 import type { Leadership, Member } from '../../src/verwalter/ports.ts';

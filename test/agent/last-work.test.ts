@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { ContainerReport, NodeReport } from '../../src/agent/api.ts';
+import type { ContainerReport, NodeReport } from '../../src/agent/overview/api.ts';
 import { lastWorkOf } from '../../src/agent/removal/last-work.ts';
 
 let dir = '';

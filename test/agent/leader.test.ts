@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type LeaderHttp, leaderAsker, passedOnRoute } from '../../src/agent/leader.ts';
+import { type LeaderHttp, leaderAsker, passedOnRoute } from '../../src/agent/peers/leader.ts';
 import { type HttpReply, type HttpRequest, problem, type Route } from '../../src/http/route.ts';
 import type { OtherNodes } from '../../src/verwalter/api/other-nodes.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';

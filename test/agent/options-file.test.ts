@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { AgentOptions } from '../../src/agent/agent-options.ts';
 import { agentCommand } from '../../src/agent/commands.ts';
-import { applyOptionsFile } from '../../src/agent/options-file.ts';
+import type { AgentOptions } from '../../src/agent/options/agent.ts';
+import { applyOptionsFile } from '../../src/agent/options/file.ts';
 
 let dir = '';
 let file = '';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeReport } from '../../src/agent/api.ts';
-import { collectOverview, type OverviewSources } from '../../src/agent/overview.ts';
+import type { NodeReport } from '../../src/agent/overview/api.ts';
+import { collectOverview, type OverviewSources } from '../../src/agent/overview/overview.ts';
 import type { Leadership, Member } from '../../src/verwalter/ports.ts';
 
 function report(id: string, hostname: string): NodeReport {

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { agentMetrics, exportOwn } from '../../src/agent/own-metrics.ts';
+import { agentMetrics, exportOwn } from '../../src/agent/metrics/own.ts';
 import { readFileOrPid } from '../../src/cantal/values-paths.ts';
 import { packetCounter } from '../../src/cluster/packet-counts.ts';
 import { createScanner } from '../../src/native/scanner.ts';

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
-import type { PeerTlsStatus } from '../../src/agent/peer-link.ts';
+import type { PeerTlsStatus } from '../../src/agent/peers/link.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { freePort } from '../free-port.ts';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { assemblePlots, plotRules } from '../../src/agent/plots.ts';
+import { assemblePlots, plotRules } from '../../src/agent/overview/plots.ts';
 import { checkRules, mostRules } from '../../src/cantal/query/rule.ts';
 import type { ByHost } from '../../src/cantal/remote/by-host.ts';
 import { type DeclaredPlot, mostPlotLines } from '../../src/verwalter/schedule/plots.ts';

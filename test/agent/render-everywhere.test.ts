@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { renderEverywhere, renderPeerRoute } from '../../src/agent/render-everywhere.ts';
+import { renderEverywhere, renderPeerRoute } from '../../src/agent/peers/render-everywhere.ts';
 import { type HttpRequest, json } from '../../src/http/route.ts';
 import type { OtherNodes } from '../../src/verwalter/api/other-nodes.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';

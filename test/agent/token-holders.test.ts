@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { peopleOf, tokenHolders } from '../../src/agent/access/token-holders.ts';
 import { openRecords, type RecordStore } from '../../src/agent/records/store.ts';
-import { peopleOf, tokenHolders } from '../../src/agent/token-holders.ts';
-import { digestOf, readTokens } from '../../src/http/token.ts';
+import { digestOf, readTokens } from '../../src/http/access/token.ts';
 
 const key = Buffer.alloc(32, 1);
 let folder = '';

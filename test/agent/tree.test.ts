@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { NoMaster, treeOf } from '../../src/agent/tree.ts';
+import { NoMaster, treeOf } from '../../src/agent/containers/tree.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'tree-'));
 afterAll(() => rmSync(folder, { recursive: true }));

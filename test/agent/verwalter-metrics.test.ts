@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { verwalterMetrics } from '../../src/agent/verwalter-metrics.ts';
+import { verwalterMetrics } from '../../src/agent/metrics/verwalter.ts';
 import type { Cluster } from '../../src/cluster/shell.ts';
 import type { OwnMetric } from '../../src/native/scanner.ts';
 import type { Verwalter, VerwalterStatus } from '../../src/verwalter/verwalter.ts';

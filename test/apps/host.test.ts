@@ -8,7 +8,7 @@ import { missingImageFindings } from '../../src/agent/problems/images.ts';
 import { doorTable } from '../../src/apps/host/door-table.ts';
 import { instanceFacts } from '../../src/apps/host/instance-facts.ts';
 import { probe } from '../../src/apps/host/probe.ts';
-import type { ContainerStatus } from '../../src/lithos/status.ts';
+import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
 import { shopWith } from './scheduled.ts';
 
 it('accepts any answer below 500 to a check with the domain of the app', async () => {

@@ -3,7 +3,7 @@ import { type ByHost, type ClusterMember, type ClusterView, queryByHost } from '
 import { type Remote, startRemote } from '../../src/cantal/remote/remote.ts';
 import { cantalRoutes } from '../../src/cantal/routes.ts';
 import { startCantal } from '../../src/cantal/shell.ts';
-import { type PeerClient, peerHttp } from '../../src/http/peer-http.ts';
+import { type PeerClient, peerHttp } from '../../src/http/peers/peer-http.ts';
 import type { HttpReply } from '../../src/http/route.ts';
 import { router } from '../../src/http/router.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';

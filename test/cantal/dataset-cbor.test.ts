@@ -5,7 +5,7 @@ import type { Dataset } from '../../src/cantal/query/dataset.ts';
 import { datasetToCbor, keyToCbor, valueToCbor } from '../../src/cantal/query/dataset-cbor.ts';
 import { cantalRoutes } from '../../src/cantal/routes.ts';
 import { startCantal } from '../../src/cantal/shell.ts';
-import { toCbor } from '../../src/http/format.ts';
+import { toCbor } from '../../src/http/answers/format.ts';
 import { startHttp } from '../../src/http/server.ts';
 import { SeriesKind } from '../../src/native/scanner.ts';
 import { ask } from '../http/ask.ts';

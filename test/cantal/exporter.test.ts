@@ -11,7 +11,7 @@ import { inFormat } from '../../src/cantal/other-formats.ts';
 import { compileRegex } from '../../src/cantal/query/regex.ts';
 import { cantalRoutes } from '../../src/cantal/routes.ts';
 import { type MetricTip, scanTips, startCantal } from '../../src/cantal/shell.ts';
-import { written } from '../../src/http/format.ts';
+import { written } from '../../src/http/answers/format.ts';
 import type { HttpReply, HttpRequest } from '../../src/http/route.ts';
 import { type ExportRequest, exportMetrics, openScanner, shareScanner } from '../../src/native/export.ts';
 import { createScanner, type Scanner } from '../../src/native/scanner.ts';

@@ -7,9 +7,9 @@ import { appView, sendAction } from '../../src/cli/apps/requests.ts';
 import { serveTunnel } from '../../src/cli/host/ssh/serve.ts';
 import { UsageError } from '../../src/client/connection.ts';
 import { openTunnel } from '../../src/client/ssh-tunnel.ts';
+import { readTokens } from '../../src/http/access/token.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route, type Stream } from '../../src/http/route.ts';
 import { startHttp } from '../../src/http/server.ts';
-import { readTokens } from '../../src/http/token.ts';
 import { actionRoutes } from '../../src/verwalter/api/action-routes.ts';
 import { AgentUnreachable, agentClient } from '../../src/verwalter/commands/client.ts';
 

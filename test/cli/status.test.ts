@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
-import type { Overview } from '../../src/agent/api.ts';
+import type { Overview } from '../../src/agent/overview/api.ts';
 import { statusCommand } from '../../src/cli/cluster/status.ts';
 import { clusterText } from '../../src/cli/cluster/status-text.ts';
 import { simulatedOverview } from '../web/simulated.ts';

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { readIdentity } from '../../src/agent/identity.ts';
+import { readIdentity } from '../../src/agent/access/identity.ts';
 import { readEnvironFile } from '../../src/vagga/run/command.ts';
 import { readMetadata } from '../../src/verwalter/configuration/metadata.ts';
 import { readTemplateTree } from '../../src/verwalter/render/template-tree.ts';

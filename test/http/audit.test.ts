@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { accessControl } from '../../src/http/access.ts';
-import { answerer, type Incoming } from '../../src/http/answer.ts';
-import type { AuditEntry } from '../../src/http/audit.ts';
-import { recentAnswers } from '../../src/http/recent-answers.ts';
+import { accessControl } from '../../src/http/access/access.ts';
+import type { AuditEntry } from '../../src/http/access/audit.ts';
+import { keptToken } from '../../src/http/access/token.ts';
+import { answerer, type Incoming } from '../../src/http/answers/answer.ts';
+import { recentAnswers } from '../../src/http/answers/recent-answers.ts';
 import { json, type Route } from '../../src/http/route.ts';
 import { router } from '../../src/http/router.ts';
-import { keptToken } from '../../src/http/token.ts';
 
 const route = (method: Route['method'], path: string, access: Route['access']): Route => ({
   method,

@@ -8,7 +8,7 @@ const binary = `prebuilds/linux-${process.arch}/uws_${process.versions.modules}.
 async function freshly(wanted: string | undefined) {
   vi.resetModules();
   vi.stubEnv('STELLWERK_HTTP_BACKEND', wanted);
-  const { backendStatus } = await import('../../src/http/choose-backend.ts');
+  const { backendStatus } = await import('../../src/http/backends/choose.ts');
   const { startHttp } = await import('../../src/http/server.ts');
   return { backendStatus, startHttp };
 }

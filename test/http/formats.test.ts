@@ -1,9 +1,9 @@
 import { decode, encode } from 'cborg';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { formatAccepted, toCbor } from '../../src/http/answers/format.ts';
+import { gron } from '../../src/http/answers/gron.ts';
 import { fromCbor } from '../../src/http/body.ts';
-import { formatAccepted, toCbor } from '../../src/http/format.ts';
-import { gron } from '../../src/http/gron.ts';
 import { json, type Route } from '../../src/http/route.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
 import { asJson, ask } from './ask.ts';

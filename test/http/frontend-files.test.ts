@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { frontendFiles } from '../../src/http/frontend-files.ts';
+import { frontendFiles } from '../../src/http/files/frontend-files.ts';
 
 let root: string;
 const put = (path: string, text: string): void => {

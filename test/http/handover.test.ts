@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { givenFds, handover } from '../../src/http/handover.ts';
+import { givenFds, handover } from '../../src/http/backends/handover.ts';
 
 describe('sockets of the previous process', () => {
   test('are those that systemd passes to this process with the name for HTTP', () => {

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { accessControl } from '../../src/http/access.ts';
-import { attempts } from '../../src/http/attempts.ts';
+import { accessControl } from '../../src/http/access/access.ts';
+import { attempts } from '../../src/http/access/attempts.ts';
+import { readSession, sessionMs } from '../../src/http/access/session.ts';
+import { digestOf, keptToken, keptTokens } from '../../src/http/access/token.ts';
 import { json, type Route } from '../../src/http/route.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
-import { readSession, sessionMs } from '../../src/http/session.ts';
-import { digestOf, keptToken, keptTokens } from '../../src/http/token.ts';
 import { asJson, ask, type Reply } from './ask.ts';
 import { WebSocket } from './websocket.ts';
 

@@ -3,10 +3,10 @@ import { connect, type Socket } from 'node:net';
 import fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { proofHeaders, prove } from '../../src/http/cluster-auth.ts';
-import { macBytes, messageAuth } from '../../src/http/message-auth.ts';
-import { type Loss, openPeerSocket, type PeerSocket } from '../../src/http/peer-socket.ts';
-import type { PeerOutlet, PeerStream } from '../../src/http/peer-streams.ts';
+import { proofHeaders, prove } from '../../src/http/access/cluster-auth.ts';
+import { macBytes, messageAuth } from '../../src/http/access/message-auth.ts';
+import { type Loss, openPeerSocket, type PeerSocket } from '../../src/http/peers/peer-socket.ts';
+import type { PeerOutlet, PeerStream } from '../../src/http/peers/peer-streams.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
 import { until } from '../until.ts';
 

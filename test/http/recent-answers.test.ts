@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { keptTokens } from '../../src/http/access/token.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
-import { keptTokens } from '../../src/http/token.ts';
 
 const ann = { name: 'ann', role: 'view', schedulerRoles: null, secret: 'anns-secret' } as const;
 const tokens = [ann, { ...ann, name: 'bob', secret: 'bobs-secret' }];

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, gunzipSync, gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { byteRange, staticFiles } from '../../src/http/files/static-files.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
-import { byteRange, staticFiles } from '../../src/http/static-files.ts';
 import { ask } from './ask.ts';
 
 let folder: string;

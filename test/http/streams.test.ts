@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { newestOnly } from '../../src/http/newest-only.ts';
+import { newestOnly } from '../../src/http/answers/newest-only.ts';
 import type { Stream } from '../../src/http/route.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
 import { until } from '../until.ts';

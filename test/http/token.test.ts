@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { digestOf, keptToken, readTokens, tokenRing } from '../../src/http/token.ts';
+import { digestOf, keptToken, readTokens, tokenRing } from '../../src/http/access/token.ts';
 
 const file = '/etc/stellwerk/tokens';
 

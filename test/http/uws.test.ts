@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { loadUws } from '../../src/http/uws.ts';
+import { loadUws } from '../../src/http/backends/uws.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'stellwerk-uws-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -21,7 +21,7 @@ import {
   readHistory,
 } from '../../src/lithos/clean/config-log-reader.ts';
 import { parseInstanceImage, parseUsedImages } from '../../src/lithos/clean/used-images.ts';
-import { configLog } from '../../src/lithos/config-log.ts';
+import { configLog } from '../../src/lithos/logs/config-log.ts';
 import { makeHost, processText } from './config-host.ts';
 
 const day = 86_400_000;

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { formatProblem } from '../../src/config/problem.ts';
 import { loadDesired } from '../../src/lithos/config/load-desired.ts';
 import { loadMaster, type MasterConfig } from '../../src/lithos/config/master.ts';
-import type { DesiredState } from '../../src/lithos/desired.ts';
+import type { DesiredState } from '../../src/lithos/instance/desired.ts';
 
 /** The files of a host with lithos in a temporary folder. Images are like those of the quickstart. */
 export interface Host {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { killFindings } from '../../src/agent/problems/kills.ts';
-import { killsAfter, recentKills } from '../../src/lithos/kills.ts';
+import { killsAfter, recentKills } from '../../src/lithos/tree/kills.ts';
 
 const knot = { pid: 1, instanceJson: '', killTimeoutMs: 10_000, normalExitCodes: [] };
 const stopped = (process = 'db-r1-0', sandbox = 'app@shop') => ({

@@ -11,7 +11,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type InstanceLogFiles, limitLog, removeOldLogs, surplusLogs } from '../../src/lithos/limit-logs.ts';
+import { type InstanceLogFiles, limitLog, removeOldLogs, surplusLogs } from '../../src/lithos/logs/limit-logs.ts';
 import { containerAddon } from '../../src/native/container.ts';
 
 const mib = 1024 * 1024;

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { deviceNumbers, mkdev } from '../../src/lithos/mkdev.ts';
+import { deviceNumbers, mkdev } from '../../src/lithos/commands/mkdev.ts';
 import { skipped } from '../skipped.ts';
 
 let dir: string;

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { parseShallowJson } from '../../src/base/shallow-json.ts';
 import { checkRules } from '../../src/cantal/query/rule.ts';
 import { parseBody } from '../../src/http/body.ts';
-import { parseJournal } from '../../src/lithos/journal.ts';
-import { parseKnotStatus } from '../../src/lithos/knot-status.ts';
+import { parseKnotStatus } from '../../src/lithos/instance/knot-status.ts';
+import { parseJournal } from '../../src/lithos/tree/journal.ts';
 
 const nested = (depth: number): string => '['.repeat(depth) + ']'.repeat(depth);
 

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { slicedQueue } from '../../src/lithos/sliced-queue.ts';
+import { slicedQueue } from '../../src/lithos/tree/sliced-queue.ts';
 
 it('lets the event loop run between slices of slow tasks', async () => {
   let done = '';

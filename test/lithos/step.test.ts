@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { encodeDefinition, parseDefinition } from '../../src/lithos/definition.ts';
-import type { DesiredInstance, DesiredState, InstanceLimits } from '../../src/lithos/desired.ts';
-import type { KnotStatus } from '../../src/lithos/knot-status.ts';
+import { encodeDefinition, parseDefinition } from '../../src/lithos/instance/definition.ts';
+import type { DesiredInstance, DesiredState, InstanceLimits } from '../../src/lithos/instance/desired.ts';
+import type { KnotStatus } from '../../src/lithos/instance/knot-status.ts';
 import { stillFailing } from '../../src/lithos/supervise/failing.ts';
 import { keptInstances } from '../../src/lithos/supervise/keep.ts';
 import { type Effect, type Event, initialState, type LiveKnot, type State } from '../../src/lithos/supervise/state.ts';

@@ -4,15 +4,21 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parseMeta, readValues } from '../../src/cantal/values-file.ts';
-import { besideService, chooseHierarchies, findHierarchies, limitFiles, weightOf } from '../../src/lithos/cgroups.ts';
-import { configLog } from '../../src/lithos/config-log.ts';
-import type { DesiredInstance, InstanceLimits } from '../../src/lithos/desired.ts';
-import { encodeJournal, parseJournal } from '../../src/lithos/journal.ts';
-import { parseKnotStatus } from '../../src/lithos/knot-status.ts';
-import { type Metric, metricsFile, metricsOf, openMetrics } from '../../src/lithos/metrics.ts';
-import { parseStartTime, startTimeOf } from '../../src/lithos/process-identity.ts';
-import { findKnots, planValues } from '../../src/lithos/state-dirs.ts';
+import {
+  besideService,
+  chooseHierarchies,
+  findHierarchies,
+  limitFiles,
+  weightOf,
+} from '../../src/lithos/instance/cgroups.ts';
+import type { DesiredInstance, InstanceLimits } from '../../src/lithos/instance/desired.ts';
+import { parseKnotStatus } from '../../src/lithos/instance/knot-status.ts';
+import { parseStartTime, startTimeOf } from '../../src/lithos/instance/process-identity.ts';
+import { findKnots, planValues } from '../../src/lithos/instance/state-dirs.ts';
+import { configLog } from '../../src/lithos/logs/config-log.ts';
 import { type Instance, initialState } from '../../src/lithos/supervise/state.ts';
+import { encodeJournal, parseJournal } from '../../src/lithos/tree/journal.ts';
+import { type Metric, metricsFile, metricsOf, openMetrics } from '../../src/lithos/tree/metrics.ts';
 
 const noLimits: InstanceLimits = {
   memoryBytes: null,

@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { claimVolume, identityProblem, isSuperseded, noteUse, parseClaim } from '../../src/lithos/volume-identity.ts';
-import { inspectFolder, inspectVolume, recordPathOf } from '../../src/lithos/volume-record.ts';
+import { claimVolume, identityProblem, isSuperseded, noteUse, parseClaim } from '../../src/lithos/volumes/identity.ts';
+import { inspectFolder, inspectVolume, recordPathOf } from '../../src/lithos/volumes/record.ts';
 
 let dir = '';
 let path = '';

@@ -4,7 +4,7 @@ import { createServer } from 'node:tls';
 import { deflateSync } from 'node:zlib';
 import { expect, it, onTestFinished } from 'vitest';
 import { startCluster } from '../../src/cluster/shell.ts';
-import { tlsServerOptions } from '../../src/http/peer-tls.ts';
+import { tlsServerOptions } from '../../src/http/peers/peer-tls.ts';
 import type { Transfers } from '../../src/sync/api.ts';
 import { Channel, type Handlers } from '../../src/sync/channel.ts';
 import type { Nothing, PeerProtocol } from '../../src/sync/protocols.ts';

@@ -8,7 +8,7 @@ import { stellwerk } from '../../bench/deploy/host.ts';
 import type { Running } from '../../bench/deploy/running.ts';
 import type { LogLine } from '../../src/agent/logs/api.ts';
 import type { ProcessView } from '../../src/apps/model/api.ts';
-import type { AuditEntry } from '../../src/http/audit.ts';
+import type { AuditEntry } from '../../src/http/access/audit.ts';
 import { missingPrograms, skipped } from '../skipped.ts';
 import { until } from '../until.ts';
 

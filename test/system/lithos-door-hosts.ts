@@ -3,7 +3,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { appSandboxText } from '../../src/apps/model/app-sandbox.ts';
-import type { ContainerStatus } from '../../src/lithos/status.ts';
+import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
 import { until } from '../until.ts';
 import { type LithosHost, lithosHost } from './lithos-host.ts';
 

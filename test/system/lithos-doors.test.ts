@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type DoorTable, repeatableSource } from '../../src/lithos/doors/api.ts';
 import { sealSecret } from '../../src/lithos/secrets/secret.ts';
-import type { ContainerStatus } from '../../src/lithos/status.ts';
+import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
 import { missingPrograms, skipped } from '../skipped.ts';
 import { until } from '../until.ts';
 import { ask, type Background, client, type DoorHost, doorHosts, inside } from './lithos-door-hosts.ts';

@@ -14,9 +14,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { treeClient } from '../../src/lithos/client.ts';
-import { startTimeOf } from '../../src/lithos/process-identity.ts';
-import type { ContainerStatus, TreeStatus } from '../../src/lithos/status.ts';
+import { startTimeOf } from '../../src/lithos/instance/process-identity.ts';
+import { treeClient } from '../../src/lithos/tree/client.ts';
+import type { ContainerStatus, TreeStatus } from '../../src/lithos/tree/status.ts';
 import { packageRoot } from '../../src/native/load.ts';
 
 const ownProgram = join(packageRoot(), 'bin', 'stellwerk.js');

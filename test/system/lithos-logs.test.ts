@@ -12,7 +12,7 @@ import {
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
-import { knotProgram } from '../../src/lithos/knots.ts';
+import { knotProgram } from '../../src/lithos/instance/knots.ts';
 import { identityOf, type LithosHost, lithosHost } from './lithos-host.ts';
 
 let host: LithosHost;

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Overview } from '../../src/agent/api.ts';
+import type { Overview } from '../../src/agent/overview/api.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { skipped } from '../skipped.ts';
 import { type WholeNodes, wholeNodes } from './whole-nodes.ts';

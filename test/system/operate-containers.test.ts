@@ -4,7 +4,7 @@ import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ContainerStatus } from '../../src/lithos/status.ts';
+import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { missingPrograms, skipped } from '../skipped.ts';
 import { type WholeNodes, wholeNodes } from './whole-nodes.ts';

@@ -5,7 +5,7 @@ import { type Entry, type Records, readCatalog } from '../../src/apps/certificat
 import { type Certificates, startCertificates } from '../../src/apps/certificates/start.ts';
 import type { Site } from '../../src/apps/model/sites.ts';
 import { routerPath } from '../../src/apps/router/layout.ts';
-import { peerHttp } from '../../src/http/peer-http.ts';
+import { peerHttp } from '../../src/http/peers/peer-http.ts';
 import { freePorts } from '../free-port.ts';
 import { missingPrograms, skipped } from '../skipped.ts';
 import { until } from '../until.ts';

@@ -18,7 +18,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import type { RouterRole, Site, SiteLocation } from '../../src/apps/model/sites.ts';
 import { requestLogOf, routerPath } from '../../src/apps/router/layout.ts';
 import { fullLogBytes } from '../../src/apps/router/request-logs.ts';
-import { peerHttp } from '../../src/http/peer-http.ts';
+import { peerHttp } from '../../src/http/peers/peer-http.ts';
 import { freePorts } from '../free-port.ts';
 import { skipped } from '../skipped.ts';
 import { until } from '../until.ts';

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Overview, OverviewNode } from '../../src/agent/api.ts';
+import type { Overview, OverviewNode } from '../../src/agent/overview/api.ts';
 import { hashJson, type JsonObject } from '../../src/verwalter/canonical.ts';
 import { countInstances } from '../../src/verwalter/decide/guard.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';

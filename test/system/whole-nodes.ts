@@ -16,9 +16,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import type { Overview } from '../../src/agent/api.ts';
-import { treeClient } from '../../src/lithos/client.ts';
-import type { TreeStatus } from '../../src/lithos/status.ts';
+import type { Overview } from '../../src/agent/overview/api.ts';
+import { treeClient } from '../../src/lithos/tree/client.ts';
+import type { TreeStatus } from '../../src/lithos/tree/status.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { namespacesOf } from './netns-cluster.ts';
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { readTokens } from '../../src/http/token.ts';
+import { readTokens } from '../../src/http/access/token.ts';
 import { auditRoute } from '../../src/verwalter/api/audit-route.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
 import { type AuditRecord, openAuditLog } from '../../src/verwalter/log/audit-log.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { AuditEntry } from '../../src/http/audit.ts';
+import type { AuditEntry } from '../../src/http/access/audit.ts';
 import { openAuditLog } from '../../src/verwalter/log/audit-log.ts';
 
 let dir: string;

@@ -4,7 +4,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { readTokens } from '../../src/http/token.ts';
+import { readTokens } from '../../src/http/access/token.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
 import type { Json } from '../../src/verwalter/canonical.ts';
 import { agentUrl } from '../../src/verwalter/commands/client.ts';

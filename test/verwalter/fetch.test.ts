@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { peerHttp } from '../../src/http/peer-http.ts';
+import { peerHttp } from '../../src/http/peers/peer-http.ts';
 import { hashJson, type JsonObject } from '../../src/verwalter/canonical.ts';
 import type { Member, ScheduleStamp } from '../../src/verwalter/ports.ts';
 import { startVerwalter } from '../../src/verwalter/shell.ts';

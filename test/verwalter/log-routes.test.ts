@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openBelow } from '../../src/http/open-file.ts';
+import { openBelow } from '../../src/http/files/open-file.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
 import { openIndexedLog } from '../../src/verwalter/log/indexed-log.ts';
 import { logRoutes } from '../../src/verwalter/log/log-routes.ts';

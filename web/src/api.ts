@@ -1,4 +1,4 @@
-import type * as agent from '../../src/agent/api.ts';
+import type * as agent from '../../src/agent/overview/api.ts';
 import type * as problems from '../../src/agent/problems/problem.ts';
 
 /** Local aliases for the agent's response types. */

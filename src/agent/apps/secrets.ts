@@ -1,6 +1,6 @@
 import { appNamePattern, secretNamePattern } from '../../apps/model/names.ts';
+import { refusalFor } from '../../http/access/token.ts';
 import { failable, json, problem, type Route } from '../../http/route.ts';
-import { refusalFor } from '../../http/token.ts';
 import { isObject } from '../../verwalter/canonical.ts';
 import type { RecordStore } from '../records/store.ts';
 

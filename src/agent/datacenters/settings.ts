@@ -1,8 +1,8 @@
 import { type JoinTarget, parseJoin } from '../../cluster/discovery.ts';
 import { siteNamePattern, siteNameRule } from '../../datacenters/report.ts';
 import { isObject, type Json } from '../../verwalter/canonical.ts';
-import type { AgentOptions } from '../agent-options.ts';
-import { isLoopback, readKeys } from '../identity.ts';
+import { isLoopback, readKeys } from '../access/identity.ts';
+import type { AgentOptions } from '../options/agent.ts';
 
 /** The shared record that `stellwerk link` sets. */
 export const linkRecord = 'datacenter/self';

@@ -1,7 +1,7 @@
 import type { ByHost } from '../../cantal/remote/by-host.ts';
 import { busyFields, idleFields } from '../../cantal/usage.ts';
 import type { SiteFigures } from '../../datacenters/report.ts';
-import { nodeSums, sumRules, type Wanted } from '../node-sums.ts';
+import { nodeSums, sumRules, type Wanted } from '../overview/node-sums.ts';
 
 export const usageEveryMs = 15_000;
 const ticksPerSecond = 100;

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
-import type { PeerConnector } from '../../http/peer-connector.ts';
-import { openPeerSocket } from '../../http/peer-socket.ts';
-import type { HostTree } from '../tree.ts';
+import type { PeerConnector } from '../../http/peers/peer-connector.ts';
+import { openPeerSocket } from '../../http/peers/peer-socket.ts';
+import type { HostTree } from '../containers/tree.ts';
 import { frameOf, frameReader, messageOf } from './frames.ts';
 import { type ToClient, windowBytes } from './messages.ts';
 import { readClientMessage } from './read-message.ts';

@@ -1,13 +1,13 @@
 import { sandboxOf } from '../../apps/model/names.ts';
-import type { Audit } from '../../http/audit.ts';
-import type { PeerConnector } from '../../http/peer-connector.ts';
-import type { PeerStream } from '../../http/peer-streams.ts';
+import type { Audit } from '../../http/access/audit.ts';
+import { subjectOf } from '../../http/answers/streams.ts';
+import type { PeerConnector } from '../../http/peers/peer-connector.ts';
+import type { PeerStream } from '../../http/peers/peer-streams.ts';
 import type { Stream } from '../../http/route.ts';
-import { subjectOf } from '../../http/streams.ts';
 import type { Peers } from '../../verwalter/ports.ts';
-import type { Overview } from '../api.ts';
-import { runningContainer } from '../find-container.ts';
-import type { HostTree } from '../tree.ts';
+import { runningContainer } from '../containers/find.ts';
+import type { HostTree } from '../containers/tree.ts';
+import type { Overview } from '../overview/api.ts';
 import { readClientMessage } from './read-message.ts';
 import {
   type ExecOutlet,

@@ -1,4 +1,4 @@
-import { clockToleranceMs } from '../../http/cluster-auth.ts';
+import { clockToleranceMs } from '../../http/access/cluster-auth.ts';
 import { isObject, type Json } from '../../verwalter/canonical.ts';
 import { newName } from './text.ts';
 

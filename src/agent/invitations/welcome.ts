@@ -1,7 +1,7 @@
 import { type Choices, choicesIn, readChoices } from '../../apps/setup/choices.ts';
 import { type AppKeys, keyNames, readAppKeys } from '../../apps/setup/keys.ts';
 import { isObject, type Json, type JsonObject } from '../../verwalter/canonical.ts';
-import { hasOwnScheduler } from '../first-scheduler.ts';
+import { hasOwnScheduler } from '../apps/first-scheduler.ts';
 
 /** The data that a new host receives when it joins. */
 export interface Welcome {

@@ -1,5 +1,5 @@
 import { appOfSandbox } from '../../apps/model/names.ts';
-import type { PeerClient } from '../../http/peer-http.ts';
+import type { PeerClient } from '../../http/peers/peer-http.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { type LogAnswer, type LogLine, type LogNote, mostLines } from './api.ts';
 import { holdBack } from './hold-back.ts';

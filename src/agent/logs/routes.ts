@@ -1,6 +1,6 @@
 import { appOfSandbox, sandboxOf } from '../../apps/model/names.ts';
 import { json, problem, type Route, type Stream } from '../../http/route.ts';
-import { forOwnApp } from '../find-container.ts';
+import { forOwnApp } from '../containers/find.ts';
 import { type LogAnswer, mostLines } from './api.ts';
 import { type ClusterLogs, type LogQuestion, peerLogsPath } from './cluster-logs.ts';
 import { type LogName, parseLogName } from './name.ts';

@@ -5,7 +5,7 @@ import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { DatacentersView } from '../../datacenters/api.ts';
-import type { ContainerStatus, Kill, VolumeDisk } from '../../lithos/status.ts';
+import type { ContainerStatus, Kill, VolumeDisk } from '../../lithos/tree/status.ts';
 import type { SyncView } from '../../sync/api.ts';
 import type { Member } from '../../verwalter/ports.ts';
 import type { VerwalterStatus } from '../../verwalter/verwalter.ts';

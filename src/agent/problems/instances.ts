@@ -1,5 +1,5 @@
 import { groupBy } from '../../base/group-by.ts';
-import type { ContainerEnd } from '../../lithos/status.ts';
+import type { ContainerEnd } from '../../lithos/tree/status.ts';
 import type { ContainerFacts } from './facts.ts';
 import type { Finding } from './problem.ts';
 

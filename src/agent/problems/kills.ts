@@ -1,6 +1,6 @@
 import { describeKill } from '../../apps/model/kill-text.ts';
 import { groupBy } from '../../base/group-by.ts';
-import type { Kill } from '../../lithos/status.ts';
+import type { Kill } from '../../lithos/tree/status.ts';
 import type { Finding } from './problem.ts';
 
 /** Processes whose instances were killed because they did not end in time, one finding for each. Oldest kill first. */

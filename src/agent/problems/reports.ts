@@ -1,4 +1,4 @@
-import type { NodeReport } from '../api.ts';
+import type { NodeReport } from '../overview/api.ts';
 import { instanceFindings } from './instances.ts';
 import type { Finding } from './problem.ts';
 import { errorFindings, heldFindings, renderFailed } from './scheduling.ts';

@@ -2,7 +2,7 @@ import { appOfSandbox } from '../../apps/model/names.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { SeriesSource } from '../../cantal/query/source.ts';
 import { isBelow } from '../../config/paths.ts';
-import type { VolumeDisk } from '../../lithos/status.ts';
+import type { VolumeDisk } from '../../lithos/tree/status.ts';
 import type { NodeFacts, Space } from './facts.ts';
 import type { Finding } from './problem.ts';
 

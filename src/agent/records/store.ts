@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import pLimit from 'p-limit';
-import type { PeerClient } from '../../http/peer-http.ts';
+import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, problem, RequestFailure, type Route } from '../../http/route.ts';
 import { hashText, type Json } from '../../verwalter/canonical.ts';
 import type { Member, Peers } from '../../verwalter/ports.ts';

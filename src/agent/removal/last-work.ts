@@ -4,8 +4,8 @@ import { loadMaster } from '../../lithos/config/master.ts';
 import { loadSandbox } from '../../lithos/config/sandbox.ts';
 import { isObject } from '../../verwalter/canonical.ts';
 import type { Peers } from '../../verwalter/ports.ts';
-import type { NodeReport } from '../api.ts';
-import type { LastAnswer } from '../overview.ts';
+import type { NodeReport } from '../overview/api.ts';
+import type { LastAnswer } from '../overview/overview.ts';
 import type { LastWork } from './remove.ts';
 
 export interface LastWorkSources {

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFile } from '../../base/replace-file.ts';
-import type { PeerClient } from '../../http/peer-http.ts';
+import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import { isObject } from '../../verwalter/canonical.ts';
 import type { Peers } from '../../verwalter/ports.ts';

@@ -1,7 +1,7 @@
 import { splitAddr } from '../../base/address.ts';
-import type { TreeClient } from '../../lithos/client.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
-import type { TreeStatus } from '../../lithos/status.ts';
+import type { TreeClient } from '../../lithos/tree/client.ts';
+import type { TreeStatus } from '../../lithos/tree/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { SyncView } from '../../sync/api.ts';
 import type { JsonObject } from '../../verwalter/canonical.ts';

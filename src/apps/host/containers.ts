@@ -1,6 +1,6 @@
-import type { TreeClient } from '../../lithos/client.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
-import type { ContainerStatus, TreeStatus } from '../../lithos/status.ts';
+import type { TreeClient } from '../../lithos/tree/client.ts';
+import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import { sandboxOf } from '../model/names.ts';
 import type { ReleaseProcess } from '../model/release.ts';

@@ -1,4 +1,4 @@
-import type { PeerClient } from '../../http/peer-http.ts';
+import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
 import type { Peers } from '../../verwalter/ports.ts';

@@ -1,6 +1,6 @@
 // `input.hosts[HOSTNAME]` of the scheduler. Absent fields are nil in Lua.
 
-import type { VolumeCopy } from '../../lithos/volume-record.ts';
+import type { VolumeCopy } from '../../lithos/volumes/record.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 

@@ -1,5 +1,5 @@
 import { isLoopback, splitAddr } from '../../base/address.ts';
-import type { ContainerEnd, ContainerStatus } from '../../lithos/status.ts';
+import type { ContainerEnd, ContainerStatus } from '../../lithos/tree/status.ts';
 import type { ReleaseProcess } from '../model/release.ts';
 import type { CheckResult } from './checker.ts';
 import type { InstanceFacts } from './facts.ts';

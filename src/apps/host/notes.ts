@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { splitAddr } from '../../base/address.ts';
-import type { PeerClient } from '../../http/peer-http.ts';
+import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, type Route } from '../../http/route.ts';
-import type { TreeClient } from '../../lithos/client.ts';
 import { doorAddress } from '../../lithos/doors/api.ts';
-import type { Kill, TreeStatus, VolumeCopies, VolumeSizes } from '../../lithos/status.ts';
+import type { TreeClient } from '../../lithos/tree/client.ts';
+import type { Kill, TreeStatus, VolumeCopies, VolumeSizes } from '../../lithos/tree/status.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { describeKill } from '../model/kill-text.ts';
 import { appOfSandbox, parseInstance } from '../model/names.ts';

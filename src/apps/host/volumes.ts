@@ -1,7 +1,7 @@
 // Carries out the scheduler's claims on volumes, and tells it which folders this host has.
-import type { TreeClient } from '../../lithos/client.ts';
-import type { TreeStatus, VolumeCopies } from '../../lithos/status.ts';
-import type { VolumeClaim } from '../../lithos/volume-identity.ts';
+import type { TreeClient } from '../../lithos/tree/client.ts';
+import type { TreeStatus, VolumeCopies } from '../../lithos/tree/status.ts';
+import type { VolumeClaim } from '../../lithos/volumes/identity.ts';
 import { appOfSandbox, sandboxOf } from '../model/names.ts';
 import { type AppsState, identityOf, type VolumeState, volumesOf } from '../model/state.ts';
 import type { AppFacts } from './facts.ts';

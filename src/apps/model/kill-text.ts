@@ -1,5 +1,5 @@
 import { formatDuration } from '../../base/quantities.ts';
-import type { Kill } from '../../lithos/status.ts';
+import type { Kill } from '../../lithos/tree/status.ts';
 import { appOfSandbox, parseInstance } from './names.ts';
 
 /** Words a kill in the terms that the user knows: those of stellwerk.yaml for an app, otherwise those of lithos. */

@@ -2,8 +2,8 @@
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { shortRequest } from '../../http/short-request.ts';
-import { startTimeOf } from '../../lithos/process-identity.ts';
-import type { ContainerStatus, TreeStatus } from '../../lithos/status.ts';
+import { startTimeOf } from '../../lithos/instance/process-identity.ts';
+import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import { routerPath, routerSandbox } from './layout.ts';
 

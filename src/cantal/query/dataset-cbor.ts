@@ -1,4 +1,4 @@
-import { toCbor } from '../../http/format.ts';
+import { toCbor } from '../../http/answers/format.ts';
 import type { Conflict, Dataset, Labels, SeriesJson, TipJson } from './dataset.ts';
 import { originalShape } from './original-shape.ts';
 import type { DatasetName } from './rule.ts';

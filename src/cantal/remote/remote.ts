@@ -1,5 +1,5 @@
-import type { PeerConnector } from '../../http/peer-connector.ts';
-import type { PeerStream } from '../../http/peer-streams.ts';
+import type { PeerConnector } from '../../http/peers/peer-connector.ts';
+import type { PeerStream } from '../../http/peers/peer-streams.ts';
 import type { Labels } from '../query/dataset.ts';
 import type { Cantal } from '../shell.ts';
 import { acrossHosts } from './across-hosts.ts';

@@ -1,4 +1,4 @@
-import type { PeerStream } from '../../http/peer-streams.ts';
+import type { PeerStream } from '../../http/peers/peer-streams.ts';
 import type { Cantal } from '../shell.ts';
 import { decodeRequest } from './decode.ts';
 import { encodeReply } from './encode.ts';

@@ -1,5 +1,5 @@
 import { type Env, uniform } from '../../base/env.ts';
-import type { Loss } from '../../http/peer-socket.ts';
+import type { Loss } from '../../http/peers/peer-socket.ts';
 import type { WantedFilter } from './filter.ts';
 import { limits } from './limits.ts';
 import type { Reply, Request, Stats } from './message.ts';

@@ -1,6 +1,6 @@
 import type { Env } from '../../base/env.ts';
-import type { PeerConnector } from '../../http/peer-connector.ts';
-import { openPeerSocket, type PeerSocket } from '../../http/peer-socket.ts';
+import type { PeerConnector } from '../../http/peers/peer-connector.ts';
+import { openPeerSocket, type PeerSocket } from '../../http/peers/peer-socket.ts';
 import { decodeReply } from './decode.ts';
 import { encodeRequest } from './encode.ts';
 import type { WantedFilter } from './filter.ts';

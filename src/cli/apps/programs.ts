@@ -2,7 +2,7 @@
 import { constants } from 'node:os';
 import type { AppView, InstanceView } from '../../apps/model/api.ts';
 import { accepted } from '../../client/connection.ts';
-import type { ContainerStatus } from '../../lithos/status.ts';
+import type { ContainerStatus } from '../../lithos/tree/status.ts';
 import { type Execution, exec } from '../cluster/exec.ts';
 import type { Cluster } from './connection.ts';
 import { appView, patiently, sendAction } from './requests.ts';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Overview } from '../../agent/api.ts';
+import type { Overview } from '../../agent/overview/api.ts';
 import type { ActionAnswer, AppAction, AppsView, AppView, HostsAction, UsageView } from '../../apps/model/api.ts';
 import { workOn } from '../../base/at-once.ts';
 import { accepted } from '../../client/connection.ts';

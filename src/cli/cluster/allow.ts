@@ -11,7 +11,7 @@ import {
   unconfirmedExit,
   withConnection,
 } from '../../client/connection.ts';
-import { type TokenRole, tokenRoles } from '../../http/token.ts';
+import { type TokenRole, tokenRoles } from '../../http/access/token.ts';
 import type { AgentClient } from '../../verwalter/commands/client.ts';
 import { signGrant } from './sync/grant.ts';
 

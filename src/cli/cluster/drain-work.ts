@@ -1,5 +1,5 @@
-import type { ContainerReport } from '../../agent/api.ts';
 import { appInstanceOf } from '../../agent/logs/name.ts';
+import type { ContainerReport } from '../../agent/overview/api.ts';
 import type { AppView, ProcessView } from '../../apps/model/api.ts';
 import { appOfSandbox } from '../../apps/model/names.ts';
 import { routerSandbox } from '../../apps/router/layout.ts';

@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import type { ContainerEnd, ContainerStatus } from '../../lithos/status.ts';
+import type { ContainerEnd, ContainerStatus } from '../../lithos/tree/status.ts';
 
 /** The part of a container's status that shows the progress of a restart. */
 export type Seen = Pick<ContainerStatus, 'phase' | 'pid' | 'startTime' | 'restarts' | 'lastEnd'>;

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { RestartBegun } from '../../agent/containers/restart-routes.ts';
 import { isMeant, parseLogName } from '../../agent/logs/name.ts';
-import type { RestartBegun } from '../../agent/restart-routes.ts';
 import { exits } from '../../client/connection.ts';
 import { type AgentClient, errorOf } from '../../verwalter/commands/client.ts';
 import { overviewOf } from '../apps/requests.ts';

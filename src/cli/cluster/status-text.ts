@@ -1,4 +1,4 @@
-import type { Overview } from '../../agent/api.ts';
+import type { Overview } from '../../agent/overview/api.ts';
 import type { Problem } from '../../agent/problems/problem.ts';
 import { appOfSandbox } from '../../apps/model/names.ts';
 import { groupBy } from '../../base/group-by.ts';

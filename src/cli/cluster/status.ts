@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import type { Overview } from '../../agent/api.ts';
+import type { Overview } from '../../agent/overview/api.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { accepted, exits } from '../../client/connection.ts';
 import { type DatacentersView, datacentersPath, type SiteView } from '../../datacenters/api.ts';

@@ -1,5 +1,5 @@
 import { join, resolve } from 'node:path';
-import type { Overview } from '../../agent/api.ts';
+import type { Overview } from '../../agent/overview/api.ts';
 import type { AppsView } from '../../apps/model/api.ts';
 import { appOfSandbox } from '../../apps/model/names.ts';
 import type { Asked } from './complete.ts';

@@ -4,7 +4,7 @@ import { parseShallowJson } from '../../base/shallow-json.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { imageNameProblem, type ProcessConfig } from '../config/process.ts';
-import { planValues } from '../state-dirs.ts';
+import { planValues } from '../instance/state-dirs.ts';
 import { type HistoryRule, keptVersions, plainImageProblem, readHistory, readText } from './config-log-reader.ts';
 
 /** The image settings of a sandbox config. Paths are absolute. */

@@ -1,6 +1,6 @@
 import { BlockList, isIPv6 } from 'node:net';
 import { blake2b } from '@noble/hashes/blake2.js';
-import type { NetworkPlan } from '../plan.ts';
+import type { NetworkPlan } from '../instance/plan.ts';
 import type { SandboxConfig } from './sandbox.ts';
 
 type Bridged = NonNullable<SandboxConfig['bridgedNetwork']>;

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { readRegularFile } from '../../config/load.ts';
 import { type ConfigProblem, sortProblems } from '../../config/problem.ts';
 import { makeProblem } from '../../config/yaml-source.ts';
-import { addressOf } from '../listeners.ts';
+import { addressOf } from '../instance/listeners.ts';
 import { sandboxNamePattern } from './common.ts';
 import { readContainer } from './container.ts';
 import { folderProblems } from './host-folders.ts';

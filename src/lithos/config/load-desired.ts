@@ -4,7 +4,7 @@ import { entriesOf } from '../../base/folder-entries.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import { type ConfigProblem, sortProblems } from '../../config/problem.ts';
 import { makeProblem } from '../../config/yaml-source.ts';
-import type { DesiredInstance, DesiredState, Refusal } from '../desired.ts';
+import type { DesiredInstance, DesiredState, Refusal } from '../instance/desired.ts';
 import { sandboxNamePattern } from './common.ts';
 import { claimIdRange } from './id-range.ts';
 import { type ProcessContext, planProcess, type Starter, shortfalls } from './instances.ts';

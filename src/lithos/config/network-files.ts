@@ -5,7 +5,7 @@ import type { LoadedConfig } from '../../config/load.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import { resolveInView, type View } from '../../config/view.ts';
 import type { Mount } from '../../native/container.ts';
-import type { DesiredInstance, Preparation } from '../desired.ts';
+import type { DesiredInstance, Preparation } from '../instance/desired.ts';
 import type { ContainerConfig } from './container.ts';
 import type { SandboxConfig } from './sandbox.ts';
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { Mount } from '../../native/container.ts';
-import type { DesiredInstance } from '../desired.ts';
+import type { DesiredInstance } from '../instance/desired.ts';
 import { patternOf } from './pattern.ts';
 import type { ProcessConfig } from './process.ts';
 import type { SandboxConfig } from './sandbox.ts';

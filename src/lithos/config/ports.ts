@@ -1,5 +1,5 @@
 import type { ConfigProblem } from '../../config/problem.ts';
-import type { TreeSocket } from '../plan.ts';
+import type { TreeSocket } from '../instance/plan.ts';
 import { inRanges } from './common.ts';
 import type { LoadedContainer, TcpPort } from './container.ts';
 import { hasOwnNetwork, type SandboxConfig } from './sandbox.ts';

@@ -18,7 +18,7 @@ import {
 import { makeProblem, parseYaml, type YamlSource } from '../../config/yaml-source.ts';
 import { doorPorts } from '../doors/api.ts';
 import { parseNetwork } from '../doors/networks.ts';
-import { volumeIdPattern } from '../volume-record.ts';
+import { volumeIdPattern } from '../volumes/record.ts';
 import { configName, ipAddress, namePattern } from './common.ts';
 import { duration, environmentName, secretsSchema } from './container.ts';
 

@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import { readConfig } from '../../config/load.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
-import type { SecretEnvironment } from '../desired.ts';
+import type { SecretEnvironment } from '../instance/desired.ts';
 import { readPrivateKeys } from '../secrets/openssh-key.ts';
 import { openSecret } from '../secrets/secret.ts';
 import { type LoadedContainer, secretsSchema } from './container.ts';

@@ -1,5 +1,5 @@
 // The place of one instance in the door network, and the decisions about its door.
-import type { NetworkWish } from '../desired.ts';
+import type { NetworkWish } from '../instance/desired.ts';
 import type { TcpSocket } from '../netlink/tcp-sockets.ts';
 import type { CheckVerdicts } from './api.ts';
 import { linkPrefix } from './networks.ts';

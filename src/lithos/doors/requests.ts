@@ -1,6 +1,6 @@
 // Validates what the agent sends. It has fewer privileges than the tree.
 import { isIP, isIPv4 } from 'node:net';
-import { BadRequest } from '../bad-request.ts';
+import { BadRequest } from '../tree/bad-request.ts';
 import { type CheckVerdicts, type Door, type DoorTable, doorPorts } from './api.ts';
 import { containerNetwork, contains } from './networks.ts';
 

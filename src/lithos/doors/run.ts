@@ -1,7 +1,7 @@
 import { containerAddon, isFailure } from '../../native/container.ts';
+import { startTimeOf } from '../instance/process-identity.ts';
 import { type Netlink, openNetlink } from '../netlink/socket.ts';
 import type { TcpSocket } from '../netlink/tcp-sockets.ts';
-import { startTimeOf } from '../process-identity.ts';
 
 /** A running program that the door network watches. */
 export interface Run {

@@ -1,4 +1,4 @@
-import type { DesiredInstance, DesiredState, Refusal } from '../desired.ts';
+import type { DesiredInstance, DesiredState, Refusal } from '../instance/desired.ts';
 
 type Owner = Pick<DesiredInstance, 'sandbox' | 'process'>;
 

@@ -1,7 +1,7 @@
 import { patternOf } from '../config/pattern.ts';
-import type { DesiredInstance, DesiredState } from '../desired.ts';
-import type { KnotStatus } from '../knot-status.ts';
-import type { ContainerEnd, ContainerPhase } from '../status.ts';
+import type { DesiredInstance, DesiredState } from '../instance/desired.ts';
+import type { KnotStatus } from '../instance/knot-status.ts';
+import type { ContainerEnd, ContainerPhase } from '../tree/status.ts';
 import type { Failing } from './failing.ts';
 
 /** A knot that the tree believes to be running. */

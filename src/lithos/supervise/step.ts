@@ -1,6 +1,6 @@
-import type { DesiredInstance } from '../desired.ts';
-import type { KnotStatus } from '../knot-status.ts';
-import type { ContainerEnd } from '../status.ts';
+import type { DesiredInstance } from '../instance/desired.ts';
+import type { KnotStatus } from '../instance/knot-status.ts';
+import type { ContainerEnd } from '../tree/status.ts';
 import { failedAgain } from './failing.ts';
 import { blockerOf } from './holders.ts';
 import { isRefused } from './keep.ts';

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { createServer, type TLSSocket } from 'node:tls';
 import { joinAddr } from '../../base/address.ts';
-import { sharedKey, tlsServerOptions } from '../../http/peer-tls.ts';
+import { sharedKey, tlsServerOptions } from '../../http/peers/peer-tls.ts';
 import type { ImageRef, MoverSettings } from '../protocols.ts';
 import type { Ticket } from '../trust/ticket.ts';
 

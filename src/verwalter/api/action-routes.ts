@@ -1,5 +1,5 @@
 import { isDeeper } from '../../base/shallow-json.ts';
-import { actionHeader } from '../../http/answer.ts';
+import { actionHeader } from '../../http/answers/answer.ts';
 import { type HttpReply, type HttpRequest, problem, type Route } from '../../http/route.ts';
 import { defaultDeadlineMs, longestDeadlineMs } from '../actions/action-desk.ts';
 import { isObject, type Json } from '../canonical.ts';

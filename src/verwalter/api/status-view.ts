@@ -1,4 +1,4 @@
-import { builtInName } from '../../http/frontend-files.ts';
+import { builtInName } from '../../http/files/frontend-files.ts';
 import type { JsonObject } from '../canonical.ts';
 import type { Peers } from '../ports.ts';
 import type { Verwalter } from '../verwalter.ts';

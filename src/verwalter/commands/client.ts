@@ -5,7 +5,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { hostOf, isLoopback } from '../../base/address.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { readTokens } from '../../http/token.ts';
+import { readTokens } from '../../http/access/token.ts';
 
 /** The HTTP client that commands use to query an agent. */
 export interface AgentClient {

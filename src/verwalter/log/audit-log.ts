@@ -10,7 +10,7 @@ import {
   statSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import type { AuditEntry } from '../../http/audit.ts';
+import type { AuditEntry } from '../../http/access/audit.ts';
 import { type LogKeep, outdatedSegments } from './retention.ts';
 
 /** Stored and served as one JSON line. */

@@ -1,6 +1,6 @@
 import { readdir, readlink, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type OpenFile, openBelow } from '../../http/open-file.ts';
+import { type OpenFile, openBelow } from '../../http/files/open-file.ts';
 import { segmentPattern } from './indexed-log.ts';
 
 export interface LogFile {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import type { OpenFile } from '../../http/open-file.ts';
-import { openBelow } from '../../http/open-file.ts';
+import type { OpenFile } from '../../http/files/open-file.ts';
+import { openBelow } from '../../http/files/open-file.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import { roleNamePattern } from '../scheduler/output.ts';
 import { externalFiles, foldersIn, type LogFile, logSegments, openSegmentFile } from './log-files.ts';

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeReport } from '../../../src/agent/api.ts';
+import type { NodeReport } from '../../../src/agent/overview/api.ts';
 import { clusterFindings, nodeFindings } from '../../../src/agent/problems/checks.ts';
 import type { ClusterFacts, ContainerFacts, MemberFacts, NodeFacts } from '../../../src/agent/problems/facts.ts';
 import type { Finding } from '../../../src/agent/problems/problem.ts';
 import { reportFindings } from '../../../src/agent/problems/reports.ts';
 import { trend } from '../../../src/agent/problems/space.ts';
-import type { ContainerEnd } from '../../../src/lithos/status.ts';
+import type { ContainerEnd } from '../../../src/lithos/tree/status.ts';
 
 const nowMs = 1_000_000;
 const gib = 1024 ** 3;

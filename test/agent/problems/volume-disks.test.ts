@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { spaceFindings, withVolumes } from '../../../src/agent/problems/space.ts';
-import { measureDisks } from '../../../src/lithos/volume-disks.ts';
+import { measureDisks } from '../../../src/lithos/volumes/disks.ts';
 
 const disk = {
   path: '/srv/shop/data',

@@ -2,8 +2,8 @@
 import type { AppFacts } from '../../../src/apps/host/facts.ts';
 import { dueClaims } from '../../../src/apps/host/volumes.ts';
 import { appsStateOf, volumesOf } from '../../../src/apps/model/state.ts';
-import { decideClaim, identityProblem } from '../../../src/lithos/volume-identity.ts';
-import { copyOf, type VolumeCopy, type VolumeIdentity, type VolumeRecord } from '../../../src/lithos/volume-record.ts';
+import { decideClaim, identityProblem } from '../../../src/lithos/volumes/identity.ts';
+import { copyOf, type VolumeCopy, type VolumeIdentity, type VolumeRecord } from '../../../src/lithos/volumes/record.ts';
 import type { JsonObject } from '../../../src/verwalter/canonical.ts';
 import { nameInSchedule, rolesOfNode } from '../../../src/verwalter/render/variables.ts';
 

@@ -2,7 +2,7 @@ import type { ClusterMember } from '../../../src/cantal/remote/by-host.ts';
 import { type Remote, type RemoteCluster, startRemote } from '../../../src/cantal/remote/remote.ts';
 import { cantalRoutes } from '../../../src/cantal/routes.ts';
 import { type Cantal, startCantal } from '../../../src/cantal/shell.ts';
-import { type PeerClient, peerHttp } from '../../../src/http/peer-http.ts';
+import { type PeerClient, peerHttp } from '../../../src/http/peers/peer-http.ts';
 import { type HttpServer, startHttp } from '../../../src/http/server.ts';
 import { SeriesKind } from '../../../src/native/scanner.ts';
 import { freePort } from '../../free-port.ts';

@@ -1,9 +1,9 @@
 import { openRecords } from '../../../src/agent/records/store.ts';
-import { peerConnector } from '../../../src/http/peer-connector.ts';
-import { peerHttp } from '../../../src/http/peer-http.ts';
+import { peerConnector } from '../../../src/http/peers/peer-connector.ts';
+import { peerHttp } from '../../../src/http/peers/peer-http.ts';
+import { openTlsNodes } from '../../../src/http/peers/tls-nodes.ts';
 import type { Route } from '../../../src/http/route.ts';
 import { startHttp } from '../../../src/http/server.ts';
-import { openTlsNodes } from '../../../src/http/tls-nodes.ts';
 import type { Leadership, Member } from '../../../src/verwalter/ports.ts';
 
 export const clusterKey = Buffer.alloc(32, 7);

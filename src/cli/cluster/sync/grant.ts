@@ -1,6 +1,6 @@
 import { readTextFile } from '../../../base/text-file.ts';
 import { accepted } from '../../../client/connection.ts';
-import type { Grant as Rights } from '../../../http/token.ts';
+import type { Grant as Rights } from '../../../http/access/token.ts';
 import { parsePublicKey } from '../../../lithos/secrets/openssh-key.ts';
 import { findSigner } from '../../../sync/push/signer.ts';
 import { grantText, readGrant } from '../../../sync/trust/grant.ts';

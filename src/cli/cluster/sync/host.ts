@@ -20,7 +20,7 @@ export async function hostSettings(options: HostOptions): Promise<PlacerSettings
 
 async function agentSettings(configDir: string): Promise<PlacerSettings> {
   const agent = (await import('../../../agent/commands.ts')).agentCommand();
-  const problems = (await import('../../../agent/options-file.ts')).applyOptionsFile(
+  const problems = (await import('../../../agent/options/file.ts')).applyOptionsFile(
     agent,
     join(configDir, 'verwalter.yaml'),
   );

@@ -1,7 +1,7 @@
 // A running container keeps the folder with which it was started, whatever has that name later.
 import { join } from 'node:path';
 import { parseInstance } from '../../../apps/model/names.ts';
-import { findKnot, instanceNames } from '../../../lithos/state-dirs.ts';
+import { findKnot, instanceNames } from '../../../lithos/instance/state-dirs.ts';
 import { isBelow } from './manifest.ts';
 import { masterOn, realPathOn } from './volumes.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { parse } from 'yaml';
-import { shortHostname } from '../../../agent/identity.ts';
+import { shortHostname } from '../../../agent/access/identity.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { isObject, parseJson } from '../../../verwalter/canonical.ts';
 import { certificatesFolder, refuseLinkedCertificates } from './certificates.ts';

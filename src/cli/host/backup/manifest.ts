@@ -1,4 +1,4 @@
-import type { VolumeRecord } from '../../../lithos/volume-record.ts';
+import type { VolumeRecord } from '../../../lithos/volumes/record.ts';
 import { isObject } from '../../../verwalter/canonical.ts';
 
 /** The last entry of a backup. It lists everything before it. */

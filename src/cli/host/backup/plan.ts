@@ -2,7 +2,7 @@
 import { dirname, join, resolve } from 'node:path';
 import { appNamePattern } from '../../../apps/model/names.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import { recordPathOf, volumeOfRecord } from '../../../lithos/volume-record.ts';
+import { recordPathOf, volumeOfRecord } from '../../../lithos/volumes/record.ts';
 import { type Entry, isBelow, type Manifest, type SavedVolumes, type VolumeUse } from './manifest.ts';
 import { isVolumeName, usualVolumesDir } from './volumes.ts';
 

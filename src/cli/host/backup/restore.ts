@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { inspectFolder, readVolumeRecord, recordPathOf } from '../../../lithos/volume-record.ts';
+import { inspectFolder, readVolumeRecord, recordPathOf } from '../../../lithos/volumes/record.ts';
 import { isObject, parseJson } from '../../../verwalter/canonical.ts';
 import { certificatesFolder, prepareForCertificates } from './certificates.ts';
 import { holdersOf, stopCommand } from './holders.ts';

@@ -5,7 +5,7 @@ import { appNamePattern, sandboxOf } from '../../../apps/model/names.ts';
 import { installedDataDir } from '../../../apps/setup/host-files.ts';
 import { loadMaster, type MasterConfig } from '../../../lithos/config/master.ts';
 import { loadSandbox, type SandboxConfig } from '../../../lithos/config/sandbox.ts';
-import { readVolumeRecord, recordPathOf } from '../../../lithos/volume-record.ts';
+import { readVolumeRecord, recordPathOf } from '../../../lithos/volumes/record.ts';
 import { agentOptions } from './host.ts';
 import type { SavedVolumes } from './manifest.ts';
 import { isThere } from './swap.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { AgentOptions } from '../../../agent/agent-options.ts';
+import type { AgentOptions } from '../../../agent/options/agent.ts';
 import type { RouterSettings } from '../../../apps/model/host-settings.ts';
 import { nginxProblem } from '../../../apps/router/nginx.ts';
 import { readChoices } from '../../../apps/setup/choices.ts';
@@ -7,8 +7,8 @@ import { findProgram } from '../../../apps/setup/find-program.ts';
 import { masterOf, readHostSettings } from '../../../apps/setup/host-files.ts';
 import { isLoopback } from '../../../base/address.ts';
 import { systemAddresses } from '../../../cluster/own-addresses.ts';
-import { type TreeClient, treeClient } from '../../../lithos/client.ts';
-import type { TreeStatus } from '../../../lithos/status.ts';
+import { type TreeClient, treeClient } from '../../../lithos/tree/client.ts';
+import type { TreeStatus } from '../../../lithos/tree/status.ts';
 import { candidates, isPrivate, isWildcard } from '../setup/addresses.ts';
 import { readAgentConfig } from '../setup/agent-config.ts';
 import { sshFinding } from '../setup/ssh.ts';

@@ -3,7 +3,7 @@ import { createSocket } from 'node:dgram';
 import { existsSync, statfsSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { dirname } from 'node:path';
-import type { PeerTlsStatus } from '../../../agent/peer-link.ts';
+import type { PeerTlsStatus } from '../../../agent/peers/link.ts';
 import { maximumIdMaps } from '../../../vagga/run/own-id-maps.ts';
 import type { Finding } from './finding.ts';
 

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { version } from '../../../base/version.ts';
-import { backendStatus } from '../../../http/choose-backend.ts';
+import { backendStatus } from '../../../http/backends/choose.ts';
 import { containerAddon } from '../../../native/container.ts';
 import { loadAddon, packageRoot } from '../../../native/load.ts';
 import type { Finding } from './finding.ts';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { AgentOptions } from '../../../agent/agent-options.ts';
 import { agentCommand } from '../../../agent/commands.ts';
-import { applyOptionsFile } from '../../../agent/options-file.ts';
+import type { AgentOptions } from '../../../agent/options/agent.ts';
+import { applyOptionsFile } from '../../../agent/options/file.ts';
 import { joinAddr } from '../../../base/address.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { isWildcard } from './addresses.ts';

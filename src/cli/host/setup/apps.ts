@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import type { AgentOptions } from '../../../agent/agent-options.ts';
-import { removeFirstScheduler } from '../../../agent/first-scheduler.ts';
+import { removeFirstScheduler } from '../../../agent/apps/first-scheduler.ts';
+import type { AgentOptions } from '../../../agent/options/agent.ts';
 import { publicAuthority } from '../../../apps/certificates/authority.ts';
 import type { AppsView } from '../../../apps/model/api.ts';
 import { type Choices, readChoices, writeChoices } from '../../../apps/setup/choices.ts';

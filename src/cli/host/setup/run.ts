@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hasOwnScheduler } from '../../../agent/first-scheduler.ts';
-import { readKeys, readMachineId, shortHostname } from '../../../agent/identity.ts';
+import { readKeys, readMachineId, shortHostname } from '../../../agent/access/identity.ts';
+import { hasOwnScheduler } from '../../../agent/apps/first-scheduler.ts';
 import type { Joining } from '../../../agent/invitations/exchange.ts';
 import { memberInvitation } from '../../../agent/invitations/text.ts';
 import type { Welcome } from '../../../agent/invitations/welcome.ts';

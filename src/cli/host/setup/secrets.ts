@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { chmodSync, chownSync, existsSync, statSync } from 'node:fs';
-import { readKeys, secretProblems } from '../../../agent/identity.ts';
+import { readKeys, secretProblems } from '../../../agent/access/identity.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { readTextFile } from '../../../base/text-file.ts';
-import { readTokens } from '../../../http/token.ts';
+import { readTokens } from '../../../http/access/token.ts';
 
 /** Root can write it, and the agent can read it. */
 const mode = 0o640;

@@ -1,13 +1,13 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { readKeys } from '../../../agent/identity.ts';
-import { grantsKind } from '../../../agent/people.ts';
+import { readKeys } from '../../../agent/access/identity.ts';
+import { grantsKind } from '../../../agent/access/people.ts';
 import { recordsFileName } from '../../../agent/records/file.ts';
 import type { SharedRecord } from '../../../agent/records/merge.ts';
 import { entriesOfText, sortOut } from '../../../agent/records/stored.ts';
 import { publicKeyLine } from '../../../apps/setup/keys.ts';
 import { readTextFile } from '../../../base/text-file.ts';
-import { isValidName, receiveKeyName } from '../../../http/token.ts';
+import { isValidName, receiveKeyName } from '../../../http/access/token.ts';
 import { readGrant } from '../../../sync/trust/grant.ts';
 import { localAddr, readAgentConfig } from './agent-config.ts';
 

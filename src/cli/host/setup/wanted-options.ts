@@ -1,5 +1,5 @@
-import { commonOptions } from '../../../agent/common-options.ts';
 import type { Welcome } from '../../../agent/invitations/welcome.ts';
+import { commonOptions } from '../../../agent/options/common.ts';
 import { isLoopback } from '../../../base/address.ts';
 import type { JoinTarget } from '../../../cluster/discovery.ts';
 import type { AgentConfig } from './agent-config.ts';

@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { attempt, exits, localAgent, secretFor } from '../../../client/connection.ts';
-import { receiveKeyName, receiveSecrets } from '../../../http/token.ts';
+import { receiveKeyName, receiveSecrets } from '../../../http/access/token.ts';
 import { hostTokens } from '../../../verwalter/commands/client.ts';
 
 interface ReceiveOptions {

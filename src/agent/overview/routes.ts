@@ -1,0 +1,56 @@
+import type { Remote } from '../../cantal/remote/remote.ts';
+import { json, problem, type Route } from '../../http/route.ts';
+import type { JsonObject } from '../../verwalter/canonical.ts';
+import { readPlots } from '../../verwalter/schedule/plots.ts';
+import type { Overview } from './api.ts';
+import { assemblePlots, longestPlotMs, plotRules } from './plots.ts';
+
+export interface AgentRoutesOptions {
+  readonly overview: () => Promise<Overview>;
+  /** Data of the newest schedule, or null if there is none. */
+  readonly scheduleData: () => JsonObject | null;
+  readonly remote: Remote;
+  readonly nowMs: () => number;
+}
+
+/** Hosts that have not answered by then are missing in the sums. */
+const plotDeadlineMs = 2_000;
+
+export function agentRoutes({ overview, scheduleData, remote, nowMs }: AgentRoutesOptions): readonly Route[] {
+  return [
+    {
+      method: 'GET',
+      path: '/v1/overview',
+      access: 'read',
+      summary: 'the cluster: nodes with their containers, who leads, the schedule',
+      handle: async () => json(await overview()),
+    },
+    {
+      method: 'GET',
+      path: '/v1/problems',
+      access: 'read',
+      summary: 'what is wrong in the cluster, most serious first: where, since when, and what to do',
+      async handle() {
+        const { now, problems } = await overview();
+        return json({ now, problems });
+      },
+    },
+    {
+      method: 'GET',
+      path: '/v1/plots',
+      access: 'read',
+      summary:
+        'the plots that the schedule declares, request rate and instance counts, since ?since=MS (default: an hour)',
+      async handle({ query }) {
+        const now = nowMs();
+        const asked = query.get('since');
+        const since = asked === null ? now - longestPlotMs : Number(asked);
+        if (!Number.isFinite(since)) return problem(400, 'since is a time in milliseconds since 1970');
+        const from = Math.min(Math.max(since, now - longestPlotMs), now);
+        const plots = readPlots(scheduleData()?.plots);
+        const { byHost } = await remote.queryByHost(plotRules(plots, Math.ceil(now - from)), plotDeadlineMs);
+        return json(assemblePlots(plots, byHost, from, now));
+      },
+    },
+  ];
+}

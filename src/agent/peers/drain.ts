@@ -1,0 +1,58 @@
+import { failable, json, problem, type Route } from '../../http/route.ts';
+import { isObject } from '../../verwalter/canonical.ts';
+import type { Peers } from '../../verwalter/ports.ts';
+import type { RecordStore } from '../records/store.ts';
+
+/** Kind of the shared records for drained nodes: `drained/MACHINE-ID` = `{hostname, reason, at, by}`. */
+const drainedKind = 'drained';
+
+export interface DrainOptions {
+  readonly records: Pick<RecordStore, 'all' | 'set'>;
+  readonly peers: Pick<Peers, 'self' | 'members'>;
+  readonly nowMs: () => number;
+}
+
+/** Hostname and reason of the nodes that schedulers must give no work. */
+export function drainedNodes(records: Pick<RecordStore, 'all'>): Readonly<Record<string, string>> {
+  const found = [...records.all(drainedKind).values()].flatMap((value) => {
+    const { hostname, reason } = isObject(value) ? value : {};
+    return typeof hostname === 'string' ? [[hostname, typeof reason === 'string' ? reason : ''] as const] : [];
+  });
+  return Object.fromEntries(found.sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+/** Takes nodes out of service and returns them to it. The next scheduler round moves their work. */
+export function drainRoutes({ records, peers, nowMs }: DrainOptions): readonly Route[] {
+  return [
+    {
+      method: 'GET',
+      path: '/v1/drained',
+      access: 'read',
+      summary: 'The nodes that get no work: {HOSTNAME: reason}',
+      handle: () => json(drainedNodes(records)),
+    },
+    {
+      method: 'POST',
+      path: '/v1/drain',
+      access: 'admin',
+      summary:
+        '{"node": HOSTNAME or id, "reason"?} → gives it no more work; {"node", "undo": true} → gives it work again',
+      handle: failable(async ({ body, principal }) => {
+        const { node, reason, undo } = isObject(body) ? body : {};
+        if (typeof node !== 'string') return problem(400, 'node: the hostname or the machine id is missing');
+        if (reason !== undefined && typeof reason !== 'string') return problem(400, 'reason: not a text');
+        const all = [peers.self, ...peers.members()];
+        const found = all.find(({ id, hostname }) => id === node || hostname === node);
+        if (found === undefined) {
+          return problem(404, `no node is called ${node}; there are ${all.map(({ hostname }) => hostname).join(', ')}`);
+        }
+        const { id, hostname } = found;
+        // Draining a drained node again keeps its reason.
+        const why = reason ?? drainedNodes(records)[hostname] ?? '';
+        const value = undo === true ? null : { hostname, reason: why, at: nowMs(), by: principal };
+        const untold = await records.set({ [`${drainedKind}/${id}`]: value });
+        return json({ node: hostname, drained: value !== null, untold });
+      }),
+    },
+  ];
+}

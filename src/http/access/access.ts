@@ -1,0 +1,302 @@
+import { randomBytes } from 'node:crypto';
+import { isIP } from 'node:net';
+import { hostname } from 'node:os';
+import { hostOf, isLoopback } from '../../base/address.ts';
+import { attempts } from './attempts.ts';
+import { type ClusterGate, clusterGate, type Proof, type SignedRequest } from './cluster-auth.ts';
+import {
+  isOver,
+  isSigned,
+  needsRenewal,
+  readSession,
+  type Session,
+  sessionCookie,
+  sessionMs,
+  sessionText,
+} from './session.ts';
+import { digestOf, type Grant, type KeptToken, refusalFor, tokenRing } from './token.ts';
+
+/** Who may read without a token: all hosts, the users of this host, or nobody. */
+export const openReaders = ['anyone', 'local', 'nobody'] as const;
+export type OpenReaders = (typeof openReaders)[number];
+
+export interface AccessOptions {
+  /** The address on which the server listens. */
+  readonly host: string;
+  /** "ip:port" at which peers reach the server; null if it listens on all addresses. */
+  readonly ownAuthority: () => string | null;
+  readonly tokens: readonly KeptToken[];
+  readonly clusterKeys: readonly Uint8Array[];
+  readonly openTo: OpenReaders;
+  /** Refuses requests of peers that do not come over TLS; default false. */
+  readonly peersNeedTls?: boolean;
+  /** Names by which browsers may reach this host, in addition to localhost and IP addresses. */
+  readonly hostNames: readonly string[];
+}
+
+export interface Asked {
+  readonly access: Access;
+  /** The route itself checks for which roles of the scheduler the token is valid. */
+  readonly byRole?: boolean;
+  /** For `act`: the role of the scheduler to which the request belongs. */
+  readonly schedulerRole?: string;
+  /** Users of this host never need a token for it. */
+  readonly localAlways?: boolean;
+  readonly remoteAddress: string;
+  /** It came over TLS; default false. */
+  readonly encrypted?: boolean;
+  readonly host: string;
+  readonly origin: string;
+  /** It can change something, or opens a WebSocket. */
+  readonly changes: boolean;
+  /** The value of the Authorization header. */
+  readonly authorization: string;
+  /** The value of the Cookie header. */
+  readonly cookie: string;
+  /** Browsers cannot send headers when they open a WebSocket, so the query may contain the token. */
+  readonly queryToken: string | null;
+  readonly proof: Proof | null;
+  readonly signed: SignedRequest;
+}
+
+export type Decision =
+  | {
+      readonly kind: 'granted';
+      readonly principal: string;
+      readonly grant: Grant | null;
+      /** The new text of the session, which the browser should keep. */
+      readonly renewed?: string;
+    }
+  | { readonly kind: 'proven'; readonly principal: 'cluster'; readonly key: Uint8Array; readonly nonce: string }
+  | {
+      readonly kind: 'refused';
+      readonly status: 401 | 403 | 429;
+      readonly error: string;
+      /** The sender of the request, if known. */
+      readonly principal: string | null;
+    };
+
+export type Login =
+  | { readonly kind: 'session'; readonly token: KeptToken; readonly text: string }
+  | Extract<Decision, { readonly kind: 'refused' }>;
+
+export interface AccessControl {
+  readonly openTo: OpenReaders;
+  /** Returns null if Host and Origin are acceptable, otherwise the reason. Must be checked before anything else. */
+  originProblem(asked: Pick<Asked, 'host' | 'origin'>, changes: boolean): string | null;
+  decide(asked: Asked, nowMs: number): Decision;
+  /** Whether a WebSocket may stay open that was granted with these credentials. */
+  stillGranted(asked: Asked, nowMs: number): boolean;
+  /** Starts a session. */
+  logIn(secret: string, remoteAddress: string, nowMs: number): Login;
+  /** Ends the session of a Cookie header on this node. Returns whose it was; null: there was none. */
+  logOut(asked: Pick<Asked, 'cookie' | 'host'>, nowMs: number): string | null;
+  setTokens(tokens: readonly KeptToken[]): void;
+}
+
+export function accessControl(options: AccessOptions): AccessControl {
+  let tokens = tokenRing(options.tokens);
+  const guesses = attempts();
+  // Without a cluster key, sessions end with the process.
+  const sessionKeys = options.clusterKeys.length > 0 ? options.clusterKeys : [randomBytes(32)];
+  const [sessionKey = randomBytes(32)] = sessionKeys;
+  /** Sessions whose users have logged out, with the time when they would have ended. */
+  const loggedOut = new Map<string, number>();
+  const gate: ClusterGate | null = options.clusterKeys.length > 0 ? clusterGate(options.clusterKeys) : null;
+  const names = new Set([
+    'localhost',
+    hostname().toLowerCase(),
+    ...options.hostNames.map((name) => name.toLowerCase()),
+  ]);
+  const boundToLoopback = options.host === 'localhost' || isLoopback(options.host);
+
+  /**
+   * Prevents DNS rebinding: if the name evil.example suddenly resolves to 127.0.0.1, a page from there sends "Host:
+   * evil.example". IP addresses are safe, because they cannot be rebound. A server on a loopback address accepts only
+   * loopback addresses.
+   */
+  const isOurs = (authority: string): boolean => {
+    const host = hostOf(authority);
+    if (host === null) return false;
+    if (isIP(host) !== 0) return boundToLoopback ? isLoopback(host) : true;
+    return names.has(host);
+  };
+
+  /** Returns null if the grant is sufficient, otherwise what is missing. */
+  const missing = ({ role, schedulerRoles }: Grant, asked: Asked): string | null => {
+    if (asked.access === 'admin' && role !== 'admin') return 'this needs an administrator’s token';
+    if (asked.access !== 'act') return null;
+    if (role === 'view') return 'this needs a token with the role act or admin';
+    return asked.byRole === true ? null : refusalFor({ role, schedulerRoles }, asked.schedulerRole);
+  };
+
+  /** Compares a secret with the tokens. */
+  const holderOf = (secret: string, address: string, nowMs: number): KeptToken | Refusal => {
+    const digest = digestOf(secret);
+    const waitS = guesses.waitS(address, digest, nowMs);
+    if (waitS > 0) return refused(429, `too many wrong tokens came from ${address}: try again in ${waitS} s`);
+    const found = tokens.find(digest);
+    guesses.note(address, digest, found !== null, nowMs);
+    return found ?? refused(401, 'this agent does not know the token');
+  };
+
+  /**
+   * The session of a browser. Browsers send cookies with requests of other pages too, but always name the page's origin
+   * if the request can change something or opens a WebSocket.
+   */
+  const sessionOf = (asked: Asked, nowMs: number, isOpen: boolean): Person | string | null => {
+    const text = sessionCookie(asked.cookie, asked.host);
+    if (text === null || text === '') return null;
+    const safe = asked.changes ? sameAuthority(asked.origin, asked.host) : isOwnPage(asked);
+    if (!safe) return 'a session is valid for pages of this agent only: programs send the token itself';
+    const session = readSession(text);
+    const token = session && tokens.named(session.name).find(({ digest }) => isSigned(sessionKeys, session, digest));
+    if (!session || !token || isOver(session, nowMs, isOpen) || loggedOut.has(idOf(session))) {
+      return 'the session has ended: log in again';
+    }
+    if (isOpen || !needsRenewal(session, nowMs)) return { token, renewed: null };
+    return { token, renewed: sessionText(sessionKey, { ...session, renewedMs: nowMs }, token.digest) };
+  };
+
+  const cluster = (asked: Asked, nowMs: number): Decision => {
+    if (gate === null) {
+      // A cluster on a single machine needs no key, because users of the machine may read all its data anyway. This
+      // does not prove that the sender is a peer.
+      if (boundToLoopback && isLoopback(asked.remoteAddress) && options.openTo !== 'nobody')
+        return { kind: 'granted', principal: 'loopback', grant: null };
+      return refused(403, 'this agent has no cluster key, so it answers no peers');
+    }
+    if (options.peersNeedTls === true && asked.encrypted !== true) {
+      return refused(403, 'this agent answers other agents over TLS only (--peer-tls required)');
+    }
+    const own = options.ownAuthority();
+    if (own !== null && asked.host !== own) {
+      return refused(403, `a request of a peer to ${asked.host} came to ${own}`);
+    }
+    if (asked.proof === null) return refused(401, 'for peers only: sign with the cluster key');
+    const verdict = gate.check(asked.signed, asked.proof, nowMs);
+    if (verdict.kind === 'refused') return refused(401, verdict.reason);
+    return { kind: 'proven', principal: 'cluster', key: verdict.key, nonce: verdict.nonce };
+  };
+
+  const decide = (asked: Asked, nowMs: number, isOpen: boolean): Decision => {
+    // A peer that signs its request expects a signed answer, even for data that others may read without a key.
+    if (asked.access === 'cluster' || (asked.access === 'read' && asked.proof !== null)) return cluster(asked, nowMs);
+    if (asked.access === 'open') return { kind: 'granted', principal: 'anyone', grant: null };
+    const secret = bearer(asked.authorization) ?? asked.queryToken;
+    const holder = secret === null ? null : holderOf(secret, asked.remoteAddress, nowMs);
+    if (holder !== null && 'kind' in holder) return holder;
+    const session = holder === null ? sessionOf(asked, nowMs, isOpen) : { token: holder, renewed: null };
+    if (session !== null && typeof session === 'object') {
+      const { name: principal, role, schedulerRoles } = session.token;
+      const grant = { role, schedulerRoles };
+      const problem = missing(grant, asked);
+      if (problem !== null) return refused(403, problem, principal);
+      return { kind: 'granted', principal, grant, ...(session.renewed === null ? {} : { renewed: session.renewed }) };
+    }
+    switch (asked.access) {
+      case 'read': {
+        const isLocal = isLoopback(asked.remoteAddress);
+        if (isLocal && (options.openTo !== 'nobody' || asked.localAlways === true))
+          return { kind: 'granted', principal: 'loopback', grant: null };
+        if (options.openTo === 'anyone') return { kind: 'granted', principal: 'anyone', grant: null };
+        return refused(
+          401,
+          session ?? (isLocal ? 'this needs the token' : 'reading from another host needs the token'),
+        );
+      }
+      case 'act':
+      case 'admin':
+        if (tokens.empty) return refused(403, 'this agent was started without tokens: nothing can be changed');
+        return refused(401, session ?? 'this needs the token');
+      default:
+        return asked.access satisfies never;
+    }
+  };
+
+  return {
+    openTo: options.openTo,
+    originProblem({ host, origin }, changes) {
+      if (!isOurs(host)) {
+        return `"${host}" is not a name of this agent: use its address, localhost, or a configured name`;
+      }
+      // Programs send no Origin. A page of another origin cannot read our answers, but its requests could change
+      // something.
+      if (!changes || origin === '') return null;
+      return sameAuthority(origin, host) ? null : `a page of ${origin} may not send this to ${host}`;
+    },
+
+    decide: (asked, nowMs) => decide(asked, nowMs, false),
+    stillGranted: (asked, nowMs) => decide(asked, nowMs, true).kind !== 'refused',
+
+    logIn(secret, remoteAddress, nowMs) {
+      if (tokens.empty) return refused(403, 'this agent knows no tokens, so nobody can log in');
+      const token = holderOf(secret, remoteAddress, nowMs);
+      if ('kind' in token) return token;
+      const session: Session = { name: token.name, sinceMs: nowMs, renewedMs: nowMs };
+      return { kind: 'session', token, text: sessionText(sessionKey, session, token.digest) };
+    },
+
+    logOut(asked, nowMs) {
+      const session = readSession(sessionCookie(asked.cookie, asked.host) ?? '');
+      const isOurs =
+        session !== null && tokens.named(session.name).some(({ digest }) => isSigned(sessionKeys, session, digest));
+      if (!isOurs) return null;
+      for (const [id, endMs] of loggedOut) if (endMs < nowMs) loggedOut.delete(id);
+      loggedOut.set(idOf(session), session.sinceMs + sessionMs.whole);
+      return session.name;
+    },
+
+    setTokens(now) {
+      tokens = tokenRing(now);
+    },
+  };
+}
+
+interface Person {
+  readonly token: KeptToken;
+  readonly renewed: string | null;
+}
+
+type Refusal = Extract<Decision, { readonly kind: 'refused' }>;
+
+/** Of all texts of one session. */
+function idOf({ name, sinceMs }: Session): string {
+  return `${name}:${sinceMs}`;
+}
+
+/** Programs and links send no Origin when they only read. */
+function isOwnPage({ origin, host }: Pick<Asked, 'origin' | 'host'>): boolean {
+  return origin === '' || sameAuthority(origin, host);
+}
+
+function refused(status: Refusal['status'], error: string, principal: string | null = null): Refusal {
+  return {
+    kind: 'refused',
+    status,
+    error,
+    principal,
+  };
+}
+
+/** Headers of a refusal. */
+export function retryAfter({ status, error }: Refusal): Readonly<Record<string, string>> {
+  return status === 429 ? { 'retry-after': /(\d+) s$/.exec(error)?.[1] ?? '5' } : {};
+}
+
+function bearer(authorization: string): string | null {
+  return /^Bearer +(\S+) *$/i.exec(authorization)?.[1] ?? null;
+}
+
+/** Compares "http://127.0.0.1:8379" with "127.0.0.1:8379". "null" and other schemes never match. */
+function sameAuthority(origin: string, host: string): boolean {
+  return /^https?:\/\/(.+)$/i.exec(origin)?.[1]?.toLowerCase() === host.toLowerCase();
+}
+
+/**
+ * `read` needs no token on loopback. `act` requests an action from the scheduler and always needs a token for it.
+ * `admin` changes the agent's behaviour and needs an administrator’s token. `cluster` is for peers with the cluster
+ * key. `open` is for anyone who reaches the port; such a route checks a secret in the request itself and limits
+ * attempts.
+ */
+export type Access = 'read' | 'act' | 'admin' | 'cluster' | 'open';

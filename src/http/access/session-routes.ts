@@ -1,0 +1,54 @@
+import { type HttpReply, json, problem, type Route } from '../route.ts';
+import { type AccessControl, retryAfter } from './access.ts';
+import { setCookie } from './session.ts';
+import type { Grant } from './token.ts';
+
+/** How browsers log in and out. These routes run where the sockets are, because access control is there. */
+export function sessionRoutes(access: AccessControl): readonly Route[] {
+  return [
+    {
+      method: 'POST',
+      path: '/v1/login',
+      access: 'open',
+      form: true,
+      summary: 'starts the session of a browser: {"token": SECRET}',
+      handle({ body, query, remoteAddress, headers = noHeaders }): HttpReply {
+        const given = (body as { readonly token?: unknown } | undefined)?.token ?? query.get('token');
+        const secret = typeof given === 'string' ? given.trim() : '';
+        if (secret === '') return problem(400, 'give the token: {"token": SECRET}');
+        const login = access.logIn(secret, remoteAddress, Date.now());
+        if (login.kind === 'refused') {
+          return { ...problem(login.status, login.error), headers: retryAfter(login) };
+        }
+        const { name } = login.token;
+        const cookie = { 'set-cookie': setCookie(headers.host, login.text) };
+        return { ...json(person(name, login.token)), principal: name, headers: cookie };
+      },
+    },
+    {
+      method: 'POST',
+      path: '/v1/logout',
+      access: 'open',
+      summary: 'ends the session of a browser',
+      handle({ headers = noHeaders }): HttpReply {
+        const name = access.logOut(headers, Date.now());
+        const cookie = { 'set-cookie': setCookie(headers.host, null) };
+        return { ...json({}), ...(name === null ? {} : { principal: name }), headers: cookie };
+      },
+    },
+    {
+      method: 'GET',
+      path: '/v1/session',
+      access: 'read',
+      summary: 'who sends this request, and what they may do',
+      handle: ({ principal, grant }) => json(person(grant === undefined ? null : principal, grant)),
+    },
+  ];
+}
+
+const noHeaders = { host: '', cookie: '' } as const;
+
+/** Null: nobody is logged in, and reading is allowed without a token. */
+function person(name: string | null, grant: Grant | undefined) {
+  return { name, role: grant?.role ?? null, scheduler_roles: grant?.schedulerRoles ?? null };
+}

@@ -1,0 +1,145 @@
+import type { NumberRange } from '../../config/ids.ts';
+import type { ConfigProblem } from '../../config/problem.ts';
+import type { ExpectedVolume } from '../volumes/record.ts';
+import type { TreeSocket } from './plan.ts';
+
+/** The cgroup limits of an instance. Null means no limit. */
+export interface InstanceLimits {
+  readonly memoryBytes: number | null;
+  /** Above this, the kernel throttles the container and reclaims memory (memory.high, v2 only). */
+  readonly memoryHighBytes: number | null;
+  /** cgroup v1 shares. The standard share is 1024. */
+  readonly cpuShares: number | null;
+  /** Maximum number of cores, such as 1.5. */
+  readonly cpuCores: number | null;
+  /** Processes and threads together, pids.max. */
+  readonly pids: number | null;
+  /** io.weight, 1 to 10000. The standard weight is 100. */
+  readonly ioWeight: number | null;
+  /** By block device: io.max. */
+  readonly ioMax: readonly DeviceLimit[];
+}
+
+/** Per-second limits for a block device. Null means no limit. */
+export interface DeviceLimit {
+  readonly device: string;
+  readonly readBytes: number | null;
+  readonly writeBytes: number | null;
+  readonly reads: number | null;
+  readonly writes: number | null;
+}
+
+/** Stays encrypted until the start and is never displayed. */
+export interface SecretEnvironment {
+  readonly keyFile: string;
+  readonly namespaces: readonly string[];
+  /** Ciphertexts by variable name. The first one that decrypts is used. */
+  readonly values: ReadonlyMap<string, readonly string[]>;
+}
+
+/**
+ * A step that `prepareInstance` performs on the host before a start. Ids are host ids, and paths are absolute.
+ *
+ * - `file`: rewrites the file with the content of `copyFrom` (if any), followed by `append`.
+ * - `mount-point`: creates an empty file in the image if it is missing.
+ * - `base`: creates a folder that the operator has named, and its parents.
+ * - `folder`: creates the folder and its parents below `base` if missing. With `fresh`, empties it first.
+ * - `beneath`: checks that no container has planted a symbolic link between `base` and `path`.
+ */
+export type Preparation =
+  | {
+      readonly kind: 'file';
+      readonly path: string;
+      readonly copyFrom: string | null;
+      readonly append: string;
+      /** The copy is a resolv.conf for the door network. */
+      readonly viaGateway?: true;
+      readonly mode: number;
+    }
+  | { readonly kind: 'mount-point'; readonly path: string }
+  | {
+      readonly kind: 'folder';
+      readonly base: string;
+      readonly path: string;
+      readonly mode: number;
+      readonly uid: number;
+      readonly gid: number;
+      readonly fresh: boolean;
+    }
+  | { readonly kind: 'base'; readonly path: string }
+  | { readonly kind: 'beneath'; readonly base: string; readonly path: string };
+
+/** What an instance gets in the door network. Changes apply without a restart. */
+export interface NetworkWish {
+  readonly door: { readonly port: number; readonly target: number | null; readonly drainMs: number } | null;
+  /** Doors of other sandboxes that it may connect to, as `SANDBOX/NAME`. */
+  readonly doors: readonly string[];
+  /** Networks that it may connect to, besides the internet. */
+  readonly networks: readonly string[];
+  readonly hostPorts: readonly NumberRange[];
+  /** The file of the host that names its resolvers. */
+  readonly resolvConf: string;
+}
+
+/** A folder in `volumes-dir` that an instance mounts, whole or in part. */
+export interface OwnVolume {
+  readonly path: string;
+  /** The instance does not start while another one has the folder. */
+  readonly isExclusive: boolean;
+  /** Null: any folder will do, and a missing one is created. */
+  readonly expected: ExpectedVolume | null;
+}
+
+/** One container that is to run. */
+export interface DesiredInstance {
+  /** `SANDBOX/PROCESS.N`, N from 0. */
+  readonly name: string;
+  readonly sandbox: string;
+  readonly process: string;
+  readonly instance: number;
+  /** Stable text: a running container is up to date if this is equal. */
+  readonly instanceJson: string;
+  /** The knot's plan, except `state-dir` and `cgroup`, which the tree adds. */
+  readonly planWords: readonly string[];
+  /** The sandbox's log, which receives the knot's messages. */
+  readonly logFile: string;
+  /** Opened by the tree before the start, and kept while it is wanted. */
+  readonly sockets: readonly TreeSocket[];
+  /** Null if the container has no secrets. */
+  readonly secrets: SecretEnvironment | null;
+  /** To be done before every start, in this order. */
+  readonly preparations: readonly Preparation[];
+  /** As written in the process config. */
+  readonly image: string;
+  /** The minimum interval between two starts. */
+  readonly restartTimeoutMs: number;
+  /** While the program keeps exiting early, the interval between starts doubles up to this value. */
+  readonly restartTimeoutMaxMs: number;
+  /** The knot starts the program again by itself. */
+  readonly restartsInPlace: boolean;
+  /** From the stop signal to SIGKILL. */
+  readonly killTimeoutMs: number;
+  readonly limits: InstanceLimits;
+  /** Folder name below the tree's cgroup: `SANDBOX:PROCESS.N.scope`. */
+  readonly cgroupLeaf: string;
+  readonly network?: NetworkWish;
+  readonly volumes?: readonly OwnVolume[];
+  /** Present for a Job: the file that prevents a second start. */
+  readonly jobRecord?: string;
+}
+
+/** Processes without a usable config. They keep their previous state. */
+export interface Refusal {
+  readonly sandbox: string;
+  /** Null: all processes of the sandbox. */
+  readonly process: string | null;
+}
+
+/** The state that the config files describe at one point in time. */
+export interface DesiredState {
+  readonly instances: readonly DesiredInstance[];
+  readonly problems: readonly ConfigProblem[];
+  /** Sandboxes with any problem, for display. */
+  readonly brokenSandboxes: readonly string[];
+  readonly refusals: readonly Refusal[];
+}

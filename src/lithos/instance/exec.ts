@@ -1,0 +1,87 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import type { Socket } from 'node:net';
+import { join } from 'node:path';
+import type { Writable } from 'node:stream';
+import type { MasterConfig } from '../config/master-config.ts';
+import { loadSandbox } from '../config/sandbox.ts';
+import type { TreeLog } from '../logs/tree-log.ts';
+import { knotProgram } from './knots.ts';
+
+/** The information needed to run an additional program in a running container. */
+export interface ExecTarget {
+  readonly sandbox: string;
+  /** The plan of its knot. */
+  readonly plan: string;
+  readonly knotPid: number;
+  readonly knotStartTime: number;
+  readonly secrets: readonly (readonly [name: string, value: string])[];
+}
+
+export interface ExecRefusal {
+  readonly status: number;
+  readonly error: string;
+}
+
+export interface Execs {
+  /**
+   * Hands the connection to a new process, which runs a program in the container (native/knot/session.hpp). The tree
+   * takes no further part in the session.
+   */
+  open(name: string, by: string, socket: Socket): ExecRefusal | null;
+  /** Returns the pids of the processes that serve sessions. */
+  pids(): readonly number[];
+}
+
+export interface ExecsOptions {
+  readonly master: Pick<MasterConfig, 'sandboxesDir'>;
+  readonly log: Pick<TreeLog, 'info' | 'warn'>;
+  readonly entranceOf: (name: string) => ExecTarget | { readonly refusal: string };
+}
+
+/** Each costs about 1 MiB of memory outside of the container. */
+const mostAtOnce = 32;
+
+export function execs({ master, log, entranceOf }: ExecsOptions): Execs {
+  const running = new Map<number, ChildProcess>();
+
+  return {
+    pids: () => [...running.keys()],
+    open(name, by, socket) {
+      const target = entranceOf(name);
+      if ('refusal' in target) return { status: 404, error: target.refusal };
+      const refused = refusedBySandbox(join(master.sandboxesDir, `${target.sandbox}.yaml`));
+      if (refused !== null) {
+        log.warn(`${name}: exec for ${by} refused: ${refused}`);
+        return { status: 403, error: refused };
+      }
+      if (running.size >= mostAtOnce) return { status: 503, error: `${mostAtOnce} exec sessions are already open` };
+      const { plan, knotPid, knotStartTime, secrets } = target;
+      const helper = spawn(knotProgram(), ['--exec', plan, `${knotPid}`, `${knotStartTime}`], {
+        detached: true,
+        stdio: [socket, 'ignore', 'ignore', 'pipe'],
+        env: {},
+        cwd: '/',
+      });
+      helper.on('error', (error) => log.warn(`${name}: exec: ${error.message}`));
+      const { pid } = helper;
+      if (pid === undefined)
+        return { status: 503, error: 'no process can be started (processes or files at their limit?)' };
+      running.set(pid, helper);
+      helper.once('exit', () => running.delete(pid));
+      const environment = helper.stdio[3] as Writable;
+      environment.on('error', () => {});
+      environment.end(secrets.map(([variable, value]) => `${variable}=${value}\0`).join(''));
+      // The helper has its own copy of the descriptor.
+      socket.destroy();
+      log.info(`${name}: exec, requested by ${by}`);
+      return null;
+    },
+  };
+}
+
+/** The file is read each time: a right that the operator withdraws must not last until the next reload. */
+function refusedBySandbox(file: string): string | null {
+  const loaded = loadSandbox(file);
+  if (loaded.kind === 'refused') return `${loaded.file} has mistakes`;
+  return loaded.value.allowExec ? null : `${loaded.file} does not allow it (allow-exec: true)`;
+}

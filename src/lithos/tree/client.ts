@@ -1,0 +1,138 @@
+import { request } from 'node:http';
+import type { Socket } from 'node:net';
+import { parseShallowJson } from '../../base/shallow-json.ts';
+import type { ConfigProblem } from '../../config/problem.ts';
+import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
+import type { VolumeClaim } from '../volumes/identity.ts';
+import type { RestartAnswer, TreeStatus, VolumeCopies, VolumeSizes } from './status.ts';
+
+export interface ReloadAnswer {
+  /** Instances that were started, stopped or replaced. */
+  readonly changed: readonly string[];
+  readonly problems: readonly ConfigProblem[];
+}
+
+export interface TreeClient {
+  status(): Promise<TreeStatus>;
+  /** Returns the instances that should run according to the last loaded configs. */
+  wanted(): Promise<readonly { readonly name: string; readonly instanceJson: string }[]>;
+  /** Makes the tree reload its configs now. With `only`, it keeps the other sandboxes as they were loaded. */
+  reload(only?: string): Promise<ReloadAnswer>;
+  /** Restarts `SANDBOX/PROCESS.N`; does not wait for it. `by` goes into the tree's log. */
+  restart(name: string, by: string): Promise<RestartAnswer>;
+  /** Connects to a new session in `SANDBOX/PROCESS.N` (native/knot/session.hpp). The caller owns the connection. */
+  exec(name: string, by: string): Promise<Socket>;
+  /** The table is in effect when this resolves. */
+  putDoors(table: DoorTable): Promise<void>;
+  /** The doors have followed the verdicts when this resolves. */
+  putChecks(verdicts: CheckVerdicts): Promise<void>;
+  /** Returns the last measurement, and starts another if that is a minute old. */
+  volumes(): Promise<VolumeSizes>;
+  /** Reads the folders and records of all volumes. Only trees with `checksVolumes` can. */
+  copies(): Promise<VolumeCopies>;
+  claimVolume(sandbox: string, volume: string, claim: VolumeClaim): Promise<void>;
+  /** Rejects while the sandbox has containers, and unless it has `allow-remove-volumes`. */
+  removeVolumes(sandbox: string): Promise<void>;
+  /** Requests that all containers and the tree stop. Does not wait. */
+  shutdown(): Promise<void>;
+}
+
+/** The tree is running but did not answer in time. */
+export class TreeBusy extends Error {}
+
+/** Long enough for a busy host, yet limits the wait for a hung tree. */
+const answerTimeoutMs = 5_000;
+
+/** A client for `tree.sock`. Calls reject with a readable message that names the socket. */
+export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): TreeClient {
+  const ask = (method: string, path: string, body?: unknown): Promise<unknown> =>
+    new Promise((resolve, reject) => {
+      // A new connection each time: the tree may just have closed an idle one.
+      const asked = request({ socketPath, method, path, timeout: timeoutMs, agent: false }, (reply) => {
+        const chunks: Buffer[] = [];
+        reply.on('data', (chunk: Buffer) => chunks.push(chunk));
+        reply.on('error', reject);
+        reply.on('end', () => {
+          const text = Buffer.concat(chunks).toString('utf8');
+          if (reply.statusCode !== 200) return reject(new Error(`tree at ${socketPath}: ${errorIn(text)}`));
+          try {
+            resolve(parseShallowJson(text));
+          } catch {
+            reject(new Error(`tree at ${socketPath}: its answer is not JSON`));
+          }
+        });
+      });
+      asked.on('timeout', () => asked.destroy(new TreeBusy(`tree at ${socketPath}: no answer for ${timeoutMs} ms`)));
+      asked.on('error', (error: NodeJS.ErrnoException) => reject(explain(socketPath, error)));
+      asked.end(JSON.stringify(body));
+    });
+  return {
+    status: async () => (await ask('GET', '/v1/status')) as TreeStatus,
+    wanted: async () => {
+      const { instances } = (await ask('GET', '/v1/config')) as { instances: { name: string; instanceJson: string }[] };
+      return instances;
+    },
+    reload: async (only) =>
+      (await ask('POST', only === undefined ? '/v1/reload' : `/v1/reload/${only}`)) as ReloadAnswer,
+    restart: async (name, by) =>
+      (await ask('POST', `/v1/restart/${name}?${new URLSearchParams({ by })}`)) as RestartAnswer,
+    exec: (name, by) =>
+      new Promise((resolve, reject) => {
+        const asked = request({
+          socketPath,
+          path: `/v1/exec/${name}?${new URLSearchParams({ by })}`,
+          headers: { connection: 'upgrade', upgrade: 'stellwerk-exec' },
+          timeout: timeoutMs,
+          agent: false,
+        });
+        asked.on('upgrade', (_reply, socket: Socket, head: Buffer) => {
+          socket.setTimeout(0);
+          if (head.length > 0) socket.unshift(head);
+          resolve(socket);
+        });
+        asked.on('response', (reply) => {
+          const chunks: Buffer[] = [];
+          reply.on('data', (chunk: Buffer) => chunks.push(chunk));
+          reply.on('error', reject);
+          reply.on('end', () => reject(new Error(errorIn(Buffer.concat(chunks).toString('utf8')))));
+        });
+        asked.on('timeout', () => asked.destroy(new Error(`tree at ${socketPath}: no answer for ${timeoutMs} ms`)));
+        asked.on('error', (error: NodeJS.ErrnoException) => reject(explain(socketPath, error)));
+        asked.end();
+      }),
+    putDoors: async (table) => void (await ask('PUT', '/v1/doors', table)),
+    putChecks: async (verdicts) => void (await ask('PUT', '/v1/checks', verdicts)),
+    volumes: async () => (await ask('GET', '/v1/volumes')) as VolumeSizes,
+    copies: async () => (await ask('GET', '/v1/copies')) as VolumeCopies,
+    claimVolume: async (sandbox, volume, claim) => void (await ask('PUT', `/v1/volumes/${sandbox}/${volume}`, claim)),
+    removeVolumes: async (sandbox) => void (await ask('DELETE', `/v1/volumes/${sandbox}`)),
+    shutdown: async () => {
+      await ask('POST', '/v1/shutdown');
+    },
+  };
+}
+
+/** Extracts TEXT from {"error": TEXT}. Returns any other input unchanged. */
+function errorIn(text: string): string {
+  try {
+    const { error } = parseShallowJson(text) as { readonly error?: unknown };
+    if (typeof error === 'string') return error;
+  } catch {
+    // A knot answers in plain text.
+  }
+  return text.trim();
+}
+
+function explain(socketPath: string, error: NodeJS.ErrnoException): Error {
+  switch (error.code) {
+    case 'ENOENT':
+    case 'ECONNREFUSED':
+      return new Error(`no tree is running at ${socketPath}`);
+    case 'EACCES':
+      return new Error(`${socketPath}: no permission; root, the tree's own user and control-users may use it`);
+    case undefined:
+      return error;
+    default:
+      return new Error(`tree at ${socketPath}: ${error.code}`);
+  }
+}

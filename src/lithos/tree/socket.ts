@@ -1,0 +1,145 @@
+import { chmodSync, rmSync } from 'node:fs';
+import { createServer, type IncomingMessage, type Server, STATUS_CODES } from 'node:http';
+import type { Socket } from 'node:net';
+import { parseShallowJson } from '../../base/shallow-json.ts';
+import { containerAddon, isFailure } from '../../native/container.ts';
+import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
+import { parseDoorTable, parseVerdicts } from '../doors/requests.ts';
+import type { ExecRefusal } from '../instance/exec.ts';
+import { parseClaim, type VolumeClaim } from '../volumes/identity.ts';
+import { BadRequest } from './bad-request.ts';
+
+export interface SocketHandlers {
+  status(): unknown;
+  config(): unknown;
+  reload(only?: string): unknown;
+  putDoors(table: DoorTable): void;
+  putChecks(verdicts: CheckVerdicts): void;
+  volumes(): unknown;
+  copies(): unknown;
+  claimVolume(name: string, claim: VolumeClaim): void;
+  removeVolumes(sandbox: string): void;
+  shutdown(): unknown;
+  /** Null: there is no such instance. */
+  restart(name: string, by: string): unknown;
+  /** Takes over the connection, or returns why it does not. */
+  exec(name: string, by: string, socket: Socket): ExecRefusal | null;
+}
+
+/**
+ * Listens on `path`. The caller must hold tree.lock, so that no other tree uses it. SO_PEERCRED (unix(7)) decides
+ * access. If there are no control users, the file mode also keeps other users from connecting.
+ */
+export function serveSocket(path: string, controlUsers: readonly number[], handlers: SocketHandlers): Promise<Server> {
+  const allowed = new Set([0, process.geteuid?.() ?? 0, ...controlUsers]);
+  const server = createServer((asked, reply) => {
+    const answer = (code: number, value: unknown): void => {
+      reply.writeHead(code, { 'content-type': 'application/json' });
+      reply.end(`${JSON.stringify(value)}\n`);
+    };
+    const uid = peerOf(asked.socket);
+    if (uid === null || !allowed.has(uid)) return answer(403, { error: `uid ${uid ?? 'unknown'} may not use this` });
+    const methods = routeOf(handlers, asked.url ?? '');
+    if (methods === undefined) return answer(404, { error: `there is no ${asked.url}` });
+    const handler = methods[asked.method ?? ''];
+    if (handler === undefined) return answer(405, { error: `${asked.method} is not one of ${Object.keys(methods)}` });
+    bodyOf(asked)
+      .then(async (body) => answer(200, (await handler(body)) ?? {}))
+      .catch((error: Error) => answer(error instanceof BadRequest ? error.status : 500, { error: error.message }));
+  });
+  server.on('upgrade', (asked: IncomingMessage, socket: Socket, head: Buffer) => {
+    socket.on('error', () => socket.destroy());
+    const refuse = (status: number, error: string): void => {
+      const first = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n`;
+      const body = JSON.stringify({ error });
+      socket.end(`${first}content-type: application/json\r\nconnection: close\r\n\r\n${body}\n`);
+    };
+    const uid = peerOf(socket);
+    if (uid === null || !allowed.has(uid)) return refuse(403, `uid ${uid ?? 'unknown'} may not use this`);
+    const [path = '', query = ''] = (asked.url ?? '').split('?', 2);
+    const name = /^\/v1\/exec\/(.+)$/.exec(path)?.[1];
+    if (name === undefined) return refuse(404, `there is no connection of this kind at ${path}`);
+    // The client must wait for the response, because data sent earlier would be lost.
+    if (head.length > 0) return refuse(400, 'data before the answer');
+    const refusal = handlers.exec(name, senderOf(query), socket);
+    if (refusal !== null) refuse(refusal.status, refusal.error);
+  });
+  server.on('clientError', (_, socket) => {
+    socket.end('HTTP/1.1 400 Bad Request\r\ncontent-type: application/json\r\n\r\n{"error":"not HTTP"}\n');
+  });
+  rmSync(path, { force: true });
+  return new Promise((resolve, reject) => {
+    server.once('error', reject);
+    // Other users must not be able to connect between bind and chmod.
+    const before = process.umask(0o177);
+    server.listen(path, () => {
+      if (controlUsers.length > 0) chmodSync(path, 0o666);
+      resolve(server);
+    });
+    process.umask(before);
+  });
+}
+
+type Methods = Readonly<Record<string, (body: string) => unknown>>;
+
+function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
+  const [path = '', query = ''] = url.split('?', 2);
+  const [, route = '', name = ''] = /^(\/v1\/\w+\/?)(.*)$/.exec(path) ?? [];
+  const restart = (): unknown => {
+    const found = handlers.restart(name, senderOf(query));
+    if (found === null) throw new BadRequest(`there is no ${name} to restart`, 404);
+    return found;
+  };
+  const routes: Readonly<Record<string, Methods>> = {
+    '/v1/status': { GET: handlers.status },
+    '/v1/config': { GET: handlers.config },
+    '/v1/reload': { POST: () => handlers.reload() },
+    '/v1/reload/NAME': { POST: () => handlers.reload(name) },
+    '/v1/restart/NAME': { POST: restart },
+    '/v1/shutdown': { POST: handlers.shutdown },
+    '/v1/doors': { PUT: (body) => handlers.putDoors(parseDoorTable(jsonOf(body))) },
+    '/v1/checks': { PUT: (body) => handlers.putChecks(parseVerdicts(jsonOf(body))) },
+    '/v1/volumes': { GET: handlers.volumes },
+    '/v1/volumes/NAME': {
+      PUT: (body) => handlers.claimVolume(name, parseClaim(jsonOf(body))),
+      DELETE: () => handlers.removeVolumes(name),
+    },
+    '/v1/copies': { GET: handlers.copies },
+  };
+  return routes[name === '' ? route : `${route}NAME`];
+}
+
+/** Enough for all doors with 30 hosts each. */
+const mostBodyBytes = 4 * 1024 * 1024;
+
+async function bodyOf(asked: IncomingMessage): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of asked as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    if (bytes <= mostBodyBytes) chunks.push(chunk);
+  }
+  if (bytes > mostBodyBytes) throw new BadRequest(`the body has more than ${mostBodyBytes} bytes`, 413);
+  return Buffer.concat(chunks).toString('utf8');
+}
+
+function jsonOf(body: string): unknown {
+  try {
+    return parseShallowJson(body);
+  } catch {
+    throw new BadRequest('the body is not JSON');
+  }
+}
+
+/** Returns the sender named by the agent, sanitised to a single line for the log. */
+export function senderOf(query: string): string {
+  return (new URLSearchParams(query).get('by') ?? 'unknown').replace(/[^\w.@ -]/g, '?').slice(0, 100);
+}
+
+/** Node exposes the descriptor of a socket only on its handle. */
+function peerOf(socket: Socket): number | null {
+  const { _handle: handle } = socket as unknown as { readonly _handle?: { readonly fd?: number } };
+  if (typeof handle?.fd !== 'number' || handle.fd < 0) return null;
+  const peer = containerAddon().peerCredentials(handle.fd);
+  return isFailure(peer) ? null : peer.uid;
+}

@@ -1,0 +1,147 @@
+import type { ConfigProblem } from '../../config/problem.ts';
+import type { DoorsStatus, InstanceNetwork } from '../doors/api.ts';
+import type { VolumeCopy } from '../volumes/record.ts';
+
+/** GET /v1/status of tree.sock: what a tree supervises. */
+export interface TreeStatus {
+  readonly pid: number;
+  /** Milliseconds since the epoch. */
+  readonly startTimeMs: number;
+  readonly version: string;
+  readonly containers: readonly ContainerStatus[];
+  /** Problems in the last loaded configs. */
+  readonly problems: readonly ConfigProblem[];
+  /** Listening sockets that the tree keeps open. */
+  readonly sockets: readonly string[];
+  /** Those of the last 15 minutes. Trees that do not know `stop-signal` omit the field. */
+  readonly kills?: readonly Kill[];
+  /** The latest measurement, which a request repeats after 10 s. Older trees omit the field. */
+  readonly disks?: readonly VolumeDisk[];
+  readonly doors?: DoorsStatus;
+  /** The valid sandbox patterns, such as `app@`. */
+  readonly patterns?: readonly string[];
+  /** Why processes cannot be started, by `SANDBOX/PROCESS`. They have no container unless they were valid before. */
+  readonly refused?: Readonly<Record<string, string>>;
+  /** It knows the identities of volumes. Older trees omit the field. */
+  readonly checksVolumes?: true;
+}
+
+/** GET /v1/volumes of tree.sock: bytes on disk by sandbox and volume. */
+export type VolumeSizes = Readonly<Record<string, Readonly<Record<string, number>>>>;
+
+/** GET /v1/copies of tree.sock: what the host has, by sandbox and name of the folder. */
+export type VolumeCopies = Readonly<Record<string, Readonly<Record<string, VolumeCopy>>>>;
+
+/** POST /v1/restart/NAME of tree.sock. */
+export interface RestartAnswer {
+  /** Before the restart. */
+  readonly before: ContainerStatus;
+  /** The longest time until the new program runs, assuming that all timeouts expire. */
+  readonly withinMs: number;
+}
+
+/** `waiting` means that the next start is not due yet. Only a Job becomes `ended`. */
+export type ContainerPhase = 'waiting' | 'starting' | 'running' | 'stopping' | 'ended';
+
+export interface ContainerStatus {
+  /** `SANDBOX/PROCESS.N` */
+  readonly name: string;
+  readonly sandbox: string;
+  readonly process: string;
+  readonly instance: number;
+  readonly phase: ContainerPhase;
+  /** The program's pid on the host. */
+  readonly pid: number | null;
+  readonly knotPid: number | null;
+  /** The program's start time in clock ticks since boot (proc_pid_stat(5), field 22). */
+  readonly startTime: number | null;
+  readonly startedAtMs: number | null;
+  /** Restarts counted by this tree. */
+  readonly restarts: number;
+  /** Started by an earlier tree. */
+  readonly adopted: boolean;
+  readonly lastEnd: ContainerEnd | null;
+  /** Set while it keeps failing or has not yet run long enough since. Otherwise null. Older trees omit the field. */
+  readonly failing?: { readonly sinceMs: number; readonly ends: number } | null;
+  /** What the program printed last before it failed. */
+  readonly lastOutput?: readonly string[];
+  readonly nextStartAtMs: number | null;
+  /** The container that still has one of its volumes. */
+  readonly waitsFor?: string | undefined;
+  /** Empty if the container keeps running only because its config is unreadable. */
+  readonly image: string;
+  /** Number of OOM kills in the running container. */
+  readonly oomKills: number;
+  /** Its config is refused, so it runs and restarts with its last valid definition. */
+  readonly configRefused: boolean;
+  /** Whether its sandbox had `allow-exec` when last loaded. Older trees omit the field. */
+  readonly allowsExec?: boolean;
+  /** The folder of its cgroup (one of several on v1), or null. */
+  readonly cgroup: string | null;
+  /** Present from the first start on if its sandbox has a `door-network`. */
+  readonly network?: InstanceNetwork;
+}
+
+export interface ContainerEnd {
+  readonly atMs: number;
+  readonly exitCode: number | null;
+  readonly signal: number | null;
+  /** Why it could not be started. */
+  readonly failure: StartFailure | null;
+  /** Whether an OOM kill occurred in its cgroup since its start. */
+  readonly oomKilled: boolean;
+  /** `some` line of its memory.pressure at that moment (psi.rst); null: not measured. */
+  readonly memoryPressure: string | null;
+}
+
+/** The end of a run for which no knot has reported anything. */
+export function failedEnd(subject: string, message: string, atMs: number, call = ''): ContainerEnd {
+  const failure = { step: 'start', call, subject, errno: 0, message };
+  return { atMs, exitCode: null, signal: null, failure, oomKilled: false, memoryPressure: null };
+}
+
+/** Parses a stored ContainerEnd. Returns null if it is invalid. */
+export function parseEnd(value: unknown): ContainerEnd | null {
+  if (typeof value !== 'object' || value === null) return null;
+  const { atMs, exitCode, signal, failure, oomKilled, memoryPressure } = value as Readonly<Record<string, unknown>>;
+  if (typeof atMs !== 'number') return null;
+  const message = (failure as { message?: unknown } | null | undefined)?.message;
+  return {
+    atMs,
+    exitCode: typeof exitCode === 'number' ? exitCode : null,
+    signal: typeof signal === 'number' ? signal : null,
+    failure: typeof message === 'string' ? { step: '', call: '', subject: '', errno: 0, message } : null,
+    oomKilled: oomKilled === true,
+    memoryPressure: typeof memoryPressure === 'string' ? memoryPressure : null,
+  };
+}
+
+/** A container that did not end within its kill-timeout. */
+export interface Kill extends Pick<ContainerStatus, 'name' | 'sandbox' | 'process'> {
+  readonly atMs: number;
+  /** The time that it had after its stop signal. */
+  readonly timeoutMs: number;
+}
+
+/** A file system that has volumes, or would get new ones. */
+export interface VolumeDisk {
+  /** The first folder on it that has or is a volume. */
+  readonly path: string;
+  /** `SANDBOX/NAME` */
+  readonly volumes: readonly string[];
+  readonly bytes: number;
+  /** For users other than root. */
+  readonly freeBytes: number;
+  /** 0: it has no fixed number. */
+  readonly inodes: number;
+  readonly freeInodes: number;
+}
+
+export interface StartFailure {
+  readonly step: string;
+  readonly call: string;
+  readonly subject: string;
+  readonly errno: number;
+  /** The complete error message. */
+  readonly message: string;
+}

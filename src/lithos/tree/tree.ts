@@ -1,0 +1,202 @@
+import { mkdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import type { Server } from 'node:http';
+import { join, resolve } from 'node:path';
+import { formatProblem } from '../../config/problem.ts';
+import { containerAddon, isFailure } from '../../native/container.ts';
+import { incurable, startProblem } from '../../native/service-exit.ts';
+import { serviceManager } from '../../native/systemd.ts';
+import { folderProblems, foldersOf } from '../config/host-folders.ts';
+import { loadMaster } from '../config/master.ts';
+import type { LogLevel, MasterConfig } from '../config/master-config.ts';
+import { execs } from '../instance/exec.ts';
+import { knotMissing } from '../instance/knots.ts';
+import { listeners } from '../instance/listeners.ts';
+import { type TreeLog, treeLog } from '../logs/tree-log.ts';
+import { type Supervisor, supervisor } from '../supervise/supervisor.ts';
+import { readJournal } from './journal.ts';
+import { metricsFile } from './metrics.ts';
+import { programChanged, startAgain, watchCrashes } from './same-process.ts';
+import { serveSocket } from './socket.ts';
+
+export interface TreeOptions {
+  readonly config: string;
+  readonly logStderr: boolean;
+  /** Default: the master config's. */
+  readonly logLevel: LogLevel | null;
+}
+
+/** Exit code for errors that prevent the start. */
+const fatal = 1;
+/** Exit code if the program `knot` is missing. */
+const missingBinary = 127;
+/** Time for the tree's own work after its last container has ended. */
+const cleanUpMs = 30_000;
+/** Holds the descriptor of tree.lock across a re-exec. */
+const lockVariable = 'STELLWERK_TREE_LOCK';
+
+/**
+ * Runs the supervisor of this host. Returns exit code 0 after an orderly shutdown, 1 if it cannot start, and 127 if the
+ * knot binary is missing.
+ * - SIGTERM, SIGINT: stops the containers and exits.
+ * - SIGUSR2: exits and leaves the containers running.
+ * - SIGHUP, SIGQUIT: re-executes the program that is now on disk, in the same process.
+ * - SIGUSR1: reopens the logs.
+ */
+export async function runTree(options: TreeOptions): Promise<number> {
+  const loaded = loadMaster(resolve(options.config), (text) => process.stderr.write(`${text}\n`));
+  if (loaded.kind === 'refused') {
+    process.stderr.write('Error reading master config\n');
+    for (const problem of loaded.problems) process.stderr.write(`${formatProblem(problem)}\n`);
+    return incurable(fatal);
+  }
+  const { master } = loaded;
+  const missing = knotMissing();
+  if (missing !== null) {
+    process.stderr.write(`Fatal error: ${missing}\n`);
+    return missingBinary;
+  }
+  try {
+    return await run(master, options);
+  } catch (error) {
+    process.stderr.write(`Fatal error: ${startProblem(error)}\n`);
+    return error instanceof OtherTree ? incurable(fatal) : fatal;
+  }
+}
+
+async function run(master: MasterConfig, options: TreeOptions): Promise<number> {
+  const wrong = folderProblems(master);
+  if (wrong.length > 0) throw new Error(wrong.map(formatProblem).join('\n'));
+  for (const [, folder] of foldersOf(master)) mkdirSync(folder, { recursive: true });
+  const lock = takeLock(master.runtimeDir);
+  // Cantal finds the metrics through the initial environment of this process, which only a re-exec can change.
+  if (process.env.CANTAL_PATH === undefined) {
+    const failure = startAgain({ CANTAL_PATH: join(master.runtimeDir, 'metrics'), [lockVariable]: `${lock}` });
+    throw new Error(failure);
+  }
+  const pidFile = join(master.runtimeDir, 'master.pid');
+  writeFileSync(pidFile, `${process.pid}\n`);
+  const log = openLog(master, options);
+  const environment = { [lockVariable]: `${lock}` };
+  watchCrashes(environment, log);
+
+  let finish: (reason: 'stopped' | 'left') => void = () => {};
+  const finished = new Promise<'stopped' | 'left'>((resolveFinished) => {
+    finish = resolveFinished;
+  });
+  const before = readJournal(join(master.runtimeDir, 'journal.json'));
+  const sockets = listeners();
+  sockets.adopt(containerAddon().ownSockets());
+  // From here on, cgroups need cleanup. The start is synchronous, so the handler runs after it.
+  for (const signal of ['SIGTERM', 'SIGINT'] as const)
+    process.on(signal, () => manager.needsTime(tree.shutdown() + cleanUpMs));
+  const programs = execs({ master, log, entranceOf: (name) => tree.entranceOf(name) });
+  const tree = supervisor({
+    master,
+    log,
+    metrics: metricsFile(process.env.CANTAL_PATH),
+    listeners: sockets,
+    journal: { ...before, treeStarts: before.treeStarts + 1 },
+    node: process.env.STELLWERK_NODE ?? null,
+    nowMs: Date.now,
+    otherChildren: () => programs.pids(),
+    stopped: () => finish('stopped'),
+  });
+  // The tree's unit has no watchdog, so no periodic notification is needed.
+  const manager = serviceManager(process.env, 0, (text) => log.warn(text));
+  const again = (): void => {
+    log.info('starts again in place');
+    manager.reloading('starts again in place');
+    tree.remember();
+    const failure = startAgain(environment);
+    log.error(`${failure}; reloading the configs anyway`);
+    tree.reload();
+    manager.ready(greeting);
+  };
+  const greeting = `supervises ${master.path}; what runs: lithos ps`;
+  const socketPath = join(master.runtimeDir, 'tree.sock');
+  let server: Server | null = null;
+  try {
+    // Listens first: `lithos switch` assumes that a tree without a socket has yet to read the configs. Requests wait
+    // until the start is complete, because the event loop does not poll in between.
+    server = await serveSocket(socketPath, master.controlUsers, {
+      ...socketHandlers(tree, again),
+      exec: programs.open,
+    });
+    tree.start();
+    for (const signal of ['SIGHUP', 'SIGQUIT'] as const) process.on(signal, again);
+    process.on('SIGUSR1', () => tree.reopenLogs());
+    process.on('SIGUSR2', () => finish('left'));
+    process.on('SIGCHLD', () => setImmediate(() => tree.reap()));
+    containerAddon().unblockSignals();
+    log.info(`tree ${process.pid} supervises ${master.path}`);
+    manager.ready(greeting);
+    const reason = await finished;
+    log.info(reason === 'stopped' ? 'all containers have ended' : 'the tree ends, containers run on');
+    if (reason === 'stopped') tree.clean();
+    else tree.remember();
+  } finally {
+    tree.close();
+    server?.close();
+    server?.closeAllConnections();
+    for (const path of [socketPath, pidFile]) rmSync(path, { force: true });
+    containerAddon().closeFd(lock);
+  }
+  return 0;
+}
+
+function socketHandlers(tree: Supervisor, again: () => void) {
+  return {
+    ...tree,
+    reload(only?: string) {
+      const answer = tree.reload(only);
+      // Users expect the installed version of the program to read changed configs.
+      if (programChanged()) setTimeout(again, answerMs);
+      return answer;
+    },
+    shutdown() {
+      tree.shutdown();
+      return { stopping: true };
+    },
+  };
+}
+
+/** Another tree is running. The operator must decide which one to stop. */
+class OtherTree extends Error {}
+
+/** Time allowed for a response to be sent. */
+const answerMs = 100;
+
+/** Allows one tree per runtime dir. The flock(2) is released when the process exits. */
+function takeLock(runtimeDir: string): number {
+  const path = join(runtimeDir, 'tree.lock');
+  const handed = Number(process.env[lockVariable] ?? Number.NaN);
+  delete process.env[lockVariable];
+  const lock = Number.isInteger(handed) && isOpen(handed, path) ? handed : containerAddon().tryLock(path);
+  if (isFailure(lock)) throw new Error(lock.message);
+  if (lock !== null) {
+    containerAddon().keepFd(lock, true);
+    return lock;
+  }
+  let pid = 'unknown';
+  try {
+    pid = readFileSync(join(runtimeDir, 'master.pid'), 'utf8').trim();
+  } catch {
+    // It has only just started.
+  }
+  throw new OtherTree(`Master pid is ${pid}. And there is alive process with that pid: it holds ${path}`);
+}
+
+function isOpen(fd: number, path: string): boolean {
+  try {
+    return resolve(readlinkSync(`/proc/self/fd/${fd}`)) === resolve(path);
+  } catch {
+    return false;
+  }
+}
+
+function openLog(master: MasterConfig, options: TreeOptions): TreeLog {
+  const level = options.logLevel ?? master.logLevel;
+  if (options.logStderr) return treeLog({ kind: 'stderr' }, level);
+  if (master.syslog !== null) return treeLog({ kind: 'syslog', ...master.syslog }, level);
+  return treeLog({ kind: 'file', path: resolve(master.logDir, master.logFile) }, level);
+}

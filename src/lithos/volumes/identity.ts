@@ -1,0 +1,129 @@
+// Gives volumes their identity, and checks it before a container gets one.
+import { mkdirSync, renameSync, rmdirSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { syncFolder } from '../../base/replace-file.ts';
+import type { OwnVolume } from '../instance/desired.ts';
+import { BadRequest } from '../tree/bad-request.ts';
+import {
+  copyOf,
+  type ExpectedVolume,
+  inspectFolder,
+  readVolumeRecord,
+  recordPathOf,
+  type VolumeCopy,
+  type VolumeIdentity,
+  volumeIdPattern,
+  writeVolumeRecord,
+} from './record.ts';
+
+/** PUT /v1/volumes/SANDBOX/NAME of tree.sock. Repeating a claim changes nothing. */
+export interface VolumeClaim extends VolumeIdentity {
+  /**
+   * - `keep`: the existing folder becomes the volume.
+   * - `empty`: the volume starts empty. Existing files are set aside as `NAME@TIME`.
+   * - `create`: like `keep` for a folder without a record, otherwise like `empty`.
+   */
+  readonly content: 'keep' | 'empty' | 'create';
+}
+
+export function parseClaim(value: unknown): VolumeClaim {
+  const { id, generation, content } = (value ?? {}) as Readonly<Record<string, unknown>>;
+  const isContent = content === 'keep' || content === 'empty' || content === 'create';
+  const isGeneration = typeof generation === 'number' && Number.isSafeInteger(generation) && generation > 0;
+  if (typeof id === 'string' && volumeIdPattern.test(id) && isGeneration && isContent)
+    return { id, generation, content };
+  throw new BadRequest('the body is {"id": NAME, "generation": N, "content": "keep", "empty" or "create"}');
+}
+
+export interface ClaimContext {
+  /** The container that has the folder now. */
+  readonly holder: string | null;
+  readonly maySetAside: boolean;
+  readonly nowMs: number;
+}
+
+/** What a claim does to a folder. `done`: the record has this generation already, or a later one. */
+export function decideClaim(
+  { id, generation, content }: VolumeClaim,
+  copy: VolumeCopy | null,
+  holder: string | null,
+): 'done' | 'keep' | 'empty' | { readonly refusal: string } {
+  if (copy?.id === id && (copy.generation ?? 0) >= generation) return 'done';
+  const isUnmarked = copy?.state === 'unmarked' || copy?.state === 'empty';
+  const keeps = content === 'keep' || (content === 'create' && isUnmarked);
+  // A running container keeps the folder that it was started with, whatever has that name now.
+  if (holder !== null && !(keeps && (isUnmarked || copy?.state === 'original')))
+    return { refusal: `is still used by ${holder}` };
+  if (keeps && (copy === null || copy.state === 'missing')) return { refusal: 'is missing' };
+  return keeps ? 'keep' : 'empty';
+}
+
+/** Writes the record for a claim, and deletes no file. Returns a line for the log, or null if nothing has changed. */
+export function claimVolume(path: string, claim: VolumeClaim, context: ClaimContext): string | null {
+  const { id, generation } = claim;
+  const [record, folder] = [readVolumeRecord(path), inspectFolder(path)];
+  const decision = decideClaim(claim, copyOf(record, folder), context.holder);
+  if (decision === 'done') return null;
+  if (typeof decision === 'object') throw new BadRequest(`${path} ${decision.refusal}`, 409);
+
+  const time = new Date(context.nowMs).toISOString().replace(/[-:]|\..*/g, '');
+  const aside = decision === 'empty' && folder?.isEmpty === false ? `${path}@${time}` : null;
+  if (aside !== null) setAside(path, aside, context);
+  else if (decision === 'empty') removeEmptyFolder(path);
+  if (record === 'unreadable') renameSync(recordPathOf(path), `${recordPathOf(path)}@${time}`);
+  if (mkdirSync(dirname(path), { recursive: true, mode: 0o755 }) !== undefined) syncFolder(dirname(dirname(path)));
+  writeVolumeRecord(path, { id, generation, usedAtMs: context.nowMs, folder: inspectFolder(path)?.stamp ?? null });
+  const text = `${path} is generation ${generation} of the volume ${id}`;
+  return aside === null ? text : `${text}; its former files are in ${aside}`;
+}
+
+function setAside(path: string, aside: string, { maySetAside }: ClaimContext): void {
+  const fix = 'Move its files elsewhere to start with an empty volume';
+  if (!maySetAside) throw new BadRequest(`${path} has files, and the sandbox lacks allow-remove-volumes. ${fix}`, 409);
+  try {
+    renameSync(path, aside);
+  } catch (error) {
+    throw new BadRequest(`${path} cannot be renamed (${(error as NodeJS.ErrnoException).code}). ${fix}`, 409);
+  }
+}
+
+/** The first start then creates the folder for the user of the container. */
+function removeEmptyFolder(path: string): void {
+  try {
+    rmdirSync(path);
+  } catch {
+    // It is missing, or is a mount point.
+  }
+}
+
+/** Why a container that expects this identity must not get the folder, or null. */
+export function identityProblem(path: string, copy: VolumeCopy | null, expected: ExpectedVolume): string | null {
+  if (copy === null || copy.state === 'missing' || copy.state === 'empty') return `the volume ${path} is missing`;
+  if (copy.id !== expected.id) return `${path} is not the volume ${expected.id}`;
+  if (copy.generation !== expected.generation)
+    return `${path} has generation ${copy.generation} of the volume, not ${expected.generation}`;
+  if (copy.state !== 'original') return `${path} is a copy of the volume that has not been accepted yet`;
+  return (copy.used ?? 0) < (expected.used ?? 0) ? `${path} is an earlier state of the volume` : null;
+}
+
+/** Whether a later generation than that of the folder is expected. */
+export function isSuperseded({ path, expected }: OwnVolume): boolean {
+  if (expected === null) return false;
+  const record = readVolumeRecord(path);
+  return record !== null && record !== 'unreadable' && record.generation < expected.generation;
+}
+
+/**
+ * Notes a start or an end of a container, so that copies made before it can be recognised as outdated. Throws only if
+ * a new folder cannot be recorded. Otherwise a full disk would keep the program from starting and freeing space.
+ */
+export function noteUse(path: string, nowMs: number): void {
+  const [record, folder] = [readVolumeRecord(path), inspectFolder(path)];
+  if (record === null || record === 'unreadable' || folder === null) return;
+  if (copyOf(record, folder)?.state !== 'original') return;
+  try {
+    writeVolumeRecord(path, { ...record, usedAtMs: Math.max(nowMs, record.usedAtMs + 1), folder: folder.stamp });
+  } catch (error) {
+    if (record.folder === null) throw error;
+  }
+}

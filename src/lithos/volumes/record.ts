@@ -1,0 +1,128 @@
+// The record `.NAME.volume` beside the folder `NAME` of a volume. It is outside the folder, so that the container
+// cannot change it and programs that need an empty folder find one.
+import { lstatSync, opendirSync, readFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { replaceFile } from '../../base/replace-file.ts';
+import { parseShallowJson } from '../../base/shallow-json.ts';
+
+export interface VolumeIdentity {
+  /** Chosen once, when the volume is created. */
+  readonly id: string;
+  /** Increases whenever another folder becomes the volume. Folders of earlier generations are outdated. */
+  readonly generation: number;
+}
+
+export interface ExpectedVolume extends VolumeIdentity {
+  /** A record with an earlier `usedAtMs` is outdated. */
+  readonly used?: number;
+}
+
+export interface VolumeRecord extends VolumeIdentity {
+  /** The last start or end of a container with the volume. Each of them increases it. */
+  readonly usedAtMs: number;
+  /** The `stamp` of the folder. Null until the first start creates the folder. */
+  readonly folder: string | null;
+  /** Set by `stellwerk restore`: the folder is a complete copy, and the operator wants it. */
+  readonly restored?: true;
+}
+
+export interface VolumeFolder {
+  /** Survives renaming and mounting elsewhere, but not copying. */
+  readonly stamp: string;
+  readonly bornAtMs: number;
+  readonly isEmpty: boolean;
+}
+
+/** What a host has under the name of a volume. */
+export interface VolumeCopy extends Partial<VolumeIdentity> {
+  /**
+   * - `original`: the folder for which the record was written.
+   * - `restored`: another folder, from a backup.
+   * - `copy`: another folder, or one with an unreadable record. It may be incomplete.
+   * - `unmarked`: a folder with files, but without a record.
+   * - `empty`: an empty folder without a record.
+   * - `missing`: a record whose folder is gone, or is an empty mount point.
+   */
+  readonly state: 'original' | 'restored' | 'copy' | 'unmarked' | 'empty' | 'missing';
+  /** `usedAtMs` of the record. */
+  readonly used?: number;
+  /** When a folder without a record was created, if the file system knows it. */
+  readonly born?: number;
+  /** A container has it. */
+  readonly busy?: true;
+}
+
+export const volumeIdPattern = /^[\w-]{1,64}$/;
+
+export function recordPathOf(folder: string): string {
+  return join(dirname(folder), `.${basename(folder)}.volume`);
+}
+
+/** The name of the volume if `file` is the name of a record, otherwise null. */
+export function volumeOfRecord(file: string): string | null {
+  return /^\.(.+)\.volume$/.exec(file)?.[1] ?? null;
+}
+
+function isAbsent(error: unknown): boolean {
+  return ['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '');
+}
+
+/** Null: there is none. */
+export function readVolumeRecord(folder: string): VolumeRecord | 'unreadable' | null {
+  try {
+    const read = parseShallowJson(readFileSync(recordPathOf(folder), 'utf8')) as VolumeRecord;
+    const hasNumbers = Number.isSafeInteger(read.generation) && Number.isSafeInteger(read.usedAtMs);
+    const hasFolder = read.folder === null || typeof read.folder === 'string';
+    return typeof read.id === 'string' && hasNumbers && hasFolder ? read : 'unreadable';
+  } catch (error) {
+    return isAbsent(error) ? null : 'unreadable';
+  }
+}
+
+export function writeVolumeRecord(folder: string, record: VolumeRecord): void {
+  const path = recordPathOf(folder);
+  replaceFile(path, `${JSON.stringify(record)}\n`, { mode: 0o644, temporary: `${path}.new`, durable: true });
+}
+
+/** Null: there is no such folder, or its disk does not answer. */
+export function inspectFolder(folder: string): VolumeFolder | null {
+  try {
+    const stats = lstatSync(folder, { bigint: true });
+    if (!stats.isDirectory()) return null;
+    // The inode number is second choice: ext4 reuses it at once, and the roots of all its disks have the same one.
+    const stamp = stats.birthtimeNs > 0n ? `born ${stats.birthtimeNs}` : `inode ${stats.ino}`;
+    return { stamp, bornAtMs: Number(stats.birthtimeMs), isEmpty: isEmpty(folder) };
+  } catch {
+    return null;
+  }
+}
+
+function isEmpty(folder: string): boolean {
+  const entries = opendirSync(folder);
+  try {
+    const first = entries.readSync();
+    return first === null || (first.name === 'lost+found' && entries.readSync() === null);
+  } finally {
+    entries.closeSync();
+  }
+}
+
+/** Null: there is neither a record nor a folder. */
+export function copyOf(record: VolumeRecord | 'unreadable' | null, folder: VolumeFolder | null): VolumeCopy | null {
+  if (record === null) return folder && { state: folder.isEmpty ? 'empty' : 'unmarked', born: folder.bornAtMs };
+  if (record === 'unreadable') return { state: folder === null ? 'missing' : 'copy' };
+  return { state: stateOf(record, folder), id: record.id, generation: record.generation, used: record.usedAtMs };
+}
+
+function stateOf(record: VolumeRecord, folder: VolumeFolder | null): VolumeCopy['state'] {
+  if (folder === null) return record.folder === null && !record.restored ? 'original' : 'missing';
+  if (record.restored) return 'restored';
+  if (record.folder === folder.stamp) return 'original';
+  // The tree may have ended between creating the folder and noting its stamp.
+  if (folder.isEmpty) return record.folder === null ? 'original' : 'missing';
+  return 'copy';
+}
+
+export function inspectVolume(folder: string): VolumeCopy | null {
+  return copyOf(readVolumeRecord(folder), inspectFolder(folder));
+}
