@@ -1,11 +1,11 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { generateKey, signText } from '../ssh/signature.ts';
 import { PushFailure, pushExits } from '../sync/push/failure.ts';
 import { scanFolder } from '../sync/push/scan.ts';
 import type { Signer } from '../sync/push/signer.ts';
 import { upload } from '../sync/push/upload.ts';
-import { generateKey, signText } from '../sync/trust/signature.ts';
 import type { Layout } from './layout.ts';
 
 /** Makes the image folder of each node's sandbox the share /images. Its upload key exists only in this process. */

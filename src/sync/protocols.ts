@@ -1,5 +1,5 @@
+import type { Signed } from '../ssh/signature.ts';
 import type { CleanLine, ClusterImage, ImageState, ImageView, ShareView, SyncView, Transfers } from './api.ts';
-import type { Signed } from './trust/signature.ts';
 import { mostIndexBytes } from './trust/ticket.ts';
 
 /** The messages between uploader, movers and placer (channel.ts). Fields and methods are only ever added. */

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { parsePrivateKeys, parsePublicKey, readPrivateKeys } from '../../src/lithos/secrets/openssh-key.ts';
 import { openSecret, parseWire, sealSecret } from '../../src/lithos/secrets/secret.ts';
+import { parsePrivateKeys, parsePublicKey, readPrivateKeys } from '../../src/ssh/private-key.ts';
 import { skipped } from '../skipped.ts';
 
 /** Created with ssh-keygen for this test only. */

@@ -7,13 +7,13 @@ import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { blake2b } from '@noble/hashes/blake2.js';
 import fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
+import { generateKey, signText } from '../../src/ssh/signature.ts';
 import { Channel, Misbehaviour, type Protocol } from '../../src/sync/channel.ts';
 import { InvalidIndex, readIndex } from '../../src/sync/image/index-text.ts';
 import { pacer } from '../../src/sync/mover/supply.ts';
 import { wantedImages } from '../../src/sync/placer/retention.ts';
 import { scanFolder } from '../../src/sync/push/scan.ts';
 import { Sender } from '../../src/sync/push/sender.ts';
-import { generateKey, signText } from '../../src/sync/trust/signature.ts';
 import { currentTickets, readTicket, type Ticket, ticketText } from '../../src/sync/trust/ticket.ts';
 import { writeTree } from './trees.ts';
 

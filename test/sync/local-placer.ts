@@ -2,11 +2,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
+import { generateKey, type Signed, signText } from '../../src/ssh/signature.ts';
 import { Placer } from '../../src/sync/placer/placer.ts';
 import type { PlacerProtocol } from '../../src/sync/protocols.ts';
 import { scanFolder } from '../../src/sync/push/scan.ts';
 import { Sender } from '../../src/sync/push/sender.ts';
-import { generateKey, type Signed, signText } from '../../src/sync/trust/signature.ts';
 import { type TicketFields, ticketText } from '../../src/sync/trust/ticket.ts';
 import { writeTree } from './trees.ts';
 

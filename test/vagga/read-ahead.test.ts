@@ -1,7 +1,7 @@
 import { type AddressInfo, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { httpClient } from '../../src/vagga/build/http.ts';
+import { httpClient } from '../../src/http/download/client.ts';
 
 describe('a download from a server that closes its connections', () => {
   it('is complete even with a slow reader', async () => {

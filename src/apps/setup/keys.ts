@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../base/text-file.ts';
-import { type PrivateKey, parsePrivateKeys } from '../../lithos/secrets/openssh-key.ts';
-import { generateKey, pack } from '../../sync/trust/signature.ts';
+import { type PrivateKey, parsePrivateKeys } from '../../ssh/private-key.ts';
+import { generateKey, pack } from '../../ssh/signature.ts';
 import { ensureText } from './files.ts';
 
 /** Private keys in the format of OpenSSH. They are the same on all hosts of a cluster. */

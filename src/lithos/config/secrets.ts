@@ -1,8 +1,8 @@
 import { dirname, resolve } from 'node:path';
 import { readConfig } from '../../config/load.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
+import { readPrivateKeys } from '../../ssh/private-key.ts';
 import type { SecretEnvironment } from '../instance/desired.ts';
-import { readPrivateKeys } from '../secrets/openssh-key.ts';
 import { openSecret } from '../secrets/secret.ts';
 import { type LoadedContainer, secretsSchema } from './container.ts';
 import { readInImage } from './image.ts';

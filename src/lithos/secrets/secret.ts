@@ -1,5 +1,5 @@
 import { blake2b } from '@noble/hashes/blake2.js';
-import { type PrivateKey, parsePublicKey } from './openssh-key.ts';
+import { type PrivateKey, parsePublicKey } from '../../ssh/private-key.ts';
 import { open, seal } from './sealed-box.ts';
 
 /** `v2:KEYHASH:NSHASH:SECRETHASH:CIPHER`. The hashes identify key, namespace and secret without decryption. */

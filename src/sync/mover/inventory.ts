@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { type FSWatcher, statSync, watch } from 'node:fs';
 import { basename, dirname } from 'node:path';
+import type { Signed } from '../../ssh/signature.ts';
 import { shareOf } from '../image/path.ts';
 import type { Catalog, StoredImage, StoredShare } from '../protocols.ts';
-import type { Signed } from '../trust/signature.ts';
 import { isNews, readTickets, type Ticket } from '../trust/ticket.ts';
 import type { PlacerLink } from './placer-link.ts';
 

@@ -10,11 +10,11 @@ import { list, optional, record } from '../../config/record.ts';
 import { boolean, checked, integer, matching, nullable, text, type ValueOf } from '../../config/schema.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
 import { loadSandbox, type SandboxConfig } from '../../lithos/config/sandbox.ts';
-import { parsePublicKey } from '../../lithos/secrets/openssh-key.ts';
+import { parsePublicKey } from '../../ssh/private-key.ts';
+import { keyText } from '../../ssh/signature.ts';
 import { isImagePath, pathRule } from '../image/path.ts';
 import type { PlacerSettings } from '../protocols.ts';
 import { shareNames } from '../share-names.ts';
-import { keyText } from '../trust/signature.ts';
 
 const fileName = matching(/^\w[\w.@-]*$/, 'a name of letters, digits and _ . @ -');
 const count = integer({ min: 0, max: Number.MAX_SAFE_INTEGER });

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { isAuthentic } from '../../ssh/signature.ts';
 import type { CleanLine } from '../api.ts';
 import { namesOf, shareOf } from '../image/path.ts';
 import type { ImageRef, PlacerSettings, StoredImage } from '../protocols.ts';
 import { readGrant } from '../trust/grant.ts';
-import { isAuthentic } from '../trust/signature.ts';
 import { currentTickets, type Ticket } from '../trust/ticket.ts';
 import type { Share } from './config.ts';
 import { type Decision, decide } from './decide.ts';

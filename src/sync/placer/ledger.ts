@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { replaceFile } from '../../base/replace-file.ts';
-import type { Signed } from '../trust/signature.ts';
+import type { Signed } from '../../ssh/signature.ts';
 import { readTickets, type Ticket } from '../trust/ticket.ts';
 
 /** What a node remembers about one path. */

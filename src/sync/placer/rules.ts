@@ -1,11 +1,11 @@
 import { formatBytes } from '../../base/quantities.ts';
 import { isBelow } from '../../config/paths.ts';
 import { inRanges } from '../../lithos/config/common.ts';
+import { fingerprintOf, isAuthentic } from '../../ssh/signature.ts';
 import type { Layout } from '../image/layout.ts';
 import { namesOf } from '../image/path.ts';
 import type { Refusal } from '../protocols.ts';
 import type { Grant } from '../trust/grant.ts';
-import { fingerprintOf, isAuthentic } from '../trust/signature.ts';
 import { isNews, sameTicket, type Ticket } from '../trust/ticket.ts';
 import type { Share } from './config.ts';
 

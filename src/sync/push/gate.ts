@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
 import { Duplex } from 'node:stream';
 import { hostOf, joinAddr } from '../../base/address.ts';
+import type { Signed } from '../../ssh/signature.ts';
 import { agentClient, agentUrl, errorOf } from '../../verwalter/commands/client.ts';
 import { Channel, type Handlers } from '../channel.ts';
 import { connectMover } from '../connect.ts';
@@ -14,7 +15,6 @@ import {
   type Refusal,
   type UploadProtocol,
 } from '../protocols.ts';
-import type { Signed } from '../trust/signature.ts';
 import { PushFailure } from './failure.ts';
 import type { SenderProtocol } from './sender.ts';
 

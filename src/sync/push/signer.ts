@@ -3,8 +3,8 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readTextFile } from '../../base/text-file.ts';
-import { parsePrivateKeys } from '../../lithos/secrets/openssh-key.ts';
-import { isAuthentic, namespace, type Signed, signText } from '../trust/signature.ts';
+import { parsePrivateKeys } from '../../ssh/private-key.ts';
+import { isAuthentic, namespace, type Signed, signText } from '../../ssh/signature.ts';
 import { PushFailure } from './failure.ts';
 
 export type Signer = (text: string) => Signed;

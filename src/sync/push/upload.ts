@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fingerprintOf } from '../../ssh/signature.ts';
 import type { NodeView } from '../api.ts';
-import { fingerprintOf } from '../trust/signature.ts';
 import { readTicket, type Ticket, type TicketFields, ticketText } from '../trust/ticket.ts';
 import { PushFailure } from './failure.ts';
 import { type Gate, openGate } from './gate.ts';

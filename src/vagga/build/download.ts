@@ -4,13 +4,13 @@ import { basename, join } from 'node:path';
 import { Readable, Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { fetch } from 'undici';
+import { proxyAgent, reasonOf } from '../../http/download/fetch.ts';
+import { asStored, readingAhead, storedHeaders } from '../../http/download/read-ahead.ts';
 import { updateHint } from '../lock/pinned.ts';
 import { hostPath } from '../run/mounts.ts';
 import { cacheFolder } from '../store/cache-folder.ts';
 import { lockFile } from '../store/lock.ts';
-import { proxyAgent, reasonOf } from './fetch.ts';
 import type { BuildJob } from './job.ts';
-import { asStored, readingAhead, storedHeaders } from './read-ahead.ts';
 import { report } from './report.ts';
 
 /** The parts of a job that are needed to locate files. */

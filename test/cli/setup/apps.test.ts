@@ -15,9 +15,9 @@ import { chooseKeys, refuseOtherKeys } from '../../../src/cli/host/setup/app-key
 import { withAppOptions } from '../../../src/cli/host/setup/app-options.ts';
 import { mergeChoices } from '../../../src/cli/host/setup/apps.ts';
 import { authorizedKeys } from '../../../src/cli/host/setup/ssh-keys.ts';
+import { generateKey, keyText, signText } from '../../../src/ssh/signature.ts';
 import { loadShares } from '../../../src/sync/placer/config.ts';
 import { grantText } from '../../../src/sync/trust/grant.ts';
-import { generateKey, keyText, signText } from '../../../src/sync/trust/signature.ts';
 import { missingPrograms, skipped } from '../../skipped.ts';
 
 const router = { nginx: '/bin/sh', http: 80, https: 443, trusted_proxies: [] };

@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { findDigest, findImage } from '../../../src/oci/layout.ts';
 import { anyOf, machinePlatform } from '../../../src/oci/platform.ts';
-import { parseChallenge, tokenAddress } from '../../../src/vagga/build/oci/challenge.ts';
+import { parseChallenge, tokenAddress } from '../../../src/oci/registry/challenge.ts';
 import { openImage } from '../../../src/vagga/build/oci/open-image.ts';
 import { noLock } from '../../../src/vagga/lock/lock-file.ts';
 

@@ -1,10 +1,10 @@
 import { readTextFile } from '../../../base/text-file.ts';
 import { accepted } from '../../../client/connection.ts';
 import type { Grant as Rights } from '../../../http/access/token.ts';
-import { parsePublicKey } from '../../../lithos/secrets/openssh-key.ts';
+import { parsePublicKey } from '../../../ssh/private-key.ts';
+import { fingerprintOf, keyText, type Signed } from '../../../ssh/signature.ts';
 import { findSigner } from '../../../sync/push/signer.ts';
 import { grantText, readGrant } from '../../../sync/trust/grant.ts';
-import { fingerprintOf, keyText, type Signed } from '../../../sync/trust/signature.ts';
 import type { AgentClient } from '../../../verwalter/commands/client.ts';
 
 /**

@@ -1,13 +1,13 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { partName } from '../../../base/part-name.ts';
+import { type HttpClient, httpClient } from '../../../http/download/client.ts';
 import type { Layer } from '../../../oci/layout.ts';
 import { type ImageReference, isRemote, parseReference } from '../../../oci/reference.ts';
+import { blobCache } from '../../../oci/registry/blob-cache.ts';
+import { openRegistry, openWebLayout } from '../../../oci/registry/remote-source.ts';
 import { openSource, type Source } from '../../../oci/source.ts';
 import { localFile, type SourcePlaces, sourceFile } from '../download.ts';
-import { type HttpClient, httpClient } from '../http.ts';
-import { partName } from '../part-name.ts';
-import { blobCache } from './blob-cache.ts';
-import { openRegistry, openWebLayout } from './remote-source.ts';
 
 /** A local or remote image that is open for reading. */
 export interface OpenImage {

@@ -2,12 +2,12 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
+import { partName } from '../../../../base/part-name.ts';
+import { type Fetcher, openFetcher } from '../../../../http/download/fetch.ts';
 import { packageRoot } from '../../../../native/load.ts';
 import type { StepOf } from '../../../config/steps.ts';
 import { lockFile } from '../../../store/lock.ts';
-import { type Fetcher, openFetcher } from '../../fetch.ts';
 import type { BuildJob, BuildState } from '../../job.ts';
-import { partName } from '../../part-name.ts';
 import { captureInRoot, runInRoot } from '../../program.ts';
 import { ensureFolder, pathInRoot } from '../../root-path.ts';
 import { closed, closure } from '../closure.ts';

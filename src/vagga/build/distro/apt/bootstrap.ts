@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Fetcher, openFetcher } from '../../fetch.ts';
+import { partName } from '../../../../base/part-name.ts';
+import { type Fetcher, openFetcher } from '../../../../http/download/fetch.ts';
 import type { BuildJob, BuildState } from '../../job.ts';
-import { partName } from '../../part-name.ts';
 import { runInRoot, runSilently } from '../../program.ts';
 import { report } from '../../report.ts';
 import { ensureFolder, pathInRoot } from '../../root-path.ts';

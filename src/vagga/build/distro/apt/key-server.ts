@@ -1,4 +1,4 @@
-import type { Fetcher } from '../../fetch.ts';
+import type { Fetcher } from '../../../../http/download/fetch.ts';
 import { dearmored, fingerprints } from './openpgp-key.ts';
 
 export const ubuntuKeyServer = 'hkps://keyserver.ubuntu.com:443';

@@ -1,7 +1,7 @@
 import { chmodSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { openFetcher } from '../../../../http/download/fetch.ts';
 import type { StepOf } from '../../../config/steps.ts';
-import { openFetcher } from '../../fetch.ts';
 import type { BuildJob, BuildState } from '../../job.ts';
 import { ensureFolder, pathInRoot } from '../../root-path.ts';
 import type { AptDistribution } from '../distribution.ts';

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { openFetcher } from '../../../../http/download/fetch.ts';
 import type { StepOf } from '../../../config/steps.ts';
 import { sourceFile } from '../../download.ts';
-import { openFetcher } from '../../fetch.ts';
 import { hostFiles } from '../../host-files.ts';
 import type { BuildJob, BuildState } from '../../job.ts';
 import { runInRoot, runSilently } from '../../program.ts';

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
-import type { ImageReference } from '../../../oci/reference.ts';
-import type { Source } from '../../../oci/source.ts';
-import type { HttpClient } from '../http.ts';
+import type { HttpClient } from '../../http/download/client.ts';
+import type { ImageReference } from '../reference.ts';
+import type { Source } from '../source.ts';
 import type { BlobCache } from './blob-cache.ts';
 import { limited, openRepository } from './registry.ts';
 

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { readTextFile } from '../../../base/text-file.ts';
+import { readTextFile } from '../../base/text-file.ts';
 
 /** containers-auth.json(5), which is also the format of Docker's config.json. */
 interface AuthFile {

@@ -13,7 +13,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { partName } from '../part-name.ts';
+import { partName } from '../../base/part-name.ts';
 
 /** Stores the blobs of all images by digest (sha256 in hex). Every stored blob is complete and was verified. */
 export interface BlobCache {

@@ -1,7 +1,7 @@
 import type { Response } from 'undici';
-import type { ImageReference } from '../../../oci/reference.ts';
-import { sha256 } from '../../../oci/source.ts';
-import type { HttpClient } from '../http.ts';
+import type { HttpClient } from '../../http/download/client.ts';
+import type { ImageReference } from '../reference.ts';
+import { sha256 } from '../source.ts';
 import { parseChallenge, tokenAddress } from './challenge.ts';
 import { findLogin, type Login } from './credentials.ts';
 

@@ -1,5 +1,5 @@
 import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, sign, verify } from 'node:crypto';
-import { Packed, type PrivateKey } from '../../lithos/secrets/openssh-key.ts';
+import { Packed, type PrivateKey } from './private-key.ts';
 
 /** A text with a signature in the format of `ssh-keygen -Y sign` (PROTOCOL.sshsig of OpenSSH). */
 export interface Signed {
