@@ -1,4 +1,4 @@
-import type { Json } from '../src/verwalter/canonical.ts';
+import type { Json } from '../src/base/json.ts';
 
 /** Writes a JSON value as a Lua table constructor. */
 export function luaTable(value: Json): string {

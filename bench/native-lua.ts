@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { JsonObject } from '../src/verwalter/canonical.ts';
+import type { JsonObject } from '../src/base/json.ts';
 import { library } from '../src/verwalter/scheduler/library.ts';
 import { luaTable } from './lua-table.ts';
 import { need } from './programs.ts';

@@ -1,4 +1,4 @@
-import type { Json, JsonObject } from '../src/verwalter/canonical.ts';
+import type { Json, JsonObject } from '../src/base/json.ts';
 import { openRecorder, type Recorder } from '../src/verwalter/recording/recorder.ts';
 import { runScheduler } from '../src/verwalter/scheduler/engine.ts';
 import { sourcesOf } from '../src/verwalter/scheduler/sources.ts';

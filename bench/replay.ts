@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { JsonObject } from '../src/verwalter/canonical.ts';
+import type { JsonObject } from '../src/base/json.ts';
 import type { RoundToRecord } from '../src/verwalter/recording/body-of-round.ts';
 import { openRecordings, roundsOf } from '../src/verwalter/recording/recordings.ts';
 import { replay } from '../src/verwalter/replay/replay.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import type { Json, JsonObject } from '../src/base/json.ts';
 import { packageRoot } from '../src/native/load.ts';
-import type { Json, JsonObject } from '../src/verwalter/canonical.ts';
 import type { Member } from '../src/verwalter/ports.ts';
 import { type InputParts, schedulerInput } from '../src/verwalter/round/input.ts';
 import { runInput } from '../src/verwalter/round/round.ts';

@@ -1,4 +1,4 @@
-import { parseShallowJson } from '../base/shallow-json.ts';
+import { parseJson } from '../base/json.ts';
 import type { Stream } from '../http/route.ts';
 import { type Budget, type CostLimit, costLimit } from './query/cost.ts';
 import { mostSamplesPerQuery } from './query/extract.ts';
@@ -58,7 +58,7 @@ export function queryStream(cantal: Pick<Cantal, 'follow' | 'onScan'>, cost: Cos
 /** Returns the rules, or undefined if the text is invalid. */
 function parsed(text: string): unknown {
   try {
-    const message: unknown = parseShallowJson(text);
+    const message: unknown = parseJson(text);
     if (typeof message === 'object' && message !== null && 'rules' in message) return message.rules;
   } catch {
     // The client gets an error message.

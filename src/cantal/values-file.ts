@@ -1,4 +1,4 @@
-import { parseShallowJson } from '../base/shallow-json.ts';
+import { parseJson } from '../base/json.ts';
 import type { Labels } from './query/dataset.ts';
 import { type NumberKind, type Sample, small } from './query/sample.ts';
 
@@ -144,7 +144,7 @@ function decode(raw: Uint8Array): string {
 function labelsOf(text: string): Labels | string {
   let value: unknown;
   try {
-    value = parseShallowJson(text);
+    value = parseJson(text);
   } catch (error) {
     throw new Bad(`bad JSON: ${(error as Error).message}`);
   }

@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { constants, createDeflateRaw, createInflateRaw } from 'node:zlib';
-import { parseShallowJson } from '../base/shallow-json.ts';
+import { parseJson } from '../base/json.ts';
 import { type Message, readMessage } from './messages.ts';
 import type { Bytes } from './traffic.ts';
 
@@ -60,7 +60,7 @@ export function openLines(stream: Duplex, events: LineEvents, nowMs: () => numbe
       if (partialBytes > mostLineBytes) throw new Error('a message has more than 1 MiB');
       if (end < 0) return;
       charge(0, 1);
-      const message = readMessage(parseShallowJson(Buffer.concat(partial).toString()));
+      const message = readMessage(parseJson(Buffer.concat(partial).toString()));
       [partial, partialBytes, start] = [[], 0, end + 1];
       if (message !== null) events.message(message);
     }

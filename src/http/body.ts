@@ -1,5 +1,5 @@
 import { decode } from 'cborg';
-import { parseShallowJson } from '../base/shallow-json.ts';
+import { parseJson } from '../base/json.ts';
 import type { Response } from './backends/backend.ts';
 
 export type Body =
@@ -75,7 +75,7 @@ export function isCbor(contentType: string): boolean {
 export function parseBody(bytes: Buffer, contentType: string, takesForm: boolean): Parsed {
   if (bytes.length === 0) return { kind: 'value', value: undefined };
   const type = typeOf(contentType);
-  if (type === 'application/json') return parsed('JSON', () => parseShallowJson(utf8(bytes)));
+  if (type === 'application/json') return parsed('JSON', () => parseJson(utf8(bytes)));
   if (type === 'application/cbor') return parsed('CBOR', () => fromCbor(bytes));
   if (takesForm && type === 'application/x-www-form-urlencoded') {
     return { kind: 'form', fields: new URLSearchParams(bytes.toString()) };

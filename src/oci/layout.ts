@@ -1,4 +1,4 @@
-import { parseShallowJson } from '../base/shallow-json.ts';
+import { parseJson } from '../base/json.ts';
 import { isFor, type Platform, platformName, type Wanted } from './platform.ts';
 import { Refusal } from './refusal.ts';
 import { type Source, sha256 } from './source.ts';
@@ -217,7 +217,7 @@ async function json(source: Source, name: string, digest: string | null = null):
 
 function parse(bytes: Buffer, name: string): unknown {
   try {
-    return parseShallowJson(bytes.toString('utf8'));
+    return parseJson(bytes.toString('utf8'));
   } catch {
     throw new Refusal(`${name}: no JSON`);
   }

@@ -1,7 +1,8 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { generateKey, signText } from '../ssh/signature.ts';
+import { generateKey } from '../ssh/private-key.ts';
+import { signText } from '../ssh/signature.ts';
 import { PushFailure, pushExits } from '../sync/push/failure.ts';
 import { scanFolder } from '../sync/push/scan.ts';
 import type { Signer } from '../sync/push/signer.ts';

@@ -1,4 +1,5 @@
-import { hashJson, type JsonObject } from '../verwalter/canonical.ts';
+import { hashJson } from '../base/canonical-json.ts';
+import type { JsonObject } from '../base/json.ts';
 import type { Effect, Event, State } from '../verwalter/decide/state.ts';
 import type { ScheduleStamp } from '../verwalter/ports.ts';
 import { InvariantBroken } from './invariants.ts';

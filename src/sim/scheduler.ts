@@ -1,5 +1,5 @@
-import type { Json, JsonObject } from '../verwalter/canonical.ts';
-import { isObject } from '../verwalter/canonical.ts';
+import type { Json, JsonObject } from '../base/json.ts';
+import { isObject } from '../base/json.ts';
 import type { QueuedAction } from '../verwalter/decide/state.ts';
 import type { Schedule } from '../verwalter/schedule/schedule.ts';
 

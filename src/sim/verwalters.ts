@@ -1,8 +1,8 @@
+import type { Json } from '../base/json.ts';
 import { type Random, seeded } from '../base/random.ts';
 import { leadershipOf } from '../cluster/leadership.ts';
 import type { NodeEffect } from '../cluster/node.ts';
 import { memberOf } from '../cluster/views.ts';
-import type { Json } from '../verwalter/canonical.ts';
 import { type Effect, type Env, type Event, initialState, type State, type Step } from '../verwalter/decide/state.ts';
 import { step as stepVerwalter } from '../verwalter/decide/step.ts';
 import type { ScheduleStamp } from '../verwalter/ports.ts';

@@ -1,4 +1,7 @@
+import { generateKeyPairSync } from 'node:crypto';
 import { closeSync, constants, fstatSync, openSync, readFileSync } from 'node:fs';
+import { Packed, pack } from './packed.ts';
+import { keyBytes, keyType, publicKeyLine } from './public-key.ts';
 
 /** An ed25519 key pair (RFC 8032): 32 bytes each. */
 export interface PrivateKey {
@@ -8,39 +11,12 @@ export interface PrivateKey {
   readonly comment: string;
 }
 
-const keyType = 'ssh-ed25519';
-const keyBytes = 32;
 const magic = 'openssh-key-v1\0';
 const begin = '-----BEGIN OPENSSH PRIVATE KEY-----';
 const end = '-----END OPENSSH PRIVATE KEY-----';
 /** Mode bits that must not be set, because other users could read the key. */
 const othersBits = 0o7177;
 const mostFileBytes = 1_048_576;
-
-/** Reads length-prefixed strings (RFC 4251, section 5). Reads return null if the input is truncated. */
-export class Packed {
-  private at = 0;
-  private readonly bytes: Buffer;
-  constructor(bytes: Buffer) {
-    this.bytes = bytes;
-  }
-  uint32(): number | null {
-    if (this.at + 4 > this.bytes.length) return null;
-    this.at += 4;
-    return this.bytes.readUInt32BE(this.at - 4);
-  }
-  string(): Buffer | null {
-    const length = this.uint32();
-    if (length === null || this.at + length > this.bytes.length) return null;
-    this.at += length;
-    return this.bytes.subarray(this.at - length, this.at);
-  }
-  skip(text: string): boolean {
-    const found = this.bytes.subarray(this.at, this.at + text.length).equals(Buffer.from(text, 'latin1'));
-    this.at += text.length;
-    return found;
-  }
-}
 
 /**
  * Reads a file of concatenated OpenSSH private keys (PROTOCOL.key of OpenSSH). The file must belong to root or the
@@ -119,16 +95,39 @@ function parseBlock(bytes: Buffer): PrivateKey | string {
   };
 }
 
-/** `ssh-ed25519 BASE64 COMMENT`, as in a .pub file; 32 bytes. */
-export function parsePublicKey(line: string): { readonly publicKey: Uint8Array } | { readonly problem: string } {
-  const [type = '', base64 = ''] = line.trim().split(/\s+/);
-  if (type !== keyType) return { problem: `${JSON.stringify(type.slice(0, 32))}; expected a line "${keyType} …"` };
-  const packed = new Packed(Buffer.from(base64, 'base64'));
-  const [inner, key] = [packed.string(), packed.string()];
-  if (inner?.toString('latin1') !== keyType || key?.length !== keyBytes) return { problem: 'a damaged public key' };
-  return { publicKey: new Uint8Array(key) };
-}
-
 function printable(bytes: Buffer): string {
   return JSON.stringify(bytes.toString('latin1').slice(0, 32));
+}
+
+/** A new key pair, and its line for a key file. */
+export function generateKey(): PrivateKey & { readonly line: string } {
+  const pair = generateKeyPairSync('ed25519', {
+    publicKeyEncoding: { type: 'spki', format: 'der' },
+    privateKeyEncoding: { type: 'pkcs8', format: 'der' },
+  });
+  // Both encodings end with the raw key (RFC 8410).
+  const [publicKey, seed] = [pair.publicKey.subarray(-32), pair.privateKey.subarray(-32)];
+  return { publicKey, seed, comment: '', line: `${publicKeyLine(publicKey)}\n` };
+}
+
+/** Of the first key in the text. `file` is for the error message. */
+export function publicLineOf(privateText: string, file: string): string {
+  const parsed = parsePrivateKeys(privateText);
+  if ('problem' in parsed) throw new Error(`${file}: ${parsed.problem}`);
+  return publicKeyLine(parsed.keys[0]!.publicKey);
+}
+
+/** PROTOCOL.key of OpenSSH, without a passphrase. A host need not have ssh-keygen. */
+export function privateKeyText({ seed, publicKey }: PrivateKey): string {
+  const checkNumbers = Buffer.alloc(8);
+  const body = Buffer.concat([checkNumbers, pack(keyType, publicKey, Buffer.concat([seed, publicKey]), '')]);
+  const padding = Uint8Array.from({ length: -body.length & 7 }, (_, index) => index + 1);
+  const keyCount = Uint8Array.of(0, 0, 0, 1);
+  const bytes = Buffer.concat([
+    Buffer.from(magic),
+    pack('none', 'none', ''),
+    keyCount,
+    pack(pack(keyType, publicKey), Buffer.concat([body, padding])),
+  ]);
+  return `${begin}\n${bytes.toString('base64').replace(/.{1,70}/g, '$&\n')}${end}\n`;
 }

@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { parseShallowJson } from '../base/shallow-json.ts';
+import { parseJson } from '../base/json.ts';
 import { freeNow, takeBuffer } from './buffers.ts';
 
 /**
@@ -159,12 +159,7 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
       } else {
         const frame = this.#filling;
         this.#filling = this.#head;
-        this.#receive(
-          kind,
-          sequence,
-          parseShallowJson(frame.toString('utf8', 0, jsonBytes)),
-          frame.subarray(jsonBytes),
-        );
+        this.#receive(kind, sequence, parseJson(frame.toString('utf8', 0, jsonBytes)), frame.subarray(jsonBytes));
       }
     }
   }

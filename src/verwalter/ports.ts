@@ -1,5 +1,5 @@
+import type { JsonObject } from '../base/json.ts';
 import type { Output } from '../datacenters/report.ts';
-import type { JsonObject } from './canonical.ts';
 
 /** Interfaces to the components that verwalter uses. The agent wires them up, so they do not import each other. */
 

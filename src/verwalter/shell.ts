@@ -1,6 +1,6 @@
+import type { JsonObject } from '../base/json.ts';
 import { actionDesk } from './actions/action-desk.ts';
 import { settledText } from './actions/action-text.ts';
-import type { JsonObject } from './canonical.ts';
 import { openConfiguration } from './configuration/configuration.ts';
 import { defaultMaxShrink } from './decide/guard.ts';
 import { type Effect, type Event, initialState, type State } from './decide/state.ts';

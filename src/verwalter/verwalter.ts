@@ -1,5 +1,5 @@
+import type { Json, JsonObject } from '../base/json.ts';
 import type { ActionRequest, DeskReply } from './actions/action-desk.ts';
-import type { Json, JsonObject } from './canonical.ts';
 import type { QueuedAction, State } from './decide/state.ts';
 import type { LogKeep } from './log/retention.ts';
 import type { Datacenters, Leadership, MetricSource, PeerHttp, Peers, ScheduleStamp } from './ports.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { drainedNodes, drainRoutes } from '../../src/agent/peers/drain.ts';
-import type { Json } from '../../src/verwalter/canonical.ts';
+import type { Json } from '../../src/base/json.ts';
 import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
 
 function cluster() {

@@ -9,9 +9,9 @@ import {
   parseInvitation,
   secretOf,
 } from '../../src/agent/invitations/text.ts';
+import type { Json } from '../../src/base/json.ts';
 import { PeerError } from '../../src/http/peers/peer-http.ts';
 import type { HttpReply, Route } from '../../src/http/route.ts';
-import type { Json } from '../../src/verwalter/canonical.ts';
 import type { Leadership, Member } from '../../src/verwalter/ports.ts';
 
 const clusterKey = Buffer.from('4f1c9be07a6d35821e90c4b7f2a8d36b', 'hex');

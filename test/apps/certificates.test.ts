@@ -9,8 +9,8 @@ import { copiesIn } from '../../src/apps/certificates/copies.ts';
 import { choose, isDue, retryDelayMs, viewOf } from '../../src/apps/certificates/decide.ts';
 import { fileNameOf, keyFiles } from '../../src/apps/certificates/key-files.ts';
 import { routerPath } from '../../src/apps/router/layout.ts';
+import type { Json } from '../../src/base/json.ts';
 import { peerHttp } from '../../src/http/peers/peer-http.ts';
-import type { Json } from '../../src/verwalter/canonical.ts';
 import { missingPrograms, skipped } from '../skipped.ts';
 import { selfSigned } from './self-signed.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseShallowJson } from '../../src/base/shallow-json.ts';
+import { parseJson } from '../../src/base/json.ts';
 import { checkRules } from '../../src/cantal/query/rule.ts';
 import { parseBody } from '../../src/http/body.ts';
 import { parseKnotStatus } from '../../src/lithos/instance/knot-status.ts';
@@ -9,10 +9,10 @@ const nested = (depth: number): string => '['.repeat(depth) + ']'.repeat(depth);
 
 describe('very deeply nested JSON', () => {
   it('is refused before anything recursive sees it', () => {
-    expect(parseShallowJson(nested(200))).toBeInstanceOf(Array);
-    expect(() => parseShallowJson(nested(201))).toThrow('nested more than 200 deep');
+    expect(parseJson(nested(200))).toBeInstanceOf(Array);
+    expect(() => parseJson(nested(201))).toThrow('nested too deeply; expected at most 200 levels');
     const text = JSON.stringify({ 'a"[': '[{'.repeat(500), b: ['\\', '"', ...Array.from({ length: 500 }, () => [1])] });
-    expect(parseShallowJson(text)).toEqual(JSON.parse(text));
+    expect(parseJson(text)).toEqual(JSON.parse(text));
   });
 
   it('is rejected as a request, a status and a journal', () => {
@@ -20,7 +20,7 @@ describe('very deeply nested JSON', () => {
     expect(parseBody(body, 'application/json', false)).toEqual({
       kind: 'refused',
       status: 400,
-      error: 'the body is not JSON: nested more than 200 deep',
+      error: 'the body is not JSON: nested too deeply; expected at most 200 levels',
     });
     expect(parseKnotStatus(nested(30_000))).toBeNull();
     expect(parseJournal(nested(30_000))).toBeNull();

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openSecret, parseWire, sealSecret } from '../../src/lithos/secrets/secret.ts';
-import { parsePrivateKeys, parsePublicKey, readPrivateKeys } from '../../src/ssh/private-key.ts';
+import { parsePrivateKeys, readPrivateKeys } from '../../src/ssh/private-key.ts';
+import { parsePublicKey } from '../../src/ssh/public-key.ts';
 import { skipped } from '../skipped.ts';
 
 /** Created with ssh-keygen for this test only. */

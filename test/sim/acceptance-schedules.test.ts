@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
+import { hashJson } from '../../src/base/canonical-json.ts';
 import type { World } from '../../src/sim/model.ts';
 import { leaders, leadershipProblem, running } from '../../src/sim/quiet.ts';
 import { scheduleProblem } from '../../src/sim/schedule-runs.ts';
 import { mergeByStamp } from '../../src/sim/scheduler.ts';
 import { type Verwalters, verwalters } from '../../src/sim/verwalters.ts';
 import { simId, world } from '../../src/sim/world.ts';
-import { hashJson } from '../../src/verwalter/canonical.ts';
 import { step } from '../../src/verwalter/decide/step.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
 

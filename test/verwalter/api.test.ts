@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { JsonObject } from '../../src/verwalter/canonical.ts';
+import type { JsonObject } from '../../src/base/json.ts';
 import { readMetadata } from '../../src/verwalter/configuration/metadata.ts';
 import { readSources } from '../../src/verwalter/scheduler/sources.ts';
 import { forEachCase } from './in-sandbox.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { hashJson } from '../../src/verwalter/canonical.ts';
+import { hashJson } from '../../src/base/canonical-json.ts';
 import { runScheduler, type SchedulerRequest } from '../../src/verwalter/scheduler/engine.ts';
 import { bundleEntry } from './worker-bundle.ts';
 

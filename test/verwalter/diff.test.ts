@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { JsonObject } from '../../src/verwalter/canonical.ts';
+import type { JsonObject } from '../../src/base/json.ts';
 import { diffCommand } from '../../src/verwalter/commands/diff-command.ts';
 import { diffSchedules, type Move } from '../../src/verwalter/schedule/diff.ts';
 

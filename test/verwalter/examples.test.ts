@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import type { JsonObject } from '../../src/base/json.ts';
 import { checkQuery } from '../../src/cantal/query/rule.ts';
-import type { JsonObject } from '../../src/verwalter/canonical.ts';
 import { checkConfigDir } from '../../src/verwalter/configuration/check.ts';
 import { readMetadata } from '../../src/verwalter/configuration/metadata.ts';
 import { readSources } from '../../src/verwalter/scheduler/sources.ts';

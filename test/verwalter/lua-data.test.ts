@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { canonicalJson, isObject, type Json } from '../../src/verwalter/canonical.ts';
+import { canonicalJson } from '../../src/base/canonical-json.ts';
+import { isObject, type Json } from '../../src/base/json.ts';
 import { luaSyntaxProblem, runScheduler, type SchedulerRun } from '../../src/verwalter/scheduler/engine.ts';
 
 // JSON values must be unchanged after a round trip through Lua.

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Json } from '../../src/verwalter/canonical.ts';
+import type { Json } from '../../src/base/json.ts';
 import { mostPlotLines, readPlots } from '../../src/verwalter/schedule/plots.ts';
 import { checkOutput } from '../../src/verwalter/scheduler/output.ts';
 

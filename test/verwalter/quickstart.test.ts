@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import type { Json, JsonObject } from '../../src/verwalter/canonical.ts';
+import type { Json, JsonObject } from '../../src/base/json.ts';
 import { compileTemplates } from '../../src/verwalter/render/handlebars.ts';
 import { rolesOfNode } from '../../src/verwalter/render/variables.ts';
 import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';

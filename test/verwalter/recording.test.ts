@@ -12,7 +12,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { hashJson, type JsonObject } from '../../src/verwalter/canonical.ts';
+import { hashJson } from '../../src/base/canonical-json.ts';
+import type { JsonObject } from '../../src/base/json.ts';
 import { bodyOfRound, emptyBlobTable, type RoundToRecord } from '../../src/verwalter/recording/body-of-round.ts';
 import {
   decodeBody,

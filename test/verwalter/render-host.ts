@@ -1,7 +1,8 @@
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { hashJson, type JsonObject } from '../../src/verwalter/canonical.ts';
+import { hashJson } from '../../src/base/canonical-json.ts';
+import type { JsonObject } from '../../src/base/json.ts';
 import { type Renderer, type RendererOptions, startRenderer } from '../../src/verwalter/render/renderer.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
 

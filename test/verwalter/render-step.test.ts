@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { hashJson, type JsonObject } from '../../src/verwalter/canonical.ts';
+import { hashJson } from '../../src/base/canonical-json.ts';
+import type { JsonObject } from '../../src/base/json.ts';
 import {
   initialRenderState,
   type RenderEffect,

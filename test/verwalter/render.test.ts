@@ -14,7 +14,8 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { hashJson, type JsonObject } from '../../src/verwalter/canonical.ts';
+import { hashJson } from '../../src/base/canonical-json.ts';
+import type { JsonObject } from '../../src/base/json.ts';
 import { compileTemplates } from '../../src/verwalter/render/handlebars.ts';
 import { retryDelayMs, retryInMs } from '../../src/verwalter/render/plan.ts';
 import { runCommand } from '../../src/verwalter/render/process.ts';

@@ -1,4 +1,4 @@
-import type { Json, JsonObject } from '../../src/verwalter/canonical.ts';
+import type { Json, JsonObject } from '../../src/base/json.ts';
 import type { Member } from '../../src/verwalter/ports.ts';
 import { schedulerInput } from '../../src/verwalter/round/input.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';

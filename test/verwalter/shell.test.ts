@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import type { JsonObject } from '../../src/base/json.ts';
 import type { HttpReply } from '../../src/http/route.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
-import type { JsonObject } from '../../src/verwalter/canonical.ts';
 import type { Leadership, Member, Peers, ScheduleStamp } from '../../src/verwalter/ports.ts';
 import { startVerwalter } from '../../src/verwalter/shell.ts';
 import type { Verwalter } from '../../src/verwalter/verwalter.ts';

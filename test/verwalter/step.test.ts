@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { hashJson, type JsonObject } from '../../src/verwalter/canonical.ts';
+import { hashJson } from '../../src/base/canonical-json.ts';
+import type { JsonObject } from '../../src/base/json.ts';
 import { type Effect, type Event, initialState, type State } from '../../src/verwalter/decide/state.ts';
 import { step } from '../../src/verwalter/decide/step.ts';
 import type { Leadership, Member } from '../../src/verwalter/ports.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { hashJson } from '../../src/verwalter/canonical.ts';
+import { hashJson } from '../../src/base/canonical-json.ts';
 import { type Effect, type Event, initialState } from '../../src/verwalter/decide/state.ts';
 import { step } from '../../src/verwalter/decide/step.ts';
 import type { Leadership, Member } from '../../src/verwalter/ports.ts';

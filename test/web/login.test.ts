@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { newRecord } from '../../src/agent/records/merge.ts';
+import type { Json } from '../../src/base/json.ts';
 import { digestOf } from '../../src/http/access/token.ts';
 import { peerHttp } from '../../src/http/peers/peer-http.ts';
-import type { Json } from '../../src/verwalter/canonical.ts';
 import { startAgents, type TestAgents, token, until } from './agents.ts';
 import { launch, noBrowser, pageTestMs, patienceMs, results } from './browser.ts';
 

@@ -1,7 +1,7 @@
+import { isObject, type Json } from '../../base/json.ts';
 import { isValidName, isValidSchedulerRole, type TokenRole, tokenRoles } from '../../http/access/token.ts';
 import { failable, type HttpReply, json, problem, type Route } from '../../http/route.ts';
 import { readGrant } from '../../sync/trust/grant.ts';
-import { isObject, type Json } from '../../verwalter/canonical.ts';
 import type { RecordStore } from '../records/store.ts';
 
 export const peoplePath = '/v1/people';

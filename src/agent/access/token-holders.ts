@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import type { Json } from '../../base/json.ts';
 import { readTextFile } from '../../base/text-file.ts';
 import {
   digestOf,
@@ -12,7 +13,6 @@ import {
   type Token,
   tokenRoles,
 } from '../../http/access/token.ts';
-import type { Json } from '../../verwalter/canonical.ts';
 import type { RecordStore } from '../records/store.ts';
 
 /** Tokens that do not come from this node's file. */

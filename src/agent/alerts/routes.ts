@@ -1,8 +1,8 @@
+import { isObject } from '../../base/json.ts';
 import { alertNamePattern } from '../../cantal/alerts/config.ts';
 import type { RuleRunner } from '../../cantal/alerts/runner.ts';
 import { parseHumanDuration } from '../../config/duration.ts';
 import { failable, type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
-import { isObject } from '../../verwalter/canonical.ts';
 import type { RecordStore } from '../records/store.ts';
 import type { AlertsAnswer } from './api.ts';
 import { firingIn } from './decide.ts';

@@ -1,4 +1,4 @@
-import { isObject } from '../../verwalter/canonical.ts';
+import { isObject } from '../../base/json.ts';
 import type { RecordStore } from '../records/store.ts';
 import { type Alert, shortId } from './alert.ts';
 

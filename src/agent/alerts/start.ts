@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { isObject } from '../../base/json.ts';
 import { keptFilesIn } from '../../base/stored-file.ts';
 import { version } from '../../base/version.ts';
 import { post } from '../../cantal/sinks/push/post.ts';
 import { json, type Route } from '../../http/route.ts';
-import { isObject } from '../../verwalter/canonical.ts';
 import type { Stops } from '../daemon.ts';
 import type { CantalPart } from '../parts/cantal.ts';
 import { type ProblemWatch, type WatchOptions, watchProblems } from '../problems/watch.ts';

@@ -1,6 +1,6 @@
 import { appsStateOf } from '../../apps/model/state.ts';
+import { isObject, type JsonObject } from '../../base/json.ts';
 import type { Sync } from '../../sync/shell.ts';
-import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
 import type { Member } from '../../verwalter/ports.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 

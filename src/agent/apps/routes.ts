@@ -7,10 +7,10 @@ import { type AppDetails, appView } from '../../apps/model/view.ts';
 import { idleVolumes } from '../../apps/model/volume-view.ts';
 import { parsePeriod } from '../../apps/usage/period.ts';
 import { measureUsage } from '../../apps/usage/usage.ts';
+import { isObject, type Json, type JsonObject } from '../../base/json.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
-import { isObject, type Json, type JsonObject } from '../../verwalter/canonical.ts';
 
 export interface AppRoutesOptions {
   readonly state: () => AppsState | null;

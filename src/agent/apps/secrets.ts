@@ -1,7 +1,7 @@
 import { appNamePattern, secretNamePattern } from '../../apps/model/names.ts';
+import { isObject } from '../../base/json.ts';
 import { refusalFor } from '../../http/access/token.ts';
 import { failable, json, problem, type Route } from '../../http/route.ts';
-import { isObject } from '../../verwalter/canonical.ts';
 import type { RecordStore } from '../records/store.ts';
 
 /** Shared records `app-secrets/APP:NAME` = `{sealed, at, by}`. The next release copies them. */

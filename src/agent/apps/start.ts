@@ -9,6 +9,7 @@ import { type HostSettings, hostSettingsOf } from '../../apps/model/host-setting
 import type { RouterRole } from '../../apps/model/sites.ts';
 import { appsStateOf } from '../../apps/model/state.ts';
 import { startRouter } from '../../apps/router/start.ts';
+import { isObject, type JsonObject } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { Cluster } from '../../cluster/shell.ts';
@@ -16,7 +17,6 @@ import type { PeerClient } from '../../http/peers/peer-http.ts';
 import type { Route } from '../../http/route.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { Sync } from '../../sync/shell.ts';
-import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
 import { nameInSchedule, rolesOfNode } from '../../verwalter/render/variables.ts';
 import { hasDamagedSchedule } from '../../verwalter/schedule/storage.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';

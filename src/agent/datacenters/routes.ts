@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
+import type { Json } from '../../base/json.ts';
 import { datacentersPath } from '../../datacenters/api.ts';
 import { failable, json, problem, type Route } from '../../http/route.ts';
-import type { Json } from '../../verwalter/canonical.ts';
 import type { RecordStore } from '../records/store.ts';
 import { changed, type LinkOptions, linkPortOf, linkRecord, readStored, type Stored } from './settings.ts';
 import { type DatacenterPart, keeperPath } from './start.ts';

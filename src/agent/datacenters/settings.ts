@@ -1,6 +1,6 @@
+import { isObject, type Json } from '../../base/json.ts';
 import { type JoinTarget, parseJoin } from '../../cluster/discovery.ts';
 import { siteNamePattern, siteNameRule } from '../../datacenters/report.ts';
-import { isObject, type Json } from '../../verwalter/canonical.ts';
 import { isLoopback, readKeys } from '../access/identity.ts';
 import type { AgentOptions } from '../options/agent.ts';
 

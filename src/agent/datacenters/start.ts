@@ -1,3 +1,4 @@
+import type { JsonObject } from '../../base/json.ts';
 import { version } from '../../base/version.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { Cluster } from '../../cluster/shell.ts';
@@ -10,7 +11,6 @@ import type { PeerConnector } from '../../http/peers/peer-connector.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import type { PeerStream } from '../../http/peers/peer-streams.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
-import type { JsonObject } from '../../verwalter/canonical.ts';
 import type { Datacenters } from '../../verwalter/ports.ts';
 import { openToAll } from '../access/secret-files.ts';
 import type { Stops } from '../daemon.ts';

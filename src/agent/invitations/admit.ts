@@ -1,5 +1,5 @@
+import { isObject, type Json } from '../../base/json.ts';
 import { clockToleranceMs } from '../../http/access/cluster-auth.ts';
-import { isObject, type Json } from '../../verwalter/canonical.ts';
 import { newName } from './text.ts';
 
 /** The value of a record `invitation/NAME`. */

@@ -11,7 +11,8 @@ import {
   randomBytes,
   timingSafeEqual,
 } from 'node:crypto';
-import { canonicalJson, isObject, type Json, parseJson } from '../../verwalter/canonical.ts';
+import { canonicalJson } from '../../base/canonical-json.ts';
+import { isObject, type Json, parseJson } from '../../base/json.ts';
 import type { Invitation } from './text.ts';
 
 /**

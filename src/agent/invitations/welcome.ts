@@ -1,6 +1,6 @@
 import { type Choices, choicesIn, readChoices } from '../../apps/setup/choices.ts';
 import { type AppKeys, keyNames, readAppKeys } from '../../apps/setup/keys.ts';
-import { isObject, type Json, type JsonObject } from '../../verwalter/canonical.ts';
+import { isObject, type Json, type JsonObject } from '../../base/json.ts';
 import { hasOwnScheduler } from '../apps/first-scheduler.ts';
 
 /** The data that a new host receives when it joins. */

@@ -1,4 +1,4 @@
-import type { JsonObject } from '../../verwalter/canonical.ts';
+import type { JsonObject } from '../../base/json.ts';
 import type { AgentOptions } from './agent.ts';
 
 /** Options that must be equal on all hosts of a cluster, by their names in verwalter.yaml. New hosts copy them. */

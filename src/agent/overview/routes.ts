@@ -1,6 +1,6 @@
+import type { JsonObject } from '../../base/json.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import { json, problem, type Route } from '../../http/route.ts';
-import type { JsonObject } from '../../verwalter/canonical.ts';
 import { readPlots } from '../../verwalter/schedule/plots.ts';
 import type { Overview } from './api.ts';
 import { assemblePlots, longestPlotMs, plotRules } from './plots.ts';

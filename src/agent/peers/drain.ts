@@ -1,5 +1,5 @@
+import { isObject } from '../../base/json.ts';
 import { failable, json, problem, type Route } from '../../http/route.ts';
-import { isObject } from '../../verwalter/canonical.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { RecordStore } from '../records/store.ts';
 

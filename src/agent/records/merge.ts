@@ -1,5 +1,6 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { canonicalJson, isObject, type Json } from '../../verwalter/canonical.ts';
+import { canonicalJson } from '../../base/canonical-json.ts';
+import { isObject, type Json } from '../../base/json.ts';
 
 /**
  * A small set of named values replicated to every node, such as the users of the cluster. The newest version of each

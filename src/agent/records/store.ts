@@ -1,8 +1,9 @@
 import { join } from 'node:path';
 import pLimit from 'p-limit';
+import { hashText } from '../../base/canonical-json.ts';
+import type { Json } from '../../base/json.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, problem, RequestFailure, type Route } from '../../http/route.ts';
-import { hashText, type Json } from '../../verwalter/canonical.ts';
 import type { Member, Peers } from '../../verwalter/ports.ts';
 import { openRecordFiles, recordsFileName, unverifiedFileName } from './file.ts';
 import { answersUntil, minorityFailure, type Shortfall, unconfirmedFailure } from './majority.ts';

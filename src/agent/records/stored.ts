@@ -1,7 +1,9 @@
 // The format of records.json: `{"version": 1, "records": [{key, value, at, mac, macs?}]}`. `mac` is the signature of the
 // first cluster key, and `macs` has those of the others. So the records stay valid with any one of these keys.
+
+import { canonicalJson } from '../../base/canonical-json.ts';
+import { isObject, parseJson } from '../../base/json.ts';
 import { listOfVersion1 } from '../../base/stored-file.ts';
-import { canonicalJson, isObject, parseJson } from '../../verwalter/canonical.ts';
 import { isNewer, macOf, readRecords, type SharedRecord, type SharedRecords } from './merge.ts';
 
 /** Throws if the text is no file of records. */

@@ -1,5 +1,5 @@
+import { isObject } from '../../base/json.ts';
 import type { Cluster } from '../../cluster/shell.ts';
-import { isObject } from '../../verwalter/canonical.ts';
 import type { RecordStore } from '../records/store.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { routerSandbox } from '../../apps/router/layout.ts';
+import { isObject } from '../../base/json.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
 import { loadSandbox } from '../../lithos/config/sandbox.ts';
-import { isObject } from '../../verwalter/canonical.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { NodeReport } from '../overview/api.ts';
 import type { LastAnswer } from '../overview/overview.ts';

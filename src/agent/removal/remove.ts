@@ -1,8 +1,8 @@
+import { isObject } from '../../base/json.ts';
 import { quorum } from '../../cluster/election/quorum.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { Member } from '../../cluster/views.ts';
 import { failable, type HttpReply, json, problem, type Route } from '../../http/route.ts';
-import { isObject } from '../../verwalter/canonical.ts';
 import { unconfirmedFailure } from '../records/majority.ts';
 import type { RecordStore } from '../records/store.ts';
 import { removedKind } from './follow.ts';

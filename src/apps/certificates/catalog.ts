@@ -1,5 +1,6 @@
 // What all hosts know about certificates. Files with keys are named only by their digests.
-import { hashText, type Json } from '../../verwalter/canonical.ts';
+import { hashText } from '../../base/canonical-json.ts';
+import type { Json } from '../../base/json.ts';
 import type { CertificateView } from '../model/api.ts';
 
 /** The shared records of the cluster. */

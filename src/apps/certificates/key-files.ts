@@ -2,10 +2,10 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { isObject } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, problem, type Route } from '../../http/route.ts';
-import { isObject } from '../../verwalter/canonical.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import { routerPath } from '../router/layout.ts';

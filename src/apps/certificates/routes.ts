@@ -1,5 +1,5 @@
+import { isObject } from '../../base/json.ts';
 import { failable, type HttpReply, json, problem, type Route } from '../../http/route.ts';
-import { isObject } from '../../verwalter/canonical.ts';
 import type { CertificateView } from '../model/api.ts';
 import { isDomain } from '../router/names.ts';
 import { type Bundle, bundleOf } from './bundle.ts';

@@ -1,10 +1,10 @@
 import { splitAddr } from '../../base/address.ts';
+import type { JsonObject } from '../../base/json.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { SyncView } from '../../sync/api.ts';
-import type { JsonObject } from '../../verwalter/canonical.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { nameInSchedule } from '../../verwalter/render/variables.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';

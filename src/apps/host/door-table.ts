@@ -1,6 +1,6 @@
 import { isIPv4 } from 'node:net';
+import { hashText } from '../../base/canonical-json.ts';
 import type { Door, DoorTable } from '../../lithos/doors/api.ts';
-import { hashText } from '../../verwalter/canonical.ts';
 import { sandboxOf } from '../model/names.ts';
 import { type AppState, type AppsState, appsOf, type InstanceState } from '../model/state.ts';
 

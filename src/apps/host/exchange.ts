@@ -1,6 +1,6 @@
+import { isObject, type JsonObject } from '../../base/json.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, problem, type Route } from '../../http/route.ts';
-import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { HostFacts } from './facts.ts';
 

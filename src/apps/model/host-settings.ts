@@ -1,4 +1,4 @@
-import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
+import { isObject, type JsonObject } from '../../base/json.ts';
 
 /** machine/apps.yaml of the config folder, which `stellwerk setup` writes. Templates see it as `machine.apps`. */
 export interface HostSettings {

@@ -1,6 +1,7 @@
 // What the Lua module stellwerk/apps stores in the schedule, as far as agents read it.
+
+import { isObject, type JsonObject } from '../../base/json.ts';
 import type { VolumeIdentity } from '../../lithos/volumes/record.ts';
-import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
 import type { AppView, JobView, UpdateView } from './api.ts';
 import { sandboxOf } from './names.ts';
 import type { Release } from './release.ts';

@@ -1,6 +1,7 @@
 // Turns the sites of the schedule into values that a template can print without quoting.
+
+import { hashJson, hashText } from '../../base/canonical-json.ts';
 import { isBelow } from '../../config/paths.ts';
-import { hashJson, hashText } from '../../verwalter/canonical.ts';
 import { appNamePattern } from '../model/names.ts';
 import type { RouterRole, Site, SiteLocation } from '../model/sites.ts';
 import { anyDomain, isDomain, isSitePath, wildcardsOf } from './names.ts';

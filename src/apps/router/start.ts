@@ -1,7 +1,8 @@
 // The router and the certificates as a part of the agent. Without sites it has no timer, process or open file.
+
+import type { JsonObject } from '../../base/json.ts';
 import type { Route } from '../../http/route.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
-import type { JsonObject } from '../../verwalter/canonical.ts';
 import { type CertificateOptions, startCertificates } from '../certificates/start.ts';
 import type { CertificateView } from '../model/api.ts';
 import type { RouterRole } from '../model/sites.ts';

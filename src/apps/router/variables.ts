@@ -1,5 +1,5 @@
+import type { JsonObject } from '../../base/json.ts';
 import { doorAddress, fallbackAddresses, repeatableSource } from '../../lithos/doors/api.ts';
-import type { JsonObject } from '../../verwalter/canonical.ts';
 import { anyDomain } from './names.ts';
 import type { NginxFeatures } from './nginx.ts';
 import { locationsOf, type Routing, type Server } from './routing.ts';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
+import { isObject, type JsonObject } from '../../base/json.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { isObject, type JsonObject } from '../../verwalter/canonical.ts';
 import { ensureText } from './files.ts';
 
 /** The options of `stellwerk setup` that later runs keep. Joining hosts inherit all but `router`. */

@@ -3,12 +3,13 @@ import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { formatProblem } from '../../config/problem.ts';
 import { loadMaster, type MasterConfig } from '../../lithos/config/master.ts';
+import { publicLineOf } from '../../ssh/private-key.ts';
 import { readMetadata } from '../../verwalter/configuration/metadata.ts';
 import { appSandboxText } from '../model/app-sandbox.ts';
 import { type HostSettings, hostSettingsOf } from '../model/host-settings.ts';
 import { installRouter } from '../router/install.ts';
 import { ensureFile, ensureFolder, ensureText, type Owner } from './files.ts';
-import { type AppKeys, keyFileOf, publicLineOf, writeAppKeys } from './keys.ts';
+import { type AppKeys, keyFileOf, writeAppKeys } from './keys.ts';
 
 /** The first three are options of the agent. */
 export interface HostFolders {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { parseShallowJson } from '../../base/shallow-json.ts';
+import { parseJson } from '../../base/json.ts';
 import { checkRules, type Rule } from '../query/rule.ts';
 import { limits } from './limits.ts';
 
@@ -60,7 +60,7 @@ function rowsOf({ extract }: Rule, intervalMs: number): number {
 /** The rule of a peer's filter; null if it is invalid. */
 export function ruleOfFilter(text: string): Rule | null {
   try {
-    const value: unknown = parseShallowJson(text);
+    const value: unknown = parseJson(text);
     if (!Array.isArray(value) || value.length !== 2) return null;
     const [source, condition] = value as readonly unknown[];
     const checked = checkRules({ filter: { series: { source, condition }, extract: ['Tip'] } });

@@ -1,5 +1,5 @@
 import type { ExecutionResult, GraphQLError } from 'graphql';
-import { parseShallowJson } from '../../base/shallow-json.ts';
+import { parseJson } from '../../base/json.ts';
 import { type Asked, askedOf } from './operation.ts';
 
 /** A message of a client, independent of the protocol. */
@@ -63,7 +63,7 @@ export const modernWords: Words = {
 export function hear(text: string, words: Words): Said {
   let message: unknown;
   try {
-    message = parseShallowJson(text);
+    message = parseJson(text);
   } catch (error) {
     return { kind: 'bad', reason: `not JSON: ${(error as Error).message}` };
   }

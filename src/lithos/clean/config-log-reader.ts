@@ -1,6 +1,6 @@
 import { closeSync, constants, fstatSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseShallowJson } from '../../base/shallow-json.ts';
+import { isObject, parseJson } from '../../base/json.ts';
 import { namePattern } from '../config/common.ts';
 import { imageNameProblem } from '../config/process.ts';
 
@@ -56,7 +56,7 @@ export function parseConfigLogLine(line: string): ConfigLogEntry | { readonly pr
   if (timeMs === null) return { problem: 'expected an RFC 3339 time, a blank and JSON' };
   let value: unknown;
   try {
-    value = parseShallowJson(line.slice(time.length));
+    value = parseJson(line.slice(time.length));
   } catch {
     return { problem: 'invalid JSON after the time' };
   }
@@ -84,10 +84,6 @@ function timeOf(text: string): number | null {
   if (!rfc3339.test(text)) return null;
   const timeMs = Date.parse(text);
   return Number.isNaN(timeMs) ? null : timeMs;
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** Merges the files of one sandbox, oldest first. One invalid line invalidates the whole history. */

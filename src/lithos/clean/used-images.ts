@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseShallowJson } from '../../base/shallow-json.ts';
+import { parseJson } from '../../base/json.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { imageNameProblem, type ProcessConfig } from '../config/process.ts';
@@ -158,7 +158,7 @@ function runningImage(stateDir: string, sandbox: string, leaf: string): RunningI
 export function parseInstanceImage(text: string): string | { readonly problem: string } {
   let value: unknown;
   try {
-    value = parseShallowJson(text);
+    value = parseJson(text);
   } catch {
     return { problem: 'not JSON' };
   }

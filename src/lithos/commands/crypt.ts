@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
-import { parsePublicKey, readPrivateKeys } from '../../ssh/private-key.ts';
+import { readPrivateKeys } from '../../ssh/private-key.ts';
+import { parsePublicKey } from '../../ssh/public-key.ts';
 import { decrypt, keyHashOf, parseWire, sealSecret } from '../secrets/secret.ts';
 
 /** `-d -` reads the data from standard input, so that other users cannot see it with `ps`. */

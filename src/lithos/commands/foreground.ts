@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseShallowJson } from '../../base/shallow-json.ts';
+import { parseJson } from '../../base/json.ts';
 import { readConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { namePattern, sandboxNamePattern } from '../config/common.ts';
@@ -134,7 +134,7 @@ export async function runOneKnot(options: KnotOptions): Promise<number> {
 function readInstanceJson(name: string, text: string) {
   let value: unknown;
   try {
-    value = parseShallowJson(text);
+    value = parseJson(text);
   } catch (error) {
     return { problems: [`--config: no JSON: ${(error as Error).message}`] };
   }

@@ -1,5 +1,5 @@
+import { parseJson } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
-import { parseShallowJson } from '../../base/shallow-json.ts';
 import { readStoredFile } from '../../base/stored-file.ts';
 import type { DoorTable } from './api.ts';
 import type { Uplink } from './forwarding.ts';
@@ -23,7 +23,7 @@ export function readSavedDoors(path: string, log: (line: string) => void): Saved
 }
 
 function parseDoors(bytes: Buffer): SavedDoors {
-  const saved = parseShallowJson(`${bytes}`) as SavedDoors & { readonly format: unknown };
+  const saved = parseJson(`${bytes}`) as unknown as SavedDoors & { readonly format: unknown };
   if (saved.format !== format) throw new Error(`its format has the unknown version ${JSON.stringify(saved.format)}`);
   return saved;
 }

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseJson } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
-import { parseShallowJson } from '../../base/shallow-json.ts';
 import type { DesiredInstance } from './desired.ts';
 
 /** Increment when a change to DesiredInstance makes the files of older trees incompatible. */
@@ -34,7 +34,7 @@ export function readDefinition(dir: string, name: string): DesiredInstance | nul
 }
 
 export function parseDefinition(text: string, name: string): DesiredInstance | null {
-  const read = parseShallowJson(text) as {
+  const read = parseJson(text) as {
     readonly format?: unknown;
     readonly instance?: Omit<DesiredInstance, 'secrets'> & {
       readonly secrets: { readonly values: readonly [string, readonly string[]][] } | null;

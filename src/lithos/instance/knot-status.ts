@@ -1,5 +1,5 @@
 import { getSystemErrorMap } from 'node:util';
-import { parseShallowJson } from '../../base/shallow-json.ts';
+import { parseJson } from '../../base/json.ts';
 import type { StartFailure } from '../tree/status.ts';
 
 /** What a knot writes into its state dir (native/knot/status.hpp). */
@@ -31,7 +31,7 @@ const numbers = ['knotPid', 'knotStartTime', 'pid', 'startTime', 'startedAtMs', 
 export function parseKnotStatus(text: string): KnotStatus | null {
   let value: unknown;
   try {
-    value = parseShallowJson(text);
+    value = parseJson(text);
   } catch {
     return null;
   }

@@ -1,5 +1,6 @@
 import { blake2b } from '@noble/hashes/blake2.js';
-import { type PrivateKey, parsePublicKey } from '../../ssh/private-key.ts';
+import type { PrivateKey } from '../../ssh/private-key.ts';
+import { parsePublicKey } from '../../ssh/public-key.ts';
 import { open, seal } from './sealed-box.ts';
 
 /** `v2:KEYHASH:NSHASH:SECRETHASH:CIPHER`. The hashes identify key, namespace and secret without decryption. */

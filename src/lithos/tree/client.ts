@@ -1,6 +1,6 @@
 import { request } from 'node:http';
 import type { Socket } from 'node:net';
-import { parseShallowJson } from '../../base/shallow-json.ts';
+import { parseJson } from '../../base/json.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
 import type { VolumeClaim } from '../volumes/identity.ts';
@@ -56,7 +56,7 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
           const text = Buffer.concat(chunks).toString('utf8');
           if (reply.statusCode !== 200) return reject(new Error(`tree at ${socketPath}: ${errorIn(text)}`));
           try {
-            resolve(parseShallowJson(text));
+            resolve(parseJson(text));
           } catch {
             reject(new Error(`tree at ${socketPath}: its answer is not JSON`));
           }
@@ -115,7 +115,7 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
 /** Extracts TEXT from {"error": TEXT}. Returns any other input unchanged. */
 function errorIn(text: string): string {
   try {
-    const { error } = parseShallowJson(text) as { readonly error?: unknown };
+    const { error } = parseJson(text) as { readonly error?: unknown };
     if (typeof error === 'string') return error;
   } catch {
     // A knot answers in plain text.

@@ -1,8 +1,8 @@
 // `records-dir/jobs/SANDBOX/PROCESS.N` reaches the disk before a Job starts. It holds `null`, and later how the Job ended.
 import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { parseJson } from '../../base/json.ts';
 import { replaceFile, syncFolder } from '../../base/replace-file.ts';
-import { parseShallowJson } from '../../base/shallow-json.ts';
 import { knotHolds, readIfThere, readStatus } from '../instance/state-dirs.ts';
 import { endOf } from '../supervise/step.ts';
 import { type ContainerEnd, failedEnd, parseEnd } from './status.ts';
@@ -25,7 +25,7 @@ export function earlierEnd(record: string, dir: string, nowMs: number): Containe
   const text = readIfThere(record);
   if (text === null || knotHolds(dir)) return null;
   try {
-    const recorded = parseEnd(parseShallowJson(text));
+    const recorded = parseEnd(parseJson(text));
     if (recorded !== null) return recorded;
   } catch {
     // A damaged record still shows that the Job has started.

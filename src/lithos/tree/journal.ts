@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
+import { parseJson } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
-import { parseShallowJson } from '../../base/shallow-json.ts';
 import { parseFailing } from '../supervise/failing.ts';
 import { type Counts, noCounts, type Remembered, type State } from '../supervise/state.ts';
 import { parseEnd } from './status.ts';
@@ -34,7 +34,7 @@ export function encodeJournal(state: State, treeStarts: number): string {
 export function parseJournal(text: string): Journal | null {
   let value: unknown;
   try {
-    value = parseShallowJson(text);
+    value = parseJson(text);
   } catch {
     return null;
   }

@@ -1,7 +1,7 @@
 import { chmodSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
-import { parseShallowJson } from '../../base/shallow-json.ts';
+import { parseJson } from '../../base/json.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
 import { parseDoorTable, parseVerdicts } from '../doors/requests.ts';
@@ -125,7 +125,7 @@ async function bodyOf(asked: IncomingMessage): Promise<string> {
 
 function jsonOf(body: string): unknown {
   try {
-    return parseShallowJson(body);
+    return parseJson(body);
   } catch {
     throw new BadRequest('the body is not JSON');
   }

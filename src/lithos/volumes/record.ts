@@ -2,8 +2,8 @@
 // cannot change it and programs that need an empty folder find one.
 import { lstatSync, opendirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { parseJson } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
-import { parseShallowJson } from '../../base/shallow-json.ts';
 
 export interface VolumeIdentity {
   /** Chosen once, when the volume is created. */
@@ -70,7 +70,7 @@ function isAbsent(error: unknown): boolean {
 /** Null: there is none. */
 export function readVolumeRecord(folder: string): VolumeRecord | 'unreadable' | null {
   try {
-    const read = parseShallowJson(readFileSync(recordPathOf(folder), 'utf8')) as VolumeRecord;
+    const read = parseJson(readFileSync(recordPathOf(folder), 'utf8')) as unknown as VolumeRecord;
     const hasNumbers = Number.isSafeInteger(read.generation) && Number.isSafeInteger(read.usedAtMs);
     const hasFolder = read.folder === null || typeof read.folder === 'string';
     return typeof read.id === 'string' && hasNumbers && hasFolder ? read : 'unreadable';

@@ -1,7 +1,6 @@
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { inflateSync } from 'node:zlib';
 import { type Env, sample } from '../../base/env.ts';
-import { isCount } from '../../ssh/signature.ts';
 import type { ImageState, Progress, TransferView } from '../api.ts';
 import { giveBack } from '../buffers.ts';
 import { type Caller, Misbehaviour } from '../channel.ts';
@@ -17,6 +16,7 @@ import {
   type StoredImage,
   type Verdict,
 } from '../protocols.ts';
+import { isCount } from '../trust/statement.ts';
 import type { Peers } from './peers.ts';
 import { isStalled, type Swarm, type SwarmEffect, type SwarmEvent, stalledMs, startSwarm, stepSwarm } from './swarm.ts';
 import { Waiters } from './waiters.ts';

@@ -1,7 +1,8 @@
-import { fingerprintOf, isCount } from '../../ssh/signature.ts';
+import { fingerprintOf } from '../../ssh/public-key.ts';
 import { type ImageState, type ImageView, imageStates } from '../api.ts';
 import { hasBit } from '../image/bits.ts';
 import type { Report } from '../protocols.ts';
+import { isCount } from '../trust/statement.ts';
 import type { Ticket } from '../trust/ticket.ts';
 
 /** For a node that has not stored the ticket, or has not answered. */

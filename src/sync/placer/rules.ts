@@ -1,7 +1,8 @@
 import { formatBytes } from '../../base/quantities.ts';
 import { isBelow } from '../../config/paths.ts';
 import { inRanges } from '../../lithos/config/common.ts';
-import { fingerprintOf, isAuthentic } from '../../ssh/signature.ts';
+import { fingerprintOf } from '../../ssh/public-key.ts';
+import { isAuthentic } from '../../ssh/signature.ts';
 import type { Layout } from '../image/layout.ts';
 import { namesOf } from '../image/path.ts';
 import type { Refusal } from '../protocols.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fingerprintOf } from '../../ssh/signature.ts';
+import { fingerprintOf } from '../../ssh/public-key.ts';
 import type { NodeView } from '../api.ts';
 import { readTicket, type Ticket, type TicketFields, ticketText } from '../trust/ticket.ts';
 import { PushFailure } from './failure.ts';

@@ -1,5 +1,5 @@
-import { readStatement, type Statement } from '../../ssh/signature.ts';
 import { isImagePath } from '../image/path.ts';
+import { readStatement, type Statement } from './statement.ts';
 
 const format = 'stellwerk-grant 1';
 

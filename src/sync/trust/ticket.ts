@@ -1,5 +1,5 @@
-import { isCount, readStatement, type Statement } from '../../ssh/signature.ts';
 import { isImagePath } from '../image/path.ts';
+import { isCount, readStatement, type Statement } from './statement.ts';
 
 const format = 'stellwerk-ticket 1';
 const modes = ['append', 'replace', 'remove'] as const;

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import stripJsonComments from 'strip-json-comments';
+import { isObject } from '../../base/json.ts';
 import { parseReference } from '../../oci/reference.ts';
 import { projectPath } from './project-file.ts';
 
@@ -48,17 +49,17 @@ export function parseDevcontainer(file: string, text: string): Devcontainer {
   } catch (error) {
     return { kind: 'refused', reason: `${file}:${placeIn(text, (error as Error).message)}` };
   }
-  if (!isRecord(value)) return refused('expected an object');
+  if (!isObject(value)) return refused('expected an object');
   for (const [key, reason] of Object.entries(notHere)) {
     const given = value[key];
-    const isEmpty = given === undefined || (isRecord(given) && Object.keys(given).length === 0);
+    const isEmpty = given === undefined || (isObject(given) && Object.keys(given).length === 0);
     if (!isEmpty) return refused(`${key}: ${reason}`);
   }
   const { image, containerEnv = {} } = value;
   if (typeof image !== 'string') return refused('image: expected the name of an image');
   const reference = parseReference(image);
   if ('problem' in reference) return refused(reference.problem);
-  if (!isRecord(containerEnv)) return refused('containerEnv: expected an object');
+  if (!isObject(containerEnv)) return refused('containerEnv: expected an object');
   const variables = new Map<string, string>();
   const warnings: string[] = [];
   for (const [name, given] of Object.entries(containerEnv)) {
@@ -79,8 +80,4 @@ function placeIn(text: string, message: string): string {
   if (at === undefined) return ` ${what}`;
   const before = text.slice(0, Number(at)).split('\n');
   return `${before.length}:${(before.at(-1) ?? '').length + 1}: ${what}`;
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

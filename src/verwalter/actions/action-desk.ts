@@ -1,4 +1,5 @@
-import { hashJson, type Json } from '../canonical.ts';
+import { hashJson } from '../../base/canonical-json.ts';
+import type { Json } from '../../base/json.ts';
 import type { Effect, Event } from '../decide/state.ts';
 import { type Attempt, idempotency } from './idempotency.ts';
 

@@ -1,8 +1,7 @@
-import { isDeeper } from '../../base/shallow-json.ts';
+import { isDeeper, isObject, type Json } from '../../base/json.ts';
 import { actionHeader } from '../../http/answers/answer.ts';
 import { type HttpReply, type HttpRequest, problem, type Route } from '../../http/route.ts';
 import { defaultDeadlineMs, longestDeadlineMs } from '../actions/action-desk.ts';
-import { isObject, type Json } from '../canonical.ts';
 import type { Verwalter } from '../verwalter.ts';
 import type { OtherNodes } from './other-nodes.ts';
 

@@ -1,5 +1,5 @@
+import type { JsonObject } from '../../base/json.ts';
 import { json, problem, type Route } from '../../http/route.ts';
-import type { JsonObject } from '../canonical.ts';
 import { explainRole, rolesOf } from '../schedule/explain.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 

@@ -1,5 +1,5 @@
+import type { Json } from '../../base/json.ts';
 import { type HttpReply, json, problem, type Route } from '../../http/route.ts';
-import type { Json } from '../canonical.ts';
 import type { Verwalter } from '../verwalter.ts';
 
 /** Routes that scheduler/v1/query.lua answers. */

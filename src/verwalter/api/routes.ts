@@ -1,5 +1,5 @@
+import { isObject } from '../../base/json.ts';
 import { json, problem, type Route } from '../../http/route.ts';
-import { isObject } from '../canonical.ts';
 import type { Verwalter } from '../verwalter.ts';
 import { actionRoutes } from './action-routes.ts';
 import { healthRoutes } from './health-routes.ts';

@@ -1,5 +1,5 @@
+import type { JsonObject } from '../../base/json.ts';
 import { builtInName } from '../../http/files/frontend-files.ts';
-import type { JsonObject } from '../canonical.ts';
 import type { Peers } from '../ports.ts';
 import type { Verwalter } from '../verwalter.ts';
 

@@ -1,5 +1,5 @@
+import { isObject, type Json, type JsonObject, parseJson } from '../../base/json.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { isObject, type Json, type JsonObject, parseJson } from '../canonical.ts';
 import type { Terminal } from '../replay/replay-command.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
 import { movesSummary, moveTable } from '../schedule/move-table.ts';

@@ -1,4 +1,4 @@
-import { isObject, type Json } from '../canonical.ts';
+import { isObject, type Json } from '../../base/json.ts';
 
 /**
  * Formats GET /v1/status for `verwalter status`. `problems` comes from GET /v1/problems. `fine` is true if nothing

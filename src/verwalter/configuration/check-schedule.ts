@@ -1,6 +1,6 @@
+import { isObject, type Json, type JsonObject, parseJson } from '../../base/json.ts';
 import { readTextFile } from '../../base/text-file.ts';
 import { version } from '../../base/version.ts';
-import { isObject, type Json, type JsonObject, parseJson } from '../canonical.ts';
 import { planRoles, templateVariables } from '../render/plan.ts';
 import { readTemplateTree, type TemplateTree } from '../render/template-tree.ts';
 import { readSchedule, type Schedule } from '../schedule/schedule.ts';

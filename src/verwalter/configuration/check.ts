@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { isObject, type Json, type JsonObject, parseJson } from '../../base/json.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { isObject, type Json, type JsonObject, parseJson } from '../canonical.ts';
 import { readSandbox } from '../render/sandbox.ts';
 import { readTemplateTree } from '../render/template-tree.ts';
 import { hostsOf } from '../round/round.ts';

@@ -1,10 +1,11 @@
 import { isUtf8 } from 'node:buffer';
 import { readdirSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { canonicalJson } from '../../base/canonical-json.ts';
+import { emptyRecord, isObject, type Json, type JsonObject, parseJson } from '../../base/json.ts';
 import { decodeText, firstNonUtf8Line } from '../../base/text-file.ts';
 import { decodeYaml } from '../../config/yaml-bytes.ts';
 import { mostNesting } from '../../config/yaml-document.ts';
-import { canonicalJson, emptyRecord, isObject, type Json, type JsonObject, parseJson } from '../canonical.ts';
 import { FileError, type FileProblem, parseYamlText, plainYaml } from './yaml-text.ts';
 
 // Reads runtime/ and machine/ of the config folder.

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isObject, type JsonObject } from '../canonical.ts';
+import { isObject, type JsonObject } from '../../base/json.ts';
 import { type AgentClient, errorOf } from '../commands/client.ts';
 import { readMetadata } from './metadata.ts';
 

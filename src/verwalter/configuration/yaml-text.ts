@@ -1,7 +1,7 @@
 import { isAlias, isMap, isPair, isScalar, isSeq, type Node } from 'yaml';
+import { emptyRecord, type Json } from '../../base/json.ts';
 import { expandYaml } from '../../config/expand.ts';
 import { parseYamlText as parseTree, type YamlSource } from '../../config/yaml-source.ts';
-import { emptyRecord, type Json } from '../canonical.ts';
 
 /** An error in a file of the config folder, with its location. */
 export interface FileProblem {

@@ -1,4 +1,4 @@
-import { isObject, type JsonObject } from '../canonical.ts';
+import { isObject, type JsonObject } from '../../base/json.ts';
 import { rolesOfNode } from '../render/variables.ts';
 
 // The blast-radius guard: one wrong metric or one typo must not stop half of a cluster.

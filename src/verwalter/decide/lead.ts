@@ -1,4 +1,4 @@
-import type { Json } from '../canonical.ts';
+import type { Json } from '../../base/json.ts';
 import { type Schedule, stampOf } from '../schedule/schedule.ts';
 import { heldBack, heldText } from './guard.ts';
 import {

@@ -1,4 +1,4 @@
-import type { Json, JsonObject } from '../canonical.ts';
+import type { Json, JsonObject } from '../../base/json.ts';
 import type { Leadership, Member, ScheduleStamp } from '../ports.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 import type { Held } from './guard.ts';

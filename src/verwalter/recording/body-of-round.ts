@@ -1,5 +1,5 @@
-import type { Json } from '../canonical.ts';
-import { hashText } from '../canonical.ts';
+import { hashText } from '../../base/canonical-json.ts';
+import type { Json } from '../../base/json.ts';
 import type { Body, InputPart } from './frame.ts';
 import type { RecordedRound } from './recorded-round.ts';
 

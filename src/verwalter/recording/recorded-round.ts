@@ -1,4 +1,4 @@
-import type { JsonObject } from '../canonical.ts';
+import type { JsonObject } from '../../base/json.ts';
 
 /** The summary of a round, as shown in lists. */
 export interface RoundHead {

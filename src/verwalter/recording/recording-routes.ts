@@ -1,5 +1,5 @@
+import { emptyRecord, isObject, type Json, type JsonObject } from '../../base/json.ts';
 import { type HttpReply, json, problem, type Route } from '../../http/route.ts';
-import { emptyRecord, isObject, type Json, type JsonObject } from '../canonical.ts';
 import { diffSchedules } from '../schedule/diff.ts';
 import type { Verwalter } from '../verwalter.ts';
 import type { RecordedRound, RoundHead } from './recorded-round.ts';

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isObject, parseJson } from '../canonical.ts';
+import { isObject, parseJson } from '../../base/json.ts';
 import type { RecordedRound, RoundHead } from './recorded-round.ts';
 import { segmentSuffix } from './recorder.ts';
 import { readRounds, type SegmentIndex, scanSegment } from './segment-file.ts';

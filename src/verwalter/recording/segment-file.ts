@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
-import { emptyRecord, isObject, type Json } from '../canonical.ts';
+import { emptyRecord, isObject, type Json } from '../../base/json.ts';
 import { type Body, decodeBody, decodeFrameHead, type FrameHead, magic } from './frame.ts';
 import type { RecordedRound, RoundHead } from './recorded-round.ts';
 import { segmentDecompressor } from './segment.ts';

@@ -1,6 +1,7 @@
 import Handlebars from 'handlebars';
 import { stringify } from 'yaml';
-import { canonicalJson, isObject, type Json } from '../canonical.ts';
+import { canonicalJson } from '../../base/canonical-json.ts';
+import { isObject, type Json } from '../../base/json.ts';
 import { blockPlace, type Place, rootPlace, upwards } from './template-paths.ts';
 import { inner, parseTemplate } from './template-source.ts';
 

@@ -1,4 +1,5 @@
-import { emptyRecord, hashJson, isObject, type Json, type JsonObject } from '../canonical.ts';
+import { hashJson } from '../../base/canonical-json.ts';
+import { emptyRecord, isObject, type Json, type JsonObject } from '../../base/json.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 import { isTemplatePath, roleNamePattern } from '../scheduler/output.ts';
 import { removedVariables, rolesOfNode } from './variables.ts';

@@ -1,4 +1,4 @@
-import type { JsonObject } from '../canonical.ts';
+import type { JsonObject } from '../../base/json.ts';
 import { expand, innerCommands, type RenderCommand, textsOf } from './render-command.ts';
 import type { TemplateTree } from './template-tree.ts';
 

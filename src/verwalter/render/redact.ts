@@ -1,4 +1,4 @@
-import { isObject, type Json, type JsonObject } from '../canonical.ts';
+import { isObject, type Json, type JsonObject } from '../../base/json.ts';
 
 /** Shorter values match too much other text and are not real secrets. */
 const shortest = 4;

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { isObject, type Json, type JsonObject, parseJson } from '../canonical.ts';
+import { isObject, type Json, type JsonObject, parseJson } from '../../base/json.ts';
 import { templateFolder } from '../configuration/template-folders.ts';
 import { openIndexedLog, type RoleLog } from '../log/indexed-log.ts';
 import { defaultLogKeep } from '../log/retention.ts';

@@ -1,4 +1,4 @@
-import type { JsonObject } from '../canonical.ts';
+import type { JsonObject } from '../../base/json.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 import type { PlannedRole, RolePlan, RoleRecord, RolesData } from './plan.ts';
 

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { JsonObject } from '../canonical.ts';
+import type { JsonObject } from '../../base/json.ts';
 import { templateFolder } from '../configuration/template-folders.ts';
 import { type DeploymentLog, openIndexedLog, type RoleLog } from '../log/indexed-log.ts';
 import type { LogKeep } from '../log/retention.ts';

@@ -1,4 +1,4 @@
-import type { JsonObject } from '../canonical.ts';
+import type { JsonObject } from '../../base/json.ts';
 import type { CommandResult } from './process.ts';
 import type { RenderSandbox } from './sandbox.ts';
 import type { TemplateTree } from './template-tree.ts';

@@ -1,4 +1,4 @@
-import { isObject } from '../canonical.ts';
+import { isObject } from '../../base/json.ts';
 
 // Implements `../x` like the original (the Rust crate handlebars 0.26), which removes names from an absolute path
 // instead of walking a context stack. Within one block, both give the same result. The original resolves to the root

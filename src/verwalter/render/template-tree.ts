@@ -1,7 +1,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { hashText } from '../../base/canonical-json.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { hashText } from '../canonical.ts';
 import { instead } from '../configuration/legacy.ts';
 import { FileError } from '../configuration/yaml-text.ts';
 import { compileTemplates, type TemplateSet } from './handlebars.ts';

@@ -1,4 +1,4 @@
-import { emptyRecord, isObject, type Json, type JsonObject } from '../canonical.ts';
+import { emptyRecord, isObject, type Json, type JsonObject } from '../../base/json.ts';
 
 /**
  * Merges variables two levels deep; earlier layers take precedence. If the winning value is an object, its missing

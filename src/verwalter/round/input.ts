@@ -1,4 +1,5 @@
-import { emptyRecord, hashText, type Json, type JsonObject } from '../canonical.ts';
+import { hashText } from '../../base/canonical-json.ts';
+import { emptyRecord, type Json, type JsonObject } from '../../base/json.ts';
 import type { ParentMeta, QueuedAction, RoundReason } from '../decide/state.ts';
 import type { Member, Peers } from '../ports.ts';
 import type { Schedule } from '../schedule/schedule.ts';

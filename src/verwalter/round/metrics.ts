@@ -1,4 +1,4 @@
-import { emptyRecord, isObject, type Json, type JsonObject } from '../canonical.ts';
+import { emptyRecord, isObject, type Json, type JsonObject } from '../../base/json.ts';
 import type { MetricSource } from '../ports.ts';
 
 export interface CollectedMetrics {

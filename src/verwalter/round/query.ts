@@ -1,4 +1,4 @@
-import { emptyRecord, isObject, type Json, type JsonObject } from '../canonical.ts';
+import { emptyRecord, isObject, type Json, type JsonObject } from '../../base/json.ts';
 import type { RolesData } from '../render/plan.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 import queryMain from '../scheduler/query-main.lua';

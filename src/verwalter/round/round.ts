@@ -1,5 +1,5 @@
+import { isObject, type JsonObject } from '../../base/json.ts';
 import { type Output, readOutput } from '../../datacenters/report.ts';
-import { isObject, type JsonObject } from '../canonical.ts';
 import type { Effect } from '../decide/state.ts';
 import type { Member, Peers } from '../ports.ts';
 import type { Schedule } from '../schedule/schedule.ts';

@@ -1,4 +1,5 @@
-import { canonicalJson, isObject, type Json, type JsonObject } from '../canonical.ts';
+import { canonicalJson } from '../../base/canonical-json.ts';
+import { isObject, type Json, type JsonObject } from '../../base/json.ts';
 import { rolesOfNode } from '../render/variables.ts';
 
 /** A change to one daemon of a role on one node, after merging variables. */

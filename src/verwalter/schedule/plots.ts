@@ -1,4 +1,4 @@
-import { isObject, type Json } from '../canonical.ts';
+import { isObject, type Json } from '../../base/json.ts';
 
 /** An entry of a schedule's `plots`, drawn on the Cluster page. */
 export interface DeclaredPlot {

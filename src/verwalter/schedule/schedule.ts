@@ -1,5 +1,5 @@
-import { isDeeper } from '../../base/shallow-json.ts';
-import { hashJson, isObject, type JsonObject } from '../canonical.ts';
+import { hashJson } from '../../base/canonical-json.ts';
+import { isDeeper, isObject, type JsonObject } from '../../base/json.ts';
 import type { ScheduleStamp } from '../ports.ts';
 
 /** A schedule as it is sent and stored. */

@@ -2,8 +2,8 @@ import { link, mkdir, open, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
+import { parseJson } from '../../base/json.ts';
 import { type OpenFile, openBelow } from '../../http/files/open-file.ts';
-import { parseJson } from '../canonical.ts';
 import { maxScheduleBytes, readSchedule, type Schedule } from './schedule.ts';
 import { planSnapshots, snapshotPattern } from './snapshots.ts';
 

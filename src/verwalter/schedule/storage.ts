@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { parseJson } from '../../base/json.ts';
 import { keptFilesIn, readStoredFile } from '../../base/stored-file.ts';
-import { parseJson } from '../canonical.ts';
 import { replaceDurably } from '../render/file-journal.ts';
 import { readSchedule, type Schedule } from './schedule.ts';
 

@@ -1,4 +1,4 @@
-import { isObject } from '../canonical.ts';
+import { isObject } from '../../base/json.ts';
 import { bytecodeOf } from './bytecode.ts';
 import { librarySource } from './library.ts';
 import type { LuaState } from './lua-api.ts';

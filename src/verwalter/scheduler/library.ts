@@ -19,7 +19,7 @@ import verdict from '../../apps/policy/apps/verdict.lua';
 import volumes from '../../apps/policy/apps/volumes.lua';
 import wanted from '../../apps/policy/apps/wanted.lua';
 import apps from '../../apps/policy/apps.lua';
-import { hashText } from '../canonical.ts';
+import { hashText } from '../../base/canonical-json.ts';
 import api from './lib/api.lua';
 import cron from './lib/cron.lua';
 import daily from './lib/daily.lua';

@@ -1,4 +1,5 @@
-import { canonicalJson, hashText, isObject, type Json, type JsonObject, parseJson } from '../canonical.ts';
+import { canonicalJson, hashText } from '../../base/canonical-json.ts';
+import { isObject, type Json, type JsonObject, parseJson } from '../../base/json.ts';
 import { readPlots } from '../schedule/plots.ts';
 import { maxScheduleBytes, maxScheduleNesting } from '../schedule/schedule.ts';
 import { setKnownKinds } from './schedule-kinds.ts';

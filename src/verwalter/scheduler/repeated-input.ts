@@ -1,4 +1,4 @@
-import { isObject } from '../canonical.ts';
+import { isObject } from '../../base/json.ts';
 
 // Most of an input are the parents and the runtime metadata. They are immutable and seldom change, so the thread of
 // Lua keeps them instead of getting a copy for each round.

@@ -1,4 +1,4 @@
-import type { Json, JsonObject } from '../canonical.ts';
+import type { Json, JsonObject } from '../../base/json.ts';
 
 // The places where a schedule requires a list or an object. An empty Lua table gets the required kind there, and
 // becomes an object elsewhere.

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { hashText } from '../../base/canonical-json.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { hashText } from '../canonical.ts';
 import { includedScheduler, libraryHash } from './library.ts';
 
 export interface SchedulerSources {

@@ -1,4 +1,4 @@
-import { isObject, type Json, type JsonObject } from '../canonical.ts';
+import { isObject, type Json, type JsonObject } from '../../base/json.ts';
 import type { Member } from '../ports.ts';
 import { rolesOfNode } from '../render/variables.ts';
 import type { Schedule } from '../schedule/schedule.ts';

@@ -1,10 +1,10 @@
+import type { JsonObject } from '../../base/json.ts';
 import { seeded } from '../../base/random.ts';
 import { datacentersInput } from '../../datacenters/input.ts';
 import type { Output } from '../../datacenters/report.ts';
 import type { OwnFacts } from '../../datacenters/state.ts';
 import { verdictsOf } from '../../datacenters/verdicts.ts';
 import { type Keeper, type Path, VirtualLinks } from '../../datacenters/virtual-links.ts';
-import type { JsonObject } from '../canonical.ts';
 import { instancesByRole } from '../decide/guard.ts';
 import { type ClusterView, during } from './cluster.ts';
 import type { Plan } from './plan.ts';

@@ -1,9 +1,9 @@
+import { parseJson } from '../../base/json.ts';
 import { parseDuration } from '../../config/duration.ts';
 import { list, mapping, optional, record, required } from '../../config/record.ts';
 import { boolean, checked, decimal, integer, matching, scalar, type ValueOf } from '../../config/schema.ts';
 import { tagged } from '../../config/tagged.ts';
 import { siteNamePattern } from '../../datacenters/report.ts';
-import { parseJson } from '../canonical.ts';
 
 // The scenario of a simulation. docs/verwalter-time-travel.md shows a complete plan.
 

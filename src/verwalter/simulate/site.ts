@@ -1,5 +1,5 @@
+import type { JsonObject } from '../../base/json.ts';
 import type { Output } from '../../datacenters/report.ts';
-import type { JsonObject } from '../canonical.ts';
 import type { QueuedAction } from '../decide/state.ts';
 import type { RoundToRecord } from '../recording/body-of-round.ts';
 import { schedulerInput } from '../round/input.ts';

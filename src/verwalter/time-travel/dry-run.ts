@@ -1,4 +1,4 @@
-import type { JsonObject } from '../canonical.ts';
+import type { JsonObject } from '../../base/json.ts';
 import type { RecordedRound, RoundHead } from '../recording/recorded-round.ts';
 import { type RoundResult, runInput } from '../round/round.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';

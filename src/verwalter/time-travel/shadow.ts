@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { JsonObject } from '../canonical.ts';
+import type { JsonObject } from '../../base/json.ts';
 import { runInput } from '../round/round.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
 import type { SchedulerRunner } from '../scheduler/runner.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { JsonObject } from '../canonical.ts';
+import type { JsonObject } from '../../base/json.ts';
 import type { Effect } from '../decide/state.ts';
 import type { RecordKeep } from '../recording/record-keep.ts';
 import type { RecordedRound } from '../recording/recorded-round.ts';

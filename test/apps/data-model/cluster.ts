@@ -3,8 +3,8 @@
 import type { Release } from '../../../src/apps/model/release.ts';
 import { type AppState, type AppsState, appsStateOf } from '../../../src/apps/model/state.ts';
 import { idleVolumes, lostVolumes } from '../../../src/apps/model/volume-view.ts';
+import type { JsonObject } from '../../../src/base/json.ts';
 import { type Random, seeded } from '../../../src/base/random.ts';
-import type { JsonObject } from '../../../src/verwalter/canonical.ts';
 import { runScheduler } from '../../../src/verwalter/scheduler/engine.ts';
 import { includedScheduler } from '../../../src/verwalter/scheduler/library.ts';
 import { type Folder, Machine, type Mounted, type Surroundings } from './machine.ts';

@@ -2,9 +2,9 @@
 import type { AppFacts } from '../../../src/apps/host/facts.ts';
 import { dueClaims } from '../../../src/apps/host/volumes.ts';
 import { appsStateOf, volumesOf } from '../../../src/apps/model/state.ts';
+import type { JsonObject } from '../../../src/base/json.ts';
 import { decideClaim, identityProblem } from '../../../src/lithos/volumes/identity.ts';
 import { copyOf, type VolumeCopy, type VolumeIdentity, type VolumeRecord } from '../../../src/lithos/volumes/record.ts';
-import type { JsonObject } from '../../../src/verwalter/canonical.ts';
 import { nameInSchedule, rolesOfNode } from '../../../src/verwalter/render/variables.ts';
 
 export interface Folder {

@@ -15,7 +15,9 @@ import { chooseKeys, refuseOtherKeys } from '../../../src/cli/host/setup/app-key
 import { withAppOptions } from '../../../src/cli/host/setup/app-options.ts';
 import { mergeChoices } from '../../../src/cli/host/setup/apps.ts';
 import { authorizedKeys } from '../../../src/cli/host/setup/ssh-keys.ts';
-import { generateKey, keyText, signText } from '../../../src/ssh/signature.ts';
+import { generateKey } from '../../../src/ssh/private-key.ts';
+import { keyText } from '../../../src/ssh/public-key.ts';
+import { signText } from '../../../src/ssh/signature.ts';
 import { loadShares } from '../../../src/sync/placer/config.ts';
 import { grantText } from '../../../src/sync/trust/grant.ts';
 import { missingPrograms, skipped } from '../../skipped.ts';

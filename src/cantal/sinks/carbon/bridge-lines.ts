@@ -1,3 +1,4 @@
+import { isObject } from '../../../base/json.ts';
 import { cleaned, level, line } from './path.ts';
 
 export interface BridgeNaming {
@@ -19,14 +20,14 @@ const placed: ReadonlySet<string> = new Set([
  * with equal names are summed. Counters are sent as they are; Graphite's perSecond() computes rates.
  */
 export function bridgeLines(reply: unknown, { prefix, processes }: BridgeNaming): readonly string[] | string {
-  if (!isRecord(reply) || !Array.isArray(reply.metrics) || typeof reply.host !== 'string') {
+  if (!isObject(reply) || !Array.isArray(reply.metrics) || typeof reply.host !== 'string') {
     return 'not the answer of a cantal: no "host" and "metrics"';
   }
   const cluster = typeof reply.cluster === 'string' ? reply.cluster : 'no-cluster';
   const root = [...(prefix === '' ? [] : [cleaned(prefix)]), cleaned(cluster), level(reply.host)].join('.');
   const sums = new Map<string, { readonly path: string; readonly seconds: number; value: number }>();
   for (const metric of reply.metrics as readonly unknown[]) {
-    if (!isRecord(metric) || !isRecord(metric.labels)) return 'one of its metrics has no labels';
+    if (!isObject(metric) || !isObject(metric.labels)) return 'one of its metrics has no labels';
     const labels = labelsOf(metric.labels);
     if (labels === null) return 'one of its metrics has a label that is no text';
     if (!processes && isOfProcess(labels)) continue;
@@ -74,8 +75,4 @@ function pathOf(labels: ReadonlyMap<string, string>, name: string): string {
     cleaned(labels.get('metric') ?? (name === '' ? 'unnamed' : name)),
     ...others.flatMap(([label, value]) => [level(label), level(value)]),
   ].join('.');
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

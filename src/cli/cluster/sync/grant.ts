@@ -1,8 +1,8 @@
 import { readTextFile } from '../../../base/text-file.ts';
 import { accepted } from '../../../client/connection.ts';
 import type { Grant as Rights } from '../../../http/access/token.ts';
-import { parsePublicKey } from '../../../ssh/private-key.ts';
-import { fingerprintOf, keyText, type Signed } from '../../../ssh/signature.ts';
+import { fingerprintOf, keyText, parsePublicKey } from '../../../ssh/public-key.ts';
+import type { Signed } from '../../../ssh/signature.ts';
 import { findSigner } from '../../../sync/push/signer.ts';
 import { grantText, readGrant } from '../../../sync/trust/grant.ts';
 import type { AgentClient } from '../../../verwalter/commands/client.ts';

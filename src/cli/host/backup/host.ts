@@ -2,8 +2,8 @@ import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { parse } from 'yaml';
 import { shortHostname } from '../../../agent/access/identity.ts';
+import { isObject, parseJson } from '../../../base/json.ts';
 import { readTextFile } from '../../../base/text-file.ts';
-import { isObject, parseJson } from '../../../verwalter/canonical.ts';
 import { certificatesFolder, refuseLinkedCertificates } from './certificates.ts';
 import { isBelow, type Manifest } from './manifest.ts';
 

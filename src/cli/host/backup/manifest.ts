@@ -1,5 +1,5 @@
+import { isObject } from '../../../base/json.ts';
 import type { VolumeRecord } from '../../../lithos/volumes/record.ts';
-import { isObject } from '../../../verwalter/canonical.ts';
 
 /** The last entry of a backup. It lists everything before it. */
 export interface Manifest {

@@ -12,8 +12,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { isObject, parseJson } from '../../../base/json.ts';
 import { inspectFolder, readVolumeRecord, recordPathOf } from '../../../lithos/volumes/record.ts';
-import { isObject, parseJson } from '../../../verwalter/canonical.ts';
 import { certificatesFolder, prepareForCertificates } from './certificates.ts';
 import { holdersOf, stopCommand } from './holders.ts';
 import { isMachineOf, namesOf } from './host.ts';

@@ -1,7 +1,7 @@
 import { chownSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { unverifiedFileName } from '../../../agent/records/file.ts';
-import { isObject, parseJson } from '../../../verwalter/canonical.ts';
+import { isObject, parseJson } from '../../../base/json.ts';
 
 /** Which files of an agent's state folder are saved, and how a restored one continues on this host. */
 

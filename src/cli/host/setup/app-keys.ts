@@ -1,5 +1,6 @@
 import type { AppsOffer } from '../../../agent/invitations/welcome.ts';
-import { type AppKeys, keyFileOf, keyNames, newAppKeys, publicLineOf } from '../../../apps/setup/keys.ts';
+import { type AppKeys, keyFileOf, keyNames, newAppKeys } from '../../../apps/setup/keys.ts';
+import { publicLineOf } from '../../../ssh/private-key.ts';
 
 /** What another host of the cluster has. */
 export interface PeerOffer extends AppsOffer {

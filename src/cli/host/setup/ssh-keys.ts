@@ -5,9 +5,9 @@ import { grantsKind } from '../../../agent/access/people.ts';
 import { recordsFileName } from '../../../agent/records/file.ts';
 import type { SharedRecord } from '../../../agent/records/merge.ts';
 import { entriesOfText, sortOut } from '../../../agent/records/stored.ts';
-import { publicKeyLine } from '../../../apps/setup/keys.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { isValidName, receiveKeyName } from '../../../http/access/token.ts';
+import { publicKeyLine } from '../../../ssh/public-key.ts';
 import { readGrant } from '../../../sync/trust/grant.ts';
 import { localAddr, readAgentConfig } from './agent-config.ts';
 

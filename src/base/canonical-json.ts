@@ -1,27 +1,5 @@
 import { createHash } from 'node:crypto';
-import { isDeeper, mostJsonNesting } from '../base/shallow-json.ts';
-
-export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
-export type JsonObject = { readonly [key: string]: Json };
-
-export function isObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-/** Creates a record without a prototype, so that `__proto__` in user data is an ordinary key. */
-export function emptyRecord<T>(): Record<string, T> {
-  return Object.create(null) as Record<string, T>;
-}
-
-/**
- * Parses untrusted JSON and throws an Error if it is invalid or nested too deeply. Later code walks values recursively,
- * and V8 aborts the process if it compiles a regular expression with little stack left.
- */
-export function parseJson(text: string, most = mostJsonNesting): Json {
-  const value = JSON.parse(text) as Json;
-  if (isDeeper(value, most)) throw new Error(`nested too deeply; expected at most ${most} levels`);
-  return value;
-}
+import type { Json, JsonObject } from './json.ts';
 
 /**
  * RFC 8785: keys sorted by UTF-16 code units, numbers and strings as ECMAScript writes them, no white space. Throws a

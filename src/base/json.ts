@@ -1,0 +1,33 @@
+export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
+export type JsonObject = { readonly [key: string]: Json };
+
+export function isObject(value: unknown): value is JsonObject {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+/** Creates a record without a prototype, so that `__proto__` in user data is an ordinary key. */
+export function emptyRecord<T>(): Record<string, T> {
+  return Object.create(null) as Record<string, T>;
+}
+
+/** Deeper than any value that we read. */
+export const mostJsonNesting = 200;
+
+/** Whether lists and objects nest in more than `most` levels. Never goes deeper than that itself. */
+export function isDeeper(value: unknown, most: number): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  if (most === 0) return true;
+  if (Array.isArray(value)) return value.some((item) => isDeeper(item, most - 1));
+  for (const key in value) if (isDeeper((value as Readonly<Record<string, unknown>>)[key], most - 1)) return true;
+  return false;
+}
+
+/**
+ * Parses untrusted JSON and throws an Error if it is invalid or nested too deeply. Later code walks values recursively,
+ * and V8 aborts the process if it compiles a regular expression with little stack left.
+ */
+export function parseJson(text: string, most = mostJsonNesting): Json {
+  const value = JSON.parse(text) as Json;
+  if (isDeeper(value, most)) throw new Error(`nested too deeply; expected at most ${most} levels`);
+  return value;
+}
