@@ -1,10 +1,12 @@
-// Generates TypeScript from schema/*.fbs, and JSON Schemas for editors from the schemas in src/. The results are
-// committed, so that builds and tests do not need the FlatBuffers compiler, and editors can refer to the schemas.
+// Generates TypeScript from schema/*.fbs, JSON Schemas for editors from the schemas in src/, and Biome's import rules.
+// The results are committed, so that builds and tests do not need the FlatBuffers compiler, and editors can refer to
+// the schemas.
 // `--check` writes nothing and exits with 1 if the committed files are outdated.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { build as esbuild } from 'esbuild';
 import { FlatcRunner } from 'flatc-wasm/runner';
+import { importRules } from './import-rules.mjs';
 import { fail, root } from './run.mjs';
 
 const targets = {
@@ -38,16 +40,22 @@ const described = {
   ...(await describing('src/vagga/schema/json-schemas.ts')),
   ...(await describing('src/apps/project/manifest/json-schema.ts')),
 };
-for (const [name, made] of Object.entries(editorSchemas)) {
-  const file = join(root, 'schema', name);
-  const text = `${JSON.stringify(described[made](), null, 2)}\n`;
+for (const [name, made] of Object.entries(editorSchemas)) keep(`schema/${name}`, jsonText(described[made]()));
+keep('biome.imports.json', jsonText(importRules()));
+
+function jsonText(value) {
+  return `${JSON.stringify(value, null, 2)}\n`;
+}
+
+/** Writes a generated file, or compares it for `--check`. */
+function keep(path, text) {
+  const file = join(root, path);
   if (process.argv.includes('--check')) {
-    const same = existsSync(file) && readFileSync(file, 'utf8') === text;
-    if (!same) fail(`schema/${name} is not what the source says; run: npm run generate`);
-    continue;
+    if (!existsSync(file) || readFileSync(file, 'utf8') !== text) fail(`${path} is outdated; run: npm run generate`);
+    return;
   }
   writeFileSync(file, text);
-  process.stdout.write(`schema/${name}\n`);
+  process.stdout.write(`${path}\n`);
 }
 
 /** Returns the exports of a module in src/, bundled with its imports. */

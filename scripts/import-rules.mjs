@@ -1,0 +1,61 @@
+// The direction of imports between the folders of src/. `npm run generate` turns it into rules for Biome.
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { fail, root } from './run.mjs';
+
+/** The folders that each folder may import. It may also import all that these may import. */
+const below = {
+  base: [],
+  config: ['base'],
+  native: ['base'],
+  ssh: ['base'],
+  http: ['native'],
+  oci: ['config', 'http'],
+  cluster: ['http'],
+  datacenters: ['cluster'],
+  client: ['agent'],
+  vagga: ['oci'],
+  lithos: ['oci', 'ssh'],
+  cantal: ['cluster', 'config'],
+  verwalter: ['config', 'datacenters'],
+  sim: ['verwalter'],
+  sync: ['lithos', 'cantal', 'verwalter'],
+  apps: ['sync', 'vagga'],
+  agent: ['apps'],
+  quickstart: ['agent'],
+  cli: ['client', 'quickstart'],
+};
+
+/** The agent does not import vagga, which would add a build system to the daemon. */
+const excluded = { agent: 'vagga' };
+
+/** The scheduler includes the text of the Lua policy, so that it can replay recordings without the rest of apps. */
+const exceptions = { verwalter: ['!**/apps/policy/**'] };
+
+const outsideSource = ['**/../bench/**', '**/../examples/**', '**/../test/**'];
+
+function importable(folder) {
+  return [...new Set(below[folder].flatMap((other) => [other, ...importable(other)]))];
+}
+
+/** The content of biome.imports.json. */
+export function importRules() {
+  const folders = readdirSync(join(root, 'src'));
+  const unknown = folders.filter((folder) => !(folder in below));
+  if (unknown.length > 0) fail(`src/${unknown[0]} has no import rule; add it to scripts/import-rules.mjs`);
+  const overrides = folders.sort().map((folder) => {
+    const allowed = importable(folder)
+      .filter((other) => other !== excluded[folder])
+      .sort();
+    const refused = folders.filter((other) => other !== folder && !allowed.includes(other));
+    const group = [...refused.map((other) => `**/../${other}/**`), ...(exceptions[folder] ?? []), ...outsideSource];
+    const message = `src/${folder} may import only: ${allowed.join(', ') || 'itself'}. See scripts/import-rules.mjs.`;
+    return refusing(`src/${folder}/**`, group, message);
+  });
+  return { overrides };
+}
+
+function refusing(files, group, message) {
+  const noRestrictedImports = { level: 'error', options: { patterns: [{ group, message }] } };
+  return { includes: [files], linter: { rules: { style: { noRestrictedImports } } } };
+}
