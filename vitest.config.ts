@@ -8,7 +8,9 @@ const luaText = {
 };
 
 // `npm run fuzz` sets the variable.
-const properties = process.env.STELLWERK_FUZZ_MS ? 'test/longer-properties.ts' : 'test/seeded-properties.ts';
+const properties = process.env.STELLWERK_FUZZ_MS
+  ? 'test/support/longer-properties.ts'
+  : 'test/support/seeded-properties.ts';
 
 // Vitest itself would leave one core free, although many tests only wait.
 const maxWorkers = Math.max(2, availableParallelism());

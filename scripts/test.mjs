@@ -12,7 +12,7 @@ import { testNative } from './test-native.mjs';
 await buildAll();
 await buildTools();
 const folder = mkdtempSync(join(tmpdir(), 'stellwerk-tests-'));
-// The tests add their lines to it: test/skipped.ts.
+// The tests add their lines to it: test/support/skipped.ts.
 const skipped = join(folder, 'skipped');
 writeFileSync(skipped, '');
 process.env.STELLWERK_SKIPPED = skipped;

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { playedSite } from '../../test/datacenters/played-site.ts';
-import { freePorts } from '../../test/free-port.ts';
+import { freePorts } from '../../test/support/free-port.ts';
 import { timeUntil } from '../../test/system/datacenters/site.ts';
 import { type BenchRow, benchRow, median } from '../row.ts';
 import { agent, answers } from '../running-agent.ts';

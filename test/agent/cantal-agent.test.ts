@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { nativeFile, packageRoot } from '../../src/native/load.ts';
-import { freePort } from '../free-port.ts';
-import { skipped } from '../skipped.ts';
-import { until } from '../until.ts';
+import { freePort } from '../support/free-port.ts';
+import { skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 
 const program = join(packageRoot(), 'bin/stellwerk.js');
 let folder = '';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { PeerTlsStatus } from '../../src/agent/peers/link.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { freePort } from '../free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 const program = join(packageRoot(), 'bin/stellwerk.js');
 const folder = mkdtempSync(join(tmpdir(), 'peer-tls-'));

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
-import { freePort } from '../free-port.ts';
-import { skipped } from '../skipped.ts';
+import { freePort } from '../support/free-port.ts';
+import { skipped } from '../support/skipped.ts';
 
 const program = join(packageRoot(), 'bin/stellwerk.js');
 const nobody = 65_534;

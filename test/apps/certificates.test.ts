@@ -11,7 +11,7 @@ import { fileNameOf, keyFiles } from '../../src/apps/certificates/key-files.ts';
 import { routerPath } from '../../src/apps/router/layout.ts';
 import type { Json } from '../../src/base/json.ts';
 import { peerHttp } from '../../src/http/peers/peer-http.ts';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 import { selfSigned } from './self-signed.ts';
 
 const dayMs = 86_400_000;

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { skippedSummary } from '../../scripts/skipped.mjs';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 
 describe('the end of npm test', () => {
   afterEach(() => vi.unstubAllEnvs());

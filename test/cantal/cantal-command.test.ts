@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
-import { until } from '../until.ts';
+import { until } from '../support/until.ts';
 
 const program = join(packageRoot(), 'bin/stellwerk.js');
 let folder = '';

@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort } from '../free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 export const hasCarbon =
   spawnSync('carbon-cache', ['--version']).error === undefined && spawnSync('whisper-fetch').error === undefined;

@@ -27,8 +27,8 @@ import { startSinks } from '../../src/cantal/sinks/sinks.ts';
 import { startHttp } from '../../src/http/server.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { createScanner, SeriesKind } from '../../src/native/scanner.ts';
-import { skipped } from '../skipped.ts';
-import { until } from '../until.ts';
+import { skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 import { carbonCache, hasCarbon, withoutCarbon } from './carbon-cache.ts';
 import { memoryScanner, processRow } from './memory-scanner.ts';
 

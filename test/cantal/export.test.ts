@@ -13,7 +13,7 @@ import { type Cantal, type MetricTip, startCantal } from '../../src/cantal/shell
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
 import { createScanner } from '../../src/native/scanner.ts';
 import { ask } from '../http/ask.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 
 const hasPrometheus = spawnSync('promtool', ['--version']).error === undefined;
 const without = 'prometheus is missing (apt-get install prometheus)';

@@ -3,7 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { fewSeries, keyFollower } from '../../src/cantal/key-follower.ts';
 import { pathTable } from '../../src/cantal/sinks/carbon/path-table.ts';
 import { SeriesKind } from '../../src/native/scanner.ts';
-import { until } from '../until.ts';
+import { until } from '../support/until.ts';
 import { memoryScanner } from './memory-scanner.ts';
 
 it('reads only the key of a reused id, and leaves the index and the paths for Graphite correct', () => {

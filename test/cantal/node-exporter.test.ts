@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { nodeExposition } from '../../src/cantal/node-exporter/exposition.ts';
 import { nodeMetrics } from '../../src/cantal/node-exporter/names.ts';
-import { freePort } from '../free-port.ts';
-import { skipped } from '../skipped.ts';
-import { until } from '../until.ts';
+import { freePort } from '../support/free-port.ts';
+import { skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 import { startAlone } from '../web/agents.ts';
 import { hasPrometheus, withoutPrometheus } from './prometheus.ts';
 

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort } from '../free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 export const hasPrometheus = spawnSync('prometheus', ['--version']).error === undefined;
 export const withoutPrometheus = 'prometheus is missing (apt-get install prometheus)';

@@ -19,9 +19,9 @@ import { type PusherOptions, type PushStatus, startPusher } from '../../src/cant
 import { namer, remoteWrite, writeRequest } from '../../src/cantal/sinks/remote-write/encode.ts';
 import { startSinks } from '../../src/cantal/sinks/sinks.ts';
 import { createScanner, SeriesKind } from '../../src/native/scanner.ts';
-import { freePort } from '../free-port.ts';
-import { skipped } from '../skipped.ts';
-import { until } from '../until.ts';
+import { freePort } from '../support/free-port.ts';
+import { skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 import { memoryScanner } from './memory-scanner.ts';
 import { hasPrometheus, prometheus, withoutPrometheus } from './prometheus.ts';
 

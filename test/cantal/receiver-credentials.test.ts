@@ -14,7 +14,7 @@ import type { Moment } from '../../src/cantal/sinks/moment.ts';
 import { post } from '../../src/cantal/sinks/push/post.ts';
 import { startSinks } from '../../src/cantal/sinks/sinks.ts';
 import { SeriesKind } from '../../src/native/scanner.ts';
-import { until } from '../until.ts';
+import { until } from '../support/until.ts';
 import { memoryScanner } from './memory-scanner.ts';
 
 let folder = '';

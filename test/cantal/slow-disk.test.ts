@@ -10,8 +10,8 @@ import { startCantal } from '../../src/cantal/shell.ts';
 import { startStorage } from '../../src/cantal/storage.ts';
 import { startHttp } from '../../src/http/server.ts';
 import { createScanner } from '../../src/native/scanner.ts';
-import { skipped } from '../skipped.ts';
-import { until } from '../until.ts';
+import { skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 
 /** Tests processes that write to a hanging disk: fsfreeze(8) on a file system in a file. */
 const disk = mkdtempSync(join(tmpdir(), 'slow-disk-'));

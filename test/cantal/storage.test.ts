@@ -21,7 +21,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { startJournal } from '../../src/cantal/journal.ts';
 import { restoreHistory, type StorageOptions, startStorage } from '../../src/cantal/storage.ts';
 import { createScanner, type Scanner } from '../../src/native/scanner.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage: () => void = runInNewContext('gc');

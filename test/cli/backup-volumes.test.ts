@@ -20,7 +20,7 @@ import { stellwerk } from '../../bench/deploy/host.ts';
 import { appIdRanges, appSandboxText } from '../../src/apps/model/app-sandbox.ts';
 import { findIdRange, idsPerRange } from '../../src/lithos/config/id-range.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 
 const volumes = '/var/lib/stellwerk/volumes';
 const isRoot = process.getuid?.() === 0;

@@ -25,7 +25,7 @@ import { restoreBackup } from '../../src/cli/host/backup/restore.ts';
 import { noServices, type Services } from '../../src/cli/host/backup/services.ts';
 import { type Swap, undoInterrupted } from '../../src/cli/host/backup/swap.ts';
 import { writeBackup } from '../../src/cli/host/backup/write.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 
 const own = 'a'.repeat(32);
 const nowMs = Date.UTC(2026, 0, 2, 3, 4, 5);

@@ -7,7 +7,7 @@ import { allOf, programLine } from '../../src/cli/command-lines.ts';
 import { escaped, paragraph } from '../../src/cli/manual/roff.ts';
 import { manualPages } from '../../src/cli/manual/write.ts';
 import { programNames } from '../../src/cli/names.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 
 const date = '2025-01-31';
 const pages = await manualPages(date);

@@ -9,7 +9,7 @@ import { parseMeta } from '../../src/cantal/values-file.ts';
 import { readFileOrPid } from '../../src/cantal/values-paths.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { createScanner } from '../../src/native/scanner.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 
 interface Vector {
   readonly metrics: readonly { readonly type: string; readonly labels: Readonly<Record<string, string>> }[];

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { splitAddr } from '../../src/base/address.ts';
 import { parseJoin, parseJoinFile, startDiscovery } from '../../src/cluster/discovery.ts';
-import { until } from '../until.ts';
+import { until } from '../support/until.ts';
 
 let folder = '';
 const stops: (() => void)[] = [];

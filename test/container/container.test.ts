@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type ContainerSpec, containerAddon, isFailure, type NativeFailure } from '../../src/native/container.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { busyboxMissing, fullSpec, hasBusybox, makeRoot } from './root.ts';
 
 const isRoot = process.getuid?.() === 0;

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { constants, deflateRawSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { DatacentersView } from '../../src/datacenters/api.ts';
-import { until } from '../until.ts';
+import { until } from '../support/until.ts';
 import { startAgents, type TestAgent, type TestAgents } from '../web/agents.ts';
 import { program } from '../web/schedulers.ts';
 import { playedSite } from './played-site.ts';

@@ -2,7 +2,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 
 /** Tests that depend on the backend. The other tests in test/http run only with the current Node.js. */
 const files = ['choose-backend', 'server', 'streams', 'peer-streams', 'wire'].map(

@@ -8,7 +8,7 @@ import { macBytes, messageAuth } from '../../src/http/access/message-auth.ts';
 import { type Loss, openPeerSocket, type PeerSocket } from '../../src/http/peers/peer-socket.ts';
 import type { PeerOutlet, PeerStream } from '../../src/http/peers/peer-streams.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
-import { until } from '../until.ts';
+import { until } from '../support/until.ts';
 
 const path = '/v1/peer/stream';
 const key = Buffer.alloc(32, 1);

@@ -12,7 +12,7 @@ import { openTlsNodes } from '../../src/http/peers/tls-nodes.ts';
 import { openTlsPort } from '../../src/http/peers/tls-port.ts';
 import { json } from '../../src/http/route.ts';
 import { type HttpOptions, type HttpServer, startHttp } from '../../src/http/server.ts';
-import { freePort } from '../free-port.ts';
+import { freePort } from '../support/free-port.ts';
 import { listening } from './listening.ts';
 
 const key = Buffer.alloc(32, 1);

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { ListenError } from '../../src/http/listen-error.ts';
 import { type HttpRequest, json, type Route, type Stream } from '../../src/http/route.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
-import { freePort } from '../free-port.ts';
+import { freePort } from '../support/free-port.ts';
 import { asJson, ask, throwAt } from './ask.ts';
 import { WebSocket } from './websocket.ts';
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { newestOnly } from '../../src/http/answers/newest-only.ts';
 import type { Stream } from '../../src/http/route.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
-import { until } from '../until.ts';
+import { until } from '../support/until.ts';
 import { ask } from './ask.ts';
 
 const senders = new Set<(message: unknown) => void>();

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parseDuration } from '../../src/config/duration.ts';
 import { deleteImage, mountsBelow } from '../../src/lithos/clean/unused.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { type CleanHost, daysAgo, makeCleanHost } from './clean-host.ts';
 
 const day = 86_400_000;

@@ -21,7 +21,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { importInto } from '../../src/lithos/oci/import.ts';
 import { partsOf } from '../../src/oci/place.ts';
 import { Refusal } from '../../src/oci/refusal.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 
 type Entry = Partial<Header> & { readonly name: string; readonly text?: string };
 

@@ -6,7 +6,7 @@ import { surveyJson } from '../../src/lithos/ps/json.ts';
 import { openProc } from '../../src/lithos/ps/proc.ts';
 import { survey } from '../../src/lithos/ps/survey.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { type LithosHost, lithosHost } from '../system/lithos-host.ts';
 
 const isBuilt = existsSync(join(packageRoot(), 'dist', 'main.js'));

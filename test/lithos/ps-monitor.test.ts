@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type Look, monitor, monitorLines } from '../../src/lithos/ps/monitor.ts';
 import { painter } from '../../src/lithos/ps/paint.ts';
 import type { SurveyedContainer, SurveyedTree } from '../../src/lithos/ps/survey.ts';
-import { until } from '../until.ts';
+import { until } from '../support/until.ts';
 
 const paint = painter(false);
 

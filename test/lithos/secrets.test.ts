@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openSecret, parseWire, sealSecret } from '../../src/lithos/secrets/secret.ts';
 import { parsePrivateKeys, readPrivateKeys } from '../../src/ssh/private-key.ts';
 import { parsePublicKey } from '../../src/ssh/public-key.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 
 /** Created with ssh-keygen for this test only. */
 const privateText = `-----BEGIN OPENSSH PRIVATE KEY-----

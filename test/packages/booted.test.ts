@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { boot, cannotBoot } from './booted.ts';
 import { installedCheckout } from './installed.ts';
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { missingPrograms } from '../skipped.ts';
+import { missingPrograms } from '../support/skipped.ts';
 
 /** The result of a command in the machine. */
 export interface Said {

@@ -3,7 +3,7 @@ import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, readSync, 
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { debianPackage, repository } from './place.ts';
 
 let folder: string;

@@ -1,7 +1,7 @@
 import { copyFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { type Inside, inside, minimalRoot } from './minimal-root.ts';
 import { debianPackage } from './place.ts';
 

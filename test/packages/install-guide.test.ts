@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { type Booted, boot, cannotBoot, repository } from './booted.ts';
 import { connectMachines } from './network.ts';
 

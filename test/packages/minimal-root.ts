@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { missingPrograms } from '../skipped.ts';
+import { missingPrograms } from '../support/skipped.ts';
 import { repository } from './place.ts';
 
 export type Suite = 'bookworm' | 'trixie';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 import { type Booted, boot, cannotBoot } from './booted.ts';
 import { installedCheckout } from './installed.ts';
 import { blocksOf, nameMachine, runBlock, blockTimeoutMs as timeoutMs } from './manual.ts';

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { writeSample } from '../../bench/deploy/sample.ts';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 import { type Booted, boot, cannotBoot } from './booted.ts';
 import { installedCheckout } from './installed.ts';
 import { type Block, blocksOf, nameMachine, runBlock, blockTimeoutMs as timeoutMs } from './manual.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 import { type Booted, boot, cannotBoot, debianRoot, repository } from './booted.ts';
 import { checkoutDebs, type Debs, imageScript } from './installed.ts';
 

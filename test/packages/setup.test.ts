@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 import { type Booted, boot, cannotBoot, repository } from './booted.ts';
 import { installedCheckout } from './installed.ts';
 import { connectMachines } from './network.ts';

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { cannotSync, Nodes } from '../sync/nodes.ts';
 import { boot, cannotBoot } from './booted.ts';
 import { installedCheckout } from './installed.ts';

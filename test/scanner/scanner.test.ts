@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { nativeFile } from '../../src/native/load.ts';
 import { createScanner, readPss, type Scanner, SeriesKind } from '../../src/native/scanner.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 
 const addon = nativeFile('scanner.node');
 

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { type ClusterOptions, type Ended, SyncCluster } from '../../bench/sync/cluster.ts';
 import type { SyncView } from '../../src/sync/api.ts';
-import { freePort } from '../free-port.ts';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { freePort } from '../support/free-port.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 import { describeTree, writeTree } from './trees.ts';
 
 /** For skipIf(). */

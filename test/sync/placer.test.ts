@@ -27,7 +27,7 @@ import { signText } from '../../src/ssh/signature.ts';
 import { chunkBytes } from '../../src/sync/image/index-text.ts';
 import { loadShares } from '../../src/sync/placer/config.ts';
 import { grantText } from '../../src/sync/trust/grant.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { ci, LocalPlacer } from './local-placer.ts';
 import { describeTree } from './trees.ts';
 

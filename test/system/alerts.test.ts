@@ -7,8 +7,8 @@ import { json } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { Problem } from '../../src/agent/problems/problem.ts';
-import { freePort } from '../free-port.ts';
-import { skipped } from '../skipped.ts';
+import { freePort } from '../support/free-port.ts';
+import { skipped } from '../support/skipped.ts';
 import { startAgents, type TestAgents, until } from '../web/agents.ts';
 
 const program = join(import.meta.dirname, '../../bin/stellwerk.js');

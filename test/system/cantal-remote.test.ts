@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
-import { freePorts } from '../free-port.ts';
+import { freePorts } from '../support/free-port.ts';
 
 const ports = await freePorts(3);
 const portOf = (number: number): number => ports[number - 1] ?? 0;

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { LogAnswer } from '../../src/agent/logs/api.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 import { type WholeNodes, wholeNodes } from './whole-nodes.ts';
 
 const patience = 180_000;

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { linkSites, Site, settle, timeUntil } from './datacenters/site.ts';
 import { filter, sitesObstacle, Wire } from './datacenters/wide-network.ts';
 

@@ -9,8 +9,8 @@ import type { Running } from '../../bench/deploy/running.ts';
 import type { LogLine } from '../../src/agent/logs/api.ts';
 import type { ProcessView } from '../../src/apps/model/api.ts';
 import type { AuditEntry } from '../../src/http/access/audit.ts';
-import { missingPrograms, skipped } from '../skipped.ts';
-import { until } from '../until.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 
 const obstacle = clusterObstacle() ?? missingPrograms('sshd', 'ssh-keygen', 'openssl');
 const shopUrl = 'http://shop.apps.test/';

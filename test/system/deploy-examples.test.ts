@@ -18,7 +18,7 @@ import { follow, type Running, succeed } from '../../bench/deploy/running.ts';
 import { waitFor } from '../../bench/deploy/wait.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { writeArchive } from '../apps/project/oci-archive.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { missingForRootless } from './vagga/host.ts';
 
 const obstacle = clusterObstacle();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { clusterObstacle } from '../../bench/deploy/cluster.ts';
 import type { InstanceView } from '../../src/apps/model/api.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle();

@@ -7,7 +7,7 @@ import { succeed } from '../../bench/deploy/running.ts';
 import { postgresVersion, writeImage } from '../../bench/soak/project.ts';
 import type { Problem } from '../../src/agent/problems/problem.ts';
 import { writeArchive } from '../apps/project/oci-archive.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { patiently } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle();

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clusterObstacle, DeployCluster } from '../../bench/deploy/cluster.ts';
 import type { SampleOptions } from '../../bench/deploy/sample.ts';
 import type { UsageView } from '../../src/apps/model/api.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { checkLayout, launch, noBrowser, openPage, results, type Watched } from '../web/browser.ts';
 
 const what = 'the pages of apps';

@@ -8,7 +8,7 @@ import { succeed } from '../../bench/deploy/running.ts';
 import type { Problem } from '../../src/agent/problems/problem.ts';
 import type { CertificateView, SecretsView } from '../../src/apps/model/api.ts';
 import { selfSigned } from '../apps/self-signed.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { deployedShop, patiently } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle();

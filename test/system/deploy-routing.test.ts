@@ -8,7 +8,7 @@ import { waitFor } from '../../bench/deploy/wait.ts';
 import type { CertificateView, UsageView } from '../../src/apps/model/api.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { selfSigned } from '../apps/self-signed.ts';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 import { type Pebble, startPebble } from './router/pebble.ts';
 
 const obstacle = clusterObstacle() ?? missingPrograms('openssl', 'pebble');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clusterObstacle, DeployCluster } from '../../bench/deploy/cluster.ts';
 import { type Host, stellwerk } from '../../bench/deploy/host.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { patiently } from './deployed-shop.ts';
 
 const reason = clusterObstacle();

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { seeded } from '../../src/base/random.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { identityOf, type LithosHost, lithosHost, lives } from './lithos-host.ts';
 
 const isRoot = process.getuid?.() === 0;

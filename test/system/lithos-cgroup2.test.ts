@@ -1,7 +1,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 
 const isRoot = process.getuid?.() === 0;
 const hasKernel = spawnSync('linux.uml', ['--version']).error === undefined;

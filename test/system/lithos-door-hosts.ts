@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { appSandboxText } from '../../src/apps/model/app-sandbox.ts';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
-import { until } from '../until.ts';
+import { until } from '../support/until.ts';
 import { type LithosHost, lithosHost } from './lithos-host.ts';
 
 const peer = fileURLToPath(new URL('lithos-door-peer.py', import.meta.url));

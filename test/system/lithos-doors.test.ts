@@ -5,8 +5,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type DoorTable, repeatableSource } from '../../src/lithos/doors/api.ts';
 import { sealSecret } from '../../src/lithos/secrets/secret.ts';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
-import { missingPrograms, skipped } from '../skipped.ts';
-import { until } from '../until.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 import { ask, type Background, client, type DoorHost, doorHosts, inside } from './lithos-door-hosts.ts';
 import { lives } from './lithos-host.ts';
 

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmdirSync, writeFileSync } from 
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { parseMeta, readValues } from '../../src/cantal/values-file.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { type LithosHost, lithosHost } from './lithos-host.ts';
 
 // Uses the hierarchies of this host: v1, or v2 if it has controllers (lithos-cgroup2.test.ts boots a kernel with v2).

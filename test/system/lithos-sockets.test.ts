@@ -4,8 +4,8 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
-import { freePort } from '../free-port.ts';
-import { skipped } from '../skipped.ts';
+import { freePort } from '../support/free-port.ts';
+import { skipped } from '../support/skipped.ts';
 import { type LithosHost, lithosHost } from './lithos-host.ts';
 
 const self = process.getuid?.() ?? 0;

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Overview } from '../../src/agent/overview/api.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { type WholeNodes, wholeNodes } from './whole-nodes.ts';
 
 /**

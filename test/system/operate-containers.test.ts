@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 import { type WholeNodes, wholeNodes } from './whole-nodes.ts';
 
 const reason = process.getuid?.() === 0 ? missingPrograms('ip', 'nsenter', 'curl') : 'network namespaces need root';

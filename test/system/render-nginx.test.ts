@@ -2,8 +2,8 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { freePort } from '../free-port.ts';
-import { skipped } from '../skipped.ts';
+import { freePort } from '../support/free-port.ts';
+import { skipped } from '../support/skipped.ts';
 import { type RenderHost, renderHost } from '../verwalter/render-host.ts';
 
 const path = '/usr/sbin:/usr/bin:/bin';

@@ -3,7 +3,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { bundleEntry } from '../verwalter/worker-bundle.ts';
 
 // A separate disk on a loop device. While the writer is paused, its image contains what would remain after a power

@@ -6,9 +6,9 @@ import { type Certificates, startCertificates } from '../../src/apps/certificate
 import type { Site } from '../../src/apps/model/sites.ts';
 import { routerPath } from '../../src/apps/router/layout.ts';
 import { peerHttp } from '../../src/http/peers/peer-http.ts';
-import { freePorts } from '../free-port.ts';
-import { missingPrograms, skipped } from '../skipped.ts';
-import { until } from '../until.ts';
+import { freePorts } from '../support/free-port.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 import { agentAt, clusterKey } from './router/agents.ts';
 import { type Pebble, startPebble } from './router/pebble.ts';
 import { type RouterHost, routerHost, routerObstacle } from './router/router-host.ts';

@@ -19,9 +19,9 @@ import type { RouterRole, Site, SiteLocation } from '../../src/apps/model/sites.
 import { requestLogOf, routerPath } from '../../src/apps/router/layout.ts';
 import { fullLogBytes } from '../../src/apps/router/request-logs.ts';
 import { peerHttp } from '../../src/http/peers/peer-http.ts';
-import { freePorts } from '../free-port.ts';
-import { skipped } from '../skipped.ts';
-import { until } from '../until.ts';
+import { freePorts } from '../support/free-port.ts';
+import { skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 import { addresses, type RouterHost, routerHost, routerObstacle, trustedProxy } from './router/router-host.ts';
 
 const [door = 0, farDoor = 0, shutDoor = 0] = await freePorts(3);

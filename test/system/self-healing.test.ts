@@ -8,7 +8,7 @@ import { hashJson } from '../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { countInstances } from '../../src/verwalter/decide/guard.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 import { namespacesOf } from './netns-cluster.ts';
 import { numbersYaml, writeConfig, writeImage } from './self-healing/config.ts';
 import { putFile, type WholeNodes, wholeNodes } from './whole-nodes.ts';

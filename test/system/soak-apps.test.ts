@@ -5,7 +5,7 @@ import { clusterObstacle } from '../../bench/deploy/cluster.ts';
 import { follow } from '../../bench/deploy/running.ts';
 import { postgresVersion } from '../../bench/soak/project.ts';
 import { packageRoot } from '../../src/native/load.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 
 const obstacle =
   clusterObstacle() ?? (postgresVersion() === null ? 'needs PostgreSQL (apt-get install postgresql)' : null);

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 
 /** The --storage-dir of an agent of that version after it was stopped. */
 const stored = join(import.meta.dirname, 'stored-state-0.1.0.tar.gz');

@@ -3,7 +3,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync } fr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { LocalPlacer } from '../sync/local-placer.ts';
 import { cannotSync, ends, eventually, Nodes } from '../sync/nodes.ts';
 import { describeTree } from '../sync/trees.ts';

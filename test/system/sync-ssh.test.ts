@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it, onTestFinished } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
-import { freePort } from '../free-port.ts';
+import { freePort } from '../support/free-port.ts';
 import { cannotSync, ends, Nodes } from '../sync/nodes.ts';
 
 it.skipIf(cannotSync('uploads through ssh', true, 'sshd'))(

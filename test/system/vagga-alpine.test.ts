@@ -13,7 +13,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join, normalize } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { type Item, makeIndex, makePackage, makeSigner, type Signer } from '../vagga/distro/alpine-packages.ts';
 import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
 

@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { account, missingForRootless, mode, type Project, until, vaggaHost } from './vagga/host.ts';
 
 const missing = missingForRootless();

@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { type FileServer, fileServer } from './vagga/file-server.ts';
 import { missingForRootless, mode, type Project, vaggaHost } from './vagga/host.ts';
 

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { type Ended, missingForRootless, mode, type Project, vaggaHost } from './vagga/host.ts';
 import { type Repositories, repositoryTools, serveRepositories } from './vagga/repositories.ts';
 

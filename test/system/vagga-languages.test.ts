@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
 import { missingForLanguages, packLanguageBase } from './vagga/language-base.ts';
 import { type Repositories, serveRepositories } from './vagga/language-repositories.ts';

@@ -4,8 +4,8 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
-import { freePort } from '../free-port.ts';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { freePort } from '../support/free-port.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 import { missingForRootless, type Project, until, vaggaHost, type Who } from './vagga/host.ts';
 
 const missing = missingForRootless() ?? missingPrograms('ip', 'nft') ?? missingForNetworks();

@@ -13,7 +13,7 @@ import {
 import { createServer } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { missingForRootless, mode, type Project, vaggaHost } from './vagga/host.ts';
 
 const missing = missingForRootless();

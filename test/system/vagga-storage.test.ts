@@ -19,7 +19,7 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { type FileServer, fileServer } from './vagga/file-server.ts';
 import { missingForRootless, type Project, until, vaggaHost } from './vagga/host.ts';
 

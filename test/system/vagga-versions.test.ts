@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, readdirSync, readFileSync, realpathSync, wr
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 import { missingForRootless, type Project, until, vaggaHost } from './vagga/host.ts';
 
 const missing = missingForRootless();

@@ -11,7 +11,7 @@ import { sourceFile } from '../../src/vagga/build/download.ts';
 import { checkOut } from '../../src/vagga/build/git.ts';
 import type { BuildJob } from '../../src/vagga/build/job.ts';
 import { noLock } from '../../src/vagga/lock/lock-file.ts';
-import { missingPrograms, skipped } from '../skipped.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 
 let dir = '';
 beforeEach(() => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { openConfiguration } from '../../src/verwalter/configuration/configuration.ts';
 import { defaultLimits, runScheduler } from '../../src/verwalter/scheduler/engine.ts';
-import { until } from '../until.ts';
+import { until } from '../support/until.ts';
 
 it('loads the scheduler again if it has exceeded its time limit on a busy host', async () => {
   const configDir = mkdtempSync(join(tmpdir(), 'configuration-'));

@@ -13,8 +13,8 @@ import { type Explained, explainRole } from '../../src/verwalter/schedule/explai
 import { explainText } from '../../src/verwalter/schedule/explain-text.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
 import { readSources } from '../../src/verwalter/scheduler/sources.ts';
-import { freePort } from '../free-port.ts';
 import { ask } from '../http/ask.ts';
+import { freePort } from '../support/free-port.ts';
 import { containers, idOf, rate, startRounds, t0 } from './rounds.ts';
 
 const scheduleOf = (data: JsonObject): Schedule => ({

@@ -8,7 +8,7 @@ import { redactor } from '../../src/verwalter/render/redact.ts';
 import { parseRenderFile } from '../../src/verwalter/render/render-yaml.ts';
 import { readSandbox } from '../../src/verwalter/render/sandbox.ts';
 import { splitText } from '../../src/verwalter/render/split-text.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 import { type RenderHost, renderHost } from './render-host.ts';
 
 let host: RenderHost;

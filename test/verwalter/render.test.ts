@@ -21,7 +21,7 @@ import { retryDelayMs, retryInMs } from '../../src/verwalter/render/plan.ts';
 import { runCommand } from '../../src/verwalter/render/process.ts';
 import { type Renderer, startRenderer } from '../../src/verwalter/render/renderer.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
-import { skipped } from '../skipped.ts';
+import { skipped } from '../support/skipped.ts';
 
 const hasNginx = spawnSync('nginx', ['-v'], { env: { PATH: '/usr/sbin:/usr/bin:/bin' } }).status === 0;
 

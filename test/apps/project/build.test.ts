@@ -14,7 +14,7 @@ import { type ContainerConfig, readContainer } from '../../../src/lithos/config/
 import type { ImageConfig } from '../../../src/oci/layout.ts';
 import { readIndex } from '../../../src/sync/image/index-text.ts';
 import { layoutOf } from '../../../src/sync/image/layout.ts';
-import { missingPrograms, skipped } from '../../skipped.ts';
+import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { writeArchive } from './oci-archive.ts';
 
 let top = '';

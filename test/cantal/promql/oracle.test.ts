@@ -12,7 +12,7 @@ import { parsePromql } from '../../../src/cantal/promql/parse.ts';
 import { toObject } from '../../../src/cantal/promql/tags.ts';
 import { scannerSource } from '../../../src/cantal/scanner-source.ts';
 import { SeriesKind } from '../../../src/native/scanner.ts';
-import { skipped } from '../../skipped.ts';
+import { skipped } from '../../support/skipped.ts';
 import { memoryScanner } from '../memory-scanner.ts';
 
 /** Compares our results with those of Prometheus, whose evaluator runs in `promtool test rules`. */

@@ -11,7 +11,7 @@ import { startCantal } from '../../../src/cantal/shell.ts';
 import { type HttpServer, startHttp } from '../../../src/http/server.ts';
 import { SeriesKind } from '../../../src/native/scanner.ts';
 import { ask } from '../../http/ask.ts';
-import { skipped } from '../../skipped.ts';
+import { skipped } from '../../support/skipped.ts';
 import { memoryScanner } from '../memory-scanner.ts';
 
 /** A counter of two nodes that increases by 10 and by 20 a second, and a gauge; 100 scans at intervals of 2 s. */

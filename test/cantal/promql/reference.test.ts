@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { skipped } from '../../skipped.ts';
+import { skipped } from '../../support/skipped.ts';
 import { runTestFile } from './reference.ts';
 
 const folder = process.env.STELLWERK_PROMQL_TESTS ?? '';

@@ -5,7 +5,7 @@ import { type Cantal, startCantal } from '../../../src/cantal/shell.ts';
 import { type PeerClient, peerHttp } from '../../../src/http/peers/peer-http.ts';
 import { type HttpServer, startHttp } from '../../../src/http/server.ts';
 import { SeriesKind } from '../../../src/native/scanner.ts';
-import { freePort } from '../../free-port.ts';
+import { freePort } from '../../support/free-port.ts';
 import { type MemoryScanner, memoryScanner } from '../memory-scanner.ts';
 
 const key = Buffer.alloc(32, 5);

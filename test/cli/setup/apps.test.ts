@@ -20,7 +20,7 @@ import { keyText } from '../../../src/ssh/public-key.ts';
 import { signText } from '../../../src/ssh/signature.ts';
 import { loadShares } from '../../../src/sync/placer/config.ts';
 import { grantText } from '../../../src/sync/trust/grant.ts';
-import { missingPrograms, skipped } from '../../skipped.ts';
+import { missingPrograms, skipped } from '../../support/skipped.ts';
 
 const router = { nginx: '/bin/sh', http: 80, https: 443, trusted_proxies: [] };
 

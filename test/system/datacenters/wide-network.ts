@@ -1,6 +1,6 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { missingPrograms } from '../../skipped.ts';
+import { missingPrograms } from '../../support/skipped.ts';
 import type { WholeNodes } from '../whole-nodes.ts';
 
 /** Why this host cannot run several sites; null: it can. */

@@ -3,8 +3,8 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shortRequest } from '../../../src/http/short-request.ts';
 import { selfSigned } from '../../apps/self-signed.ts';
-import { freePorts } from '../../free-port.ts';
-import { until } from '../../until.ts';
+import { freePorts } from '../../support/free-port.ts';
+import { until } from '../../support/until.ts';
 
 export interface PebbleOptions {
   readonly dir: string;

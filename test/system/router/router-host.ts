@@ -12,8 +12,8 @@ import type { JsonObject } from '../../../src/base/json.ts';
 import { type ShortAnswer, shortRequest } from '../../../src/http/short-request.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 import { startRenderer } from '../../../src/verwalter/render/renderer.ts';
-import { freePorts } from '../../free-port.ts';
-import { until } from '../../until.ts';
+import { freePorts } from '../../support/free-port.ts';
+import { until } from '../../support/until.ts';
 import { lithosHost } from '../lithos-host.ts';
 
 const nginx = '/usr/sbin/nginx';

@@ -18,7 +18,7 @@ import { debianSuites } from '../../../src/vagga/build/distro/apt/suites.ts';
 import { compareVersions } from '../../../src/vagga/build/distro/apt/version.ts';
 import { closure } from '../../../src/vagga/build/distro/closure.ts';
 import { osRelease } from '../../../src/vagga/build/distro/os-release.ts';
-import { skipped } from '../../skipped.ts';
+import { skipped } from '../../support/skipped.ts';
 
 const sourcesFile = `# what this host installs from
 Types: deb

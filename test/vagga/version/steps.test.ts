@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { VersionOptions } from '../../../src/vagga/version/options.ts';
-import { missingPrograms, skipped } from '../../skipped.ts';
+import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { known, makeProject, setup, type TestProject } from './project.ts';
 
 let project: TestProject;
