@@ -28,7 +28,7 @@ export default defineConfig({
         test: {
           name: 'unit',
           setupFiles: properties,
-          include: ['test/**/*.test.ts'],
+          include: ['test/**/*.test.ts', 'bench/test/*.test.ts'],
           exclude: ['test/system/**', 'test/examples/**', 'test/packages/**'],
           maxWorkers,
           testTimeout: 90_000,

@@ -5,8 +5,8 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { type MetricTip, startCantal } from '../src/cantal/shell.ts';
 import { type ExportRequest, exportMetrics, openScanner, shareScanner } from '../src/native/export.ts';
 import { createScanner } from '../src/native/scanner.ts';
+import { exposition } from '../test/support/exposition.ts';
 import { type BenchRow, benchRow, median } from './row.ts';
-import { exposition } from './yardsticks/exposition.ts';
 
 const rounds = 9;
 const sizes = [10_000, 100_000];

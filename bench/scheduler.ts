@@ -7,7 +7,7 @@ import { type InputParts, schedulerInput } from '../src/verwalter/round/input.ts
 import { runInput } from '../src/verwalter/round/round.ts';
 import { defaultLimits, runScheduler } from '../src/verwalter/scheduler/engine.ts';
 import { type SchedulerRunner, startRunner } from '../src/verwalter/scheduler/runner.ts';
-import { ModelCluster, releaseOf } from './deploy-model.ts';
+import { ModelCluster, releaseOf } from '../test/support/model-cluster.ts';
 import { nativeLua, nativeName } from './native-lua.ts';
 import { itself, Peers } from './peers.ts';
 import { type BenchRow, benchRow, median, type OwnFigure } from './row.ts';

@@ -149,7 +149,7 @@ export async function bundleTools(outdir = 'build/tools') {
       bench: 'bench/main.ts',
       sim: 'src/sim/main.ts',
       soak: 'examples/quickstart/soak/main.ts',
-      'soak-apps': 'bench/soak/main.ts',
+      'soak-apps': 'test/soak/apps/main.ts',
     },
   });
 }

@@ -1,4 +1,5 @@
-// The direction of imports between the folders of src/. `npm run generate` turns it into rules for Biome.
+// The direction of imports between the folders of src/, and from bench/ to test/.
+// `npm run generate` turns it into rules for Biome.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, root } from './run.mjs';
@@ -52,7 +53,8 @@ export function importRules() {
     const message = `src/${folder} may import only: ${allowed.join(', ') || 'itself'}. See scripts/import-rules.mjs.`;
     return refusing(`src/${folder}/**`, group, message);
   });
-  return { overrides };
+  const message = 'Tests do not import benchmarks. Move the shared code to test/support.';
+  return { overrides: [...overrides, refusing('test/**', ['**/../bench/**'], message)] };
 }
 
 function refusing(files, group, message) {

@@ -1,6 +1,6 @@
+import { clusterObstacle, DeployCluster } from '../../test/support/cluster/cluster.ts';
 import { messageOf } from '../programs.ts';
 import { type BenchRow, failedRow } from '../row.ts';
-import { clusterObstacle, DeployCluster } from './cluster.ts';
 import { overhead, shutting } from './doors.ts';
 import { deployments, drains, hostOff, kills } from './failures.ts';
 import { times } from './times.ts';

@@ -1,15 +1,15 @@
 // What a door and the router's configuration cost, and how soon a door is shut.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
+import type { DeployCluster } from '../../test/support/cluster/cluster.ts';
+import type { Host } from '../../test/support/cluster/host.ts';
+import { waitFor } from '../../test/support/cluster/wait.ts';
+import { succeed } from '../../test/support/running.ts';
 import { need } from '../programs.ts';
 import { type BenchRow, benchRow, median } from '../row.ts';
-import type { DeployCluster } from './cluster.ts';
 import { roundsOr } from './failures.ts';
-import type { Host } from './host.ts';
 import { peerUrl, startNginx } from './proxies.ts';
-import { succeed } from './running.ts';
 import { appUrl, readyInstance, startApp } from './service.ts';
-import { waitFor } from './wait.ts';
 
 const bench = 'deploy';
 

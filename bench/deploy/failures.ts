@@ -1,13 +1,13 @@
 // Requests that fail or wait while instances are replaced, moved or lost.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { groupBy } from '../../src/base/group-by.ts';
+import type { DeployCluster } from '../../test/support/cluster/cluster.ts';
+import type { LoadReport, Outcome } from '../../test/support/cluster/load.ts';
+import { waitFor } from '../../test/support/cluster/wait.ts';
 import { Peers } from '../peers.ts';
 import { type BenchRow, benchRow } from '../row.ts';
-import type { DeployCluster } from './cluster.ts';
-import type { LoadReport, Outcome } from './load.ts';
 import { startKamalProxy, startNginx } from './proxies.ts';
 import { appUrl, readyInstance, type Service, startApp, startPeer } from './service.ts';
-import { waitFor } from './wait.ts';
 
 const rate = Number(process.env.DEPLOY_RATE ?? 1000);
 const proxies = { 'kamal-proxy': startKamalProxy, nginx: startNginx };

@@ -1,11 +1,11 @@
 // The proxies that the benchmark compares with.
 import { existsSync, mkdtempSync } from 'node:fs';
 import { ensureText } from '../../src/apps/setup/files.ts';
+import type { Host } from '../../test/support/cluster/host.ts';
+import { childrenOf, endProgram } from '../../test/support/cluster/machine.ts';
+import { waitFor } from '../../test/support/cluster/wait.ts';
+import { succeed } from '../../test/support/running.ts';
 import { need } from '../programs.ts';
-import type { Host } from './host.ts';
-import { childrenOf, endProgram } from './machine.ts';
-import { succeed } from './running.ts';
-import { waitFor } from './wait.ts';
 
 export interface PeerProxy {
   /** Resolves when the former targets have no more requests. Targets are `IP:PORT`. */

@@ -1,13 +1,13 @@
 // The same operations on the sample server, by Stellwerk and by a script around another proxy.
 import type { ChildProcess } from 'node:child_process';
 import type { InstanceView } from '../../src/apps/model/api.ts';
-import type { DeployCluster } from './cluster.ts';
-import type { Host } from './host.ts';
-import { endProgram } from './machine.ts';
+import type { DeployCluster } from '../../test/support/cluster/cluster.ts';
+import type { Host } from '../../test/support/cluster/host.ts';
+import { endProgram } from '../../test/support/cluster/machine.ts';
+import { waitFor } from '../../test/support/cluster/wait.ts';
+import { succeed } from '../../test/support/running.ts';
+import { sampleServer } from '../../test/support/sample.ts';
 import { peerUrl, type StartProxy } from './proxies.ts';
-import { succeed } from './running.ts';
-import { sampleServer } from './sample.ts';
-import { waitFor } from './wait.ts';
 
 /** Three instances behind a proxy on each host. `turn` selects one of the instances. */
 export interface Service {

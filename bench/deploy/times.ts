@@ -3,15 +3,15 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { DeployCluster } from '../../test/support/cluster/cluster.ts';
+import { waitFor } from '../../test/support/cluster/wait.ts';
+import { succeed } from '../../test/support/running.ts';
 import { itself, Peers } from '../peers.ts';
 import { need } from '../programs.ts';
 import { type BenchRow, median } from '../row.ts';
-import type { DeployCluster } from './cluster.ts';
 import { roundsOr } from './failures.ts';
 import { type PeerProxy, peerUrl, startNginx } from './proxies.ts';
-import { succeed } from './running.ts';
 import { manifestOf, startBackend } from './service.ts';
-import { waitFor } from './wait.ts';
 
 const [files, fileBytes] = [1200, 50_000];
 /** Longer than an idle placer lives and than the router waits between reloads, as between real deployments. */

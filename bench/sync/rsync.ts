@@ -3,8 +3,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import type { Network } from '../../test/support/network.ts';
 import { need } from '../programs.ts';
-import type { Network } from './network.ts';
 
 /** Seconds for a copy to an rsync daemon on a node. Unlike sync, it neither encrypts nor waits for the disk. */
 export async function rsyncSeconds(

@@ -9,12 +9,12 @@ import type { Summary } from '../../src/sync/protocols.ts';
 import { scanFolder } from '../../src/sync/push/scan.ts';
 import { findSigner } from '../../src/sync/push/signer.ts';
 import { upload } from '../../src/sync/push/upload.ts';
+import { watchGossip } from '../../test/support/cluster/gossip.ts';
+import { SyncCluster } from '../../test/support/cluster/sync.ts';
+import { Network } from '../../test/support/network.ts';
 import { itself, Peers } from '../peers.ts';
 import { messageOf, need } from '../programs.ts';
 import { type BenchRow, benchRow, failedRow, median, type OwnFigure } from '../row.ts';
-import { SyncCluster } from './cluster.ts';
-import { watchGossip } from './gossip.ts';
-import { Network } from './network.ts';
 import { rsyncSeconds } from './rsync.ts';
 
 const nodes = Number(process.env.SYNC_NODES ?? 20);

@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { processOf, releaseOf } from '../../bench/deploy-model.ts';
 import { appFindings } from '../../src/agent/problems/apps.ts';
 import { missingImageFindings } from '../../src/agent/problems/images.ts';
 import { doorTable } from '../../src/apps/host/door-table.ts';
 import { instanceFacts } from '../../src/apps/host/instance-facts.ts';
 import { probe } from '../../src/apps/host/probe.ts';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
+import { processOf, releaseOf } from '../support/model-cluster.ts';
 import { shopWith } from './scheduled.ts';
 
 it('accepts any answer below 500 to a check with the domain of the app', async () => {

@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
-import { ModelCluster, type ModelHost, processOf, releaseOf } from '../../bench/deploy-model.ts';
 import { doorTable } from '../../src/apps/host/door-table.ts';
 import type { Release, ReleaseProcess } from '../../src/apps/model/release.ts';
 import type { AppState } from '../../src/apps/model/state.ts';
 import { appView } from '../../src/apps/model/view.ts';
+import { ModelCluster, type ModelHost, processOf, releaseOf } from '../support/model-cluster.ts';
 
 export const ready = { ready: true, port: 3000 } as const;
 export const web = (image: string, more: Partial<ReleaseProcess>) =>

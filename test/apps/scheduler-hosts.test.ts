@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { programOf, releaseOf } from '../../bench/deploy-model.ts';
 import { checkConfigDir } from '../../src/verwalter/configuration/check.ts';
 import { writeDefaults } from '../../src/verwalter/configuration/defaults.ts';
 import { readSources } from '../../src/verwalter/scheduler/sources.ts';
+import { programOf, releaseOf } from '../support/model-cluster.ts';
 import { ready, Shop, shopWith, web, withDb } from './scheduled.ts';
 
 describe('placement of apps', { timeout: 60_000 }, () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { programOf, releaseOf } from '../../bench/deploy-model.ts';
+import { programOf, releaseOf } from '../support/model-cluster.ts';
 import { result } from '../verwalter/in-sandbox.ts';
 import { ready, shopWith } from './scheduled.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { processOf, programOf, releaseOf } from '../../bench/deploy-model.ts';
 import { keepLists } from '../../src/apps/host/images.ts';
 import type { JsonObject } from '../../src/base/json.ts';
+import { processOf, programOf, releaseOf } from '../support/model-cluster.ts';
 import { ready, Shop, shopWith, web, withDb } from './scheduled.ts';
 
 const three = (name: string) => [name, name, name];

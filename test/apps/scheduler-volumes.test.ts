@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { programOf } from '../../bench/deploy-model.ts';
+import { programOf } from '../support/model-cluster.ts';
 import { DataCluster } from './data-model/cluster.ts';
 import type { Machine } from './data-model/machine.ts';
 import { type Manifest, releaseFrom } from './data-model/sequence.ts';

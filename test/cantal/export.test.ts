@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { exposition } from '../../bench/yardsticks/exposition.ts';
 import { exportRoutes } from '../../src/cantal/export-routes.ts';
 import { cantalRoutes } from '../../src/cantal/routes.ts';
 import { type Cantal, type MetricTip, startCantal } from '../../src/cantal/shell.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
 import { createScanner } from '../../src/native/scanner.ts';
 import { ask } from '../http/ask.ts';
+import { exposition } from '../support/exposition.ts';
 import { skipped } from '../support/skipped.ts';
 
 const hasPrometheus = spawnSync('promtool', ['--version']).error === undefined;

@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { exposition } from '../../bench/yardsticks/exposition.ts';
 import { ofProcess } from '../../src/cantal/export-routes.ts';
 import { inFormat } from '../../src/cantal/other-formats.ts';
 import { compileRegex } from '../../src/cantal/query/regex.ts';
@@ -15,6 +14,7 @@ import { written } from '../../src/http/answers/format.ts';
 import type { HttpReply, HttpRequest } from '../../src/http/route.ts';
 import { type ExportRequest, exportMetrics, openScanner, shareScanner } from '../../src/native/export.ts';
 import { createScanner, type Scanner } from '../../src/native/scanner.ts';
+import { exposition } from '../support/exposition.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'exporter-'));
 const cleanups: (() => unknown)[] = [() => rmSync(folder, { recursive: true })];

@@ -16,10 +16,10 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { stellwerk } from '../../bench/deploy/host.ts';
 import { appIdRanges, appSandboxText } from '../../src/apps/model/app-sandbox.ts';
 import { findIdRange, idsPerRange } from '../../src/lithos/config/id-range.ts';
 import { packageRoot } from '../../src/native/load.ts';
+import { stellwerk } from '../support/cluster/host.ts';
 import { skipped } from '../support/skipped.ts';
 
 const volumes = '/var/lib/stellwerk/volumes';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { writeSample } from '../../bench/deploy/sample.ts';
+import { writeSample } from '../support/sample.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { type Booted, boot, cannotBoot } from './booted.ts';
 import { installedCheckout } from './installed.ts';

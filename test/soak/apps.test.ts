@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { drawSteps, stepKinds } from '../../bench/soak/draw.ts';
-import { type History, judge, reasonsIn, type StatusOutput, type Write } from '../../bench/soak/judge.ts';
 import type { ProcessView, UpdateView } from '../../src/apps/model/api.ts';
 import { seeded } from '../../src/base/random.ts';
+import { drawSteps, stepKinds } from './apps/draw.ts';
+import { type History, judge, reasonsIn, type StatusOutput, type Write } from './apps/judge.ts';
 
 /** One write per second, whose id is the second: `+` is acknowledged, `-` has failed. */
 function writesOf(pattern: string): readonly Write[] {

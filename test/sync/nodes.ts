@@ -2,8 +2,8 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { type ClusterOptions, type Ended, SyncCluster } from '../../bench/sync/cluster.ts';
 import type { SyncView } from '../../src/sync/api.ts';
+import { type ClusterOptions, type Ended, SyncCluster } from '../support/cluster/sync.ts';
 import { freePort } from '../support/free-port.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { describeTree, writeTree } from './trees.ts';

@@ -3,12 +3,12 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterObstacle, DeployCluster, type RunOptions } from '../../bench/deploy/cluster.ts';
-import { stellwerk } from '../../bench/deploy/host.ts';
-import type { Running } from '../../bench/deploy/running.ts';
 import type { LogLine } from '../../src/agent/logs/api.ts';
 import type { ProcessView } from '../../src/apps/model/api.ts';
 import type { AuditEntry } from '../../src/http/access/audit.ts';
+import { clusterObstacle, DeployCluster, type RunOptions } from '../support/cluster/cluster.ts';
+import { stellwerk } from '../support/cluster/host.ts';
+import type { Running } from '../support/running.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { until } from '../support/until.ts';
 

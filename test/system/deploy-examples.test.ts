@@ -12,12 +12,12 @@ import {
 import { freemem } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterObstacle, DeployCluster } from '../../bench/deploy/cluster.ts';
-import { stellwerk } from '../../bench/deploy/host.ts';
-import { follow, type Running, succeed } from '../../bench/deploy/running.ts';
-import { waitFor } from '../../bench/deploy/wait.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { writeArchive } from '../apps/project/oci-archive.ts';
+import { clusterObstacle, DeployCluster } from '../support/cluster/cluster.ts';
+import { stellwerk } from '../support/cluster/host.ts';
+import { waitFor } from '../support/cluster/wait.ts';
+import { follow, type Running, succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
 import { missingForRootless } from './vagga/host.ts';
 

@@ -2,11 +2,11 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterObstacle, DeployCluster } from '../../bench/deploy/cluster.ts';
-import { succeed } from '../../bench/deploy/running.ts';
-import { postgresVersion, writeImage } from '../../bench/soak/project.ts';
 import type { Problem } from '../../src/agent/problems/problem.ts';
 import { writeArchive } from '../apps/project/oci-archive.ts';
+import { postgresVersion, writeImage } from '../soak/apps/project.ts';
+import { clusterObstacle, DeployCluster } from '../support/cluster/cluster.ts';
+import { succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
 import { patiently } from './deployed-shop.ts';
 

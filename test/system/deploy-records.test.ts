@@ -2,12 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { clusterObstacle } from '../../bench/deploy/cluster.ts';
-import type { Host } from '../../bench/deploy/host.ts';
-import { succeed } from '../../bench/deploy/running.ts';
 import type { Problem } from '../../src/agent/problems/problem.ts';
 import type { CertificateView, SecretsView } from '../../src/apps/model/api.ts';
 import { selfSigned } from '../apps/self-signed.ts';
+import { clusterObstacle } from '../support/cluster/cluster.ts';
+import type { Host } from '../support/cluster/host.ts';
+import { succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
 import { deployedShop, patiently } from './deployed-shop.ts';
 

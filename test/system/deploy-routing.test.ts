@@ -1,13 +1,13 @@
 import { appendFileSync, cpSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterObstacle, DeployCluster } from '../../bench/deploy/cluster.ts';
-import type { Host } from '../../bench/deploy/host.ts';
-import { childrenOf } from '../../bench/deploy/machine.ts';
-import { waitFor } from '../../bench/deploy/wait.ts';
 import type { CertificateView, UsageView } from '../../src/apps/model/api.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { selfSigned } from '../apps/self-signed.ts';
+import { clusterObstacle, DeployCluster } from '../support/cluster/cluster.ts';
+import type { Host } from '../support/cluster/host.ts';
+import { childrenOf } from '../support/cluster/machine.ts';
+import { waitFor } from '../support/cluster/wait.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { type Pebble, startPebble } from './router/pebble.ts';
 

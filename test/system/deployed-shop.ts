@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect } from 'vitest';
-import { DeployCluster, type StartOptions } from '../../bench/deploy/cluster.ts';
-import type { SampleOptions } from '../../bench/deploy/sample.ts';
+import { DeployCluster, type StartOptions } from '../support/cluster/cluster.ts';
+import type { SampleOptions } from '../support/sample.ts';
 
 export const url = 'http://shop.apps.test/';
 export const patiently = { timeout: 90_000, interval: 100 };

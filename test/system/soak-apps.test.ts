@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { clusterObstacle } from '../../bench/deploy/cluster.ts';
-import { follow } from '../../bench/deploy/running.ts';
-import { postgresVersion } from '../../bench/soak/project.ts';
 import { packageRoot } from '../../src/native/load.ts';
+import { postgresVersion } from '../soak/apps/project.ts';
+import { clusterObstacle } from '../support/cluster/cluster.ts';
+import { follow } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
 
 const obstacle =

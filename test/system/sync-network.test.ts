@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { watchGossip } from '../../bench/sync/gossip.ts';
-import { Network } from '../../bench/sync/network.ts';
 import { seeded } from '../../src/base/random.ts';
+import { watchGossip } from '../support/cluster/gossip.ts';
+import { Network } from '../support/network.ts';
 import { cannotSync, ends, eventually, Nodes } from '../sync/nodes.ts';
 
 /** 20 kills of each kind and a cut of a minute take several minutes. */

@@ -1,7 +1,8 @@
 // Random sequences of manifest edits, operator actions and faults, with the checks that concern a whole action.
-import { processOf, programOf, releaseOf } from '../../../bench/deploy-model.ts';
+
 import type { Release } from '../../../src/apps/model/release.ts';
 import { specOf } from '../../../src/apps/model/state.ts';
+import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
 import { type Answer, DataCluster, type Defects, Violation } from './cluster.ts';
 import { type Disk, Machine } from './machine.ts';
 

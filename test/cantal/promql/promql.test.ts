@@ -2,7 +2,6 @@ import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { exposition } from '../../../bench/yardsticks/exposition.ts';
 import { parsePromql } from '../../../src/cantal/promql/parse.ts';
 import { promqlRoutes } from '../../../src/cantal/promql/routes.ts';
 import { durationOf, numberOf, stringOf } from '../../../src/cantal/promql/text.ts';
@@ -11,6 +10,7 @@ import { startCantal } from '../../../src/cantal/shell.ts';
 import { type HttpServer, startHttp } from '../../../src/http/server.ts';
 import { SeriesKind } from '../../../src/native/scanner.ts';
 import { ask } from '../../http/ask.ts';
+import { exposition } from '../../support/exposition.ts';
 import { skipped } from '../../support/skipped.ts';
 import { memoryScanner } from '../memory-scanner.ts';
 

@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { ensureText } from '../../src/apps/setup/files.ts';
-import { findProgram } from '../../src/apps/setup/find-program.ts';
+import { ensureText } from '../../../src/apps/setup/files.ts';
+import { findProgram } from '../../../src/apps/setup/find-program.ts';
 
 export const app = 'ledger';
 export const volume = 'data';

@@ -1,10 +1,10 @@
 // The person who runs commands in the soak, and who knows which hosts are broken on purpose.
 import { join } from 'node:path';
-import type { ProcessView } from '../../src/apps/model/api.ts';
-import type { DeployCluster } from '../deploy/cluster.ts';
-import type { Host } from '../deploy/host.ts';
-import type { Ended } from '../deploy/running.ts';
-import { waitFor } from '../deploy/wait.ts';
+import type { ProcessView } from '../../../src/apps/model/api.ts';
+import type { DeployCluster } from '../../support/cluster/cluster.ts';
+import type { Host } from '../../support/cluster/host.ts';
+import { waitFor } from '../../support/cluster/wait.ts';
+import type { Ended } from '../../support/running.ts';
 import { picked, type Step } from './draw.ts';
 import type { StatusOutput } from './judge.ts';
 import { app, type Shape, volume, writeManifest } from './project.ts';

@@ -38,7 +38,7 @@ const applets = 'sh cat date echo env false id ls mkdir nc rm sleep stty test to
 
 /** Returns the path of the static program. It is compiled once for each version of its source. */
 export function sampleServer(): string {
-  const source = join(packageRoot(), 'bench', 'deploy', 'sample-server.cc');
+  const source = join(packageRoot(), 'test', 'support', 'sample-server.cc');
   const digest = createHash('sha256').update(readFileSync(source)).digest('hex').slice(0, 12);
   const program = join(packageRoot(), 'build', 'tools', `sample-server-${digest}`);
   if (existsSync(program)) return program;

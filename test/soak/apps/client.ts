@@ -1,6 +1,6 @@
 // Writes through the routers at a steady rate, and notes each answer.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Host } from '../deploy/host.ts';
+import type { Host } from '../../support/cluster/host.ts';
 import type { Write } from './judge.ts';
 import { app } from './project.ts';
 

@@ -1,5 +1,5 @@
 // The seeded order of operator actions and faults.
-import type { Random } from '../../src/base/random.ts';
+import type { Random } from '../../../src/base/random.ts';
 
 export const faultKinds = ['kill agent', 'kill tree', 'power cut', 'partition'] as const;
 export type FaultKind = (typeof faultKinds)[number];

@@ -1,6 +1,6 @@
 // Decides from what a soak of apps has observed whether the promises were kept. Times count from its start.
-import type { Problem } from '../../src/agent/problems/problem.ts';
-import type { AppView, IdleVolumeView } from '../../src/apps/model/api.ts';
+import type { Problem } from '../../../src/agent/problems/problem.ts';
+import type { AppView, IdleVolumeView } from '../../../src/apps/model/api.ts';
 
 export interface Write {
   readonly id: number;

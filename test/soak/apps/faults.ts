@@ -1,6 +1,6 @@
 // Faults that end by themselves.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Host } from '../deploy/host.ts';
+import type { Host } from '../../support/cluster/host.ts';
 import type { FaultKind } from './draw.ts';
 import type { Operator } from './operator.ts';
 

@@ -1,7 +1,7 @@
 // Runs the steps of a soak against three hosts, and records what the client and `stellwerk status` see.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { DeployCluster } from '../deploy/cluster.ts';
-import { waitFor } from '../deploy/wait.ts';
+import type { DeployCluster } from '../../support/cluster/cluster.ts';
+import { waitFor } from '../../support/cluster/wait.ts';
 import { query, startClient } from './client.ts';
 import type { Step } from './draw.ts';
 import { type History, outageGapMs, type Read, reasonsIn, type Status, seconds, type Write } from './judge.ts';

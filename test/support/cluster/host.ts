@@ -5,16 +5,16 @@ import { appendFileSync, chownSync, closeSync, existsSync, openSync, readFileSyn
 import { createServer, type Server, type Socket } from 'node:net';
 import { basename, join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { ensureFolder, ensureText, type Owner } from '../../src/apps/setup/files.ts';
-import { type HostSetup, writeHostFiles } from '../../src/apps/setup/host-files.ts';
-import { writtenOptions } from '../../src/cli/host/setup/written-options.ts';
-import { type TreeClient, treeClient } from '../../src/lithos/tree/client.ts';
-import { packageRoot } from '../../src/native/load.ts';
-import { type AgentClient, agentClient, errorOf } from '../../src/verwalter/commands/client.ts';
-import type { Network } from '../sync/network.ts';
+import { ensureFolder, ensureText, type Owner } from '../../../src/apps/setup/files.ts';
+import { type HostSetup, writeHostFiles } from '../../../src/apps/setup/host-files.ts';
+import { writtenOptions } from '../../../src/cli/host/setup/written-options.ts';
+import { type TreeClient, treeClient } from '../../../src/lithos/tree/client.ts';
+import { packageRoot } from '../../../src/native/load.ts';
+import { type AgentClient, agentClient, errorOf } from '../../../src/verwalter/commands/client.ts';
+import type { Network } from '../network.ts';
+import { follow, type Running, succeed } from '../running.ts';
 import { childrenOf, endProgram, isRunning, Machine } from './machine.ts';
 import { type Answer, type AskOptions, ask } from './request.ts';
-import { follow, type Running, succeed } from './running.ts';
 import { waitFor } from './wait.ts';
 
 export const stellwerk: readonly string[] = [process.execPath, join(packageRoot(), 'bin', 'stellwerk.js')];

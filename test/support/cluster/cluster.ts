@@ -3,18 +3,18 @@ import { randomBytes } from 'node:crypto';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { AppView } from '../../src/apps/model/api.ts';
-import type { RouterSettings } from '../../src/apps/model/host-settings.ts';
-import { ensureText } from '../../src/apps/setup/files.ts';
-import { findProgram } from '../../src/apps/setup/find-program.ts';
-import { newAppKeys } from '../../src/apps/setup/keys.ts';
-import { besideService, findHierarchies } from '../../src/lithos/instance/cgroups.ts';
-import type { ClientReply } from '../../src/verwalter/commands/client.ts';
-import { Network } from '../sync/network.ts';
+import type { AppView } from '../../../src/apps/model/api.ts';
+import type { RouterSettings } from '../../../src/apps/model/host-settings.ts';
+import { ensureText } from '../../../src/apps/setup/files.ts';
+import { findProgram } from '../../../src/apps/setup/find-program.ts';
+import { newAppKeys } from '../../../src/apps/setup/keys.ts';
+import { besideService, findHierarchies } from '../../../src/lithos/instance/cgroups.ts';
+import type { ClientReply } from '../../../src/verwalter/commands/client.ts';
+import { Network } from '../network.ts';
+import { follow, type Running } from '../running.ts';
+import { type SampleOptions, writeSample } from '../sample.ts';
 import { Host, stellwerk } from './host.ts';
 import { type Load, startLoad } from './load.ts';
-import { follow, type Running } from './running.ts';
-import { type SampleOptions, writeSample } from './sample.ts';
 import { waitFor } from './wait.ts';
 
 export interface StartOptions {

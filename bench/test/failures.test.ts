@@ -2,11 +2,11 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { measureIsolated } from '../../bench/isolated.ts';
-import { itself, Peers } from '../../bench/peers.ts';
-import { type BenchRow, benchRow, lineOf } from '../../bench/row.ts';
 import { bundleTools } from '../../scripts/bundle.mjs';
 import { packageRoot } from '../../src/native/load.ts';
+import { measureIsolated } from '../isolated.ts';
+import { itself, Peers } from '../peers.ts';
+import { type BenchRow, benchRow, lineOf } from '../row.ts';
 
 let folder: string;
 beforeAll(async () => {

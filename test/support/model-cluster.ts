@@ -1,10 +1,10 @@
-import type { AppFacts, InstanceFacts, RequestCounts } from '../src/apps/host/facts.ts';
-import type { Program, Release, ReleaseProcess } from '../src/apps/model/release.ts';
-import { type AppsState, appsOf, appsStateOf, specOf } from '../src/apps/model/state.ts';
-import type { JsonObject } from '../src/base/json.ts';
-import { runInput } from '../src/verwalter/round/round.ts';
-import { runScheduler } from '../src/verwalter/scheduler/engine.ts';
-import { includedScheduler } from '../src/verwalter/scheduler/library.ts';
+import type { AppFacts, InstanceFacts, RequestCounts } from '../../src/apps/host/facts.ts';
+import type { Program, Release, ReleaseProcess } from '../../src/apps/model/release.ts';
+import { type AppsState, appsOf, appsStateOf, specOf } from '../../src/apps/model/state.ts';
+import type { JsonObject } from '../../src/base/json.ts';
+import { runInput } from '../../src/verwalter/round/round.ts';
+import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
+import { includedScheduler } from '../../src/verwalter/scheduler/library.ts';
 
 export function programOf(image: string): Program {
   return { image, config: '/config/web.yaml', memory: 2 ** 29, cpu: 0.1, reaches: [], labels: {} };

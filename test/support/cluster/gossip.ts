@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PeerRecord } from '../../src/cluster/peer-record.ts';
-import type { SyncCluster } from './cluster.ts';
+import type { PeerRecord } from '../../../src/cluster/peer-record.ts';
+import type { SyncCluster } from './sync.ts';
 
 /** Samples what four nodes know of their peers until the work ends. */
 export async function watchGossip(

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { comparison, newRun, readRun, storeRun } from '../../bench/results.ts';
-import { type BenchRow, benchRow, lineOf } from '../../bench/row.ts';
+import { comparison, newRun, readRun, storeRun } from '../results.ts';
+import { type BenchRow, benchRow, lineOf } from '../row.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'bench-results-'));
 afterAll(() => rmSync(folder, { recursive: true }));
