@@ -17,7 +17,7 @@ interface Place {
 
 export interface Background {
   readonly child: ChildProcess;
-  prints(text: string): Promise<void>;
+  prints(text: string): Promise<unknown>;
 }
 
 export interface DoorHost extends LithosHost, Place {
