@@ -1,7 +1,7 @@
 // Decides how a program is stopped: with which signal, and how long it may take.
-import { signalName, sigterm } from '../../config/signal.ts';
-import type { ProgramDraft } from './program-input.ts';
-import { durationText } from './settings.ts';
+import { signalName, sigterm } from '../../../config/signal.ts';
+import { durationText } from '../settings.ts';
+import type { ProgramDraft } from './input.ts';
 
 export interface Stopping {
   readonly signal: number;

@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
-import { isBelow } from '../../config/paths.ts';
-import type { Run } from '../../vagga/config/common.ts';
-import { programCandidates } from '../../vagga/run/words.ts';
-import type { Tree } from './image/tree.ts';
+import { isBelow } from '../../../config/paths.ts';
+import type { Run } from '../../../vagga/config/common.ts';
+import { programCandidates } from '../../../vagga/run/words.ts';
+import type { Tree } from '../image/tree.ts';
 
 export interface ProgramPlace {
   readonly tree: Tree;

@@ -1,11 +1,11 @@
 // Reads container configs that users wrote, and writes those of a release.
 import { Document, isMap, parseDocument } from 'yaml';
-import { decodeText } from '../../base/text-file.ts';
-import { readConfig } from '../../config/load.ts';
-import { optional, record } from '../../config/record.ts';
-import type { ValueOf } from '../../config/schema.ts';
-import { containerSchema, type Volume } from '../../lithos/config/container.ts';
-import { errorOf } from './manifest/manifest.ts';
+import { decodeText } from '../../../base/text-file.ts';
+import { readConfig } from '../../../config/load.ts';
+import { optional, record } from '../../../config/record.ts';
+import type { ValueOf } from '../../../config/schema.ts';
+import { containerSchema, type Volume } from '../../../lithos/config/container.ts';
+import { errorOf } from '../manifest/manifest.ts';
 
 const { fields } = containerSchema;
 

@@ -1,8 +1,8 @@
+import type { Tree } from '../image/tree.ts';
+import type { Declared } from '../manifest/manifest.ts';
+import type { Candidate, Settings } from '../settings.ts';
+import type { BuildContext, Source } from '../sources/source.ts';
 import type { OwnConfig } from './container-config.ts';
-import type { Tree } from './image/tree.ts';
-import type { Declared } from './manifest/manifest.ts';
-import type { Candidate, Settings } from './settings.ts';
-import type { BuildContext, Source } from './sources/source.ts';
 
 export interface ProgramInput extends BuildContext {
   readonly declared: Declared;

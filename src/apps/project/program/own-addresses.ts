@@ -1,4 +1,4 @@
-import type { ProgramDraft } from './program-input.ts';
+import type { ProgramDraft } from './input.ts';
 
 /**
  * The variables PROCESS_HOST and PROCESS_PORT that the user sets for this program. Those of an image or of vagga.yaml do

@@ -1,22 +1,22 @@
 // Combines the manifest, a config of the user and the source of a program, in this order of precedence.
 import { join } from 'node:path';
-import { readRegularFile } from '../../config/load.ts';
-import { isBelow } from '../../config/paths.ts';
-import { signalName, sigterm } from '../../config/signal.ts';
-import { readContainer, type Volume } from '../../lithos/config/container.ts';
-import type { Run } from '../../vagga/config/common.ts';
-import { defaultPath } from '../../vagga/run/environment.ts';
-import type { Program, ReleaseProcess } from '../model/release.ts';
+import { readRegularFile } from '../../../config/load.ts';
+import { isBelow } from '../../../config/paths.ts';
+import { signalName, sigterm } from '../../../config/signal.ts';
+import { readContainer, type Volume } from '../../../lithos/config/container.ts';
+import type { Run } from '../../../vagga/config/common.ts';
+import { defaultPath } from '../../../vagga/run/environment.ts';
+import type { Program, ReleaseProcess } from '../../model/release.ts';
+import { Tree } from '../image/tree.ts';
+import { errorOf, routesOf } from '../manifest/manifest.ts';
+import { routeText } from '../manifest/values.ts';
+import { type Candidate, durationText, sizeText } from '../settings.ts';
+import { type Ids, nobody } from '../sources/source.ts';
 import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-line.ts';
 import { configText, readOwnConfig } from './container-config.ts';
 import { writableHome } from './home.ts';
-import { Tree } from './image/tree.ts';
-import { errorOf, routesOf } from './manifest/manifest.ts';
-import { routeText } from './manifest/values.ts';
+import type { ProgramDraft, ProgramInput } from './input.ts';
 import { ownAddresses } from './own-addresses.ts';
-import type { ProgramDraft, ProgramInput } from './program-input.ts';
-import { type Candidate, durationText, sizeText } from './settings.ts';
-import { type Ids, nobody } from './sources/source.ts';
 import { stoppingOf, usualStopMs } from './stopping.ts';
 
 /** The id of the image is known only after all configs are in it. */
