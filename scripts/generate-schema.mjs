@@ -1,6 +1,6 @@
-// Generates TypeScript from schema/*.fbs, JSON Schemas for editors from the schemas in src/, and Biome's import rules.
-// The results are committed, so that builds and tests do not need the FlatBuffers compiler, and editors can refer to
-// the schemas.
+// Generates TypeScript from schema/*.fbs, JSON Schemas for editors from the schemas in src/, the tables of manifest keys
+// in the manual, and Biome's import rules. The results are committed, so that builds and tests do not need the
+// FlatBuffers compiler, and editors can refer to the schemas.
 // `--check` writes nothing and exits with 1 if the committed files are outdated.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
@@ -38,9 +38,10 @@ const editorSchemas = {
 };
 const described = {
   ...(await describing('src/vagga/schema/json-schemas.ts')),
-  ...(await describing('src/apps/project/manifest/json-schema.ts')),
+  ...(await describing('src/apps/project/manifest/reference.ts')),
 };
 for (const [name, made] of Object.entries(editorSchemas)) keep(`schema/${name}`, jsonText(described[made]()));
+keepTables('docs/deploy-manifest.md', described.manifestTables());
 keep('biome.imports.json', jsonText(importRules()));
 
 function jsonText(value) {
@@ -56,6 +57,18 @@ function keep(path, text) {
   }
   writeFileSync(file, text);
   process.stdout.write(`${path}\n`);
+}
+
+/** Replaces the text between `<!-- generated: NAME -->` and `<!-- end -->` for each named table. */
+function keepTables(path, tables) {
+  let text = readFileSync(join(root, path), 'utf8');
+  for (const [name, table] of Object.entries(tables)) {
+    const [start, end] = [`<!-- generated: ${name} -->`, '<!-- end -->'];
+    const place = new RegExp(`${start}(?:(?!<!--).)*${end}`, 's');
+    if (!place.test(text)) fail(`${path} has no place for a table; add the lines ${start} and ${end}`);
+    text = text.replace(place, () => `${start}\n\n${table}\n\n${end}`);
+  }
+  keep(path, text);
 }
 
 /** Returns the exports of a module in src/, bundled with its imports. */

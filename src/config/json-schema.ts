@@ -22,7 +22,10 @@ interface Describing {
   readonly definitions: Record<string, JsonSchema>;
 }
 
-export function jsonSchemaOf(schema: Shaped, head: JsonSchema, descriptions: Descriptions): JsonSchema {
+const noDescriptions: Descriptions = { key: () => undefined, tag: () => undefined };
+
+/** `descriptions` applies to tags, and to the fields that have no description of their own. */
+export function jsonSchemaOf(schema: Shaped, head: JsonSchema, descriptions = noDescriptions): JsonSchema {
   const describing: Describing = { descriptions, names: new Map(), definitions: {} };
   const root = describe(describing, schema);
   return { $schema: 'http://json-schema.org/draft-07/schema#', ...head, ...root, definitions: describing.definitions };
@@ -152,7 +155,7 @@ function fieldSchema(
   key: string,
   field: Exclude<ShapedField, { presence: 'refused' }>,
 ): JsonSchema {
-  const written = to.descriptions.key(what, key);
+  const written = field.description ?? to.descriptions.key(what, key);
   const expected = field.schema.expected;
   const about = written ?? (expected.length > 120 ? undefined : expected);
   const value = describe(to, field.schema);

@@ -85,7 +85,8 @@ function refusal(file: string, problems: readonly ConfigProblem[], unreadable = 
   return { kind: 'refused', file, unreadable, problems: sortProblems(problems) };
 }
 
-function nearest<P>(places: ReadonlyMap<string, P>, key: string): P | null {
+/** The place of a key path, or of its nearest ancestor that has one. */
+export function nearest<P>(places: ReadonlyMap<string, P>, key: string): P | null {
   for (let at = key; at !== ''; ) {
     const place = places.get(at);
     if (place !== undefined) return place;

@@ -3,9 +3,10 @@ import { type Invalid, invalid, type Reading, refuseKind, type Schema } from './
 import { suggestion } from './suggest.ts';
 
 /** One key of a record: whether it is required, and its default. */
-export type Field<T> =
-  | { readonly presence: 'required'; readonly schema: Schema<T> }
-  | { readonly presence: 'optional'; readonly schema: Schema<T>; readonly fallback: T };
+export type Field<T> = { readonly schema: Schema<T>; readonly description?: string } & (
+  | { readonly presence: 'required' }
+  | { readonly presence: 'optional'; readonly fallback: T }
+);
 
 export interface RefusedField {
   readonly presence: 'refused';
@@ -45,7 +46,7 @@ export function refused(reason: string, harmless: readonly string[] = []): Refus
 
 export type Fields = Readonly<Record<string, Field<unknown> | RefusedField>>;
 
-type Camel<Name extends string> = Name extends `${infer Head}-${infer Tail}`
+export type Camel<Name extends string> = Name extends `${infer Head}-${infer Tail}`
   ? `${Head}${Capitalize<Camel<Tail>>}`
   : Name;
 
@@ -57,8 +58,9 @@ export type RecordOf<F extends Fields> = {
     : never;
 };
 
-function camel(name: string): string {
-  return name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+/** The name of a key's field in the result of `record`. */
+export function camel<Name extends string>(name: Name): Camel<Name> {
+  return name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase()) as Camel<Name>;
 }
 
 /** Returns the path of a key within a mapping, for messages. */

@@ -25,7 +25,12 @@ export interface Shaped {
 }
 
 export type ShapedField =
-  | { readonly presence: 'required'; readonly schema: Shaped }
-  | { readonly presence: 'optional'; readonly schema: Shaped; readonly fallback: unknown }
+  | { readonly presence: 'required'; readonly schema: Shaped; readonly description?: string }
+  | {
+      readonly presence: 'optional';
+      readonly schema: Shaped;
+      readonly description?: string;
+      readonly fallback: unknown;
+    }
   /** An unsupported key. */
   | { readonly presence: 'refused' };

@@ -1,6 +1,10 @@
 // The stored format of a release: release.json in the image /releases/APP/ID. Lua reads it, so no field is null.
 
 export const releaseFile = 'release.json';
+/** Of one process. */
+export const mostInstances = 1_000;
+/** The time that a program gets to stop. Workers and databases need it to finish. Releases state only longer times. */
+export const usualStopMs = 10_000;
 
 export interface Release {
   readonly format: 1;

@@ -1,12 +1,15 @@
 import { type Program, type Release, releaseFile } from '../model/release.ts';
+import { chooser } from './choose.ts';
 import { type Draft, Drafts } from './image/images.ts';
 import { type PackedImage, pack } from './image/pack.ts';
 import { type Items, Tree } from './image/tree.ts';
 import { kindOfFolder, type Project } from './locate.ts';
+import { namesOf } from './manifest/declaration.ts';
+import { type Heir, inherit } from './manifest/inherit.ts';
+import { appKeys, processKeys } from './manifest/keys.ts';
 import { type Declared, has } from './manifest/manifest.ts';
-import { processSchema } from './manifest/schema.ts';
 import type { ProgramInput } from './program/input.ts';
-import { addJob, addProcess, addShell, runText } from './program/program.ts';
+import { addJob, addProcess, addShell } from './program/program.ts';
 import { routingOf } from './routing.ts';
 import { Settings } from './settings.ts';
 import type { BuildContext } from './sources/source.ts';
@@ -31,9 +34,9 @@ export async function buildProject(context: BuildContext, settings: Settings): P
   const daemons = manifest.processes.filter((each) => each !== site);
   const main = mainProgram(context.project, [...daemons, ...manifest.jobs]);
   const [drafts, sourceOf] = [new Drafts(context), openSources(context)];
-  const inputOf = async (own: Declared, shared: readonly SharedKey[], below: Settings): Promise<Input> => {
+  const inputOf = async (own: Declared, heir: Heir, below: Settings): Promise<Input> => {
     const inherits = main !== null && own !== main && !own.keys.image && !own.keys.command;
-    const declared = inherits ? inheriting(own, main, shared) : own;
+    const declared = inherits ? inherit(own, main, heir) : own;
     const isLikeMain = inherits && (has(own.keys, 'run') || own.name === 'run');
     // Without `command`, vagga would look for a child of `run` with the name of this program.
     const source = await sourceOf(isLikeMain && kindOfFolder(context.project.folder) === 'vagga' ? main : declared);
@@ -56,23 +59,24 @@ export async function buildProject(context: BuildContext, settings: Settings): P
     Object.fromEntries(all.map((each) => [each[0].declared.name, finished(each)]));
 
   const mainDraft =
-    site !== null || main === null ? drafts.of(staticSource, null) : (await inputOf(main, [], settings)).draft;
-  settings.pick('files', [[keys.files, originOf('files')]], null);
+    site !== null || main === null ? drafts.of(staticSource, null) : (await inputOf(main, 'process', settings)).draft;
+  const choose = chooser(appKeys, keys, originOf, settings);
+  choose('files');
   const routing = routingOf(context, mainDraft, site, settings);
-  settings.pick('prepare', [[keys.prepare, originOf('prepare')]], null, runText);
+  choose('prepare');
   const processes = [];
   for (const process of daemons) {
-    const input = await inputOf(process, sourceKeys, settings.below('processes', process.name));
+    const input = await inputOf(process, 'process', settings.below('processes', process.name));
     processes.push([input, addProcess(input)] as const);
   }
   const jobs = [];
   for (const job of manifest.jobs) {
-    const input = await inputOf(job, taskKeys, settings.below('jobs', job.name));
+    const input = await inputOf(job, 'job', settings.below('jobs', job.name));
     input.settings.note('at', job.at, originOf(job.pathOf('at')));
     jobs.push([input, { ...addJob(input), at: job.at }] as const);
   }
   const taskOf = (name: string, its: Declared['keys']): Promise<Input> =>
-    inputOf({ name, keys: its, pathOf: () => name }, taskKeys, new Settings());
+    inputOf({ name, keys: its, pathOf: () => name }, 'job', new Settings());
   const prepareInput = keys.prepare && (await taskOf('prepare', { run: keys.prepare }));
   const prepare = prepareInput && addJob(prepareInput);
   const shellInput = main && (await taskOf('run', {}));
@@ -99,30 +103,6 @@ export function packRelease(release: Release): PackedImage {
   return pack(tree, releaseFile);
 }
 
-/** What a process without a source of its own takes from the main program. */
-const sourceKeys = ['image', 'command'] as const;
-/** The same for jobs, `prepare` and `run`, which work on the data of the main program. */
-const taskKeys = [...sourceKeys, 'config', 'environ', 'memory', 'reaches', 'place'] as const;
-type SharedKey = (typeof taskKeys)[number];
-
-function inheriting(own: Declared, main: Declared, shared: readonly SharedKey[]): Declared {
-  const taken: readonly string[] = shared.filter((key) => !has(own.keys, key) && has(main.keys, key));
-  const inherited = new Map(shared.includes('environ') ? main.keys.environ : null);
-  for (const name of own.keys.environ?.keys() ?? []) inherited.delete(name);
-  return {
-    name: own.name,
-    keys: {
-      ...own.keys,
-      ...Object.fromEntries(Object.entries(main.keys).filter(([key]) => taken.includes(key))),
-      environ: new Map([...inherited, ...(own.keys.environ ?? [])]),
-    },
-    pathOf(key) {
-      const [first = '', name = ''] = key.split('.');
-      return (taken.includes(first) || inherited.has(name) ? main : own).pathOf(key);
-    },
-  };
-}
-
 /** `web`, or else the first program that is built from the folder. Null: the app has no programs. */
 function mainProgram({ folder, manifest }: Project, programs: readonly Declared[]): Declared | null {
   const isBuilt = ['vagga', 'lithos'].includes(kindOfFolder(folder) ?? '');
@@ -137,7 +117,7 @@ function staticSite({ folder, manifest }: Project): Declared | null {
   const [web] = manifest.processes;
   const kind = kindOfFolder(folder) ?? (manifest.keys.static?.size ? 'static' : null);
   if (web?.name !== 'web' || web.keys.image || kind !== 'static') return null;
-  const key = Object.keys(processSchema.fields).find((each) => each !== 'http' && has(web.keys, each));
+  const key = namesOf(processKeys).find((each) => each !== 'http' && has(web.keys, each));
   const hasImage = [...manifest.processes, ...manifest.jobs].some(({ keys }) => keys.image);
   const task = hasImage ? undefined : (['prepare', 'jobs'] as const).find((each) => manifest.keys[each] !== null);
   const path = key === undefined ? task : web.pathOf(key);

@@ -2,7 +2,8 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { readRegularFile } from '../../config/load.ts';
 import { ManifestError } from './failure.ts';
-import { type Manifest, manifestFile, readManifest } from './manifest/manifest.ts';
+import { type Manifest, manifestFile } from './manifest/manifest.ts';
+import { readManifest } from './manifest/read.ts';
 
 export interface Project {
   readonly folder: string;

@@ -1,21 +1,22 @@
 import { posix } from 'node:path';
 import { isBelow } from '../../config/paths.ts';
 import type { Release, ReleaseRoute } from '../model/release.ts';
+import { chooser } from './choose.ts';
 import type { Draft } from './image/images.ts';
 import { projectFiles } from './image/project-files.ts';
 import { fromBytes } from './image/tree.ts';
+import { appKeys } from './manifest/keys.ts';
 import { type Declared, routesOf } from './manifest/manifest.ts';
 import { routeText } from './manifest/values.ts';
-import { durationText, type Settings, sizeText } from './settings.ts';
+import type { Settings } from './settings.ts';
 import type { BuildContext } from './sources/source.ts';
 
 export type Routing = Pick<Release, 'routes' | 'redirects' | 'static' | 'limits' | 'tls'>;
 
-const defaultLimits: Release['limits'] = { bodyBytes: 100 * 1024 ** 2, timeMs: 60_000 };
-
 /** The part of a release that concerns the router. `site` is `web` if it consists of static files. */
 export function routingOf(context: BuildContext, main: Draft, site: Declared | null, settings: Settings): Routing {
   const { keys, processes, originOf, errorAt } = context.project.manifest;
+  const choose = chooser(appKeys, keys, originOf, settings);
   const routes = processes.flatMap((process): readonly ReleaseRoute[] =>
     routesOf(process).map((route) => (process === site ? route : { ...route, process: process.name })),
   );
@@ -31,19 +32,15 @@ export function routingOf(context: BuildContext, main: Draft, site: Declared | n
     throw errorAt('files', 'index.html is not among the files; add it to git or to files');
   settings.note('static', folders, keys.static ? originOf('static') : site === null ? 'default' : 'index.html');
   if (routes.length === 0 && folders.size > 0) routes.push({ path: '/' });
-  const redirects = settings.pick('redirects', [[keys.redirects, originOf('redirects')]], []);
+  const redirects = choose('redirects');
   if (redirects.length > 0 && (routes.length === 0 || routes[0]?.domain?.startsWith('*')))
     throw errorAt('redirects', 'they lead to the first address of http, which must exist and have no wildcard');
-  const limits = settings.below('limits');
   return {
     routes,
     redirects,
     static: Object.fromEntries([...folders].map(([path, folder]) => [path, staticFolder(context, main, path, folder)])),
-    limits: {
-      bodyBytes: limits.pick('body', [[keys.limits?.body, originOf('limits.body')]], defaultLimits.bodyBytes, sizeText),
-      timeMs: limits.pick('time', [[keys.limits?.time, originOf('limits.time')]], defaultLimits.timeMs, durationText),
-    },
-    tls: settings.pick('tls', [[keys.tls, originOf('tls')]], 'auto'),
+    limits: { bodyBytes: choose('limits.body'), timeMs: choose('limits.time') },
+    tls: choose('tls'),
   };
 }
 

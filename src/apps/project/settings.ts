@@ -34,12 +34,3 @@ export class Settings {
     return value;
   }
 }
-
-export function sizeText(bytes: number): string {
-  const power = [3, 2, 1].find((each) => bytes % 1024 ** each === 0) ?? 0;
-  return `${bytes / 1024 ** power}${['', 'Ki', 'Mi', 'Gi'][power]}`;
-}
-
-export function durationText(ms: number): string {
-  return ms % 1000 === 0 ? `${ms / 1000}s` : `${ms}ms`;
-}

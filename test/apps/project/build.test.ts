@@ -1,72 +1,15 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Program } from '../../../src/apps/model/release.ts';
-import { buildProject } from '../../../src/apps/project/build.ts';
-import { BuildCache } from '../../../src/apps/project/cache.ts';
+import { chmodSync, rmSync, utimesSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { projectAt, projectIn } from '../../../src/apps/project/locate.ts';
-import { Settings } from '../../../src/apps/project/settings.ts';
 import { judgeUnbuiltSite } from '../../../src/apps/project/unbuilt-site.ts';
-import { settingsLines } from '../../../src/cli/apps/deploy/plan-text.ts';
-import { type ContainerConfig, readContainer } from '../../../src/lithos/config/container.ts';
 import type { ImageConfig } from '../../../src/oci/layout.ts';
-import { readIndex } from '../../../src/sync/image/index-text.ts';
-import { layoutOf } from '../../../src/sync/image/layout.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { writeArchive } from './oci-archive.ts';
+import { build, folder, lithosImage, top, useProjectFolder, write } from './project-folder.ts';
 
-let top = '';
-let folder = '';
-beforeEach(() => {
-  top = mkdtempSync(join(tmpdir(), 'project-'));
-  folder = join(top, 'My_Shop');
-  mkdirSync(folder);
-});
-afterEach(() => rmSync(top, { recursive: true }));
-
-function write(files: Readonly<Record<string, string>>): void {
-  for (const [path, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(folder, path)), { recursive: true });
-    writeFileSync(join(folder, path), text, { mode: path.startsWith('bin/') ? 0o755 : 0o644 });
-  }
-}
-
-/** Reads the result as a node would get it. */
-async function build(manifest = '', outdatedHosts: readonly string[] = []) {
-  write({ 'stellwerk.yaml': manifest });
-  const [warnings, settings, cache] = [[] as string[], new Settings(), new BuildCache({ XDG_CACHE_HOME: top })];
-  const context = {
-    project: projectAt(folder),
-    cache,
-    outdatedHosts,
-    tell() {},
-    warn: (text: string) => warnings.push(text),
-  };
-  const { content, images } = await buildProject(context, settings);
-  const open = (image?: string) => {
-    const { scan } = images.find(({ id }) => id === image)!;
-    return { scan, ...layoutOf(readIndex(scan.index())) };
-  };
-  const configOf = (program?: Program): ContainerConfig => {
-    const { scan, pieces } = open(program?.image);
-    const chunks = pieces.flat().filter(({ places }) => places.some(({ file }) => file.path === program?.config));
-    const loaded = readContainer('', scan.read!(chunks));
-    if (loaded.kind === 'refused') throw new Error(JSON.stringify(loaded.problems));
-    return loaded.value;
-  };
-  const { files } = open(content.image);
-  const work = files.flatMap(({ path }) => /^\/work\/(.*)/.exec(Buffer.from(path, 'latin1').toString())?.[1] ?? []);
-  return { content, warnings, configOf, files, work, plan: settingsLines(settings.all) };
-}
-
-const lithosImage = {
-  'bin/server': 'x',
-  'bin/sh': 'x',
-  'bin/sleep': 'x',
-  'config/web.yaml': 'executable: /bin/server',
-};
+useProjectFolder();
 
 function writeDatabase(): Promise<void> {
   const config = {

@@ -4,8 +4,9 @@ import { Ajv } from 'ajv';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { checkCron } from '../../../src/apps/project/manifest/cron.ts';
-import { manifestJsonSchema } from '../../../src/apps/project/manifest/json-schema.ts';
-import { type Manifest, readManifest } from '../../../src/apps/project/manifest/manifest.ts';
+import type { Manifest } from '../../../src/apps/project/manifest/manifest.ts';
+import { manifestFromValues, readManifest } from '../../../src/apps/project/manifest/read.ts';
+import { manifestJsonSchema } from '../../../src/apps/project/manifest/reference.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 
 function read(text: string): Manifest {
@@ -67,6 +68,53 @@ processes:
     for (const name of names)
       expect(isValid(parse(readFileSync(join(top, name, 'stellwerk.yaml'), 'utf8')))).toBe(true);
     expect(isValid({ processes: { web: { instanses: 3 } } })).toBe(false);
+  });
+});
+
+describe('a manifest from the values of a converter', () => {
+  const map = {
+    file: 'compose.yaml',
+    places: new Map([
+      ['processes.db', { line: 2, column: 3, key: 'services.db' }],
+      ['processes.db.memory', { line: 4, column: 5, key: 'services.db.mem_limit' }],
+      ['processes.db.instances', { file: 'override.yaml', line: 7, column: 9 }],
+    ]),
+  };
+
+  it('equals the manifest with the same text', () => {
+    const values = {
+      environ: { EMPTY: '', WORD: 'null', NUMBER: 1, FLAG: true },
+      processes: { web: {}, db: { run: ['db', ''], cpu: 0.5, memory: '1Gi', port: null, update: { watch: '5s' } } },
+      jobs: { clean: { run: 'clean', at: '@daily' } },
+    };
+    const { keys, processes } = manifestFromValues(values, map);
+    expect(keys).toEqual(read(JSON.stringify(values)).keys);
+    expect(Object.fromEntries(keys.environ ?? [])).toEqual({ EMPTY: '', WORD: 'null', NUMBER: '1', FLAG: 'true' });
+    expect(processes.map(({ name }) => name)).toEqual(['web', 'db']);
+  });
+
+  it('reports all invalid values at their places, or at the nearest known one', () => {
+    const values = { tls: 'on', processes: { db: { memory: '1', instances: -1, port: 0 } } };
+    expect(() => manifestFromValues(values, map)).toThrow(
+      [
+        'compose.yaml: tls: "on"; expected one of auto, own, off; did you mean own?',
+        'compose.yaml:2:3: services.db: "0"; expected a port from 1 to 65535, or none',
+        'compose.yaml:4:5: services.db.mem_limit: "1"; expected a size of at least 4Mi, such as 256Mi or 2Gi',
+        'override.yaml:7:9: processes.db.instances: "-1"; expected a count from 0 to 1000',
+      ].join('\n'),
+    );
+  });
+
+  it('follows the rules between keys', () => {
+    expect(() => manifestFromValues({ processes: { db: { volumes: { '/a': 'a' }, instances: 2 } } }, map)).toThrow(
+      /^override.yaml:7:9: .*at most one instance$/,
+    );
+  });
+
+  it('gives the build the places for its plan and its errors', () => {
+    const { originOf, errorAt } = manifestFromValues({ processes: { db: { instances: 2 } } }, map);
+    expect(originOf('processes.db.instances')).toBe('override.yaml:7');
+    expect(errorAt('processes.db.run', 'no program').message).toBe('compose.yaml:2:3: services.db: no program');
   });
 });
 

@@ -1,13 +1,14 @@
-// The types of single values in stellwerk.yaml.
+// The types of single values in stellwerk.yaml, and the functions that print them.
 import { isIPv4 } from 'node:net';
 import { domainToASCII } from 'node:url';
 import { isSeq } from 'yaml';
 import { parseHumanDuration } from '../../../config/duration.ts';
 import { parseInteger } from '../../../config/number-text.ts';
-import { normalPath } from '../../../config/paths.ts';
+import { normalPath, plainAbsolutePath } from '../../../config/paths.ts';
 import { list } from '../../../config/record.ts';
-import { checked, invalid, matching, path, type Schema, scalar, text } from '../../../config/schema.ts';
+import { checked, decimal, invalid, matching, path, type Schema, scalar, text } from '../../../config/schema.ts';
 import { parseReference } from '../../../oci/reference.ts';
+import type { Run } from '../../../vagga/config/common.ts';
 import { appNamePattern, reservedAppNames, reservedProcessNames } from '../../model/names.ts';
 import type { ReleaseRoute } from '../../model/release.ts';
 import { isDomain, isSitePath } from '../../router/names.ts';
@@ -59,6 +60,21 @@ export function bytes(least: string): Schema<number> {
   });
 }
 
+export function sizeText(bytes: number): string {
+  const power = [3, 2, 1].find((each) => bytes % 1024 ** each === 0) ?? 0;
+  return `${bytes / 1024 ** power}${['', 'Ki', 'Mi', 'Gi'][power]}`;
+}
+
+export function durationText(ms: number): string {
+  return ms % 1000 === 0 ? `${ms / 1000}s` : `${ms}ms`;
+}
+
+export function runText(run: Run): string | readonly string[] {
+  return run.kind === 'words' ? run.words : run.script;
+}
+
+export const cores = decimal({ min: 0.01, max: 4096 }, 'cores');
+
 export const port = scalar<number | 'none'>('a port from 1 to 65535, or none', (value) =>
   value === 'none' ? value : /^[1-9]\d*$/.test(value) && Number(value) <= 65_535 ? Number(value) : null,
 );
@@ -73,6 +89,12 @@ export const image = checked(text, (value) => {
 /** Relative to the project, or absolute in the image. */
 export const innerPath = checked(path, (value) =>
   /(?:^!?|\/)\.\.(?:\/|$)/.test(value) ? { problem: `${value}: expected a path without ..` } : { value },
+);
+
+export const filePatterns = oneOrMore(innerPath);
+
+export const mountPoint = checked(plainAbsolutePath, (value) =>
+  /^\/(?:$|(?:dev|proc|sys)(?:\/|$))/.test(value) ? { problem: `no volume can be mounted at ${value}` } : { value },
 );
 
 function domainOf(value: string): string | null {
@@ -108,6 +130,10 @@ export const routes = checked(oneOrMore(route), (all) =>
 
 export function routeText({ domain, path }: ReleaseRoute): string {
   return domain !== undefined && path === '/' ? domain : `${domain ?? ''}${path}`;
+}
+
+export function routesText(all: readonly ReleaseRoute[]): string | readonly string[] {
+  return all.length === 0 ? 'none' : all.map(routeText);
 }
 
 export const reach = scalar('APP/PROCESS, or an IPv4 network such as 10.0.3.0/24', (value) => {

@@ -1,0 +1,306 @@
+// Declares each key of stellwerk.yaml. The parser, the defaults, the inheritance, the JSON Schema and the tables of the
+// manual follow from this file. Run `npm run generate` after a change.
+import { mapping } from '../../../config/record.ts';
+import { checked, integer, oneOf, text } from '../../../config/schema.ts';
+import { signalName, sigterm, stopSignal } from '../../../config/signal.ts';
+import { environment, run } from '../../../vagga/config/common.ts';
+import { mostInstances, usualStopMs } from '../../model/release.ts';
+import { checkCron } from './cron.ts';
+import { type Group, group, type InheritedBy, type Key, key, schemaOf, type Values } from './declaration.ts';
+import * as values from './values.ts';
+
+/** Keys of everything that runs in a container. */
+export const programKeys = {
+  image: key({
+    type: values.image,
+    default: null,
+    inheritedBy: 'all',
+    description: 'An [OCI image](#oci-images): a name in a registry, `./LAYOUT` or `./ARCHIVE.tar`.',
+    example: './other.tar',
+  }),
+  command: key({
+    type: text,
+    default: null,
+    defaultText: '`run`, or the only `!Command`',
+    inheritedBy: 'all',
+    description: 'A command of `vagga.yaml`.',
+    example: 'run/api',
+  }),
+  run: key({
+    type: run,
+    default: null,
+    defaultText: 'the program of the source',
+    inheritedBy: 'none',
+    description: 'A command line, or a list of a program and its arguments. It also replaces an entry point.',
+    example: 'server --verbose',
+    show: values.runText,
+  }),
+  config: key({
+    type: values.innerPath,
+    default: null,
+    inheritedBy: 'jobs',
+    description: 'A [container config](#container-configs) of lithos with further settings.',
+    example: 'container.yaml',
+  }),
+  files: key({
+    type: values.filePatterns,
+    default: null,
+    defaultText: 'the files of the app',
+    inheritedBy: 'all',
+    description: 'Other [files](#files) for `/work`. An empty list selects none.',
+    example: '[public]',
+  }),
+  environ: key({
+    type: environment,
+    default: null,
+    inheritedBy: 'jobs',
+    description: 'Environment variables in addition to those of the app.',
+    example: '{LOG_LEVEL: debug}',
+  }),
+  memory: key({
+    type: values.bytes('4Mi'),
+    default: 512 * 1024 ** 2,
+    inheritedBy: 'jobs',
+    description: 'The memory that is reserved for each instance. It is also the limit.',
+    example: '2Gi',
+    show: values.sizeText,
+  }),
+  cpu: key({
+    type: values.cores,
+    default: 0.1,
+    inheritedBy: 'none',
+    description: 'The cores that are reserved for each instance.',
+    example: '0.5',
+  }),
+  'cpu-limit': key({
+    type: values.cores,
+    default: null,
+    defaultText: 'no limit',
+    inheritedBy: 'none',
+    description: 'The maximum number of cores that an instance may use.',
+    example: '2',
+  }),
+  'stop-signal': key({
+    type: stopSignal,
+    default: sigterm,
+    defaultText: '`StopSignal` of the image, else `SIGTERM`',
+    inheritedBy: 'none',
+    description: 'The signal that [asks the program to end](#stopping), written as `SIGINT`, `INT` or `2`.',
+    example: 'SIGINT',
+    show: signalName,
+  }),
+  'stop-within': key({
+    type: values.duration('1s'),
+    default: usualStopMs,
+    inheritedBy: 'none',
+    description: 'The time from the stop signal until the program is killed, at most `1h`.',
+    example: '5min',
+    show: values.durationText,
+  }),
+  reaches: key({
+    type: values.oneOrMore(values.reach),
+    default: [],
+    inheritedBy: 'jobs',
+    description: 'The processes of other apps (`APP/PROCESS`) and the private IPv4 networks that it may connect to.',
+    example: '[billing/api, 10.0.3.0/24]',
+  }),
+  place: {
+    ...group('place', 'Restricts the hosts on which the program runs.', {
+      labels: key({
+        type: mapping(text, text),
+        default: new Map<string, string>(),
+        description: 'The labels that a host must have.',
+        example: '{disk: ssd}',
+      }),
+    }),
+    inheritedBy: 'jobs',
+  },
+} as const satisfies Readonly<Record<string, (Key | Group) & { readonly inheritedBy: InheritedBy }>>;
+
+/** Keys that jobs do not have. No program inherits them. */
+export const processOnlyKeys = {
+  port: key({
+    type: values.port,
+    default: null,
+    defaultText: 'detected',
+    description: 'The port on which the program listens, or `none`.',
+    example: '3000',
+  }),
+  check: key({
+    type: values.check,
+    default: null,
+    defaultText: '`/` with `http`, else `tcp` if the program listens',
+    description: 'The readiness check: `tcp`, `none`, or a path that must answer with a status below 500.',
+    example: '/health',
+  }),
+  http: key({
+    type: values.routes,
+    default: null,
+    defaultText: '`/` for `web`, else `none`',
+    description:
+      'The addresses that lead to the process: `DOMAIN`, `*.DOMAIN`, `DOMAIN/PATH`, or `/PATH` on the default domain of the app.',
+    example: '[example.com, example.org/shop]',
+    show: values.routesText,
+  }),
+  instances: key({
+    type: integer({ min: 0, max: mostInstances }, 'a count'),
+    default: null,
+    defaultText: '2 with `http` on several hosts, else 1',
+    description: `The number of instances, at most ${mostInstances}.`,
+    example: '3',
+  }),
+  volumes: key({
+    type: mapping(values.mountPoint, values.volumeName),
+    default: new Map<string, string>(),
+    description:
+      'The names of persistent volumes by mount point. The process then has one instance and [stays on its host](volumes.md).',
+    example: '{/data: uploads}',
+  }),
+  update: group('update', 'How instances are replaced.', {
+    watch: key({
+      type: values.duration('0s'),
+      default: 10_000,
+      description: 'How long the first new instance is observed.',
+      example: '1min',
+      show: values.durationText,
+    }),
+    'ready-within': key({
+      type: values.duration('1s'),
+      default: 60_000,
+      description: 'The time in which a new instance must become ready.',
+      example: '5min',
+      show: values.durationText,
+    }),
+    drain: key({
+      type: values.duration('0s'),
+      default: 30_000,
+      description: 'How long an old instance may finish its connections.',
+      example: '2min',
+      show: values.durationText,
+    }),
+    order: key({
+      type: oneOf(['start-first', 'stop-first']),
+      default: 'start-first',
+      defaultText: '`stop-first` with volumes, else `start-first`',
+      description: 'Whether new instances start before the old ones stop. Volumes require `stop-first`.',
+      example: 'stop-first',
+    }),
+  }),
+} as const;
+
+export const jobOnlyKeys = {
+  at: key({
+    type: checked(text, checkCron),
+    required: true,
+    default: null,
+    description:
+      'The start times in UTC: the five fields of crontab(5), `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`. Put the value in quotes.',
+    example: '"0 4 * * *"',
+  }),
+} as const;
+
+export const processKeys = { ...programKeys, ...processOnlyKeys } as const;
+export const jobKeys = { ...programKeys, ...jobOnlyKeys } as const;
+
+/** Keys of the whole app. The top level also accepts the other keys of a process, and gives them to `web`. */
+export const appKeys = {
+  name: key({
+    type: values.appName,
+    default: null,
+    defaultText: 'the name of the folder',
+    description: 'The name of the app: up to 32 lower-case letters, digits and dashes.',
+    example: 'wiki',
+  }),
+  cluster: key({
+    type: values.oneOrMore(text),
+    default: null,
+    defaultText: 'the local agent',
+    description: 'A list of `ssh://USER@HOST` or `HOST:PORT`. The first that answers is used.',
+    example: 'ssh://deploy@example.com',
+  }),
+  files: key({
+    type: values.filePatterns,
+    default: null,
+    defaultText: 'the files that git tracks',
+    description: 'Glob patterns for the [files](#files) in `/work`. A pattern that begins with `!` excludes files.',
+    example: '[public, "!**/*.map"]',
+  }),
+  environ: key({
+    type: environment,
+    default: null,
+    description: 'Environment variables for all programs.',
+    example: '{TZ: UTC}',
+  }),
+  redirects: key({
+    type: values.oneOrMore(values.domain),
+    default: [],
+    description: 'Domains that redirect to the first address of `http`.',
+    example: 'www.example.com',
+  }),
+  static: key({
+    type: mapping(values.urlPath, values.innerPath),
+    default: null,
+    description: 'The folders that the router serves, by URL path. An absolute path names a folder of the image.',
+    example: '{/assets: public}',
+  }),
+  limits: group('limits', 'Limits of HTTP requests.', {
+    body: key({
+      type: values.bytes('1Ki'),
+      default: 100 * 1024 ** 2,
+      description: 'The maximum size of a request body.',
+      example: '1Gi',
+      show: values.sizeText,
+    }),
+    time: key({
+      type: values.duration('1s'),
+      default: 60_000,
+      description: 'How long the router waits for data from the program.',
+      example: '5min',
+      show: values.durationText,
+    }),
+  }),
+  tls: key({
+    type: oneOf(['auto', 'own', 'off']),
+    default: 'auto',
+    description: 'The source of certificates: `auto`, `own` or `off`.',
+    example: 'own',
+  }),
+  secrets: key({
+    type: values.oneOrMore(values.secretName),
+    default: null,
+    defaultText: 'all that are set',
+    description: 'The [secrets](#secrets) that all programs get. Each of them must be set.',
+    example: '[API_KEY]',
+  }),
+  prepare: key({
+    type: run,
+    default: null,
+    description:
+      'A program that runs once before a release serves, such as a migration. It may take 10 minutes. A failure cancels the release.',
+    example: 'server migrate',
+    show: values.runText,
+  }),
+  processes: key({
+    type: mapping(values.processName, schemaOf('a process', processKeys)),
+    default: null,
+    defaultText: '`web`',
+    description: 'The [processes](#processes) by name. They run permanently.',
+    example: '{mailer: {run: server mail}}',
+  }),
+  jobs: key({
+    type: mapping(values.processName, schemaOf('a job', jobKeys)),
+    default: null,
+    description: 'The [jobs](#jobs) by name. They run at fixed times.',
+    example: '{cleanup: {run: server clean, at: "@daily"}}',
+  }),
+} as const;
+
+const { name, cluster } = appKeys;
+/** Editors list the keys in this order. */
+export const topLevelKeys = { ...{ name, cluster }, ...processKeys, ...appKeys } as const;
+
+export const manifestSchema = schemaOf('stellwerk.yaml', topLevelKeys);
+
+export type ManifestKeys = Values<typeof topLevelKeys>;
+export type ProcessKeys = Values<typeof processKeys>;
+export type ProcessKeyName = keyof typeof processKeys;

@@ -1,0 +1,33 @@
+// The two ways to a Manifest: the text of stellwerk.yaml, or the values that a converter computes from another format.
+import type { Json } from '../../../base/json.ts';
+import { type LoadedConfig, type RefusedConfig, readConfig } from '../../../config/load.ts';
+import { readValues, type SourceMap } from '../../../config/plain-values.ts';
+import { assembleManifest } from './assemble.ts';
+import type { Keys } from './declaration.ts';
+import { type jobKeys, type ManifestKeys, manifestSchema, type processKeys, type topLevelKeys } from './keys.ts';
+import { errorOf, type Manifest, manifestFile } from './manifest.ts';
+
+/** The keys with their values as users write them: `{ 'stop-within': '30s' }`. */
+type Written<K extends Keys> = {
+  readonly [Name in keyof K]?: K[Name] extends { readonly keys: infer Inner extends Keys } ? Written<Inner> : Json;
+};
+
+export type ManifestValues = Omit<Written<typeof topLevelKeys>, 'processes' | 'jobs'> & {
+  readonly processes?: Readonly<Record<string, Written<typeof processKeys>>>;
+  readonly jobs?: Readonly<Record<string, Written<typeof jobKeys>>>;
+};
+
+/** Throws a ManifestError with all mistakes. */
+export function readManifest(bytes: Uint8Array): Manifest {
+  return manifestOf(readConfig(manifestFile, bytes, manifestSchema));
+}
+
+/** Applies the same checks as readManifest(). Errors and `deploy --plan` name the places that `map` gives. */
+export function manifestFromValues(values: ManifestValues, map: SourceMap): Manifest {
+  return manifestOf(readValues(values, map, manifestSchema));
+}
+
+function manifestOf(loaded: LoadedConfig<ManifestKeys> | RefusedConfig): Manifest {
+  if (loaded.kind === 'refused') throw errorOf(loaded.problems);
+  return assembleManifest(loaded.value, loaded.problemAt);
+}

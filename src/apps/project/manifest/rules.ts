@@ -1,0 +1,47 @@
+// The rules that concern several keys.
+import { type Declared, has, type Manifest, routesOf } from './manifest.ts';
+import { routeText } from './values.ts';
+
+export type Mistake = readonly [path: string, message: string];
+
+export function mistakesOf(manifest: Manifest): readonly Mistake[] {
+  return [...[...manifest.processes, ...manifest.jobs].flatMap(contradictions), ...conflicts(manifest)];
+}
+
+/** Between the keys of one program. */
+function contradictions({ keys, pathOf }: Declared): readonly Mistake[] {
+  const { image, command, volumes, instances, update, port, http, check, cpu, cpuLimit } = keys;
+  const rules = [
+    [image && command, 'command', 'a command of vagga.yaml has its own container; with image, use run'],
+    [volumes?.size && (instances ?? 1) > 1, 'instances', 'a process with volumes has at most one instance'],
+    [volumes?.size && update?.order === 'start-first', 'update.order', 'a process with volumes must stop first'],
+    [port === 'none' && http?.length, 'http', 'a process with port: none cannot answer requests'],
+    [port === 'none' && check && check !== 'none', 'check', 'a process with port: none cannot be checked'],
+    [cpu && cpuLimit && cpuLimit < cpu, 'cpu-limit', `less than the ${cpu} cores that cpu reserves`],
+  ] as const;
+  return rules.filter(([applies]) => applies).map(([, key, message]) => [pathOf(key), message]);
+}
+
+/** Between programs. */
+function conflicts({ keys, processes, jobs }: Manifest): readonly Mistake[] {
+  const mistakes: Mistake[] = [];
+  const owners = new Map<string, string>();
+  const claim = (what: string, path: string): void => {
+    const owner = owners.get(what);
+    if (owner === undefined) owners.set(what, path);
+    else mistakes.push([path, `${what} is already used by ${owner}`]);
+  };
+  for (const process of processes) {
+    const { name, keys, pathOf } = process;
+    claim(`the name ${name}`, `processes.${name}`);
+    for (const [point, volume] of keys.volumes ?? []) claim(`the volume ${volume}`, pathOf(`volumes.${point}`));
+    for (const route of routesOf(process)) claim(`the address ${routeText(route)}`, pathOf('http'));
+  }
+  for (const domain of keys.redirects ?? []) claim(`the address ${domain}`, 'redirects');
+  for (const { name, keys } of jobs) {
+    claim(`the name ${name}`, `jobs.${name}`);
+    if (!(['run', 'command', 'image', 'config'] as const).some((key) => has(keys, key)))
+      mistakes.push([`jobs.${name}`, 'a job needs run or command']);
+  }
+  return mistakes;
+}

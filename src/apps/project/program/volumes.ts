@@ -1,0 +1,46 @@
+// Decides the writable folders of a program.
+import { isBelow } from '../../../config/paths.ts';
+import type { Volume } from '../../../lithos/config/container.ts';
+import type { Ids } from '../sources/source.ts';
+import type { ProgramDraft } from './input.ts';
+
+export function volumesOf(
+  { declared, source, tree, own }: ProgramDraft,
+  [user, group]: Ids,
+  memory: number,
+): ReadonlyMap<string, Volume> {
+  const volumes = new Map<string, Volume>();
+  for (const [path, volume] of own.volumes) {
+    if (volume.tag !== 'Persistent') volumes.set(tree.find(path) ? tree.resolve(path) : tree.makeFolder(path), volume);
+  }
+  for (const [path, name] of declared.keys.volumes ?? []) {
+    const value = { path: `/volumes/${name}`, mkdir: true, mode: 0o700, user, group };
+    volumes.set(tree.makeFolder(path), { tag: 'Persistent', value });
+  }
+  for (const path of ['/tmp', '/var/tmp', ...(source.data ?? []), ...(source.scratch ?? [])]) {
+    const real = tree.resolve(path);
+    // A new file system has no mount points in it.
+    if ([...volumes.keys(), '/dev'].some((other) => overlap(real, other)) || tree.find(real)?.kind === 'file') continue;
+    volumes.set(tree.makeFolder(real), { tag: 'Tmpfs', value: { size: memory, mode: 0o1777 } });
+  }
+  return volumes;
+}
+
+function overlap(a: string, b: string): boolean {
+  return isBelow(a, b) || isBelow(b, a);
+}
+
+/** Looks for data that has no volume. */
+export function checkData({ declared, source, tree, own, project, warn }: ProgramDraft): void {
+  const mounted = [...(declared.keys.volumes?.keys() ?? [])].map((path) => tree.resolve(path));
+  const isLost = (path: string): boolean => !mounted.some((other) => overlap(tree.resolve(path), other));
+  for (const [path, { tag }] of own.volumes) {
+    if (tag !== 'Persistent' || !isLost(path)) continue;
+    throw project.manifest.errorAt(
+      declared.pathOf('volumes'),
+      `${own.file} has a persistent volume; add volumes: {${path}: NAME}`,
+    );
+  }
+  for (const path of source.data?.filter(isLost) ?? [])
+    warn(`${declared.name} loses the content of ${path} at each restart. To keep it, add volumes: {${path}: NAME}.`);
+}
