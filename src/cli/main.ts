@@ -1,8 +1,8 @@
 import { lstatSync } from 'node:fs';
 import { basename } from 'node:path';
 import { version } from '../base/version.ts';
-import { type CommandName, commandNames, isCommandName, isProgramName, summaries } from './names.ts';
-import { currentWords, isOriginalName } from './original-names.ts';
+import { type CommandName, commandNames, isCommandName, isProgramName, summaries } from './program/names.ts';
+import { currentWords, isOriginalName } from './program/original-names.ts';
 
 /**
  * One program with six names: `vagga run` is `stellwerk vagga run`. This file loads neither a command nor the
@@ -27,9 +27,9 @@ if (isSymlinkName) {
 } else if (first === '--version' || first === '-V') {
   process.stdout.write(`stellwerk ${version}\n`);
 } else if (first === '_compgen') {
-  await (await import('./completion/compgen.ts')).printCandidates(null, rest);
+  await (await import('./program/completion/compgen.ts')).printCandidates(null, rest);
 } else if (first === '_manual') {
-  await (await import('./manual/write.ts')).manualCommand(rest);
+  await (await import('./program/manual/write.ts')).manualCommand(rest);
 } else if (first === '_ssh-keys') {
   (await import('./host/setup/ssh-keys.ts')).printSshKeys();
 } else if (isCommandName(first)) {
@@ -42,11 +42,12 @@ if (isSymlinkName) {
 async function run(name: CommandName, args: readonly string[]): Promise<void> {
   // vagga parses its own command line, because most of its commands are defined by the project.
   if (name === 'vagga') return (await import('../vagga/commands.ts')).vagga(args);
-  if (args[0] === '_compgen') return (await import('./completion/compgen.ts')).printCandidates(name, args.slice(1));
+  if (args[0] === '_compgen')
+    return (await import('./program/completion/compgen.ts')).printCandidates(name, args.slice(1));
   // The agent implements the daemon.
   if (name === 'cantal' && args[0] === 'agent') return run('cantal-agent', args.slice(1));
-  const { allOf, commandLine } = await import('./command-lines.ts');
-  const { endWithReader } = await import('./output.ts');
+  const { allOf, commandLine } = await import('./program/command-lines.ts');
+  const { endWithReader } = await import('./program/output.ts');
   endWithReader(runsOn.has(name) || (name === 'lithos' && args[0] === 'tree'));
   const command = await commandLine(name);
   // Usage errors exit with 2; commander's default is 1.

@@ -5,8 +5,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { lastLines, nextLines } from '../../src/agent/logs/log-file.ts';
 import { isMeant, nearestNames, parseLogName } from '../../src/agent/logs/name.ts';
 import { inOrder, ownLogs } from '../../src/agent/logs/own-logs.ts';
-import { printedLines } from '../../src/cli/cluster/follow-logs.ts';
-import { harmless } from '../../src/cli/cluster/logs.ts';
+import { printedLines } from '../../src/cli/cluster/containers/follow-logs.ts';
+import { harmless } from '../../src/cli/cluster/containers/logs.ts';
 
 let dir: string;
 let path: string;

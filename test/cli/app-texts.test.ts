@@ -4,7 +4,7 @@ import { countsOf } from '../../src/cli/apps/arguments.ts';
 import { instanceOf } from '../../src/cli/apps/programs.ts';
 import type { MeasuredApp } from '../../src/cli/apps/requests.ts';
 import { appLines, hasProblem, topLines, unplacedLines } from '../../src/cli/apps/status-text.ts';
-import { openingText, workOn } from '../../src/cli/cluster/drain-work.ts';
+import { openingText, workOn } from '../../src/cli/cluster/nodes/drain-work.ts';
 
 const mebibyte = 2 ** 20;
 const now = new Date(2026, 0, 10, 12).getTime();

@@ -2,16 +2,16 @@ import { once } from 'node:events';
 import { Duplex, PassThrough } from 'node:stream';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { connectCluster } from '../../src/cli/apps/connection.ts';
 import { appView, sendAction } from '../../src/cli/apps/requests.ts';
 import { serveTunnel } from '../../src/cli/host/ssh/serve.ts';
-import { UsageError } from '../../src/client/connection.ts';
+import { agentClient } from '../../src/client/agent.ts';
+import { connectCluster } from '../../src/client/cluster.ts';
+import { AgentUnreachable, UsageError } from '../../src/client/exits.ts';
 import { openTunnel } from '../../src/client/ssh-tunnel.ts';
 import { readTokens } from '../../src/http/access/token.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route, type Stream } from '../../src/http/route.ts';
 import { startHttp } from '../../src/http/server.ts';
 import { actionRoutes } from '../../src/verwalter/api/action-routes.ts';
-import { AgentUnreachable, agentClient } from '../../src/verwalter/commands/client.ts';
 
 // The user's own tokens must not be sent.
 vi.stubEnv('HOME', '/nonexistent');
@@ -97,7 +97,9 @@ describe('the connection to a cluster', () => {
     await hosts[1]?.close();
     expect(await appView(cluster, 'shop')).toEqual({ revision: 2 });
     await hosts[2]?.close();
-    await expect(connectCluster({}, cluster.targets())).rejects.toThrow(/^no host answered(\n.*ECONNREFUSED.*){3}$/);
+    await expect(connectCluster({}, cluster.targets())).rejects.toThrow(
+      /^no host answered(\n.*ECONNREFUSED.*){3}\nNo agent listens.*$/,
+    );
   });
 
   it.each(['ssh://-V', 'ftp://x', 'a b'])('refuses the target %s', async (to) => {

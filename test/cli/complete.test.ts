@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
 import { describe, expect, it } from 'vitest';
-import { type Asked, complete } from '../../src/cli/completion/complete.ts';
+import { type Asked, complete } from '../../src/cli/program/completion/complete.ts';
 
 const program = (): Command => {
   const root = new Command('tool').option('-v, --verbose', 'say more');

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { allOf, programLine } from '../../src/cli/command-lines.ts';
-import { escaped, paragraph } from '../../src/cli/manual/roff.ts';
-import { manualPages } from '../../src/cli/manual/write.ts';
-import { programNames } from '../../src/cli/names.ts';
+import { allOf, programLine } from '../../src/cli/program/command-lines.ts';
+import { escaped, paragraph } from '../../src/cli/program/manual/roff.ts';
+import { manualPages } from '../../src/cli/program/manual/write.ts';
+import { programNames } from '../../src/cli/program/names.ts';
 import { skipped } from '../support/skipped.ts';
 
 const date = '2025-01-31';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { currentWords } from '../../src/cli/original-names.ts';
+import { currentWords } from '../../src/cli/program/original-names.ts';
 import { packageRoot } from '../../src/native/load.ts';
 
 describe('command lines of the original programs', () => {

@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { isMeant, parseLogName } from '../../src/agent/logs/name.ts';
-import { type Progress, restartProgress, type Seen, settledMs } from '../../src/cli/cluster/restart-progress.ts';
+import {
+  type Progress,
+  restartProgress,
+  type Seen,
+  settledMs,
+} from '../../src/cli/cluster/containers/restart-progress.ts';
 
 const before: Seen = { phase: 'running', pid: 10, startTime: 1, restarts: 4, lastEnd: null };
 const back: Seen = { phase: 'running', pid: 20, startTime: 9, restarts: 5, lastEnd: null };

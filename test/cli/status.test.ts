@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import type { Overview } from '../../src/agent/overview/api.ts';
-import { statusCommand } from '../../src/cli/cluster/status.ts';
-import { clusterText } from '../../src/cli/cluster/status-text.ts';
+import { statusCommand } from '../../src/cli/cluster/status/command.ts';
+import { clusterText } from '../../src/cli/cluster/status/text.ts';
 import { simulatedOverview } from '../web/simulated.ts';
 
 const now = 1_764_000_000_000;

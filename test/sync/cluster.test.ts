@@ -15,12 +15,12 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
+import { agentClient } from '../../src/client/agent.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import type { ClusterImage } from '../../src/sync/api.ts';
 import { Channel } from '../../src/sync/channel.ts';
 import { connectMover } from '../../src/sync/connect.ts';
 import type { PeerProtocol } from '../../src/sync/protocols.ts';
-import { agentClient } from '../../src/verwalter/commands/client.ts';
 import { checkLayout, launch, noBrowser, openPage, photograph } from '../web/browser.ts';
 import { cannotSync, ends, eventually, Nodes } from './nodes.ts';
 

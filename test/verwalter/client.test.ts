@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Json } from '../../src/base/json.ts';
+import { statusText } from '../../src/cli/cluster/scheduler/status-text.ts';
+import { commandLine } from '../../src/cli/program/command-lines.ts';
+import { agentUrl } from '../../src/client/target.ts';
 import { readTokens } from '../../src/http/access/token.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
-import { agentUrl } from '../../src/verwalter/commands/client.ts';
-import { verwalterCommand } from '../../src/verwalter/commands/commands.ts';
-import { statusText } from '../../src/verwalter/commands/status-text.ts';
 import { type OneNode, startOneNode } from './one-node.ts';
 import { bundleWorker } from './worker-bundle.ts';
 
@@ -58,7 +58,7 @@ const run = async (...words: string[]) => {
     });
   keep('stdout', 'out');
   keep('stderr', 'err');
-  const command = verwalterCommand();
+  const command = await commandLine('verwalter');
   for (const each of [command, ...command.commands]) {
     each.exitOverride((error) => {
       throw error;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { JsonObject } from '../../src/base/json.ts';
-import { diffCommand } from '../../src/verwalter/commands/diff-command.ts';
+import { diffCommand } from '../../src/cli/cluster/scheduler/diff.ts';
 import { diffSchedules, type Move } from '../../src/verwalter/schedule/diff.ts';
 
 /** Instances by node and daemon, all of the role `web`. The value of a daemon is a count or an object. */

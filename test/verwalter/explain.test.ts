@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { JsonObject } from '../../src/base/json.ts';
+import { type ExplainWords, explain } from '../../src/cli/cluster/scheduler/explain.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
 import { explainRoutes } from '../../src/verwalter/api/explain-routes.ts';
-import { type ExplainWords, explain } from '../../src/verwalter/commands/explain-command.ts';
 import { readMetadata } from '../../src/verwalter/configuration/metadata.ts';
 import { datasetText } from '../../src/verwalter/schedule/dataset-text.ts';
 import { type Explained, explainRole } from '../../src/verwalter/schedule/explain.ts';
@@ -228,7 +228,7 @@ describe('verwalter explain', () => {
     const gone = await run('django', null, { url: `http://127.0.0.1:${await freePort()}` });
     expect([gone.code, gone.complaint]).toEqual([
       1,
-      expect.stringMatching(/^no agent answers at .*ECONNREFUSED.*--url$/),
+      expect.stringMatching(/ECONNREFUSED.*\nNo agent listens at that address/),
     ]);
     for (const url of ['127.0.0.1:8379', 'file:///etc/passwd', ''])
       expect([url, (await run('django', null, { url })).code]).toEqual([url, 2]);

@@ -2,9 +2,10 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { singleAgent } from '../../src/client/single-agent.ts';
+import { localSecret } from '../../src/client/tokens.ts';
 import { json } from '../../src/http/route.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
-import { agentClient, fetchLocally, localSecret } from '../../src/verwalter/commands/client.ts';
 
 let home: string;
 let server: HttpServer;
@@ -27,12 +28,7 @@ afterAll(async () => {
   rmSync(home, { recursive: true });
 });
 
-const asked = async () => {
-  const { status, value } = await agentClient(server.url, null, localSecret(server.url)).get('/v1/status');
-  const reply = await fetchLocally(`${server.url}/v1/status`);
-  expect([reply.status, await reply.json()]).toEqual([status, value]);
-  return status;
-};
+const asked = async () => (await singleAgent(server.url).get('/v1/status')).status;
 
 it('a command sends a readable token to a local agent that requires one', async () => {
   writeFileSync(file, 'viewer view other\nme admin right\n');

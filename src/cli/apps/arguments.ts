@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander';
-import { UsageError } from '../../client/connection.ts';
+import { UsageError } from '../../client/exits.ts';
 
 export const releasePattern = /^r?[1-9]\d{0,8}$/;
 

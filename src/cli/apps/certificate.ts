@@ -1,7 +1,8 @@
 import type { CertificateView } from '../../apps/model/api.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { accepted, exits } from '../../client/connection.ts';
-import type { Session } from './session.ts';
+import { accepted } from '../../client/agent.ts';
+import { exits } from '../../client/exits.ts';
+import type { Session } from '../remote/session.ts';
 import { certificateText } from './status-text.ts';
 
 const path = '/v1/certificates';

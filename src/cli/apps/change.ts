@@ -1,14 +1,15 @@
 // Commands that send an action and wait for its effect.
 
 import type { AppView, InstanceView, ProcessView } from '../../apps/model/api.ts';
-import { exits } from '../../client/connection.ts';
+import { exits } from '../../client/exits.ts';
 import { suggestion } from '../../config/suggest.ts';
-import { plainText } from '../cluster/status-text.ts';
+import { plainText } from '../../terminal/plain.ts';
+import type { WaitOptions } from '../remote/options.ts';
+import type { Session } from '../remote/session.ts';
+import { poll } from '../remote/watch.ts';
 import { KillWatch } from './kill-watch.ts';
 import { allApps, appNamed, appView, overviewOf, sendAction, usageOf } from './requests.ts';
-import type { Session, WaitOptions } from './session.ts';
 import { placeText, shortfallLines } from './status-text.ts';
-import { poll } from './watch.ts';
 
 export async function scale(
   session: Session,

@@ -1,16 +1,17 @@
 import { Command } from 'commander';
 import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
-import { attempt, exits, unconfirmedExit } from '../../client/connection.ts';
-import { canAsk } from '../ask.ts';
-import { plainText } from '../cluster/status-text.ts';
+import { attempt, exits, unconfirmedExit } from '../../client/exits.ts';
+import { canAsk } from '../../terminal/ask.ts';
+import { plainText } from '../../terminal/plain.ts';
+import { type RemoteOptions, type WaitOptions, withRemoteOptions, withWaiting } from '../remote/options.ts';
+import { inSession, onCluster } from '../remote/session.ts';
+import { watch } from '../remote/watch.ts';
 import { countsOf, releaseNumber, releasePattern } from './arguments.ts';
 import { installCertificate, listCertificates, removeCertificate } from './certificate.ts';
 import { remove, scale, setPause } from './change.ts';
 import { type MoveOptions, move } from './move.ts';
 import { measuredApps } from './requests.ts';
-import { type AppOptions, inSession, onCluster, type WaitOptions, withAppOptions, withWaiting } from './session.ts';
 import { topLines } from './status-text.ts';
-import { watch } from './watch.ts';
 
 function forApp(name: string, description: string): Command {
   return new Command(`stellwerk ${name}`)
@@ -49,7 +50,7 @@ export function scaleCommand(): Command {
 }
 
 export function rollbackCommand(): Command {
-  const command = withAppOptions(
+  const command = withRemoteOptions(
     forApp('rollback', 'Return to an earlier release, without prepare and without watching it'),
   )
     .argument(
@@ -58,23 +59,24 @@ export function rollbackCommand(): Command {
       releaseNumber,
     )
     .option('-y, --yes', 'do not ask before a volume is left unused', false)
-    .action((first: string | undefined, second: number | undefined, options: AppOptions & { readonly yes: boolean }) =>
-      onCluster('rollback', options, async ({ cluster, appOr, ownApp }) => {
-        const isRelease =
-          second === undefined && first !== undefined && releasePattern.test(first) && (await ownApp()) !== null;
-        const [named, to] = isRelease ? [undefined, releaseNumber(first)] : [first, second];
-        const { rollOut } = await import('./deploy/follow.ts');
-        const { Report } = await import('./deploy/report.ts');
-        const careful = !options.yes && canAsk();
-        const action = { action: 'rollback', careful, ...(to === undefined ? {} : { to }) } as const;
-        return rollOut({
-          client: cluster,
-          app: await appOr(named),
-          action,
-          report: new Report(options.json),
-          wait: true,
-        });
-      }),
+    .action(
+      (first: string | undefined, second: number | undefined, options: RemoteOptions & { readonly yes: boolean }) =>
+        onCluster('rollback', options, async ({ cluster, appOr, ownApp }) => {
+          const isRelease =
+            second === undefined && first !== undefined && releasePattern.test(first) && (await ownApp()) !== null;
+          const [named, to] = isRelease ? [undefined, releaseNumber(first)] : [first, second];
+          const { rollOut } = await import('./deploy/follow.ts');
+          const { Report } = await import('./deploy/report.ts');
+          const careful = !options.yes && canAsk();
+          const action = { action: 'rollback', careful, ...(to === undefined ? {} : { to }) } as const;
+          return rollOut({
+            client: cluster,
+            app: await appOr(named),
+            action,
+            report: new Report(options.json),
+            wait: true,
+          });
+        }),
     );
   return withNotes(command, {
     text: ['Secrets return with the release. Volumes and the changes made by "prepare" stay as they are.'],
@@ -84,11 +86,11 @@ export function rollbackCommand(): Command {
 }
 
 export function topCommand(): Command {
-  const command = withAppOptions(
+  const command = withRemoteOptions(
     forApp('top', 'Print requests, errors, response time, memory and CPU by process, every 2 s')
       .option('--all', 'all apps, also in a project folder', false)
       .option('--once', 'print it once; the default if the output is not a terminal', false),
-  ).action((named: string | undefined, options: AppOptions & { readonly once: boolean; readonly all: boolean }) =>
+  ).action((named: string | undefined, options: RemoteOptions & { readonly once: boolean; readonly all: boolean }) =>
     onCluster('top', options, async ({ cluster, ownApp }) => {
       const only = named ?? (options.all ? null : await ownApp());
       const text = async (): Promise<string> => {
@@ -110,12 +112,12 @@ export function topCommand(): Command {
 const lateRouters = 'some hosts have not applied it yet';
 
 export function pauseCommand(): Command {
-  const command = withAppOptions(
+  const command = withRemoteOptions(
     forApp('pause', 'Answer all requests with a maintenance page and status 503; processes and jobs continue').option(
       '--message <text>',
       'text for the page',
     ),
-  ).action((named: string | undefined, options: AppOptions & { readonly message?: string }) =>
+  ).action((named: string | undefined, options: RemoteOptions & { readonly message?: string }) =>
     onCluster('pause', options, async (session) =>
       setPause(session, await session.appOr(named), options.message ?? ''),
     ),
@@ -127,8 +129,8 @@ export function pauseCommand(): Command {
 }
 
 export function resumeCommand(): Command {
-  const command = withAppOptions(forApp('resume', 'Pass requests to a paused app again')).action(
-    (named: string | undefined, options: AppOptions) =>
+  const command = withRemoteOptions(forApp('resume', 'Pass requests to a paused app again')).action(
+    (named: string | undefined, options: RemoteOptions) =>
       onCluster('resume', options, async (session) => setPause(session, await session.appOr(named), null)),
   );
   return withNotes(command, { exitStatus: exitStatus('the app gets requests', lateRouters) });
@@ -178,7 +180,7 @@ export function moveCommand(): Command {
 }
 
 export function certificateCommand(): Command {
-  const command = withAppOptions(
+  const command = withRemoteOptions(
     new Command('stellwerk certificate')
       .description('Install your own certificate on all hosts; without files, list the certificates')
       .argument('[domain]', 'such as shop.example.com or *.example.com')
@@ -187,7 +189,7 @@ export function certificateCommand(): Command {
       .option('--remove', 'remove your own certificate of the domain', false),
   ).action(() => {
     const [domain, certificate, key] = command.args;
-    const options = command.opts<AppOptions & { readonly remove: boolean }>();
+    const options = command.opts<RemoteOptions & { readonly remove: boolean }>();
     if (options.remove && command.args.length !== 1) command.error('error: --remove takes a domain and no files');
     if (command.args.length === 2) command.error('error: the file with the private key is missing');
     return onCluster('certificate', options, (session) => {

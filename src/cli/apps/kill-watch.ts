@@ -1,6 +1,6 @@
 import { readProblems } from '../../agent/problems/problem.ts';
 import type { AppView } from '../../apps/model/api.ts';
-import type { Cluster } from './connection.ts';
+import type { Cluster } from '../../client/cluster.ts';
 
 /** Finds out which instances had to be killed while a command watched their app. */
 export class KillWatch {

@@ -1,8 +1,9 @@
 import type { MoveAction, ProcessView } from '../../apps/model/api.ts';
-import { exits } from '../../client/connection.ts';
+import { exits } from '../../client/exits.ts';
+import type { WaitOptions } from '../remote/options.ts';
+import type { Session } from '../remote/session.ts';
 import { settle } from './change.ts';
 import { appView, overviewOf, Refusal, sendAction } from './requests.ts';
-import type { Session, WaitOptions } from './session.ts';
 
 export interface MoveOptions extends WaitOptions {
   readonly force: boolean;

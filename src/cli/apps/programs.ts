@@ -1,12 +1,12 @@
 // Finds or starts the container in which `exec` and `run` execute a program.
 import { constants } from 'node:os';
 import type { AppView, InstanceView } from '../../apps/model/api.ts';
-import { accepted } from '../../client/connection.ts';
+import { accepted } from '../../client/agent.ts';
+import type { Cluster } from '../../client/cluster.ts';
 import type { ContainerStatus } from '../../lithos/tree/status.ts';
-import { type Execution, exec } from '../cluster/exec.ts';
-import type { Cluster } from './connection.ts';
+import { type Execution, exec } from '../cluster/containers/exec.ts';
+import { poll } from '../remote/watch.ts';
 import { appView, patiently, sendAction } from './requests.ts';
-import { poll } from './watch.ts';
 
 /** `part` is PROCESS or PROCESS.N; without it, `web` or the first process. Ready instances come first. */
 export function instanceOf(app: AppView, part: string | undefined, host: string | undefined): InstanceView {

@@ -3,10 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Overview } from '../../agent/overview/api.ts';
 import type { ActionAnswer, AppAction, AppsView, AppView, HostsAction, UsageView } from '../../apps/model/api.ts';
 import { workOn } from '../../base/at-once.ts';
-import { accepted } from '../../client/connection.ts';
+import { accepted, type ClientReply, errorOf } from '../../client/agent.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { AgentUnreachable } from '../../client/exits.ts';
 import { suggestion } from '../../config/suggest.ts';
-import { AgentUnreachable, type ClientReply, errorOf } from '../../verwalter/commands/client.ts';
-import type { Cluster } from './connection.ts';
 
 export type ActionResult = Exclude<ActionAnswer, { readonly error: string }>;
 

@@ -10,8 +10,8 @@ import type {
 import { idleVolumeLabels } from '../../apps/model/api.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { formatBytes, formatDuration } from '../../base/quantities.ts';
-import { durationText, timeText } from '../cluster/status-text.ts';
-import { aligned } from '../columns.ts';
+import { aligned } from '../../terminal/table.ts';
+import { durationText, timeText } from '../cluster/status/text.ts';
 import type { MeasuredApp } from './requests.ts';
 
 const mebibyte = 1024 * 1024;

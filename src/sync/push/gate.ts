@@ -1,9 +1,10 @@
-import { spawn } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
-import { Duplex } from 'node:stream';
+import type { Duplex } from 'node:stream';
 import { hostOf, joinAddr } from '../../base/address.ts';
+import { agentClient, errorOf } from '../../client/agent.ts';
+import { sshStream } from '../../client/ssh.ts';
+import { agentUrl, isSshTarget, urlOf } from '../../client/target.ts';
 import type { Signed } from '../../ssh/signature.ts';
-import { agentClient, agentUrl, errorOf } from '../../verwalter/commands/client.ts';
 import { Channel, type Handlers } from '../channel.ts';
 import { connectMover } from '../connect.ts';
 import {
@@ -15,7 +16,6 @@ import {
   type Refusal,
   type UploadProtocol,
 } from '../protocols.ts';
-import { PushFailure } from './failure.ts';
 import type { SenderProtocol } from './sender.ts';
 
 /** What an uploader asks of one node, directly or through `stellwerk receive`. */
@@ -30,17 +30,11 @@ export type Gate = {
 
 const ticketPath = '/v1/sync/ticket';
 
-/** Replaces each name by all its addresses. A name that does not resolve stays, and fails when it is tried. */
+/** Replaces each name by all its addresses. A name that does not resolve stays, and fails when it is tried. Throws a UsageError. */
 export async function resolveTargets(targets: readonly string[]): Promise<readonly string[]> {
   const all = targets.map(async (target) => {
-    if (/^ssh:\/\/\w/.test(target) || target.startsWith('ssh://[')) return [target];
-    let url: URL;
-    try {
-      if (/^(?!http:)\w+:\/\//.test(target)) throw new Error('unknown scheme');
-      url = new URL(agentUrl(target));
-    } catch {
-      throw new PushFailure('usage', `--to ${target}: expected HOST, HOST:PORT or ssh://USER@HOST`);
-    }
+    if (isSshTarget(target)) return [target];
+    const url = new URL(urlOf(target));
     const host = hostOf(url.host) ?? '';
     const found = await lookup(host, { all: true }).catch(() => [{ address: host }]);
     return found.map(({ address }) => joinAddr(address, Number(url.port || 80)));
@@ -49,7 +43,7 @@ export async function resolveTargets(targets: readonly string[]): Promise<readon
 }
 
 export function openGate(target: string, sender: Handlers<SenderProtocol>): Gate {
-  return target.startsWith('ssh://') ? streamGate(sshStream(target), sender) : directGate(target, sender, null);
+  return isSshTarget(target) ? streamGate(sshStream(target), sender) : directGate(target, sender, null);
 }
 
 /** `as`: only the key with this name is accepted. */
@@ -79,47 +73,6 @@ function directGate(addr: string, sender: Handlers<SenderProtocol>, as: string |
     progress: () => channel?.call('progress', {}) ?? Promise.reject(new Error('no ticket was accepted')),
     close: () => channel?.close(),
   };
-}
-
-/** Runs `stellwerk receive` on the host. Returns its standard input and output; destroying the stream ends ssh. */
-export function sshStream(target: string, words: readonly string[] = [], identity?: string): Duplex {
-  const options = ['-T', '-o', 'ServerAliveInterval=10', '-o', 'ConnectTimeout=10'];
-  if (identity !== undefined) options.push('-i', identity);
-  // Ctrl-C reaches ssh as well, but the command may still need the connection. ssh leaves an ignored signal ignored.
-  const script = 'command -v ssh >/dev/null || exit 126; trap "" INT; exec ssh "$@"';
-  const ssh = spawn('/bin/sh', ['-c', script, 'sh', ...options, target, 'stellwerk', 'receive', ...words], {
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
-  const stream = new Duplex({
-    read: () => void ssh.stdout.resume(),
-    write: (chunk, _encoding, done) => void ssh.stdin.write(chunk, () => done()),
-    final: (done) => void ssh.stdin.end(() => done()),
-    destroy(error, done) {
-      ssh.kill();
-      ssh.stdin.destroy();
-      ssh.stdout.destroy();
-      done(error);
-    },
-  });
-  // Until the login is complete, ssh may be prompting at the terminal.
-  const interrupt = (): void => {
-    stream.destroy();
-    if (process.listenerCount('SIGINT') === 0) process.kill(process.pid, 'SIGINT');
-  };
-  process.prependOnceListener('SIGINT', interrupt);
-  for (const event of ['data', 'close']) ssh.stdout.once(event, () => process.off('SIGINT', interrupt));
-  ssh.stdout.on('data', (chunk) => stream.push(chunk) || ssh.stdout.pause());
-  // The exit status explains more than a broken pipe.
-  ssh.stdin.on('error', () => {});
-  ssh.on('error', (error) => stream.destroy(error));
-  ssh.on('close', (code, signal) =>
-    stream.destroy(
-      code === 126
-        ? new PushFailure('usage', 'ssh cannot be started; install the package openssh-client')
-        : new Error(`ssh has ended with ${signal ?? `status ${code}`}`),
-    ),
-  );
-  return stream;
 }
 
 /** A gate whose other end is `relay`. */

@@ -1,4 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { UsageError } from '../../client/exits.ts';
+import { type Failure, unreachableText } from '../../client/unreachable.ts';
 import { fingerprintOf } from '../../ssh/public-key.ts';
 import type { NodeView } from '../api.ts';
 import { readTicket, type Ticket, type TicketFields, ticketText } from '../trust/ticket.ts';
@@ -59,7 +61,7 @@ class Upload {
   async run(): Promise<void> {
     const { targets, signal, onEvent } = this.#options;
     const close = (): void => this.#gate?.close();
-    const failures: string[] = [];
+    const failures: Failure[] = [];
     for (let turn = 0; !signal.aborted; turn++) {
       const target = targets[turn % targets.length] ?? '';
       this.#gate = (this.#options.openGate ?? openGate)(target, this.#sender.handlers);
@@ -68,11 +70,11 @@ class Upload {
         await this.#follow(this.#gate, await this.#submit(this.#gate, target));
         return;
       } catch (error) {
-        if (error instanceof PushFailure) throw error;
+        if (error instanceof PushFailure || error instanceof UsageError) throw error;
         if (signal.aborted) break;
         const reason = (error as Error).message;
-        if (this.#outcome === null && failures.push(`${target}: ${reason}`) === targets.length) {
-          throw new PushFailure('unreachable', ['no node answered; name one with --to', ...failures].join('\n  '));
+        if (this.#outcome === null && failures.push({ target, message: `${target}: ${reason}` }) === targets.length) {
+          throw new PushFailure('unreachable', unreachableText(failures, 'no node answered'));
         }
         onEvent({ kind: 'lost', target, reason });
       } finally {

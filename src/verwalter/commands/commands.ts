@@ -3,8 +3,6 @@ import { Command, Option } from 'commander';
 import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
 import { version } from '../../base/version.ts';
 import type { RenderOnceOptions } from '../render/render-once.ts';
-import { addClientCommands } from './client-commands.ts';
-import type { ExplainWords } from './explain-command.ts';
 import { addTimeTravelCommands } from './time-travel-commands.ts';
 
 // Actions import heavy modules lazily, so that `stellwerk verwalter --help` loads neither Lua nor Handlebars.
@@ -31,6 +29,7 @@ const notes: CommandNotes = {
   seeAlso: ['stellwerk-agent(1)', 'lithos(1)'],
 };
 
+/** The commands that work on files. src/cli/cluster/scheduler adds those that ask an agent. */
 export function verwalterCommand(): Command {
   const command = new Command('stellwerk verwalter')
     .description('Check, run and debug schedulers and templates, and query a running agent')
@@ -90,22 +89,6 @@ export function verwalterCommand(): Command {
       process.exitCode = result.error === null ? 0 : 1;
     });
   command
-    .command('explain')
-    .description('explain why a role runs on some nodes and not on others; asks the agent')
-    .argument('<role>', 'name of the role')
-    .argument('[node]', 'explain only this node (short host name)')
-    .option('--url <url>', 'agent to ask; only the leader has the metrics', 'http://127.0.0.1:8379')
-    .option('--token-file <file>', 'file whose first line is the access token for an agent on another host')
-    .option('--json', 'print the reply of /v1/explain/ROLE')
-    .action(async (role: string, node: string | undefined, options: ExplainWords) => {
-      const { explain } = await import('./explain-command.ts');
-      process.exitCode = await explain(role, node ?? null, options, {
-        print: (text) => void process.stdout.write(text),
-        complain: (text) => void process.stderr.write(`verwalter explain: ${text}\n`),
-        nowMs: Date.now,
-      });
-    });
-  command
     .command('render')
     .description(
       'render one role, or all roles of a node, without a daemon; for the exit status see docs/verwalter-render.md',
@@ -136,7 +119,6 @@ export function verwalterCommand(): Command {
         },
       );
     });
-  addClientCommands(command);
   addTimeTravelCommands(command);
   return withNotes(command, notes);
 }

@@ -23,7 +23,7 @@ function whole(least: number, most: number) {
   };
 }
 
-/** The commands `replay`, `diff` and `simulate`. */
+/** The commands `replay` and `simulate`. */
 export function addTimeTravelCommands(command: Command): void {
   command
     .command('replay')
@@ -41,17 +41,6 @@ export function addTimeTravelCommands(command: Command): void {
     .action(async (paths: string[], options) => {
       const { replayCommand } = await import('../replay/replay-command.ts');
       process.exitCode = await replayCommand(paths, options, terminal);
-    });
-  command
-    .command('diff')
-    .description('compare two schedules by role and node; exit status 1 if they differ')
-    .argument('<a>', 'file with a schedule or a recorded run, or the hash of a schedule that the agent has')
-    .argument('<b>', 'schedule to compare with')
-    .option('--url <url>', 'agent that has the schedules', 'http://127.0.0.1:8379')
-    .option('--json', 'print the differences as JSON', false)
-    .action(async (a: string, b: string, options: { url: string; json: boolean }) => {
-      const { diffCommand } = await import('./diff-command.ts');
-      process.exitCode = await diffCommand(a, b, options, terminal);
     });
   command
     .command('simulate')

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { closeSync, copyFileSync, mkdirSync, openSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { agentClient } from '../../../src/client/agent.ts';
 import { packageRoot } from '../../../src/native/load.ts';
-import { agentClient } from '../../../src/verwalter/commands/client.ts';
 import type { Network } from '../network.ts';
 
 export interface ClusterOptions {

@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { type CommandNotes, withNotes } from '../../../base/command-notes.ts';
-import { withCluster } from '../connection.ts';
+import { withRemoteOptions } from '../../remote/options.ts';
 import type { DeployOptions } from './deploy.ts';
 import type { SecretOptions } from './secret.ts';
 
@@ -73,13 +73,12 @@ export function secretCommand(): Command {
 }
 
 function withRelease(command: Command): Command {
-  return withCluster(command)
+  return withRemoteOptions(command)
     .option(
       '-i, --identity <file>',
       'private ssh-ed25519 key (default: STELLWERK_SYNC_KEY, ~/.ssh/id_ed25519, the ssh-agent)',
     )
-    .option('--no-wait', 'end as soon as the cluster has accepted the release')
-    .option('--json', 'print one JSON object per line', false);
+    .option('--no-wait', 'end as soon as the cluster has accepted the release');
 }
 
 function releaseNumber(text: string): number {

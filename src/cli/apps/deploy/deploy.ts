@@ -9,14 +9,15 @@ import { type Project, projectAt, projectIn } from '../../../apps/project/locate
 import { Settings } from '../../../apps/project/settings.ts';
 import { nothingToDeploy } from '../../../apps/project/sources/sources.ts';
 import { judgeUnbuiltSite } from '../../../apps/project/unbuilt-site.ts';
-import { accepted, exits, UsageError } from '../../../client/connection.ts';
+import { accepted } from '../../../client/agent.ts';
+import { exits, UsageError } from '../../../client/exits.ts';
 import { parseReference } from '../../../oci/reference.ts';
-import { canAsk, confirm } from '../../ask.ts';
+import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { appView, outdatedHostsOf, patiently } from '../requests.ts';
 import { buildText, historyText } from './changes.ts';
 import { decisionLines, settingsLines } from './plan-text.ts';
 import { send, signerOf } from './send.ts';
-import { inSession, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
+import { onRelease, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
 import { deployUnchanged } from './unchanged.ts';
 
 export interface DeployOptions extends ReleaseOptions {
@@ -27,16 +28,16 @@ export interface DeployOptions extends ReleaseOptions {
 }
 
 export function deploy(named: string | undefined, options: DeployOptions): Promise<void> {
-  return inSession('deploy', options, async (connect) => {
+  return onRelease('deploy', options, async (connect) => {
     const found = projectIn(process.cwd());
     if (options.release !== undefined) {
       const app = named ?? found?.name;
       if (app === undefined) throw new UsageError('name the app, or run this command in its project folder');
-      return deployStored(await connect(app, found?.cluster ?? []), options.release, options);
+      return deployStored(await connect(app), options.release, options);
     }
     const project = options.image === undefined ? found : withImage(found ?? projectAt(process.cwd()), options.image);
     if (project === null) throw nothingToDeploy(process.cwd());
-    const session = await connect(named ?? project.name, project.cluster);
+    const session = await connect(named ?? project.name);
     const { keys, originOf } = project.manifest;
     const settings = new Settings();
     settings.pick(

@@ -1,10 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AppAction, AppView, UpdateView } from '../../../apps/model/api.ts';
 import { formatDuration } from '../../../base/quantities.ts';
-import { exits } from '../../../client/connection.ts';
-import { AgentUnreachable } from '../../../verwalter/commands/client.ts';
-import { confirm } from '../../ask.ts';
-import type { Cluster } from '../connection.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { AgentUnreachable, exits } from '../../../client/exits.ts';
+import { confirm } from '../../../terminal/ask.ts';
 import { KillWatch } from '../kill-watch.ts';
 import { type ActionResult, appView, patiently, Refusal, sendAction } from '../requests.ts';
 import type { Report } from './report.ts';

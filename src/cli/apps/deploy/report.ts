@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { LogLine } from '../../../agent/logs/api.ts';
-import { plain } from '../../cluster/status-text.ts';
+import { plain } from '../../../terminal/plain.ts';
 
 const textWidth = 68;
 /** How often a step that is under way is shown without a terminal. */

@@ -4,7 +4,7 @@ import { createReadStream, fstatSync, readdirSync, readlinkSync } from 'node:fs'
 import type { Readable } from 'node:stream';
 import { secretNamePattern } from '../../../apps/model/names.ts';
 import { decodeText } from '../../../base/text-file.ts';
-import { UsageError } from '../../../client/connection.ts';
+import { UsageError } from '../../../client/exits.ts';
 import { askPassphrase } from '../../host/backup/passphrase.ts';
 import { parseDotenv } from './dotenv.ts';
 

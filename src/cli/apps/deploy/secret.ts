@@ -4,15 +4,15 @@ import type { Release } from '../../../apps/model/release.ts';
 import { packRelease } from '../../../apps/project/build.ts';
 import { projectIn } from '../../../apps/project/locate.ts';
 import { variablePattern } from '../../../apps/project/manifest/values.ts';
-import { accepted, exits, PartlyDone, UsageError } from '../../../client/connection.ts';
+import { accepted } from '../../../client/agent.ts';
+import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { sealSecret } from '../../../lithos/secrets/secret.ts';
-import { AgentUnreachable } from '../../../verwalter/commands/client.ts';
-import { timeText } from '../../cluster/status-text.ts';
+import { timeText } from '../../cluster/status/text.ts';
 import { appView, patiently } from '../requests.ts';
 import { readAssignments, readValue } from './secret-input.ts';
 import { send, signerOf } from './send.ts';
-import { inSession, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
+import { onRelease, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
 
 export interface SecretOptions extends ReleaseOptions {
   readonly remove: boolean;
@@ -25,7 +25,7 @@ type Changes = ReadonlyMap<string, string | null>;
 const mostNamed = 3;
 
 export function secret(first: string | undefined, second: string | undefined, options: SecretOptions): Promise<void> {
-  return inSession('secret', options, async (connect) => {
+  return onRelease('secret', options, async (connect) => {
     const project = projectIn(process.cwd());
     const namesApp =
       second !== undefined || (appNamePattern.test(first ?? '') && !(options.remove && project !== null));
@@ -41,7 +41,7 @@ export function secret(first: string | undefined, second: string | undefined, op
       ? `"${app}" was taken as an app. For one secret, run: stellwerk secret ${project?.name ?? 'APP'} ${app}`
       : 'For one secret, run: stellwerk secret NAME';
     const several = name === undefined ? await readAssignments(options.from, hint) : null;
-    const session = await connect(app, project?.cluster ?? []);
+    const session = await connect(app);
     const known = await secretsOf(session);
     const names = Object.keys(known.secrets);
 

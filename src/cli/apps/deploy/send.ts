@@ -2,7 +2,7 @@ import { imagePath, releasePath } from '../../../apps/model/missing-images.ts';
 import type { PackedImage } from '../../../apps/project/image/pack.ts';
 import { hostIdentity } from '../../../apps/setup/keys.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
-import { localAgent } from '../../../client/connection.ts';
+import { localAgent } from '../../../client/target.ts';
 import { stateText } from '../../../sync/api.ts';
 import { openGate, resolveTargets, streamGate } from '../../../sync/push/gate.ts';
 import { findSigner, type Signer } from '../../../sync/push/signer.ts';

@@ -1,19 +1,21 @@
 // What `deploy` and `secret` have in common.
+
 import type { SecretsView } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { ManifestError } from '../../../apps/project/failure.ts';
 import { appNameProblem } from '../../../apps/project/manifest/values.ts';
-import { accepted, attempt, UsageError } from '../../../client/connection.ts';
+import { accepted } from '../../../client/agent.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { AgentUnreachable, attempt, UsageError } from '../../../client/exits.ts';
 import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
-import { AgentUnreachable } from '../../../verwalter/commands/client.ts';
-import { type Cluster, type ClusterOptions, connectCluster } from '../connection.ts';
+import type { RemoteOptions } from '../../remote/options.ts';
+import { connect } from '../../remote/session.ts';
 import { patiently } from '../requests.ts';
 import { rollOut } from './follow.ts';
 import { Report } from './report.ts';
 
-export interface ReleaseOptions extends ClusterOptions {
+export interface ReleaseOptions extends RemoteOptions {
   readonly wait: boolean;
-  readonly json: boolean;
 }
 
 export interface Session {
@@ -23,25 +25,25 @@ export interface Session {
   readonly options: ReleaseOptions;
 }
 
-type Connect = (app: string, listed: readonly string[]) => Promise<Session>;
+type Connect = (app: string) => Promise<Session>;
 
-/** Runs a command, closes its connection, and sets the exit code. */
-export function inSession(
+/** Like `onCluster`, but the command connects after it has checked its input, and errors are events of the report. */
+export function onRelease(
   name: string,
   options: ReleaseOptions,
   run: (connect: Connect) => Promise<number>,
 ): Promise<void> {
   const report = new Report(options.json);
   let cluster: Cluster | undefined;
-  const connect: Connect = async (app, listed) => {
+  const open: Connect = async (app) => {
     const problem = appNameProblem(app);
     if (problem !== null) throw new UsageError(`name of the app: ${problem}`);
-    cluster = await connectCluster(options, listed);
+    cluster = await connect(options);
     return { app, cluster, report, options };
   };
   return attempt(name, async () => {
     try {
-      return await run(connect);
+      return await run(open);
     } catch (error) {
       const { message } = error as Error;
       const code = error instanceof PushFailure ? error.exitCode : null;

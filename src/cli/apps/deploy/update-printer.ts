@@ -1,8 +1,9 @@
 import { type LogAnswer, type LogLine, mostLines } from '../../../agent/logs/api.ts';
 import type { AppView, UpdateStep, UpdateView } from '../../../apps/model/api.ts';
 import { parseInstance } from '../../../apps/model/names.ts';
-import { accepted, exits } from '../../../client/connection.ts';
-import type { AgentClient } from '../../../verwalter/commands/client.ts';
+import type { AgentClient } from '../../../client/agent.ts';
+import { accepted } from '../../../client/agent.ts';
+import { exits } from '../../../client/exits.ts';
 import { unplacedLines } from '../status-text.ts';
 import { type Report, seconds } from './report.ts';
 

@@ -1,10 +1,12 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
-import { attempt, type ConnectionOptions, withConnection } from '../../../client/connection.ts';
+import { attempt } from '../../../client/exits.ts';
 import { isImagePath, pathRule } from '../../../sync/image/path.ts';
 import type { Wait } from '../../../sync/push/outcome.ts';
 import { defaultSyncDir } from '../../../sync/share-names.ts';
-import { duration } from '../../duration-option.ts';
+import { duration } from '../../remote/duration-option.ts';
+import { type RemoteOptions, toOption, withRemoteOptions } from '../../remote/options.ts';
+import { onCluster } from '../../remote/session.ts';
 import type { HostOptions } from './host.ts';
 import type { PushOptions, Source } from './push.ts';
 
@@ -30,20 +32,33 @@ export function syncCommand(): Command {
     .action(async (path: string, options: PushOptions) =>
       (await import('./push.ts')).push([{ folder: null, path }], options),
     );
-  withConnection(command.command('status').description('list the images of a node, or show one image on all nodes'))
+  withRemoteOptions(
+    command.command('status').description('list the images of a node, or show one image on all nodes'),
+    { preference: 'announced-project', json: 'print JSON' },
+  )
     .argument('[path]', '/SHARE or /SHARE/NAME', imagePath)
-    .option('--json', 'print JSON', false)
-    .action((path: string | undefined, options: ConnectionOptions & { readonly json: boolean }) =>
-      attempt('sync status', async () => (await import('./status.ts')).status(path, options)),
+    .action((path: string | undefined, options: RemoteOptions) =>
+      onCluster(
+        'sync status',
+        options,
+        async (session) => (await import('./status.ts')).status(session, path, options),
+        'announced-project',
+      ),
     );
-  withConnection(
+  withRemoteOptions(
     command
       .command('clean')
       .description('apply the retention rules of a node now, and print the reason for each image'),
+    { preference: 'this-host' },
   )
     .option('--plan', 'remove nothing', false)
-    .action((options: ConnectionOptions & { readonly plan: boolean }) =>
-      attempt('sync clean', async () => (await import('./status.ts')).clean(options)),
+    .action((options: RemoteOptions & { readonly plan: boolean }) =>
+      onCluster(
+        'sync clean',
+        options,
+        async (session) => (await import('./status.ts')).clean(session, options),
+        'this-host',
+      ),
     );
   withHost(command.command('check').description('check the share configs and keys of this host')).action(
     (options: HostOptions) => attempt('sync check', async () => (await import('./host.ts')).check(options)),
@@ -84,11 +99,10 @@ export function syncCommand(): Command {
 
 function withUpload(command: Command): Command {
   return command
-    .option(
-      '--to <node>',
-      'HOST, HOST:PORT or ssh://USER@HOST; repeat it to name spare nodes (default: 127.0.0.1:8379)',
-      (text: string, all: readonly string[]) => [...all, text],
-      [],
+    .addOption(
+      toOption('this-host', '; repeat it to name spare nodes')
+        .argParser((text: string, all: readonly string[]) => [...all, text])
+        .default([]),
     )
     .option(
       '-i, --identity <file>',

@@ -1,12 +1,15 @@
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { UsageError } from '../../../client/exits.ts';
+import { localAgent } from '../../../client/target.ts';
 import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
 import { resolveTargets } from '../../../sync/push/gate.ts';
 import type { Wait } from '../../../sync/push/outcome.ts';
 import { type ScanOptions, scanFolder } from '../../../sync/push/scan.ts';
 import { findSigner } from '../../../sync/push/signer.ts';
 import { upload } from '../../../sync/push/upload.ts';
-import { plain } from '../status-text.ts';
+import { plain } from '../../../terminal/plain.ts';
+import { defaultTargets } from '../../remote/targets.ts';
 import { Reporter } from './reporter.ts';
 
 export interface Source {
@@ -35,7 +38,8 @@ export async function push(sources: readonly Source[], options: PushOptions): Pr
   let reporter: Reporter | undefined;
   try {
     const sign = findSigner(options.identity, env);
-    const targets = await resolveTargets(options.to.length === 0 ? ['127.0.0.1:8379'] : options.to);
+    const named = options.to.length > 0 ? options.to : await defaultTargets('this-host');
+    const targets = await resolveTargets(named.length > 0 ? named : [localAgent]);
     if (!/^\d*$/.test(env.SOURCE_DATE_EPOCH ?? ''))
       throw new PushFailure('usage', 'SOURCE_DATE_EPOCH: expected a number of seconds');
     const latest = env.SOURCE_DATE_EPOCH ? Number(env.SOURCE_DATE_EPOCH) : null;
@@ -50,7 +54,8 @@ export async function push(sources: readonly Source[], options: PushOptions): Pr
     }
   } catch (error) {
     const { message } = error as Error;
-    const exitCode = error instanceof PushFailure ? error.exitCode : pushExits.refused;
+    const exitCode =
+      error instanceof PushFailure ? error.exitCode : error instanceof UsageError ? pushExits.usage : pushExits.refused;
     reporter?.clear();
     if (json) process.stdout.write(`${JSON.stringify({ kind: 'error', message, exitCode })}\n`);
     process.stderr.write(`stellwerk sync: ${message.split('\n').map(plain).join('\n')}\n`);

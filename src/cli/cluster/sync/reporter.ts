@@ -1,7 +1,7 @@
 import { formatBytes } from '../../../base/quantities.ts';
 import type { Scan } from '../../../sync/push/scan.ts';
 import type { UploadEvent } from '../../../sync/push/upload.ts';
-import { plain } from '../status-text.ts';
+import { plain } from '../../../terminal/plain.ts';
 
 /** Prints the progress of an upload. A terminal gets one line that is redrawn, a log gets a line for each change. */
 export class Reporter {

@@ -1,5 +1,6 @@
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
-import { accepted, type ConnectionOptions, connect, exits } from '../../../client/connection.ts';
+import { accepted } from '../../../client/agent.ts';
+import { exits } from '../../../client/exits.ts';
 import {
   type CleanLine,
   type ClusterImage,
@@ -10,20 +11,22 @@ import {
   stateText,
 } from '../../../sync/api.ts';
 import { shareOf } from '../../../sync/image/path.ts';
-import { plain } from '../status-text.ts';
+import { plain, plainText } from '../../../terminal/plain.ts';
+import { aligned } from '../../../terminal/table.ts';
+import type { Session } from '../../remote/session.ts';
 
 export async function status(
+  { cluster: agent }: Session,
   path: string | undefined,
-  options: ConnectionOptions & { readonly json: boolean },
+  options: { readonly json: boolean },
 ): Promise<number> {
-  const agent = connect(options);
   const view = accepted(await agent.get('/v1/sync')) as SyncView;
   const shares = view.shares.filter(({ name }) => path === undefined || name === shareOf(path));
   if (path !== undefined && shares.length === 0) throw new Error(`this node has no share /${shareOf(path)}`);
   const images = shares.flatMap((share) => share.images);
   const show = (value: object, lines: readonly string[], isFine: boolean): number => {
     if (options.json) process.stdout.write(`${JSON.stringify(value, null, 2)}\n`);
-    else print(lines);
+    else process.stdout.write(plainText(lines.map(plain)));
     return isFine ? exits.fine : exits.notFine;
   };
   const areFine = (all: readonly ImageView[]): boolean => !all.some(({ state }) => needsAttention(state));
@@ -64,7 +67,7 @@ function shareLines({ name, directory, freeBytes, problems, images }: ShareView)
 }
 
 function table(title: string, images: readonly (readonly [string, ImageView])[]): readonly string[] {
-  return columns([
+  return aligned([
     [title, 'ID', 'SIZE', 'SIGNER', 'SINCE', 'STATE'],
     ...images.map(([name, image]) => [
       name,
@@ -77,30 +80,16 @@ function table(title: string, images: readonly (readonly [string, ImageView])[])
   ]);
 }
 
-function columns(rows: readonly (readonly string[])[]): readonly string[] {
-  const widths = rows[0]?.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0))) ?? [];
-  return rows.map((row) =>
-    row
-      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-      .join('  ')
-      .trimEnd(),
-  );
-}
-
-function print(lines: readonly string[]): void {
-  for (const line of lines) process.stdout.write(`${plain(line)}\n`);
-}
-
-export async function clean(options: ConnectionOptions & { readonly plan: boolean }): Promise<number> {
-  const agent = connect(options);
+export async function clean({ cluster: agent, print }: Session, options: { readonly plan: boolean }): Promise<number> {
   const reply = await (options.plan
     ? agent.get('/v1/sync/clean')
     : agent.post('/v1/sync/clean', {}, { timeoutMs: 600_000 }));
   const { lines } = accepted(reply) as { readonly lines: readonly CleanLine[] };
   print(
-    lines.length === 0
+    { plan: options.plan, lines },
+    ...(lines.length === 0
       ? ['This node has no image.']
-      : columns(lines.map(({ action, path, reason }) => [action, path, reason])),
+      : aligned(lines.map(({ action, path, reason }) => [action, path, reason].map(plain)))),
   );
   return exits.fine;
 }

@@ -3,22 +3,20 @@ import { withNotes } from '../../../base/command-notes.ts';
 import type { Range } from '../../../cantal/top/answer.ts';
 import { type Resource, resources } from '../../../cantal/top/record.ts';
 import type { TopAnswer } from '../../../cantal/top/routes.ts';
-import {
-  accepted,
-  attempt,
-  type ConnectionOptions,
-  connect,
-  exits,
-  withConnection,
-} from '../../../client/connection.ts';
+import { accepted } from '../../../client/agent.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { attempt, exits } from '../../../client/exits.ts';
+import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
+import { inSession } from '../../remote/session.ts';
 import { rangeOf } from './time.ts';
 
-interface TopOptions extends ConnectionOptions {
+interface TopOptions extends RemoteOptions {
   readonly at?: Range;
   readonly by: Resource;
   readonly lines: number;
-  readonly json: boolean;
 }
+
+const preference = 'announced-project';
 
 /** `cantal top`. */
 export function topCommand(): Command {
@@ -31,9 +29,10 @@ export function topCommand(): Command {
     )
     .addOption(new Option('--by <resource>', 'what to compare').choices(resources).default('memory'))
     .option('-n, --lines <number>', 'number of processes, at most 100', count, 10)
-    .option('--json', 'print the answer of GET /v1/top', false)
-    .action((options: TopOptions) => attempt('top', () => run(options), 'cantal'));
-  return withNotes(withConnection(command), {
+    .action((options: TopOptions) =>
+      attempt('top', () => inSession(options, ({ cluster }) => run(cluster, options), preference), 'cantal'),
+    );
+  return withNotes(withRemoteOptions(command, { preference, json: 'print the answer of GET /v1/top' }), {
     text: [
       'The agent records the largest consumers every 10 s and keeps them for an hour. A shorter-lived process may be missing.',
     ],
@@ -61,13 +60,13 @@ function count(text: string): number {
   throw new InvalidArgumentError('Expected a number from 1 to 100.');
 }
 
-async function run({ at: range, by, lines, json, ...connection }: TopOptions): Promise<number> {
+async function run(cluster: Cluster, { at: range, by, lines, json }: TopOptions): Promise<number> {
   const query = new URLSearchParams({ by, limit: `${lines}` });
   if (range !== undefined) for (const [name, time] of Object.entries(range)) query.set(name, `${time}`);
-  const reply = await connect(connection).get(`/v1/top?${query}`);
+  const reply = await cluster.get(`/v1/top?${query}`);
   // Version 0.1.0 answers with its web page.
   if (reply.status === 200 && typeof reply.value === 'string')
-    throw new Error(`the agent at ${connection.to} is too old: it keeps no record of consumers`);
+    throw new Error(`the agent at ${cluster.targets()[0]} is too old: it keeps no record of consumers`);
   const answer = accepted(reply) as TopAnswer;
   if (json) process.stdout.write(`${JSON.stringify(answer)}\n`);
   else {

@@ -1,7 +1,7 @@
 import { formatBytes } from '../../../base/quantities.ts';
 import type { TopAnswer, TopProcess } from '../../../cantal/top/routes.ts';
-import { aligned } from '../../columns.ts';
-import { plain } from '../status-text.ts';
+import { plain } from '../../../terminal/plain.ts';
+import { aligned } from '../../../terminal/table.ts';
 
 const unknown = '-';
 

@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { version } from '../../../base/version.ts';
-import { attempt, exits } from '../../../client/connection.ts';
+import { attempt, exits } from '../../../client/exits.ts';
 import { hostnameOf, machineIdOf, rootsOf } from './host.ts';
 import { volumeNotes } from './left-out.ts';
 import { isBelow } from './manifest.ts';

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { Command } from 'commander';
-import { attempt, exits } from '../../../client/connection.ts';
+import { attempt, exits } from '../../../client/exits.ts';
 import { agentConfigFile, agentOptions, hostnameOf, isOtherMember } from './host.ts';
 import { isBelow, type Manifest } from './manifest.ts';
 import { askPassphrase } from './passphrase.ts';

@@ -4,6 +4,8 @@ import { existsSync, statfsSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 import type { PeerTlsStatus } from '../../../agent/peers/link.ts';
+import { isObject } from '../../../base/json.ts';
+import { agentClient } from '../../../client/agent.ts';
 import { maximumIdMaps } from '../../../vagga/run/own-id-maps.ts';
 import type { Finding } from './finding.ts';
 
@@ -97,9 +99,8 @@ async function agentAnswers(): Promise<boolean> {
 /** Null: no agent answers. */
 async function answerOf(path: string): Promise<Readonly<Record<string, unknown>> | null> {
   try {
-    const reply = await fetch(`http://${loopback}:${agentPort}${path}`, { signal: AbortSignal.timeout(1000) });
-    const body = (await reply.json()) as Readonly<Record<string, unknown>> | null;
-    return typeof body === 'object' ? body : null;
+    const { value } = await agentClient(`http://${loopback}:${agentPort}`, null).get(path, 1000);
+    return isObject(value) ? value : null;
   } catch {
     return null;
   }

@@ -1,6 +1,6 @@
 import { text as readAll } from 'node:stream/consumers';
 import { type Invitation, parseInvitation } from '../../../agent/invitations/text.ts';
-import { askLine } from '../../ask.ts';
+import { askLine } from '../../../terminal/ask.ts';
 import type { CandidateAddress } from './addresses.ts';
 
 /** Asks for a secret, or reads it from standard input if that is not a terminal. */

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
-import { attempt } from '../../../client/connection.ts';
+import { attempt } from '../../../client/exits.ts';
 import { withAppOptions } from './app-options.ts';
 import type { SetupOptions } from './run.ts';
 

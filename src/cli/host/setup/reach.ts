@@ -5,7 +5,8 @@ import { joinPath } from '../../../agent/invitations/paths.ts';
 import type { Invitation } from '../../../agent/invitations/text.ts';
 import { readWelcome, type Welcome } from '../../../agent/invitations/welcome.ts';
 import { isLoopback, joinAddr } from '../../../base/address.ts';
-import { AgentUnreachable, agentClient, errorOf } from '../../../verwalter/commands/client.ts';
+import { agentClient, errorOf } from '../../../client/agent.ts';
+import { AgentUnreachable } from '../../../client/exits.ts';
 
 /** A host of the cluster, as this host reaches it. */
 export interface Reached {

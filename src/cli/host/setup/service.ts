@@ -2,7 +2,7 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync
 import { join } from 'node:path';
 import type { Owner } from '../../../apps/setup/files.ts';
 import { packageRoot } from '../../../native/load.ts';
-import { programNames } from '../../names.ts';
+import { programNames } from '../../program/names.ts';
 import { accountOf, must, run } from './programs.ts';
 
 const unit = 'stellwerk-agent.service';

@@ -3,9 +3,10 @@ import { Duplex } from 'node:stream';
 import { Command } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
 import { readTextFile } from '../../../base/text-file.ts';
-import { attempt, exits, localAgent, secretFor } from '../../../client/connection.ts';
+import { attempt, exits } from '../../../client/exits.ts';
+import { localAgent } from '../../../client/target.ts';
+import { hostTokens, secretFor } from '../../../client/tokens.ts';
 import { receiveKeyName, receiveSecrets } from '../../../http/access/token.ts';
-import { hostTokens } from '../../../verwalter/commands/client.ts';
 
 interface ReceiveOptions {
   readonly to: string;

@@ -2,8 +2,8 @@ import { type ClientRequest, createServer, type IncomingMessage, request, type S
 import { performServerHandshake } from 'node:http2';
 import { type Duplex, pipeline } from 'node:stream';
 import { plainStream, type Service, sessionOptions, windowBytes } from '../../../client/ssh-tunnel.ts';
+import { agentUrl } from '../../../client/target.ts';
 import { relay } from '../../../sync/push/gate.ts';
-import { agentUrl } from '../../../verwalter/commands/client.ts';
 
 export interface Login {
   /** Of the agent. */

@@ -1,0 +1,63 @@
+import { Command, InvalidArgumentError } from 'commander';
+import { withNotes } from '../../../base/command-notes.ts';
+import { errorOf } from '../../../client/agent.ts';
+import { exits } from '../../../client/exits.ts';
+import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
+import { onCluster, type Session } from '../../remote/session.ts';
+
+interface InviteOptions extends RemoteOptions {
+  readonly hosts: number;
+}
+
+const longestMs = 15_000;
+const preference = 'this-host';
+
+export function inviteCommand(): Command {
+  const command = withRemoteOptions(
+    new Command('stellwerk invite').description(
+      'Print an invitation, with which a new host can join the cluster within an hour (stellwerk setup --join)',
+    ),
+    { preference },
+  )
+    .option('--hosts <n>', 'number of hosts that may join with it', hosts, 1)
+    .action((options: InviteOptions) =>
+      onCluster('invite', options, (session) => invite(session, options), preference),
+    );
+  return withNotes(command, {
+    text: [
+      'Only the invitation goes to standard output. Hosts ask for it when they join, or read it from standard input.',
+    ],
+    exitStatus: [
+      ['0', 'printed'],
+      ['1', 'refused'],
+      ['2', 'wrong options'],
+      ['3', 'no agent answered'],
+    ],
+    examples: [['stellwerk invite --hosts 2', 'Print an invitation for two hosts.']],
+  });
+}
+
+function hosts(text: string): number {
+  const count = Number(text);
+  if (/^\d+$/.test(text) && count >= 1 && count <= 100) return count;
+  throw new InvalidArgumentError('An invitation is for 1 to 100 hosts.');
+}
+
+async function invite({ cluster, print }: Session, options: InviteOptions): Promise<number> {
+  const { invitePath } = await import('../../../agent/invitations/paths.ts');
+  const reply = await cluster.post(invitePath, { hosts: options.hosts }, { timeoutMs: longestMs });
+  if (reply.status !== 200) throw new Error(errorOf(reply));
+  const { invitation, expires, untold } = reply.value as {
+    readonly invitation: string;
+    readonly expires: number;
+    readonly untold: readonly string[];
+  };
+  print({ invitation, hosts: options.hosts, expires, untold }, invitation);
+  const count = options.hosts === 1 ? 'one host' : `${options.hosts} hosts`;
+  const until = new Date(expires).toTimeString().slice(0, 5);
+  process.stderr.write(`For ${count}, until ${until}. On the new host: stellwerk setup --join HOST\n`);
+  if (untold.length > 0) {
+    process.stderr.write(`These hosts do not know it yet; join through another one: ${untold.join(', ')}\n`);
+  }
+  return exits.fine;
+}

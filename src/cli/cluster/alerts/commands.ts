@@ -1,0 +1,118 @@
+import { Command } from 'commander';
+import type { AlertsAnswer } from '../../../agent/alerts/api.ts';
+import type { Silence } from '../../../agent/alerts/silence.ts';
+import { withNotes } from '../../../base/command-notes.ts';
+import { accepted } from '../../../client/agent.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { exits, unconfirmedExit } from '../../../client/exits.ts';
+import { plain } from '../../../terminal/plain.ts';
+import { duration } from '../../remote/duration-option.ts';
+import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
+import { onCluster, type Session } from '../../remote/session.ts';
+import { timeText } from '../status/text.ts';
+
+interface SilenceOptions extends RemoteOptions {
+  readonly host?: string;
+  readonly for: number;
+  readonly reason?: string;
+  readonly undo: boolean;
+}
+
+const exitStatus = [
+  ['0', 'success'],
+  ['1', 'the agent refused the request'],
+  ['2', 'wrong options'],
+  ['3', 'no agent answered'],
+] as const;
+
+export function alertsCommand(): Command {
+  const preference = 'announced-project';
+  const command = new Command('stellwerk alerts')
+    .description('List the alerts and silences of the cluster, and the receivers of one node')
+    .action((options: RemoteOptions) => onCluster('alerts', options, (session) => list(session, options), preference));
+  const json = 'print the answer of GET /v1/alerts, which also has the rules';
+  return withNotes(withRemoteOptions(command, { preference, json }), { exitStatus });
+}
+
+export function silenceCommand(): Command {
+  const preference = 'this-host';
+  const command: Command = new Command('stellwerk silence')
+    .description('Suppress the notifications of an alert or a host for a limited time')
+    .argument('[kind]', 'name of the alert, as "stellwerk alerts" prints it (default: all alerts of --host)')
+    .option('--host <node>', 'only the alerts of this host')
+    .option('--for <duration>', 'how long, at most 30 days (default: "1 hour")', duration, 3_600_000)
+    .option('--reason <text>', 'why; shown to others')
+    .option('--undo', 'end the silence now', false)
+    .action((kind: string | undefined, options: SilenceOptions) => {
+      if (kind === undefined && options.host === undefined) command.error('error: name an alert, a --host, or both');
+      return onCluster('silence', options, (session) => silence(session, kind, options), preference);
+    });
+  return withNotes(withRemoteOptions(command, { preference }), {
+    text: ['A silenced alert stays in the list of problems. If it still fires when the silence ends, it is sent then.'],
+    exitStatus: [...exitStatus, ['4', unconfirmedExit]],
+    examples: [
+      ['stellwerk silence disk-full --host db1 --for 2d', 'Wait for a larger disk.'],
+      ['stellwerk silence --host web2 --reason "kernel update"', 'Send nothing about web2 for an hour.'],
+    ],
+  });
+}
+
+async function list({ cluster }: Session, { json }: RemoteOptions): Promise<number> {
+  const answer = await askAlerts(cluster);
+  process.stdout.write(`${json ? JSON.stringify(answer) : alertsText(answer)}\n`);
+  return exits.fine;
+}
+
+async function askAlerts(cluster: Cluster): Promise<AlertsAnswer> {
+  const reply = await cluster.get('/v1/alerts');
+  // Version 0.1.0 answers with its web page.
+  if (reply.status === 200 && typeof reply.value === 'string')
+    throw new Error(`the agent at ${cluster.targets()[0]} is too old: it has no alerts`);
+  return accepted(reply) as AlertsAnswer;
+}
+
+async function silence(
+  { cluster, print }: Session,
+  kind: string | undefined,
+  options: SilenceOptions,
+): Promise<number> {
+  const { host, reason, undo } = options;
+  const { alerts } = await askAlerts(cluster);
+  const reply = await cluster.post('/v1/silence', { kind, host, reason, undo, for: `${options.for}ms` });
+  const { silence: made, untold } = accepted(reply) as {
+    readonly silence: Silence | null;
+    readonly untold: readonly string[];
+  };
+  if (untold.length > 0)
+    process.stderr.write(`Not reached: ${untold.join(', ')}. They get the change when they return.\n`);
+  // The count reveals a mistyped name.
+  const count = alerts.filter(
+    (alert) => (kind ?? alert.kind) === alert.kind && (host ?? alert.host) === alert.host,
+  ).length;
+  print(
+    { silence: made, matching: count, untold },
+    ...(made === null
+      ? ['The silence has ended.']
+      : [`Silenced ${plain(silenceText(made))}`, `Matching alerts now: ${count}`]),
+  );
+  return exits.fine;
+}
+
+function silenceText({ kind, host, until, by, reason }: Silence): string {
+  return `${kind ?? 'all alerts'} on ${host ?? 'all hosts'} until ${timeText(until)}, by ${by}${reason === '' ? '' : `: ${reason}`}`;
+}
+
+function alertsText({ alerts, silences, receivers }: AlertsAnswer): string {
+  const section = (title: string, lines: readonly string[], none = 'none'): string =>
+    [`${title}:`, ...(lines.length === 0 ? [none] : lines).map((line) => `  ${plain(line)}`)].join('\n');
+  const firing = alerts.map(
+    ({ severity, kind, host, message, silencedUntil }) =>
+      `${severity.padEnd(10)}${kind}${host === null ? '' : ` on ${host}`}${silencedUntil === null ? '' : ' (silenced)'}: ${message}`,
+  );
+  const targets = receivers.map(({ file, origin, error }) => `${file}: ${origin}${error === null ? '' : `: ${error}`}`);
+  return [
+    section('Alerts', firing),
+    section('Silences', silences.map(silenceText)),
+    section('Receivers of this node', targets, 'none; add NAME.webhook.yaml or NAME.alertmanager.yaml to /etc/cantal'),
+  ].join('\n\n');
+}

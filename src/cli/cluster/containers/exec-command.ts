@@ -1,0 +1,142 @@
+import { Command } from 'commander';
+import { type CommandNotes, withNotes } from '../../../base/command-notes.ts';
+import type { ClusterOptions } from '../../../client/cluster.ts';
+import { exits, UsageError } from '../../../client/exits.ts';
+import { releaseNumber } from '../../apps/arguments.ts';
+import { allApps, appNamed, overviewOf } from '../../apps/requests.ts';
+import { withCluster } from '../../remote/options.ts';
+import { inSession, type Session } from '../../remote/session.ts';
+
+interface ProgramOptions extends ClusterOptions {
+  readonly host?: string;
+  readonly release?: number;
+  readonly terminal?: boolean;
+}
+
+type Verb = 'exec' | 'run';
+
+const exitStatus: NonNullable<CommandNotes['exitStatus']> = [
+  ['N', 'that of the program; 128 + N if signal N ended it'],
+  ['124', 'the program could not be started'],
+  ['255', 'the connection was lost'],
+];
+const commonText = [
+  'In a project folder, a first word that names no app or sandbox is the program. Options then come before it.',
+  'If this command ends or loses its connection, the program gets SIGHUP, and SIGKILL after 2 s.',
+];
+
+export function execCommand(): Command {
+  const command = optionsOf('exec')
+    .description('Run a program in a running container, if its sandbox allows it')
+    .argument('<name>', 'APP[/PROCESS[.N]] or SANDBOX/PROCESS[.N]; without N, any running instance');
+  return withNotes(withProgram('exec', command), {
+    text: [
+      'The program has the user, the environment, the limits and the restrictions of the container. The root-owned file of the sandbox must contain "allow-exec: true". The token needs the role act for an app, and admin for other sandboxes.',
+      ...commonText,
+    ],
+    exitStatus,
+    examples: [
+      ['stellwerk exec -t shop/web sh', 'Open a shell in any instance of the process "web".'],
+      ['stellwerk exec shop/web.0 --host node2 cat /etc/hosts', 'Print a file of a certain container.'],
+    ],
+  });
+}
+
+export function runCommand(): Command {
+  const command = optionsOf('run')
+    .description('Run a program in a new container with the image, variables and secrets of an app')
+    .argument('<app>', 'name of the app');
+  return withNotes(withProgram('run', command), {
+    text: ['The container gets no requests and has no volumes. It is removed when the program ends.', ...commonText],
+    exitStatus,
+    examples: [['stellwerk run -t shop ./manage.py shell', 'Open a console that can reach the database of the app.']],
+  });
+}
+
+/** Everything after the program belongs to it. */
+function optionsOf(verb: Verb): Command {
+  const command = withCluster(new Command(`stellwerk ${verb}`));
+  if (verb === 'exec') command.option('--host <host>', 'the container on this host');
+  else command.option('--release <rN>', 'a kept release instead of the one that serves', releaseNumber);
+  return command.option('-t, --terminal', 'give the program a terminal').passThroughOptions();
+}
+
+function withProgram(verb: Verb, command: Command): Command {
+  return command
+    .argument('[PROGRAM...]', 'a program of the container, searched in its PATH, and its arguments')
+    .action(async (first: string, rest: readonly string[], options: ProgramOptions) => {
+      const { notStarted } = await import('./exec.ts');
+      const code = await start(verb, first, rest, options).catch((error: Error) => {
+        complain(verb, error.message);
+        return error instanceof UsageError ? exits.usage : notStarted;
+      });
+      // Exit immediately, because standard input may keep the event loop alive.
+      process.exit(code);
+    });
+}
+
+/** `first` is a name or, in a project folder, the program. Only the cluster can tell which. */
+function start(verb: Verb, first: string, rest: readonly string[], before: ProgramOptions): Promise<number> {
+  const after = afterName(verb, rest);
+  const all = after instanceof Error ? before : { ...before, ...after.options };
+  return inSession(all, async (session) => {
+    // Such an option may have chosen the cluster, so it cannot belong to the program.
+    const own = all.to !== before.to || (await isName(session, first)) ? null : await session.ownApp();
+    if (own !== null) return execute(verb, session, own, [first, ...rest], before);
+    if (after instanceof Error) throw after;
+    return execute(verb, session, first, after.argv, all);
+  });
+}
+
+async function isName({ cluster }: Session, word: string): Promise<boolean> {
+  const [head] = word.split('/');
+  if ((await allApps(cluster)).some(({ name }) => name === head)) return true;
+  return (
+    head !== word &&
+    (await overviewOf(cluster)).nodes.some(({ containers }) => containers.some(({ sandbox }) => sandbox === head))
+  );
+}
+
+async function execute(
+  verb: Verb,
+  { cluster }: Session,
+  name: string,
+  argv: readonly string[],
+  { host, release, terminal = false }: ProgramOptions,
+): Promise<number> {
+  const [{ exec }, { instanceOf, runOnce }] = await Promise.all([
+    import('./exec.ts'),
+    import('../../apps/programs.ts'),
+  ]);
+  const program = { argv, terminal, complain: (text: string) => complain(verb, text) };
+  const apps = await allApps(cluster);
+  if (verb === 'run') return runOnce(cluster, appNamed(apps, name).name, release, program);
+  const [head, part] = name.split('/');
+  const app = apps.find((each) => each.name === head);
+  return exec(cluster, {
+    ...(app === undefined ? { container: name, host } : instanceOf(app, part, host)),
+    ...program,
+  });
+}
+
+/** Options may also appear between the name and the program. */
+function afterName(
+  verb: Verb,
+  words: readonly string[],
+): { readonly argv: readonly string[]; readonly options: ProgramOptions } | UsageError {
+  const command = optionsOf(verb)
+    .argument('<PROGRAM...>')
+    .helpOption(false)
+    .exitOverride()
+    .configureOutput({ writeErr() {} });
+  try {
+    command.parse(words, { from: 'user' });
+    return { argv: command.args, options: command.opts() };
+  } catch (error) {
+    return new UsageError(`${(error as Error).message.replace(/^error: /, '')}; see stellwerk ${verb} --help`);
+  }
+}
+
+function complain(verb: Verb, text: string): void {
+  process.stderr.write(`stellwerk ${verb}: ${text}\n`);
+}

@@ -1,0 +1,106 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { RestartBegun } from '../../../agent/containers/restart-routes.ts';
+import { isMeant, parseLogName } from '../../../agent/logs/name.ts';
+import { type AgentClient, errorOf } from '../../../client/agent.ts';
+import { exits } from '../../../client/exits.ts';
+import { overviewOf } from '../../apps/requests.ts';
+import type { Session } from '../../remote/session.ts';
+import { restartProgress, type Seen, type Watched, wasKilled } from './restart-progress.ts';
+
+export interface RestartOptions {
+  readonly host?: string;
+  readonly allAtOnce: boolean;
+}
+
+interface Target {
+  readonly name: string;
+  readonly host: string;
+  readonly print: Session['print'];
+}
+
+const lookMs = 250;
+/** An agent that restarts, or a lost packet, must not end the command. */
+const mostUnanswered = 20;
+
+/** Restarts containers, except `jobs`, which must run only once. Returns the exit code. */
+export async function restart(
+  { cluster: client, print }: Session,
+  name: string,
+  options: RestartOptions,
+  jobs: readonly string[] = [],
+): Promise<number> {
+  const pattern = parseLogName(name);
+  if (pattern === null) {
+    process.stderr.write(`stellwerk restart: ${name}: expected SANDBOX, SANDBOX/PROCESS or SANDBOX/PROCESS.N\n`);
+    return exits.usage;
+  }
+  const { nodes } = await overviewOf(client);
+  const asked = nodes.filter(({ id, hostname }) => [undefined, id, hostname].includes(options.host));
+  if (asked.length === 0) throw new Error(`there is no host ${options.host}`);
+  const found = asked.flatMap(({ hostname: host, reachable, containers }) =>
+    containers
+      .filter((each) => isMeant(pattern, each.name) && !jobs.includes(each.name))
+      .map((each) => ({ name: each.name, host, reachable, each, print })),
+  );
+  if (found.length === 0) throw new Error(`no container matches ${name} on ${options.host ?? 'any host'}`);
+  const targets = found
+    .filter(({ reachable }) => reachable)
+    .sort((a, b) => a.each.process.localeCompare(b.each.process) || a.each.instance - b.each.instance);
+  const silent = found.filter(({ reachable }) => !reachable);
+  for (const target of silent) say(target, 'not restarted: its host does not answer');
+
+  const restarted = options.allAtOnce
+    ? await Promise.all(targets.map((target) => restartOne(client, target)))
+    : await inTurn(client, targets);
+  return silent.length === 0 && restarted.every(Boolean) ? exits.fine : exits.notFine;
+}
+
+/** Stops at the first that does not come back, so that the others keep the service available. */
+async function inTurn(client: AgentClient, targets: readonly Target[]): Promise<readonly boolean[]> {
+  for (const [index, target] of targets.entries()) {
+    if (await restartOne(client, target)) continue;
+    const left = targets.length - index - 1;
+    if (left > 0) process.stderr.write(`stellwerk restart: stopped; not restarted: ${left} of ${targets.length}\n`);
+    return [false];
+  }
+  return [];
+}
+
+async function restartOne(client: AgentClient, target: Target): Promise<boolean> {
+  const path = `/v1/restart/${target.name}?${new URLSearchParams({ host: target.host })}`;
+  const startMs = performance.now();
+  say(target, 'restarting');
+  const begun = await client.post(path, {});
+  if (begun.status !== 200) {
+    say(target, `not restarted: ${errorOf(begun)}`);
+    return false;
+  }
+  const { before, withinMs } = begun.value as RestartBegun;
+  let watched: Watched = { before, untilMs: startMs + withinMs, running: null };
+  for (let unanswered = 0; ; ) {
+    await sleep(lookMs);
+    const reply = await client.get(path).catch((error: Error) => error);
+    if (reply instanceof Error || reply.status !== 200) {
+      unanswered += 1;
+      if (unanswered < mostUnanswered) continue;
+      say(target, `unknown whether it runs: ${reply instanceof Error ? reply.message : errorOf(reply)}`);
+      return false;
+    }
+    unanswered = 0;
+    const { container } = reply.value as { readonly container: Seen | null };
+    const progress = restartProgress(watched, container, performance.now());
+    if (progress.kind === 'waits') {
+      watched = progress.watched;
+      continue;
+    }
+    const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
+    if (progress.kind === 'back' && wasKilled(container))
+      say(target, 'it did not end within its kill-timeout and was killed');
+    say(target, progress.kind === 'back' ? `runs again (${seconds} s)` : `did not come back: ${progress.reason}`);
+    return progress.kind === 'back';
+  }
+}
+
+function say({ name, host, print }: Target, text: string): void {
+  print({ container: name, host }, `${name} on ${host}: ${text}`);
+}

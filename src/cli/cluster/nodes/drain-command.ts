@@ -1,0 +1,50 @@
+import { Command } from 'commander';
+import { withNotes } from '../../../base/command-notes.ts';
+import { type WaitOptions, withWaiting } from '../../remote/options.ts';
+import { onCluster } from '../../remote/session.ts';
+import { type DrainOptions, drain, undrain } from './drain.ts';
+
+export function drainCommand(): Command {
+  const command = withWaiting(
+    new Command('stellwerk drain')
+      .description('Give a node no more work, and wait until its containers run elsewhere')
+      .argument('<node>', 'host name')
+      .option('--reason <text>', 'why; shown to others')
+      .option(
+        '--stop-rest',
+        'stop the instances of apps that cannot leave, or have not by the deadline, until "stellwerk undrain"',
+        false,
+      ),
+  ).action((node: string, options: DrainOptions) =>
+    onCluster('drain', options, (session) => drain(session, node, options)),
+  );
+  return withNotes(command, {
+    text: [
+      'An instance of an app stops when its successor is ready. A process with a volume stays. The router of the node continues to forward requests.',
+      'Your own scheduler moves the work in its next run, if it takes its nodes from the module stellwerk/nodes or looks at input.drained. The node stays drained after the deadline and after a restart, until "stellwerk undrain".',
+    ],
+    exitStatus: [
+      ['0', 'no container except the router is left on the node'],
+      ['1', 'the agent refused it'],
+      ['3', 'no agent answered'],
+      ['4', 'the node gets no more work, but containers are still there, or a majority has not confirmed it'],
+    ],
+    examples: [['stellwerk drain web2 --reason "kernel update"', 'Empty web2 before it is restarted.']],
+  });
+}
+
+export function undrainCommand(): Command {
+  const command = withWaiting(
+    new Command('stellwerk undrain').description('Give a drained node work again').argument('<node>', 'host name'),
+  ).action((node: string, options: WaitOptions) =>
+    onCluster('undrain', options, (session) => undrain(session, node, options)),
+  );
+  return withNotes(command, {
+    exitStatus: [
+      ['0', 'done'],
+      ['1', 'the agent refused it'],
+      ['3', 'no agent answered'],
+      ['4', 'the node gets work, but an instance of an app is not ready there, or a majority has not confirmed it'],
+    ],
+  });
+}

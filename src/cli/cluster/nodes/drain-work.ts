@@ -1,0 +1,99 @@
+import { appInstanceOf } from '../../../agent/logs/name.ts';
+import type { ContainerReport } from '../../../agent/overview/api.ts';
+import type { AppView, ProcessView } from '../../../apps/model/api.ts';
+import { appOfSandbox } from '../../../apps/model/names.ts';
+import { routerSandbox } from '../../../apps/router/layout.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import { formatBytes } from '../../../base/quantities.ts';
+
+/** The instances of one process of an app on a host, or one container of another sandbox. */
+export interface Work {
+  /** APP/PROCESS or SANDBOX/PROCESS.N */
+  readonly name: string;
+  readonly app: string | null;
+  readonly count: number;
+  /** Why waiting will not help. */
+  readonly stays: string | null;
+}
+
+/** What a drain waits for. The router stays, because clients still connect to this host. */
+export function workOn(
+  host: string,
+  containers: readonly Pick<ContainerReport, 'name' | 'sandbox' | 'phase'>[],
+  apps: readonly AppView[],
+): readonly Work[] {
+  const processes = processesOf(apps);
+  const names = new Set([
+    ...containers
+      .filter(({ sandbox, phase }) => sandbox !== routerSandbox && phase !== 'ended')
+      .map(({ name }) => name),
+    // These may be about to start.
+    ...[...processes.values()].flatMap(({ instances }) =>
+      instances.filter((each) => each.host === host && each.state === 'starting').map(({ container }) => container),
+    ),
+  ]);
+  const groups = groupBy([...names].sort(), (name) => {
+    const instance = appInstanceOf(name);
+    return instance === null ? name : `${instance.sandbox}/${instance.process}`;
+  });
+  return [...groups].map(([key, { length }]) => {
+    const name = appOfSandbox(key) ?? key;
+    const process = processes.get(name);
+    const app = apps.find((each) => each.name === appOfSandbox(key)?.split('/')[0]);
+    return {
+      name,
+      app: app?.name ?? null,
+      count: length,
+      stays: process && app ? obstacleOf(host, process, app) : null,
+    };
+  });
+}
+
+/** By APP/PROCESS. */
+export function processesOf(apps: readonly AppView[]): ReadonlyMap<string, ProcessView> {
+  return new Map(apps.flatMap((app) => app.processes.map((process) => [`${app.name}/${process.name}`, process])));
+}
+
+function obstacleOf(host: string, { volumes, unplaced, instances }: ProcessView, { settled }: AppView): string | null {
+  const own = instances.filter((each) => each.host === host);
+  if (own.length === 0 || own.some(({ state }) => state === 'leaving' || state === 'draining')) return null;
+  const volume = volumes.find((each) => each.host === host);
+  if (volume !== undefined)
+    return `its volume "${volume.name}"${volume.bytes === null ? '' : ` (${formatBytes(volume.bytes)})`} is on ${host}`;
+  if (unplaced === null || !settled) return null;
+  const reasons = Object.entries(unplaced).flatMap(([other, reason]) =>
+    other === host ? [] : [`${other}: ${reason}`],
+  );
+  return reasons.length === 0 ? 'there is no other host' : `no other host takes it (${reasons.join('; ')})`;
+}
+
+/** The hosts that have got a ready instance. */
+export function gainedHosts(before: ProcessView | undefined, now: ProcessView | undefined): readonly string[] {
+  const readyOn = (process: ProcessView | undefined, host: string): number =>
+    process?.instances.filter((each) => each.host === host && each.state === 'ready').length ?? 0;
+  return [...new Set(now?.instances.map(({ host }) => host))]
+    .filter((host) => readyOn(now, host) > readyOn(before, host))
+    .sort();
+}
+
+export function labelOf({ name, count }: Work): string {
+  return count === 1 ? name : `${name} ×${count}`;
+}
+
+export function countOf(work: readonly Work[]): number {
+  return work.reduce((sum, { count }) => sum + count, 0);
+}
+
+export function openingText(host: string, work: readonly Work[]): string {
+  const ofApps = work.filter(({ app }) => app !== null);
+  if (ofApps.length === 0) return `${host} gets no more work.`;
+  const [instances, apps] = [countOf(ofApps), new Set(ofApps.map(({ app }) => app)).size];
+  return instances === 1
+    ? `${host}: 1 instance of 1 app is there`
+    : `${host}: ${instances} instances of ${apps} app${apps === 1 ? '' : 's'} are there`;
+}
+
+export function restText(host: string, left: readonly Work[]): string {
+  const [subject, object] = countOf(left) === 1 ? ['1 instance is', 'it'] : [`${countOf(left)} instances are`, 'them'];
+  return `${subject} still there. --stop-rest stops ${object} until ${host} is back.`;
+}

@@ -1,0 +1,170 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { AppView, ProcessView } from '../../../apps/model/api.ts';
+import { formatDuration } from '../../../base/quantities.ts';
+import { accepted } from '../../../client/agent.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { exits } from '../../../client/exits.ts';
+import { allApps, overviewOf, sendAction } from '../../apps/requests.ts';
+import { shortfallLines } from '../../apps/status-text.ts';
+import type { WaitOptions } from '../../remote/options.ts';
+import type { Session } from '../../remote/session.ts';
+import { poll } from '../../remote/watch.ts';
+import { gainedHosts, labelOf, openingText, processesOf, restText, type Work, workOn } from './drain-work.ts';
+
+export interface DrainOptions extends WaitOptions {
+  readonly reason?: string;
+  readonly stopRest: boolean;
+}
+
+const askEveryMs = 500;
+/** Stopped instances may first wait for their connections. */
+const stopMs = 90_000;
+/** A change of the drained hosts starts a round, at most 1 s after the last one. */
+const roundMs = 2_000;
+
+export async function drain(session: Session, node: string, options: DrainOptions): Promise<number> {
+  const { cluster, print } = session;
+  const apps = await allApps(cluster);
+  const host = await change(cluster, { node, reason: options.reason });
+  let left = await followMoves(session, host, apps, options);
+  const stopped = options.stopRest ? (left ?? []).filter(({ app }) => app !== null).map(({ name }) => name) : [];
+  if (stopped.length > 0) {
+    await sendAction(cluster, 'hosts', { action: 'stop-rest', host });
+    left = await poll(
+      stopMs,
+      async () => workOf(cluster, host, await allApps(cluster)),
+      (work) => !work?.some(({ app }) => app !== null),
+    );
+  }
+  if (left === null) {
+    process.stderr.write(`${host} does not answer, so its containers are unknown.\n`);
+    return exits.partly;
+  }
+  if (left.length > 0) return reportRest(session, host, left, options);
+  const prefix = stopped.length === 0 ? '' : `${stopped.join(', ')} ${stopped.length === 1 ? 'has' : 'have'} stopped. `;
+  print(
+    { host, empty: true, stopped },
+    apps.length === 0
+      ? `No container is left on it. Back to work: stellwerk undrain ${host}`
+      : `${prefix}${host} is empty: patch it, restart it. Back to work:  stellwerk undrain ${host}`,
+  );
+  return exits.fine;
+}
+
+/** Prints each process when it has left. Returns what cannot leave, or has not left in time. */
+async function followMoves(
+  { cluster, print }: Session,
+  host: string,
+  before: readonly AppView[],
+  { deadline, stopRest }: DrainOptions,
+): Promise<readonly Work[] | null> {
+  const startMs = performance.now();
+  let left = await workOf(cluster, host, before);
+  const first = left ?? [];
+  if (stopRest && first.length > 0 && first.every(({ stays }) => stays !== null)) return first;
+  print({ host, work: first }, openingText(host, first));
+  const waiting = new Set(first.filter(({ app }) => app !== null));
+  const width = Math.max(0, ...[...waiting].map((work) => labelOf(work).length));
+  const row = (work: Work, facts: object, text: string): void =>
+    print({ host, ...work, ...facts }, `  ${labelOf(work).padEnd(width)}   ${text}`);
+  let now = processesOf(before);
+  let told = 0;
+  while (left?.some(({ stays }) => stays === null) && performance.now() - startMs < deadline) {
+    const others = left.filter(({ app }) => app === null).length;
+    if (others !== told && others > 0) print({ host, containers: others }, `${others} containers are still there`);
+    told = others;
+    await sleep(askEveryMs);
+    const apps = await allApps(cluster);
+    now = processesOf(apps);
+    left = await workOf(cluster, host, apps);
+    for (const work of waiting) {
+      if (left === null || left.some(({ name }) => name === work.name)) continue;
+      waiting.delete(work);
+      const to = gainedHosts(processesOf(before).get(work.name), now.get(work.name));
+      const outcome = to.length === 0 ? 'has ended' : `to ${to.join(', ')}   ready; 0 connections left on ${host}`;
+      row(work, { to }, `${outcome} after ${formatDuration(performance.now() - startMs)}`);
+    }
+  }
+  for (const work of left?.filter(({ app }) => app !== null) ?? []) {
+    const process = now.get(work.name);
+    const reasons = process === undefined ? [] : shortfallLines(work.app ?? '', process, null);
+    row(
+      work,
+      {},
+      work.stays === null
+        ? [`has not left within ${formatDuration(deadline)}`, ...reasons].join('\n  ')
+        : `stays: ${work.stays}`,
+    );
+  }
+  return left;
+}
+
+function reportRest({ print }: Session, host: string, left: readonly Work[], { stopRest }: DrainOptions): number {
+  const stoppable = left.filter(({ app }) => app !== null && !stopRest);
+  const others = left.filter((work) => !stoppable.includes(work));
+  print({ host, empty: false, left }, ...(stoppable.length === 0 ? [] : [restText(host, stoppable)]));
+  if (others.length > 0)
+    process.stderr.write(`${others.length} containers are still there: ${others.map(labelOf).join(', ')}\n`);
+  return exits.partly;
+}
+
+export async function undrain({ cluster, print }: Session, node: string, { deadline }: WaitOptions): Promise<number> {
+  const before = processesOf(await allApps(cluster));
+  const host = await change(cluster, { node, undo: true });
+  if (before.size === 0) {
+    print({ host, started: [] }, `${host} gets work again.`);
+    return exits.fine;
+  }
+  await sleep(roundMs);
+  const isComing = ({ unplaced, instances }: ProcessView): boolean =>
+    /\bdrained\b|not arrived|not reported/.test(unplaced?.[host] ?? '') ||
+    instances.some((each) => each.host === host && each.state === 'starting');
+  const apps = await poll(
+    deadline,
+    () => allApps(cluster),
+    (now) => ![...processesOf(now).values()].some(isComing),
+  );
+  const started = [...processesOf(apps)]
+    .filter(([name, now]) => gainedHosts(before.get(name), now).includes(host))
+    .map(([name]) => name);
+  const isMissing = (each: ProcessView): boolean =>
+    isComing(each) || (each.ready < each.wanted && each.volumes.some((volume) => volume.host === host));
+  const missing = apps.flatMap(({ name, processes }) =>
+    processes
+      .filter(isMissing)
+      .flatMap((each) => [`${name}/${each.name} is not ready there.`, ...shortfallLines(name, each, null)]),
+  );
+  const isAllPlaced =
+    missing.length === 0 && [...processesOf(apps).values()].every(({ unplaced }) => unplaced === null);
+  const sentences = [
+    `${host} takes work again.`,
+    ...(started.length === 0 ? [] : [`${started.join(', ')} ${started.length === 1 ? 'runs' : 'run'} there.`]),
+    ...(isAllPlaced ? [`Nothing ${started.length === 0 ? '' : 'else '}moves: the other hosts are not full.`] : []),
+  ];
+  print({ host, started }, sentences.join(' '), ...missing);
+  return missing.length === 0 ? exits.fine : exits.partly;
+}
+
+async function change(cluster: Cluster, body: object): Promise<string> {
+  const { node, untold } = accepted(await cluster.post('/v1/drain', body)) as {
+    readonly node: string;
+    readonly untold: readonly string[];
+  };
+  if (untold.length > 0) process.stderr.write(`Not told yet: ${untold.join(', ')}. They learn it when they return.\n`);
+  return node;
+}
+
+/** Null: the node does not report. */
+async function workOf(cluster: Cluster, host: string, apps: readonly AppView[]): Promise<readonly Work[] | null> {
+  // A busy host may miss one request.
+  const node = await poll(
+    5_000,
+    async () => (await overviewOf(cluster)).nodes.find(({ hostname }) => hostname === host),
+    (found) => found?.liveness !== 'alive' || (found.reachable && found.treeRunning !== null),
+  );
+  // Containers outlive a tree, so an empty list from a host without one proves nothing.
+  const isBlind =
+    node?.treeRunning !== true &&
+    [...processesOf(apps).values()].some(({ instances }) => instances.some((each) => each.host === host));
+  return node === undefined || !node.reachable || isBlind ? null : workOn(host, node.containers, apps);
+}

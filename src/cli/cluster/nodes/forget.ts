@@ -1,0 +1,130 @@
+import { Command } from 'commander';
+import type { Danger, LastWork } from '../../../agent/removal/remove.ts';
+import { appOfSandbox } from '../../../apps/model/names.ts';
+import { withNotes } from '../../../base/command-notes.ts';
+import type { ClientReply } from '../../../client/agent.ts';
+import { accepted } from '../../../client/agent.ts';
+import { exits } from '../../../client/exits.ts';
+import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
+import { onCluster, type Session } from '../../remote/session.ts';
+
+interface ForgetOptions extends RemoteOptions {
+  readonly force: boolean;
+  readonly withoutMajority: boolean;
+  readonly undo: boolean;
+}
+
+/** The response to POST /v1/forget. A refusal has only `error`, `danger` and `silent`. */
+interface Answer {
+  readonly removed?: { readonly id: string; readonly hostname: string };
+  readonly returned?: { readonly id: string; readonly hostname: string };
+  readonly before?: boolean;
+  readonly untold?: readonly string[];
+  readonly work?: LastWork;
+  readonly known?: number;
+  readonly needed?: number;
+  readonly expectedPeers?: number;
+  readonly error?: string;
+  readonly danger?: Danger;
+  readonly silent?: boolean;
+}
+
+/** With the slowest timing, a stopped node is declared dead after 24 s (docs/verwalter-election.md). */
+const longestSilenceMs = 30_000;
+const askAgainMs = 1_000;
+const timeoutMs = 30_000;
+const preference = 'this-host';
+
+export function forgetCommand(): Command {
+  const command = new Command('stellwerk forget')
+    .description(
+      'Remove a node from the cluster: it no longer counts towards the majority, and leaves schedules and pages',
+    )
+    .argument('<node>', 'host name or machine id')
+    .option(
+      '--force',
+      'remove it even while it is running: its containers keep running, but it neither votes nor leads',
+      false,
+    )
+    .option(
+      '--without-majority',
+      'remove it even if the reachable nodes are not a majority. Only if the missing nodes are off: otherwise there may be two leaders',
+      false,
+    )
+    .option('--undo', 'take a removed node back', false);
+  withRemoteOptions(command, { preference }).action((node: string, options: ForgetOptions) =>
+    onCluster('forget', options, (session) => forget(session, node, options), preference),
+  );
+  return withNotes(command, {
+    exitStatus: [
+      ['0', 'done'],
+      ['1', 'refused; nothing was changed'],
+      ['2', 'wrong options'],
+      ['3', 'no agent answered'],
+    ],
+  });
+}
+
+async function forget({ cluster, print }: Session, node: string, options: ForgetOptions): Promise<number> {
+  const accept: readonly Danger[] = [
+    ...(options.force ? ['alive' as const] : []),
+    ...(options.withoutMajority ? ['no-majority' as const] : []),
+  ];
+  const ask = (): Promise<ClientReply> =>
+    cluster.post('/v1/forget', { node, accept, undo: options.undo }, { timeoutMs });
+  const endMs = performance.now() + longestSilenceMs;
+  let reply = await ask();
+  while (reply.status === 409 && (reply.value as Answer).silent === true && performance.now() < endMs) {
+    await new Promise((resolve) => setTimeout(resolve, askAgainMs));
+    reply = await ask();
+  }
+  const answer = reply.value as Answer;
+  if (answer?.danger === undefined) {
+    print(answer, ...doneText(node, accepted(reply) as Answer));
+    return exits.fine;
+  }
+  const option = answer.danger === 'alive' ? '--force' : '--without-majority';
+  process.stderr.write(
+    `stellwerk forget: ${answer.error}.\nNothing was changed. To ${options.undo ? 'take it back' : 'remove it'} nevertheless, add ${option}.\n`,
+  );
+  return exits.notFine;
+}
+
+function doneText(node: string, answer: Answer): readonly string[] {
+  const { removed, returned, untold = [], before, known, needed, expectedPeers, work } = answer;
+  const later =
+    untold.length === 0
+      ? []
+      : [`Not told yet: ${untold.join(', ')}. They learn it when they can be reached and run 0.2.0 or newer.`];
+  if (returned !== undefined) {
+    return [`${returned.hostname} belongs to the cluster again and joins within seconds if it is running.`, ...later];
+  }
+  if (before === true) return [`${removed?.hostname ?? node} was removed earlier.`];
+  return [
+    `${removed?.hostname} is removed. The cluster has ${known} ${known === 1 ? 'node' : 'nodes'}; a leader needs ${needed}.`,
+    ...later,
+    ...(expectedPeers === undefined
+      ? []
+      : [`--expected-peers ${expectedPeers} is set and still counts the node. Lower it on every node.`]),
+    ...(work === undefined ? [] : workText(work)),
+  ];
+}
+
+function workText({ containers, roles, folders }: LastWork): readonly string[] {
+  const ran = [
+    ...(containers === null
+      ? ['It is not known which containers ran there last.']
+      : [`Containers that ran there last: ${containers.join(', ') || 'none'}.`]),
+    ...(roles.length === 0 ? [] : [`Roles in its last schedule: ${roles.join(', ')}.`]),
+  ];
+  if (folders.length === 0) return ran;
+  return [
+    ...ran,
+    `They could write to ${folders.join(', ')}. What these folders contained exists only on that host and in your backups.`,
+    'On other hosts, containers that are not apps start with what is in these folders there. To continue with a backup, run on the host that takes over:',
+    ...folders.map((folder) => `  stellwerk restore BACKUP --only ${folder}`),
+    ...(containers?.some((name) => appOfSandbox(name) !== null)
+      ? ['Processes of apps wait for their volumes. After the restore, run: stellwerk move APP/PROCESS HOST']
+      : []),
+  ];
+}

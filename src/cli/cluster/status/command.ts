@@ -1,0 +1,120 @@
+import { Command } from 'commander';
+import type { Overview } from '../../../agent/overview/api.ts';
+import { withNotes } from '../../../base/command-notes.ts';
+import { accepted } from '../../../client/agent.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { exits } from '../../../client/exits.ts';
+import { type DatacentersView, datacentersPath, type SiteView } from '../../../datacenters/api.ts';
+import { plainText } from '../../../terminal/plain.ts';
+import { appsView, type MeasuredApp, withUsage } from '../../apps/requests.ts';
+import { appLines, hasProblem, idleVolumeLines, releaseLines } from '../../apps/status-text.ts';
+import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
+import { onCluster } from '../../remote/session.ts';
+import { watch } from '../../remote/watch.ts';
+import { datacenterLines } from '../datacenters/text.ts';
+import { clusterText, problemLines } from './text.ts';
+
+interface StatusOptions extends RemoteOptions {
+  readonly watch: boolean;
+  readonly all: boolean;
+}
+
+export function statusCommand(): Command {
+  const command = withRemoteOptions(
+    new Command('stellwerk status')
+      .description('Print all problems of the cluster, most serious first, and what runs where')
+      .argument('[app]', 'only this app, with its releases (default: that of the project folder, otherwise all)')
+      .option('--all', 'the whole cluster, also in a project folder', false)
+      .option('--watch', 'print it again every 2 s', false),
+  ).action((named: string | undefined, options: StatusOptions) =>
+    onCluster('status', options, async ({ cluster, ownApp }) => {
+      const app = named ?? (options.all ? null : await ownApp());
+      const look = () => statusOf(cluster, app, options.json);
+      if (options.watch) return watch(async () => (await look()).text, options.json);
+      const { text, isFine } = await look();
+      process.stdout.write(text);
+      return isFine ? exits.fine : exits.notFine;
+    }),
+  );
+  return withNotes(command, {
+    exitStatus: [
+      ['0', 'there are no problems'],
+      ['1', 'there are problems here or in a linked data centre, or the agent refused the request'],
+      ['2', 'wrong options'],
+      ['3', 'no agent answered'],
+    ],
+    examples: [['stellwerk status --to n2', 'Ask the agent of the host n2. Any node knows the whole cluster.']],
+  });
+}
+
+async function statusOf(
+  cluster: Cluster,
+  app: string | null,
+  json: boolean,
+): Promise<{ readonly text: string; readonly isFine: boolean }> {
+  const [reply, datacenters] = await Promise.all([
+    cluster.get('/v1/overview'),
+    app === null ? datacentersOf(cluster) : null,
+  ]);
+  const overview = accepted(reply) as Overview;
+  // Version 0.1.0 does not list problems.
+  if (!Array.isArray(overview.problems))
+    throw new Error(
+      `the agent at ${cluster.targets()[0]} has version ${overview.version}, which lists no problems; ask another node with --to`,
+    );
+  const view = await appsView(cluster);
+  const apps = await withUsage(cluster, view.apps ?? [], app, 60);
+  const idleVolumes = (view.idleVolumes ?? []).filter((volume) => volume.app === (app ?? volume.app));
+  return {
+    text: json
+      ? `${JSON.stringify({ ...summaryOf(overview), apps, idleVolumes, ...(datacenters === null ? {} : { datacenters }) })}\n`
+      : textOf(overview, apps, app === null) +
+        plainText(idleVolumeLines(idleVolumes)) +
+        plainText(datacenters === null ? [] : ['', ...datacenterLines(datacenters)]),
+    isFine: overview.problems.length === 0 && !apps.some(hasProblem) && !datacenters?.sites.some(needsAttention),
+  };
+}
+
+/** Null if the cluster is not linked, or the agent is too old. */
+async function datacentersOf(cluster: Cluster): Promise<DatacentersView | null> {
+  const { status, value } = await cluster.get(datacentersPath);
+  const view = value as DatacentersView | null;
+  return status === 200 && typeof view?.self === 'string' && Array.isArray(view.sites) ? view : null;
+}
+
+/** The problems of this data centre are in the overview. */
+function needsAttention({ state, figures }: SiteView): boolean {
+  if (state !== 'reachable' || figures === null) return state !== 'here' && state !== 'reachable';
+  return figures.errors > 0 || figures.nodes.alive < figures.nodes.known;
+}
+
+function textOf(overview: Overview, apps: readonly MeasuredApp[], isWhole: boolean): string {
+  const { now, problems } = overview;
+  if (isWhole) {
+    const troubled = apps.filter(hasProblem).map(({ name }) => name);
+    return clusterText(overview, troubled) + plainText(apps.flatMap((app) => ['', ...appLines(app, now)]));
+  }
+  return plainText([
+    ...problems.flatMap((problem) => [...problemLines(problem, now), '']),
+    ...apps.flatMap((app) => [...appLines(app, now), '', 'releases', ...releaseLines(app)]),
+  ]);
+}
+
+function summaryOf({ now, clusterName, version, leaderId, nodes, problems }: Overview) {
+  return {
+    now,
+    clusterName,
+    version,
+    leader: nodes.find(({ id }) => id === leaderId)?.hostname ?? null,
+    nodes: nodes.map(({ hostname, addr, liveness, reachable, version: own, containers }) => ({
+      hostname,
+      addr,
+      liveness,
+      reachable,
+      version: own,
+      containers: containers.length,
+      running: containers.filter(({ phase }) => phase === 'running').length,
+    })),
+    problems,
+  };
+}

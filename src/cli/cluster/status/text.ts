@@ -1,0 +1,78 @@
+import type { Overview } from '../../../agent/overview/api.ts';
+import type { Problem } from '../../../agent/problems/problem.ts';
+import { appOfSandbox } from '../../../apps/model/names.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import { plain } from '../../../terminal/plain.ts';
+
+/** What `stellwerk status` prints: a summary of the cluster, then its problems. */
+export function clusterText(overview: Overview, troubledApps: readonly string[] = []): string {
+  const none = troubledApps.length === 0 ? 'no problems' : `apps with problems: ${troubledApps.join(', ')}`;
+  const { problems, now } = overview;
+  return [
+    ...summary(overview),
+    '',
+    ...(problems.length === 0 ? [none] : [`${problems.length} problem${problems.length === 1 ? '' : 's'}:`]),
+    ...problems.flatMap((problem) => ['', ...problemLines(problem, now)]),
+    '',
+  ].join('\n');
+}
+
+function summary({ clusterName, nodes, version, leaderId }: Overview): readonly string[] {
+  const alive = nodes.filter(({ liveness }) => liveness === 'alive');
+  const versions = [...new Set(nodes.flatMap((node) => node.version ?? []))].sort();
+  const leader = nodes.find(({ id }) => id === leaderId);
+  const running = [
+    ...groupBy(
+      nodes.flatMap(({ containers }) => containers),
+      ({ sandbox, process }) => appOfSandbox(sandbox) ?? `${sandbox}/${process}`,
+    ),
+  ]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, all]) => {
+      const up = all.filter(({ phase }) => phase === 'running').length;
+      return `${name} ${up === all.length ? up : `${up} of ${all.length}`}`;
+    });
+  return [
+    `cluster    ${clusterName}`,
+    `nodes      ${alive.length === nodes.length ? alive.length : `${alive.length} of ${nodes.length}`}: ${nodes.map(nodeText).join(', ')}`,
+    `leader     ${leader?.hostname ?? 'none'}`,
+    `version    ${(versions.length === 0 ? [version] : versions).join(', ')}`,
+    `running    ${running.length === 0 ? 'nothing' : running.join(', ')}`,
+  ].map(plain);
+}
+
+function nodeText({ hostname, liveness, reachable }: Overview['nodes'][number]): string {
+  if (liveness !== 'alive') return `${hostname} (${liveness})`;
+  return reachable ? hostname : `${hostname} (does not answer)`;
+}
+
+const indent = ' '.repeat(10);
+
+export function problemLines(
+  { severity, message, host, since, output, advice, silencedUntil }: Problem,
+  now: number,
+): readonly string[] {
+  const [first = '', ...more] = message.split('\n');
+  return [
+    `${severity.padEnd(indent.length)}${host === null ? '' : `${host}: `}${first}`,
+    ...more.map((line) => indent + line),
+    `${indent}since ${timeText(since)} (${durationText(now - since)})`,
+    ...(silencedUntil === undefined ? [] : [`${indent}silenced until ${timeText(silencedUntil)}`]),
+    ...output.map((line) => `${indent}| ${line}`),
+    ...(advice === '' ? [] : [`${indent}${advice}`]),
+  ].map(plain);
+}
+
+/** Local time without fractions: 2026-11-30 17:05:09. */
+export function timeText(ms: number): string {
+  return Number.isNaN(new Date(ms).getTime()) ? 'an unknown time' : new Date(ms).toLocaleString('sv-SE');
+}
+
+export function durationText(ms: number): string {
+  const seconds = Math.max(0, Math.round(ms / 1000));
+  if (seconds < 120) return `${seconds} s`;
+  const minutes = Math.round(seconds / 60);
+  if (minutes < 120) return `${minutes} min`;
+  const hours = Math.round(minutes / 60);
+  return hours < 48 ? `${hours} h` : `${Math.round(hours / 24)} days`;
+}

@@ -1,0 +1,106 @@
+import { join, resolve } from 'node:path';
+import type { Overview } from '../../../agent/overview/api.ts';
+import type { AppsView } from '../../../apps/model/api.ts';
+import { appOfSandbox } from '../../../apps/model/names.ts';
+import { localAgent, urlOf } from '../../../client/target.ts';
+import type { Asked } from './complete.ts';
+
+/** The user is waiting for the list, so a slow agent is ignored. */
+const agentTimeoutMs = 400;
+
+/** Names that only this host or its agent knows: sandboxes, commands of a sandbox, roles, nodes. */
+export async function namesOnHost(asked: Asked): Promise<readonly string[]> {
+  const { path, name, words, options } = asked;
+  if (path.startsWith('lithos ')) {
+    const master = options.get('--master') ?? options.get('--config');
+    if (name === 'SANDBOX' || name === '--sandbox') return sandboxes(master);
+    if (path === 'lithos cmd' && name === 'NAME') return commandsOf(master, words[0] ?? '');
+  }
+  if (path.startsWith('verwalter ')) {
+    const url = options.get('--url') ?? options.get('--to');
+    if (name === 'role') return (await scheduled(url)).roles;
+    if (name === 'node') return (await scheduled(url)).nodes;
+  }
+  if (/^stellwerk (logs|restart|exec|move)$/.test(path) && name === 'name')
+    return (await running(options.get('--to'))).containers;
+  if (path.startsWith('stellwerk ') && name === 'app') return (await running(options.get('--to'))).apps;
+  if (
+    /^stellwerk (drain|undrain|forget|silence|move|exec|restart)$/.test(path) &&
+    ['node', 'host', '--host'].includes(name)
+  )
+    return (await running(options.get('--to'))).hosts;
+  return [];
+}
+
+/** `containers`: NAME, NAME/PROCESS and NAME/PROCESS.N of all apps and sandboxes. */
+async function running(
+  agent: string | undefined,
+): Promise<Readonly<Record<'containers' | 'apps' | 'hosts', readonly string[]>>> {
+  try {
+    const [{ nodes }, { apps = [] }] = (await Promise.all([
+      ask(agent, '/v1/overview'),
+      ask(agent, '/v1/apps').catch(() => ({})),
+    ])) as [Overview, Partial<AppsView>];
+    const names = [
+      ...nodes
+        .flatMap(({ containers }) => containers.map(({ name }) => name))
+        .filter((name) => appOfSandbox(name) === null),
+      ...apps.flatMap((app) => [
+        app.name,
+        ...app.processes.flatMap((each) => [each, ...each.instances]).map(({ name }) => `${app.name}/${name}`),
+      ]),
+    ];
+    return {
+      containers: [
+        ...new Set(names.flatMap((name) => [name.replace(/\/.*$/, ''), name.replace(/\.\d+$/, ''), name])),
+      ].sort(),
+      apps: apps.map(({ name }) => name),
+      hosts: nodes.map(({ hostname }) => hostname),
+    };
+  } catch {
+    return { containers: [], apps: [], hosts: [] };
+  }
+}
+
+/** Rejects a target with ssh, because a login takes too long and may ask for a passphrase. */
+async function ask(target: string | undefined, path: string): Promise<unknown> {
+  const { singleAgent } = await import('../../../client/single-agent.ts');
+  return (await singleAgent(urlOf(target ?? localAgent)).get(path, agentTimeoutMs)).value;
+}
+
+async function masterOf(file = '/etc/lithos/master.yaml') {
+  const { loadMaster } = await import('../../../lithos/config/master.ts');
+  const loaded = loadMaster(file);
+  return loaded.kind === 'loaded' ? loaded.master : null;
+}
+
+async function sandboxes(file: string | undefined): Promise<readonly string[]> {
+  const { sandboxNames } = await import('../../../lithos/config/load-desired.ts');
+  const master = await masterOf(file);
+  const found = master === null ? null : sandboxNames(master.sandboxesDir);
+  return found !== null && 'names' in found ? found.names : [];
+}
+
+async function commandsOf(file: string | undefined, sandbox: string): Promise<readonly string[]> {
+  const { loadSandbox } = await import('../../../lithos/config/sandbox.ts');
+  const { loadProcesses } = await import('../../../lithos/config/process.ts');
+  const master = await masterOf(file);
+  if (master === null) return [];
+  const own = loadSandbox(join(master.sandboxesDir, `${sandbox}.yaml`));
+  if (own.kind !== 'loaded') return [];
+  const processes = loadProcesses(resolve(master.processesDir, own.value.configFile ?? `${sandbox}.yaml`));
+  if (processes.kind !== 'loaded') return [];
+  return [...processes.value].filter(([, { kind }]) => kind === 'Command').map(([name]) => name);
+}
+
+async function scheduled(agent: string | undefined): Promise<Readonly<Record<'roles' | 'nodes', string[]>>> {
+  const keys = (value: unknown): string[] => (typeof value === 'object' && value !== null ? Object.keys(value) : []);
+  try {
+    const { data } = (await ask(agent, '/v1/schedule')) as {
+      readonly data?: { readonly roles?: unknown; readonly nodes?: unknown };
+    };
+    return { roles: keys(data?.roles), nodes: keys(data?.nodes) };
+  } catch {
+    return { roles: [], nodes: [] };
+  }
+}

@@ -1,0 +1,63 @@
+import { type Cluster, type ClusterOptions, connectCluster } from '../../client/cluster.ts';
+import { attempt, UsageError } from '../../client/exits.ts';
+import { plainText } from '../../terminal/plain.ts';
+import { allApps } from '../apps/requests.ts';
+import type { Preference, RemoteOptions } from './options.ts';
+import { currentProject, defaultTargets } from './targets.ts';
+
+/** What a command works with. */
+export interface Session {
+  readonly cluster: Cluster;
+  /** The app of the project folder, if it is deployed. */
+  ownApp(): Promise<string | null>;
+  /** The given name, or that of the project folder. Throws a UsageError if there is neither. */
+  appOr(named: string | undefined): Promise<string>;
+  /** Prints the lines. With --json, prints the facts instead, and the lines as their `text`. */
+  print(facts: object, ...lines: readonly string[]): void;
+}
+
+/** Connects to --to, or else to the default of the command. The caller closes the connection. */
+export async function connect(options: ClusterOptions, preference: Preference = 'project'): Promise<Cluster> {
+  return connectCluster(options, options.to === undefined ? await defaultTargets(preference) : []);
+}
+
+/** Runs a command with a connection, and sets the exit code. */
+export function onCluster(
+  name: string,
+  options: RemoteOptions,
+  run: (session: Session) => Promise<number>,
+  preference?: Preference,
+): Promise<void> {
+  return attempt(name, () => inSession(options, run, preference));
+}
+
+/** Runs a function with a connection, and closes it afterwards. */
+export async function inSession(
+  options: Partial<RemoteOptions>,
+  run: (session: Session) => Promise<number>,
+  preference?: Preference,
+): Promise<number> {
+  const cluster = await connect(options, preference);
+  try {
+    return await run({
+      cluster,
+      async ownApp() {
+        const apps = await allApps(cluster);
+        const name = apps.length === 0 ? null : (await currentProject())?.name;
+        return apps.find((app) => app.name === name)?.name ?? null;
+      },
+      async appOr(named) {
+        const name = named ?? (await currentProject())?.name;
+        if (name === undefined) throw new UsageError('the name is missing; give it, or run this in a project folder');
+        return name;
+      },
+      print(facts, ...lines) {
+        process.stdout.write(
+          options.json ? `${JSON.stringify({ ...facts, text: lines.join('\n') })}\n` : plainText(lines),
+        );
+      },
+    });
+  } finally {
+    cluster.close();
+  }
+}

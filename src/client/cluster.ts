@@ -1,0 +1,102 @@
+import { userInfo } from 'node:os';
+import type { AgentClient } from './agent.ts';
+import { AgentUnreachable } from './exits.ts';
+import { type Link, openLink } from './link.ts';
+import { localAgent } from './target.ts';
+import { hostTokens, readableTokens, secretFor, type TokenOptions } from './tokens.ts';
+import { type Failure, unreachableText } from './unreachable.ts';
+
+export interface ClusterOptions extends TokenOptions {
+  readonly to?: string;
+  /** A private key for ssh. */
+  readonly identity?: string;
+}
+
+/** If an agent stops answering, that request fails with AgentUnreachable and the next one tries the other targets. */
+export interface Cluster extends AgentClient {
+  /** The name of the person, for `by`. */
+  readonly user: string;
+  /** The one in use comes first. */
+  targets(): readonly string[];
+  link(): Promise<Link>;
+  /** Ends the connection. A later request opens a new one. */
+  close(): void;
+}
+
+const probeMs = 10_000;
+
+/** Connects to --to, or else to the first of `listed` that answers, or else to the agent of this host. */
+export async function connectCluster(options: ClusterOptions, listed: readonly string[]): Promise<Cluster> {
+  let targets = options.to === undefined && listed.length > 0 ? listed : [options.to ?? localAgent];
+  let current: Link | null = null;
+  let opening: Promise<Link> | null = null;
+  let name: string | null = null;
+  const close = (): void => {
+    current?.tunnel?.close();
+    current = null;
+  };
+  const skip = (): void => {
+    close();
+    targets = [...targets.slice(1), ...targets.slice(0, 1)];
+  };
+  const firstAnswering = async (): Promise<Link> => {
+    const failures: Failure[] = [];
+    for (const target of targets) {
+      try {
+        const opened = await openLink(target, () => secretTo(target, options), options.identity);
+        current = opened;
+        const { status, value } = await opened.get('/v1/session', probeMs);
+        if (status === 401 && opened.tunnel !== null)
+          throw new Error(
+            `${target}: the agent does not know this login; an administrator runs: stellwerk allow NAME KEY`,
+          );
+        name = (value as { readonly name?: string | null } | null)?.name ?? null;
+        return opened;
+      } catch (error) {
+        skip();
+        if (!(error instanceof AgentUnreachable)) throw error;
+        failures.push({ target, message: error.message });
+      }
+    }
+    throw new AgentUnreachable(unreachableText(failures));
+  };
+  const link = async (): Promise<Link> => {
+    if (opening === null && current !== null) return current;
+    opening ??= firstAnswering().finally(() => {
+      opening = null;
+    });
+    return opening;
+  };
+  const ask = async <T>(send: (to: Link) => Promise<T>): Promise<T> => {
+    const used = await link();
+    return send(used).catch((error: unknown) => {
+      if (current === used) skip();
+      throw error;
+    });
+  };
+  await link();
+  return {
+    user: name === null || name === 'token' ? localUser() : name,
+    targets: () => targets,
+    get: (...words) => ask((to) => to.get(...words)),
+    post: (...words) => ask((to) => to.post(...words)),
+    link,
+    close,
+  };
+}
+
+/** A file in the working directory must not be able to send the administrator's token of this host elsewhere. */
+function secretTo(target: string, options: ClusterOptions): string | null {
+  const isImplied = options.to === undefined && options.tokenFile === undefined && target !== localAgent;
+  if (isImplied && readableTokens() === hostTokens) return null;
+  return secretFor(options);
+}
+
+function localUser(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    // Containers often run with a user id that has no name.
+    return 'unknown';
+  }
+}

@@ -1,0 +1,53 @@
+import type { WebSocket } from 'ws';
+import { type AgentClient, agentClient } from './agent.ts';
+import { AgentUnreachable } from './exits.ts';
+import type { Tunnel } from './ssh-tunnel.ts';
+import { isSshTarget, urlOf } from './target.ts';
+
+/** The connection to one agent. */
+export interface Link extends AgentClient {
+  readonly target: string;
+  readonly tunnel: Tunnel | null;
+  /** The socket is still connecting. */
+  socket(path: string): Promise<WebSocket>;
+}
+
+const handshakeTimeout = 15_000;
+/** Leaves time to type a passphrase. */
+const loginMs = 60_000;
+
+export async function openLink(target: string, secretFor: () => string | null, identity?: string): Promise<Link> {
+  const isSsh = isSshTarget(target);
+  const url = isSsh ? target : urlOf(target);
+  const secret = isSsh ? null : secretFor();
+  const tunnel = isSsh ? await logIn(target, identity) : null;
+  const createConnection = tunnel === null ? undefined : () => tunnel.open('agent');
+  return {
+    ...agentClient(url, secret, null, createConnection),
+    target,
+    tunnel,
+    async socket(path) {
+      const { WebSocket } = await import('ws');
+      return new WebSocket(`${isSsh ? 'ws://localhost' : url.replace(/^http/, 'ws')}${path}`, {
+        headers: secret === null ? {} : { authorization: `Bearer ${secret}` },
+        handshakeTimeout,
+        perMessageDeflate: false,
+        createConnection,
+      });
+    },
+  };
+}
+
+async function logIn(target: string, identity: string | undefined): Promise<Tunnel> {
+  const { sshStream } = await import('./ssh.ts');
+  const { openTunnel } = await import('./ssh-tunnel.ts');
+  const stream = sshStream(target, ['--api'], identity);
+  const timer = setTimeout(() => stream.destroy(new Error(`no answer within ${loginMs / 1000} s`)), loginMs);
+  try {
+    return await openTunnel(stream);
+  } catch (error) {
+    throw new AgentUnreachable(`${target}: ${(error as Error).message}`);
+  } finally {
+    clearTimeout(timer);
+  }
+}
