@@ -2,6 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { whole } from '../base/whole-option.ts';
+import { progressLine } from '../terminal/progress-line.ts';
 import { mostSites } from './datacenters/faults.ts';
 import { playSeeds } from './datacenters/seeds.ts';
 import { describeFailure, type RunOptions, type RunResult, replayCommand, runSeed } from './runs.ts';
@@ -93,24 +94,25 @@ async function main(): Promise<number> {
   const startMs = performance.now();
   const summary = summaryOf();
   let toldMs = startMs;
-  const terminal = process.stdout.isTTY;
+  const progress = progressLine(process.stdout);
   const takes = (result: RunResult): void => {
     const { failures } = summary.take(result);
     if (result.failure !== null && failures <= mostTold) {
-      if (terminal) process.stdout.write('\r\u001b[K');
+      progress.clear();
       process.stdout.write(`\nFAILED ${describeFailure(result, run)}\n\n`);
     }
     const nowMs = performance.now();
-    if (nowMs - toldMs < (terminal ? terminalEveryMs : linesEveryMs)) return;
+    if (nowMs - toldMs < (progress.isLive ? terminalEveryMs : linesEveryMs)) return;
     toldMs = nowMs;
     const line = summary.progress(options.seeds, (nowMs - startMs) / 1_000);
-    process.stdout.write(terminal ? `\r\u001b[K${line}` : `${line}\n`);
+    if (progress.isLive) progress.show(line);
+    else process.stdout.write(`${line}\n`);
   };
   const end = options.from + options.seeds;
   const jobs = Math.min(options.jobs, options.seeds);
   if (jobs === 1) playShare({ from: options.from, end, step: 1, run }, takes);
   else await playOnThreads(jobs, { from: options.from, end, step: jobs, run }, takes);
-  if (terminal) process.stdout.write('\r\u001b[K');
+  progress.clear();
   process.stdout.write(`${summary.inWords((performance.now() - startMs) / 1_000)}\n`);
   return summary.failures() === 0 ? 0 : 1;
 }

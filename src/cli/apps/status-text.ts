@@ -60,7 +60,7 @@ export function hasProblem({ processes, settled, warnings, release, removing }: 
 }
 
 export function table(rows: readonly (readonly string[])[]): readonly string[] {
-  return aligned(rows, undefined, '   ').map((line) => `  ${line}`);
+  return aligned(rows, { gap: '   ' }).map((line) => `  ${line}`);
 }
 
 function countText({ ready, wanted, scaled }: ProcessView): string {
@@ -203,10 +203,9 @@ export function topLines(apps: readonly MeasuredApp[]): readonly string[] {
   );
   const missing = [...new Set(apps.flatMap(({ usage }) => usage?.missing ?? []))];
   return [
-    ...aligned(
-      [['PROCESS', 'READY', 'REQUESTS/S', 'ERRORS', 'TIME', 'MEMORY', 'CORES'], ...rows],
-      (column) => column > 0,
-    ),
+    ...aligned([['PROCESS', 'READY', 'REQUESTS/S', 'ERRORS', 'TIME', 'MEMORY', 'CORES'], ...rows], {
+      isRight: (column) => column > 0,
+    }),
     ...(missing.length === 0 ? [] : [`Not included, because they do not answer: ${missing.join(', ')}`]),
   ];
 }

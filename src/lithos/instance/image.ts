@@ -2,6 +2,7 @@ import { join, resolve } from 'node:path';
 import { parseInteger } from '../../config/number-text.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { Refusal } from '../../oci/refusal.ts';
+import { progressLine } from '../../terminal/progress-line.ts';
 import { loadMaster } from '../config/master.ts';
 import { loadSandbox } from '../config/sandbox.ts';
 import { importInto } from '../oci/import.ts';
@@ -31,7 +32,7 @@ export async function importImage(options: ImageOptions): Promise<number> {
     return fail([`--max-bytes ${options.maxBytes}: expected bytes, as 20Gi`], usage);
   const dir = imageDirOf(options);
   if ('problems' in dir) return fail(dir.problems, dir.code);
-  const say = progressLine();
+  const say = importProgress();
   try {
     const imported = await importInto({
       source: resolve(options.source),
@@ -81,17 +82,16 @@ function imageDirOf(
 }
 
 /** Updates a single line on a terminal. Otherwise prints one line per layer. */
-function progressLine(): { progress(text: string): void; end(): void } {
-  const isTerminal = process.stderr.isTTY === true;
+function importProgress(): { progress(text: string): void; end(): void } {
+  const line = progressLine(process.stderr);
   let last = '';
   return {
     progress(text) {
-      if (text === last || (!isTerminal && text.endsWith('%'))) return;
-      process.stderr.write(isTerminal ? `\r\x1b[K${text}` : `${text}\n`);
+      if (text === last || (!line.isLive && text.endsWith('%'))) return;
+      if (line.isLive) line.show(text);
+      else process.stderr.write(`${text}\n`);
       last = text;
     },
-    end() {
-      if (isTerminal && last !== '') process.stderr.write('\r\x1b[K');
-    },
+    end: line.clear,
   };
 }

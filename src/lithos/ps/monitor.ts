@@ -1,6 +1,7 @@
 import type { Readable, Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatBytes } from '../../base/quantities.ts';
+import { paddedCells } from '../../terminal/table.ts';
 import type { Paint } from './paint.ts';
 import type { Survey, SurveyedContainer, SurveyedTree } from './survey.ts';
 
@@ -61,14 +62,14 @@ function cells(
 }
 
 function tableLines(rows: readonly (readonly (string | null)[])[], paint: Paint): readonly string[] {
-  const widths = heads.map((head, column) => Math.max(head.length, ...rows.map((row) => row[column]?.length ?? 0)));
-  const align = (cell: string, column: number): string =>
-    heads[column] === 'NAME' ? cell.padEnd(widths[column] ?? 0) : cell.padStart(widths[column] ?? 0);
-  const head = paint('faint', heads.map(align).join('  '));
+  const [head = [], ...cells] = paddedCells(
+    [heads, ...rows.map((row) => row.map((cell) => cell ?? ''))],
+    (column) => heads[column] !== 'NAME',
+  );
   return [
-    head,
-    ...rows.map((row) => {
-      const known = row.flatMap((cell, column) => (cell === null ? [] : [paint('plain', align(cell, column))]));
+    paint('faint', head.join('  ')),
+    ...cells.map((row, index) => {
+      const known = row.filter((_, column) => rows[index]?.[column] !== null).map((cell) => paint('plain', cell));
       return [...known, ...(known.length < heads.length ? [paint('bad', '<failing>')] : [])].join('  ');
     }),
   ];

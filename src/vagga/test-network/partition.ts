@@ -1,5 +1,6 @@
 import { suggestion } from '../../config/suggest.ts';
 import type { PacketChain, PacketFilter } from '../../native/container.ts';
+import { aligned } from '../../terminal/table.ts';
 import { bridgeAddress } from './guests.ts';
 
 // Translates the arguments of `vagga _network` to the packet filter of each node.
@@ -145,14 +146,15 @@ function unknown(nodes: readonly Node[], names: readonly string[]): Extract<Deci
 }
 
 function statusText(nodes: readonly Node[], state: NetworkState): string {
-  const width = Math.max(0, ...nodes.map(({ name }) => name.length));
-  const line = ({ name, ip }: Node): string => {
+  const row = ({ name, ip }: Node): readonly string[] => {
     const seen = nodes.filter((other) => other.name !== name && areConnected(state, name, other.name));
     const reach = seen.length === 0 ? 'nobody' : seen.map((other) => other.name).join(' ');
     const loss = state.loss.get(name);
-    return `${name.padEnd(width)}  ${ip.padEnd(12)}  reaches ${reach}${loss === undefined ? '' : `, loses ${loss}%`}\n`;
+    return [name, ip.padEnd(12), `reaches ${reach}${loss === undefined ? '' : `, loses ${loss}%`}`];
   };
-  return nodes.map(line).join('');
+  return aligned(nodes.map(row))
+    .map((line) => `${line}\n`)
+    .join('');
 }
 
 function areConnected({ links }: NetworkState, one: string, other: string): boolean {

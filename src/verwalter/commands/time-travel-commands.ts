@@ -1,10 +1,12 @@
 import { type Command, InvalidArgumentError } from 'commander';
+import { progressLine } from '../../terminal/progress-line.ts';
 import type { Terminal } from '../replay/replay-command.ts';
 
+const line = progressLine(process.stderr);
 const terminal: Terminal = {
   print: (text) => void process.stdout.write(text),
   complain: (text) => void process.stderr.write(text),
-  progress: process.stderr.isTTY ? (text) => void process.stderr.write(`\r\x1b[K${text}`) : null,
+  progress: line.isLive ? line.show : null,
 };
 
 function within(least: number, most: number) {

@@ -1,3 +1,4 @@
+import { aligned } from '../../terminal/table.ts';
 import { datasetText } from './dataset-text.ts';
 import type { Explained, ExplainedNode } from './explain.ts';
 
@@ -44,18 +45,8 @@ function numbers(named: Readonly<Record<string, number>>, between: string): stri
   return all.length === 0 ? '-' : all.join(', ');
 }
 
-/** Columns as wide as their widest cell, two spaces apart; the last one is not padded. */
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const all = [head, ...rows].map((row) => row.map(oneLine));
-  const widths = head.map((_, column) => Math.max(...all.map((row) => (row[column] ?? '').length)));
-  return all
-    .map((row) =>
-      row
-        .map((cell, column) => (column === row.length - 1 ? cell : cell.padEnd((widths[column] ?? 0) + 2)))
-        .join('')
-        .trimEnd(),
-    )
-    .join('\n');
+  return aligned([head, ...rows].map((row) => row.map(oneLine))).join('\n');
 }
 
 /** Scheduler output must not be able to move the terminal's cursor. */

@@ -1,3 +1,4 @@
+import { aligned } from '../../terminal/table.ts';
 import { countMoves, type Move, type MoveCounts } from './diff.ts';
 
 /** Formats moves as a terminal table, one per line. Returns '' if there are none. */
@@ -9,10 +10,8 @@ export function moveTable(moves: readonly Move[], indent = ''): string {
     move.daemon === null ? '' : `${move.before} → ${move.after}`,
     move.why ?? '',
   ]);
-  const widths = [0, 1, 2, 3].map((column) => Math.max(0, ...rows.map((row) => row[column]?.length ?? 0)));
-  return rows
-    .map((row) => `${indent}${row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  ')}`.trimEnd())
-    .map((line) => `${line}\n`)
+  return aligned(rows)
+    .map((line) => `${indent}${line}\n`)
     .join('');
 }
 

@@ -1,6 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { LogLine } from '../../../agent/logs/api.ts';
 import { plain } from '../../../terminal/plain.ts';
+import { type ProgressLine, progressLine } from '../../../terminal/progress-line.ts';
 
 const textWidth = 68;
 /** How often a step that is under way is shown without a terminal. */
@@ -17,13 +18,13 @@ export function counted(count: number, noun: string): string {
 /** The output of a deployment: one line per step, or one JSON object per event. */
 export class Report {
   readonly #isJson: boolean;
-  readonly #redraws: boolean;
+  readonly #line: ProgressLine;
   readonly #warnings = new Set<string>();
   #printedMs = performance.now();
 
   constructor(isJson: boolean) {
     this.#isJson = isJson;
-    this.#redraws = !isJson && process.stdout.isTTY;
+    this.#line = progressLine(process.stdout, !isJson);
   }
 
   print(event: { readonly kind: string; readonly [field: string]: unknown }, lines: readonly string[]): void {
@@ -43,7 +44,7 @@ export class Report {
 
   progress(step: string, text: string): void {
     const line = plain(stepLine(step, `${text} ...`));
-    if (this.#redraws) process.stdout.write(`\r\x1b[K${line.slice(0, (process.stdout.columns || 80) - 1)}`);
+    if (this.#line.isLive) this.#line.show(line);
     else if (performance.now() - this.#printedMs >= reminderMs) this.print({ kind: 'progress', step, text }, [line]);
   }
 
@@ -61,7 +62,7 @@ export class Report {
 
   /** Removes the line that is being redrawn. */
   clear(): void {
-    if (this.#redraws) process.stdout.write('\r\x1b[K');
+    this.#line.clear();
   }
 }
 

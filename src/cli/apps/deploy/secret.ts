@@ -8,6 +8,7 @@ import { accepted } from '../../../client/agent.ts';
 import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { sealSecret } from '../../../lithos/secrets/secret.ts';
+import { aligned } from '../../../terminal/table.ts';
 import { timeText } from '../../cluster/status/text.ts';
 import { appView, patiently } from '../requests.ts';
 import { readAssignments, readValue } from './secret-input.ts';
@@ -71,8 +72,10 @@ export function secret(first: string | undefined, second: string | undefined, op
 
 function list({ app, report }: Session, { secrets }: SecretsView): number {
   const all = Object.entries(secrets).sort(([a], [b]) => a.localeCompare(b));
-  const width = Math.max(...all.map(([name]) => name.length));
-  const lines = all.map(([name, { at, by }]) => `${name.padEnd(width)}   ${timeText(at)}   ${by}`);
+  const lines = aligned(
+    all.map(([name, { at, by }]) => [name, timeText(at), by]),
+    { gap: '   ' },
+  );
   report.print(
     { kind: 'secrets', app, secrets: all.map(([name, { at, by }]) => ({ name, at, by })) },
     lines.length > 0 ? lines : [`${app} has no secrets. Set one:  stellwerk secret ${app} NAME`],

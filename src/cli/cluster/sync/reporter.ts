@@ -2,13 +2,14 @@ import { formatBytes } from '../../../base/quantities.ts';
 import type { Scan } from '../../../sync/push/scan.ts';
 import type { UploadEvent } from '../../../sync/push/upload.ts';
 import { plain } from '../../../terminal/plain.ts';
+import { type ProgressLine, progressLine } from '../../../terminal/progress-line.ts';
 
 /** Prints the progress of an upload. A terminal gets one line that is redrawn, a log gets a line for each change. */
 export class Reporter {
   readonly #path: string;
   readonly #goal: string;
   readonly #isJson: boolean;
-  readonly #redraws: boolean;
+  readonly #line: ProgressLine;
   #startMs = performance.now();
   #shown = { atMs: performance.now(), states: '' };
   #readBytes = 0;
@@ -18,7 +19,7 @@ export class Reporter {
     this.#path = path;
     this.#goal = goal;
     this.#isJson = isJson;
-    this.#redraws = !isJson && process.stdout.isTTY;
+    this.#line = progressLine(process.stdout, !isJson);
   }
 
   readonly onRead = (bytes: number): void => {
@@ -60,7 +61,7 @@ export class Reporter {
 
   /** Removes the line that is being redrawn. */
   clear(): void {
-    if (this.#redraws) process.stdout.write('\r\x1b[K');
+    this.#line.clear();
   }
 
   #elapsed(): string {
@@ -75,9 +76,10 @@ export class Reporter {
   }
 
   #progress(states: string, event: object, line: () => string): void {
-    if (states === this.#shown.states && performance.now() - this.#shown.atMs < (this.#redraws ? 200 : 10_000)) return;
+    if (states === this.#shown.states && performance.now() - this.#shown.atMs < (this.#line.isLive ? 200 : 10_000))
+      return;
     this.#shown = { atMs: performance.now(), states };
-    if (this.#redraws) process.stdout.write(`\r\x1b[K${plain(line()).slice(0, (process.stdout.columns || 80) - 1)}`);
+    if (this.#line.isLive) this.#line.show(line());
     else this.#print(event, [line()]);
   }
 }

@@ -38,7 +38,7 @@ export function topText({ from, to, machine, processes }: TopAnswer, width: numb
     columns.map(({ title }) => title),
     ...processes.map((process) => columns.map(({ text }) => text(process))),
   ];
-  const lines = aligned(rows, (index) => !columns[index]?.isLeft);
+  const lines = aligned(rows, { isRight: (index) => !columns[index]?.isLeft });
   return `${[head, '', ...lines].map((line) => cut(plain(line), width)).join('\n')}\n`;
 }
 
