@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 
-const root = join(import.meta.dirname, '../..');
+const root = join(import.meta.dirname, '../../..');
 
 /** Bundles the program of a thread in the same way as the build. */
 export const bundleThread = async (entry: string): Promise<{ readonly url: URL; remove(): void }> => {
