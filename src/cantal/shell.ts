@@ -286,7 +286,7 @@ function openStorage(
   log: (message: string) => void,
 ): Storage {
   const options = { scanner, ...store, log };
-  restoreHistory(options, Date.now());
+  restoreHistory(options);
   return startStorage(options);
 }
 

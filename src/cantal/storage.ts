@@ -60,15 +60,15 @@ type Mishap = 'none' | 'write' | 'size';
  * Restores the history of the last run: the last snapshot and the scans after it. Must be called before the first scan.
  * Never throws; logs errors.
  */
-export function restoreHistory(options: StorageOptions, nowMs: number): void {
+export function restoreHistory(options: StorageOptions, nowMs: () => number = Date.now): void {
   restoreSnapshot(options, nowMs);
   for (const name of journalFiles) restoreJournal(options, join(options.folder, name), nowMs);
 }
 
-function restoreJournal({ scanner, log }: StorageOptions, path: string, nowMs: number): void {
+function restoreJournal({ scanner, log }: StorageOptions, path: string, nowMs: () => number): void {
   const bytes = readStoredFile(path, (all) => all, log);
   if (bytes === null) return;
-  const { bytes: sound } = scanner.restoreJournal(bytes, nowMs);
+  const { bytes: sound } = scanner.restoreJournal(bytes, nowMs());
   if (sound === bytes.length) return;
   try {
     // Removes the damaged end, because records appended after it would be unreadable.
@@ -79,10 +79,11 @@ function restoreJournal({ scanner, log }: StorageOptions, path: string, nowMs: n
   }
 }
 
-function restoreSnapshot({ scanner, folder, log }: StorageOptions, nowMs: number): void {
+function restoreSnapshot({ scanner, folder, log }: StorageOptions, nowMs: () => number): void {
   const path = join(folder, current);
   const restore = (bytes: Buffer): number => {
-    const { problem, movedMs } = scanner.restoreHistory(bytes, nowMs);
+    // The scanner compares this time with the boot clock. An earlier reading would look like a clock that was set back.
+    const { problem, movedMs } = scanner.restoreHistory(bytes, nowMs());
     freeBuffer(bytes);
     if (problem !== null) throw new Error(problem);
     return movedMs;

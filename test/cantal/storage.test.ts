@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import {
   chmodSync,
   existsSync,
@@ -22,6 +22,7 @@ import { startJournal } from '../../src/cantal/journal.ts';
 import { restoreHistory, type StorageOptions, startStorage } from '../../src/cantal/storage.ts';
 import { createScanner, type Scanner } from '../../src/native/scanner.ts';
 import { skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage: () => void = runInNewContext('gc');
@@ -64,12 +65,12 @@ async function saved(scans: number): Promise<Scanner> {
   return scanner;
 }
 
-// If the clock of the machine is set during the test, the history moves with it.
-it('a restart restores the hour exactly and continues it', { retry: 2 }, async () => {
+it('a restart restores the hour exactly and continues it', async () => {
   const before = await saved(30);
   const after = createScanner();
   // Several scans within a millisecond have time stamps ahead of the clock.
-  restoreHistory(options(after), Math.max(Date.now(), Number(past(before, 'uptime')[0]?.[0])) + 1);
+  await until(() => Date.now() > Number(past(before, 'uptime')[0]?.[0]));
+  restoreHistory(options(after));
   after.scanOnce();
   for (const metric of ['uptime', 'memory.MemFree', 'cpu.user', 'net.IpExt.InOctets']) {
     expect(past(after, metric).slice(1), metric).toEqual(past(before, metric));
@@ -79,6 +80,18 @@ it('a restart restores the hour exactly and continues it', { retry: 2 }, async (
   expect(statSync(join(folder, 'current.history')).mode & 0o777).toBe(0o600);
 });
 
+it('a slow disk at the start does not move the history', async () => {
+  const before = await saved(3);
+  const path = join(folder, 'current.history');
+  // The snapshot comes through a pipe, half a second after it was opened.
+  execFileSync('sh', ['-c', 'mv "$0" "$0.saved" && mkfifo "$0"', path]);
+  spawn('sh', ['-c', '{ sleep 0.5; cat "$0.saved"; } > "$0"', path], { stdio: 'ignore', timeout: 60_000 });
+  const after = createScanner();
+  restoreHistory(options(after));
+  expect(said).toEqual([]);
+  expect(past(after, 'uptime')).toEqual(past(before, 'uptime'));
+});
+
 it('a snapshot is written at each interval, and the status shows it', async () => {
   const scanner = createScanner({ intervalMs: 20 });
   scanner.start(() => {});
@@ -86,11 +99,11 @@ it('a snapshot is written at each interval, and the status shows it', async () =
   try {
     expect(storage.status()).toBeNull();
     const timestamps = new Set<number>();
-    for (let attempt = 0; attempt < 1000 && timestamps.size < 3; attempt++) {
-      await sleep(20);
+    await until(() => {
       const { timestamp } = storage.status() ?? {};
       if (timestamp !== undefined) timestamps.add(timestamp);
-    }
+      return timestamps.size === 3;
+    });
     expect([...timestamps]).toEqual([...timestamps].sort());
     expect(timestamps.size).toBe(3);
     expect(statSync(join(folder, 'current.history')).size).toBeGreaterThan(1000);
@@ -112,7 +125,7 @@ it('a damaged, foreign or cut snapshot is set aside with a message, and the hist
     said = [];
     writeFileSync(path, bytes);
     const scanner = createScanner();
-    restoreHistory(options(scanner), Date.now());
+    restoreHistory(options(scanner));
     expect(said).toEqual([
       expect.stringMatching(/^.*current\.history cannot be used: its? .*damaged-\d\.current\.history, the/),
     ]);
@@ -136,7 +149,7 @@ it('any bytes are refused with a reason', () => {
 it('a snapshot of the previous version is kept aside with a message', async () => {
   const path = join(folder, 'current.history');
   writeFileSync(path, 'STWHIST1 and what it had');
-  restoreHistory(options(createScanner()), Date.now());
+  restoreHistory(options(createScanner()));
   expect(said).toEqual([expect.stringContaining('cannot be used: it is no snapshot of this version')]);
   expect(readFileSync(join(folder, 'damaged-1.current.history'), 'utf8')).toBe('STWHIST1 and what it had');
   expect(existsSync(path)).toBe(false);
@@ -176,10 +189,10 @@ it('with a slow disk, snapshots are rarer and never queue', async () => {
 
 it('a missing file is fine, and an unreadable one is reported', () => {
   const scanner = createScanner();
-  restoreHistory(options(scanner), Date.now());
+  restoreHistory(options(scanner));
   expect(said).toEqual([]);
   mkdirSync(join(folder, 'current.history'));
-  restoreHistory(options(scanner), Date.now());
+  restoreHistory(options(scanner));
   expect(said).toEqual([expect.stringContaining('current.history cannot be used')]);
 });
 
@@ -189,7 +202,7 @@ it('if the clock was set between two runs, the history is moved, with a message'
     said = [];
     const after = createScanner();
     const now = Date.now() + set;
-    restoreHistory(options(after), now);
+    restoreHistory(options(after), () => now);
     expect(said).toEqual([expect.stringMatching(/the clock was set (back|forward) by \d+ ms since/)]);
     const times = past(after, 'uptime').map(([time]) => Number(time));
     expect(times).toHaveLength(10);
@@ -202,7 +215,7 @@ describe('an agent that is killed', () => {
   /** Runs scans that are written to the journal, without a final snapshot. */
   async function killed(scans: number, more: object = {}) {
     const scanner = createScanner();
-    restoreHistory(options(scanner), Date.now());
+    restoreHistory(options(scanner));
     const storage = startStorage(options(scanner, { everyMs: 1e9, ...more }));
     for (let scan = 0; scan < scans; scan++) {
       scanner.scanOnce();
@@ -212,7 +225,7 @@ describe('an agent that is killed', () => {
   }
   const restored = () => {
     const scanner = createScanner();
-    restoreHistory(options(scanner), Date.now());
+    restoreHistory(options(scanner));
     return scanner;
   };
 
