@@ -41,7 +41,8 @@ if(STELLWERK_TESTS)
     target_link_libraries(${library}_test ${library} GTest::gtest_main)
     set_target_properties(${library}_test PROPERTIES UNITY_BUILD OFF)
     target_precompile_headers(${library}_test REUSE_FROM test_headers)
-    gtest_discover_tests(${library}_test)
+    # Listing the tests has a time limit, which a build at the lowest priority could exceed. So ctest lists them.
+    gtest_discover_tests(${library}_test DISCOVERY_MODE PRE_TEST)
   endfunction()
 endif()
 

@@ -15,6 +15,9 @@ const properties = process.env.STELLWERK_FUZZ_MS
 // Vitest itself would leave one core free, although many tests only wait.
 const maxWorkers = Math.max(2, availableParallelism());
 
+// Each file boots up to four hosts, which mostly wait for each other.
+const packageWorkers = Math.min(8, 2 * maxWorkers);
+
 /**
  * The projects run in the order of `groupOrder`. Files of `unit` and `vagga` have their own folders, users and ports and
  * no narrow time limits, so they run in parallel. Files of `system` and `packages` run one at a time: they change the
@@ -63,7 +66,7 @@ export default defineConfig({
           name: 'packages',
           include: ['test/packages/**/*.test.ts'],
           globalSetup: 'test/packages/build-packages.ts',
-          fileParallelism: false,
+          maxWorkers: packageWorkers,
           sequence: { groupOrder: 2 },
           testTimeout: 120_000,
           hookTimeout: 120_000,

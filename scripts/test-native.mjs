@@ -2,46 +2,46 @@
 import { appendFileSync, existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { cmake } from './prerequisites.mjs';
-import { run, succeeds } from './run.mjs';
+import { runInBackground, succeeds } from './run.mjs';
 
-/** Returns false if a test failed. */
-export function testNative() {
+const folder = 'build/asan';
+const jobs = String(availableParallelism());
+
+/** Builds the tests at the lowest priority. Resolves to null if GoogleTest is missing. */
+export async function buildNativeTests() {
   const installed = ['/usr/lib', '/usr/lib64', '/usr/local/lib'].some(
-    (folder) => existsSync(`${folder}/cmake/GTest`) || existsSync(`${folder}/${tuple()}/cmake/GTest`),
+    (lib) => existsSync(`${lib}/cmake/GTest`) || existsSync(`${lib}/${tuple()}/cmake/GTest`),
   );
-  if (!installed) {
+  if (!installed) return null;
+  const options = [
+    '-DCMAKE_BUILD_TYPE=Debug',
+    '-DSTELLWERK_TESTS=ON',
+    '-DSTELLWERK_SANITIZE=address,undefined',
+    '-DCMAKE_UNITY_BUILD=ON',
+  ];
+  const configured = await runInBackground(cmake(), ['-S', '.', '-B', folder, ...options]);
+  return configured.passed ? runInBackground(cmake(), ['--build', folder, '--parallel', jobs]) : configured;
+}
+
+/** `built`: the result of buildNativeTests(). Returns false if the build or a test failed. */
+export function runNativeTests(built) {
+  if (built === null) {
     const line = 'native unit tests: GoogleTest is missing (apt-get install libgtest-dev)\n';
     process.stdout.write(`SKIPPED ${line}`);
     if (process.env.STELLWERK_SKIPPED) appendFileSync(process.env.STELLWERK_SKIPPED, line);
     return true;
   }
-  const program = cmake();
-  const jobs = String(availableParallelism());
-  run(
-    program,
-    [
-      '-S',
-      '.',
-      '-B',
-      'build/asan',
-      '-DCMAKE_BUILD_TYPE=Debug',
-      '-DSTELLWERK_TESTS=ON',
-      '-DSTELLWERK_SANITIZE=address,undefined',
-      '-DCMAKE_UNITY_BUILD=ON',
-    ],
-    { quiet: true },
-  );
-  run(program, ['--build', 'build/asan', '--parallel', jobs], { quiet: true });
+  if (!built.passed) {
+    process.stderr.write(built.output);
+    return false;
+  }
   // ctest is in the same folder as cmake.
-  return succeeds(
-    program.replace(/cmake$/, 'ctest'),
-    ['--test-dir', 'build/asan', '--output-on-failure', '--parallel', jobs],
-    'inherit',
-  );
+  const ctest = cmake().replace(/cmake$/, 'ctest');
+  return succeeds(ctest, ['--test-dir', folder, '--output-on-failure', '--parallel', jobs], 'inherit');
 }
 
 function tuple() {
   return process.arch === 'arm64' ? 'aarch64-linux-gnu' : 'x86_64-linux-gnu';
 }
 
-if (process.argv[1] === import.meta.filename && !testNative()) process.exitCode = 1;
+if (process.argv[1] === import.meta.filename && !runNativeTests(await buildNativeTests())) process.exitCode = 1;

@@ -1,42 +1,73 @@
-// npm test: builds what is missing, then runs the native, unit, system and package tests, and ends with a list of what was
-// skipped. Arguments are passed to vitest. The examples have their own command, `npm run test:examples`, because they
-// install distributions.
+// npm test: builds what is missing, then runs the unit, system, package and native tests. It ends with the slowest files,
+// the time of each project and a list of what was skipped. Arguments are passed to vitest. The examples have their own
+// command, `npm run test:examples`, because they install distributions.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildAll, buildTools } from './build.mjs';
-import { fail, root, succeeds } from './run.mjs';
+import { fail, root } from './run.mjs';
 import { skippedSummary } from './skipped.mjs';
-import { testNative } from './test-native.mjs';
+import { buildNativeTests, runNativeTests } from './test-native.mjs';
+import { preparePackageTests } from './test-packages.mjs';
+import { timesSummary } from './test-times.mjs';
+
+const withoutPackages = ['unit', 'vagga', 'system*'];
 
 await buildAll();
 await buildTools();
 const folder = mkdtempSync(join(tmpdir(), 'stellwerk-tests-'));
-// The tests add their lines to it: test/support/skipped.ts.
-const skipped = join(folder, 'skipped');
-writeFileSync(skipped, '');
-process.env.STELLWERK_SKIPPED = skipped;
+// test/support/skipped.ts and test-times.mjs add their lines to these files.
+const skipped = listFile('STELLWERK_SKIPPED');
+const times = listFile('STELLWERK_TIMES');
 const args = process.argv.slice(2);
-// The other tests run even after a failure, and either failure makes the whole run fail.
-const nativePassed = args.length > 0 || testNative();
-const suites = args.some((arg) => arg.startsWith('--project'))
-  ? []
-  : ['unit', 'vagga', 'system', 'packages'].flatMap((name) => ['--project', name]);
-const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs');
-process.env.STELLWERK_FAILED = join(folder, 'failed');
-writeFileSync(process.env.STELLWERK_FAILED, '[]');
-const reporters = ['--reporter=default', `--reporter=${join(root, 'scripts', 'failed-files.mjs')}`];
-const run = (words) => succeeds(process.execPath, [vitest, 'run', ...suites, ...words], 'inherit');
-const passed = args.length > 0 ? run(args) : run(reporters) || passesAgain();
-process.stdout.write(skippedSummary(readFileSync(skipped, 'utf8')));
+const results = args.length > 0 ? await runChosen() : await runAll();
+process.stdout.write(timesSummary(readFileSync(times, 'utf8')) + skippedSummary(readFileSync(skipped, 'utf8')));
 rmSync(folder, { recursive: true });
-if (!passed) fail('tests failed; see above');
-if (!nativePassed) fail('native unit tests failed; see above, or run npm run test:native');
+const failed = Object.keys(results).filter((part) => !results[part]);
+if (failed.length > 0) fail(`${failed.join(' and ')} failed; see above`);
 
-/** Tests of real daemons depend on timing. Whole files run again, because their tests build on each other. */
-function passesAgain() {
-  const files = JSON.parse(readFileSync(process.env.STELLWERK_FAILED, 'utf8'));
-  if (files.length === 0 || files.length > 3 || !run(files)) return false;
-  process.stdout.write(`\nFLAKY: these files failed and then passed. Find the cause:\n  ${files.join('\n  ')}\n`);
-  return true;
+async function runChosen() {
+  const projects = args.some((arg) => arg.startsWith('--project')) ? [] : [...withoutPackages, 'packages'];
+  return { tests: await vitest(projects, args) };
+}
+
+/**
+ * The builds that later parts need run in the background, where they use the CPU time that waiting tests leave. Each
+ * part runs even if an earlier one has failed.
+ */
+async function runAll() {
+  const packages = preparePackageTests();
+  const native = buildNativeTests();
+  return {
+    tests: await vitest(withoutPackages),
+    'package tests': shown(await packages) && (await vitest(['packages'])),
+    'native unit tests': runNativeTests(await native),
+  };
+}
+
+function shown({ passed, output }) {
+  process.stdout.write(output);
+  return passed;
+}
+
+/** Does not block, so that the jobs in the background can start their next steps. */
+async function vitest(projects, words = []) {
+  const reporters = [
+    ...(words.some((word) => word.startsWith('--reporter')) ? [] : ['default']),
+    join(root, 'scripts', 'test-times.mjs'),
+  ];
+  const options = [...projects.map((name) => `--project=${name}`), ...reporters.map((name) => `--reporter=${name}`)];
+  const program = join(root, 'node_modules', 'vitest', 'vitest.mjs');
+  const child = spawn(process.execPath, [program, 'run', ...options, ...words], { cwd: root, stdio: 'inherit' });
+  const [code] = await once(child, 'exit');
+  return code === 0;
+}
+
+function listFile(variable) {
+  const file = join(folder, variable);
+  writeFileSync(file, '');
+  process.env[variable] = file;
+  return file;
 }

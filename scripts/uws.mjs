@@ -2,7 +2,7 @@
 // npm package contains those of all platforms (257 MB), so only the requested ones are kept.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { olderGlibc } from './older-glibc.mjs';
 import { fail, root } from './run.mjs';
@@ -39,26 +39,29 @@ function tryUws(targets, into) {
   const missing = targets.filter((target) => !isMade(target, into));
   if (missing.length === 0) return null;
   process.stdout.write('stellwerk: fetching uWebSockets.js (90 MB)\n');
-  const packages = join(tool, 'node_modules');
+  // Its own folder, because a test and the build of the packages may fetch at the same time.
+  mkdirSync(join(into, 'build'), { recursive: true });
+  const work = mkdtempSync(join(into, 'build', 'uws-'));
   try {
+    for (const name of ['package.json', 'package-lock.json']) copyFileSync(join(tool, name), join(work, name));
     const options = ['--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
-    const { status, stderr } = spawnSync('npm', ['ci', ...options], { cwd: tool, encoding: 'utf8' });
+    const { status, stderr } = spawnSync('npm', ['ci', ...options], { cwd: work, encoding: 'utf8' });
     if (status !== 0) return `npm cannot install tools/uws: ${stderr?.trim()}`;
     for (const { arch, abi } of missing) {
       const { source, patched } = known[`${arch}_${abi}`];
       const name = `uws_linux_${arch}_${abi}.node`;
-      const bytes = readFileSync(join(packages, 'uwebsockets', name));
+      const bytes = readFileSync(join(work, 'node_modules', 'uwebsockets', name));
       if (sha256(bytes) !== source) return `${name} of the npm package differs from the reviewed binary`;
       olderGlibc(bytes);
       const file = join(into, uwsFile({ arch, abi }));
       if (sha256(bytes) !== patched) return `${file} would not be what src/http/backends/uws-binaries.json says`;
       mkdirSync(dirname(file), { recursive: true });
-      writeFileSync(`${file}.new`, bytes);
-      renameSync(`${file}.new`, file);
+      writeFileSync(join(work, name), bytes);
+      renameSync(join(work, name), file);
     }
     return null;
   } finally {
-    rmSync(packages, { recursive: true, force: true });
+    rmSync(work, { recursive: true, force: true });
   }
 }
 

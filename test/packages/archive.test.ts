@@ -2,8 +2,9 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { freePort } from '../support/free-port.ts';
+import { until } from '../support/until.ts';
 import { archive } from './place.ts';
 
 /** Uses nobody if root runs the tests. */
@@ -59,7 +60,7 @@ describe('the portable archive, unpacked read-only in a folder with spaces, for 
   });
 
   it('the agent serves the web UI', async () => {
-    const port = 20_000 + (process.pid % 10_000);
+    const port = await freePort();
     const words = ['agent', '--port', String(port), '--storage-dir', home, '--config-dir', home, '--log-dir', home];
     const agent = spawn(join(program, 'bin', 'stellwerk'), words, options());
     let log = '';
@@ -68,14 +69,8 @@ describe('the portable archive, unpacked read-only in a folder with spaces, for 
     });
     const ended = new Promise((resolve) => agent.once('exit', resolve));
     try {
-      let page = '';
-      for (let tries = 0; page === '' && agent.exitCode === null && tries < 200; tries++) {
-        await sleep(100);
-        page = await fetch(`http://127.0.0.1:${port}/`).then(
-          (answer) => answer.text(),
-          () => '',
-        );
-      }
+      const load = async () => (await fetch(`http://127.0.0.1:${port}/`)).text();
+      const page = await until(load, { retryErrors: true, tell: () => log });
       expect(page, log).toContain('<title>Stellwerk</title>');
     } finally {
       agent.kill();

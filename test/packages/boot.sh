@@ -57,7 +57,10 @@ case ${BOOT_STAGE:-power} in
 esac
 
 top=$work/root
-mount -t overlay -o "lowerdir=$root,upperdir=$work/upper,workdir=$work/work" machine "$top"
+# The files do not outlive the machine. `volatile` (Linux 5.10) omits each fsync, and the sync of the host's whole disk
+# at the end.
+layers=lowerdir=$root,upperdir=$work/upper,workdir=$work/work
+mount -t overlay -o "$layers,volatile" machine "$top" 2> /dev/null || mount -t overlay -o "$layers" machine "$top"
 mount -t proc proc "$top/proc"
 mount -t sysfs -o ro,nosuid,nodev,noexec sysfs "$top/sys"
 mount -t tmpfs -o mode=755,nosuid,nodev tmpfs "$top/run"

@@ -1,10 +1,10 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { missingPrograms } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 
 /** The result of a command in the machine. */
 export interface Said {
@@ -35,11 +35,6 @@ export interface Booted {
 
 export type Suite = 'bookworm' | 'trixie';
 
-/** Packages of a typical server, and those that the tests need. */
-const packages = ['systemd-sysv', 'dbus', 'sudo', 'curl', 'ca-certificates', 'iproute2', 'procps', 'busybox-static'];
-/** Packages with their units, which are disabled: only the tests of apps start them. */
-const servers = { nginx: 'nginx.service', 'openssh-server': 'ssh.service' };
-
 export const repository = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
 const bootScript = join(repository, 'test', 'packages', 'boot.sh');
 
@@ -49,27 +44,9 @@ export function cannotBoot(): string | null {
   return missingPrograms('debootstrap', 'unshare', 'nsenter', 'setpriv', 'pivot_root');
 }
 
-/**
- * A root with systemd in `.stellwerk/roots`. debootstrap(8) creates it at the first call, which takes a minute. Tests
- * must not change it.
- */
+/** A root with systemd. The first call creates it, which takes a minute. Tests must not change it. */
 export function debianRoot(suite: Suite): string {
-  const root = join(repository, '.stellwerk', 'roots', suite);
-  if (existsSync(join(root, 'usr', 'sbin', 'nginx'))) return root;
-  const fresh = `${root}.${process.pid}`;
-  mkdirSync(fresh, { recursive: true });
-  try {
-    const words = ['--variant=minbase', `--include=${[...packages, ...Object.keys(servers)].join(',')}`, suite, fresh];
-    execFileSync('debootstrap', words, { stdio: ['ignore', 'ignore', 'inherit'] });
-    rmSync(join(fresh, 'var', 'cache', 'apt', 'archives'), { recursive: true, force: true });
-    for (const unit of Object.values(servers))
-      rmSync(join(fresh, 'etc/systemd/system/multi-user.target.wants', unit), { force: true });
-    rmSync(root, { recursive: true, force: true });
-    renameSync(fresh, root);
-  } finally {
-    rmSync(fresh, { recursive: true, force: true });
-  }
-  return root;
+  return execFileSync(join(repository, 'test', 'packages', 'root.sh'), [suite, 'server'], { encoding: 'utf8' }).trim();
 }
 
 export interface BootOptions {
@@ -83,8 +60,6 @@ export interface BootOptions {
    */
   readonly cgroups?: 'all' | 'unified';
 }
-
-const bootMs = 60_000;
 
 /** Boots a machine and returns after systemd has started everything. */
 export async function boot(options: BootOptions = {}): Promise<Booted> {
@@ -108,17 +83,17 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
   };
 
   const pidFile = join(work, 'pid');
-  const until = async (what: string, look: () => boolean | Promise<boolean>, deadline: number): Promise<void> => {
-    while (!(await look())) {
-      if (Date.now() > deadline || power.exitCode !== null) {
-        await stop();
-        throw new Error(`${name}: ${what}\n${log}`);
-      }
-      await sleep(50);
-    }
+  const reach = async (what: string, holds: () => boolean | Promise<boolean>): Promise<void> => {
+    const probe = () => {
+      if (power.exitCode !== null) throw new Error(`${name} ended before it ${what}\n${log}`);
+      return holds();
+    };
+    await until(probe, { what: `${name} ${what}`, tell: () => log }).catch(async (error) => {
+      await stop();
+      throw error;
+    });
   };
-  const deadline = Date.now() + bootMs;
-  await until('did not start', () => existsSync(pidFile), deadline);
+  await reach('started', () => existsSync(pidFile));
   const pid = Number(readFileSync(pidFile, 'utf8'));
 
   const run: Booted['run'] = (script, { timeoutMs = 60_000, input = '' } = {}) =>
@@ -148,7 +123,7 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
     });
   const booted = async (): Promise<boolean> =>
     /^(running|degraded)/.test((await run('systemctl is-system-running 2>/dev/null')).output);
-  await until('did not come up', booted, deadline);
+  await reach('came up', booted);
 
   return {
     name,
@@ -160,12 +135,16 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
       if (code !== 0) throw new Error(`${script}\nended with ${code}:\n${output}`);
       return output;
     },
-    async until(script, timeoutMs = 20_000) {
-      for (const end = Date.now() + timeoutMs; ; await sleep(100)) {
-        const { code, output } = await run(script);
-        if (code === 0) return output;
-        if (Date.now() > end) throw new Error(`${script}\nstill ends with ${code} after ${timeoutMs} ms:\n${output}`);
-      }
+    async until(script, timeoutMs = 60_000) {
+      let last: Said = { code: 0, output: '' };
+      const succeeds = async (): Promise<boolean> => {
+        last = await run(script);
+        return last.code === 0;
+      };
+      const tell = (): string => `it still ends with ${last.code}:\n${last.output}`;
+      // Many scripts start Node.js, so faster probes would take CPU time from what they wait for.
+      await until(succeeds, { what: script, limitMs: timeoutMs, intervalMs: 250, tell });
+      return last.output;
     },
     copyIn(from, to) {
       cpSync(from, `/proc/${pid}/root${to}`, { recursive: true, verbatimSymlinks: true, preserveTimestamps: true });

@@ -2,10 +2,12 @@ import { copyFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { type Inside, inside, minimalRoot } from './minimal-root.ts';
+import { isThorough } from '../support/thorough.ts';
+import { type Inside, inside, minimalRoot, type Suite } from './minimal-root.ts';
 import { debianPackage } from './place.ts';
 
-const suites = ['bookworm', 'trixie'] as const;
+/** install-guide.test.ts and quickstart.test.ts always install the package on bookworm. */
+const suites: readonly Suite[] = isThorough ? ['bookworm', 'trixie'] : ['trixie'];
 const roots = await Promise.all(suites.map(minimalRoot));
 
 /** Prints the body of a URL, because a minimal Debian has no curl. */

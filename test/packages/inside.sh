@@ -12,7 +12,10 @@ if [ -z "${INSIDE:-}" ]; then
   exec unshare --mount --propagation private --pid --fork --kill-child=KILL $net "$0" "$@"
 fi
 top=$work/root
-mount -t overlay -o "lowerdir=$root,upperdir=$work/upper,workdir=$work/work" inside "$top"
+# `volatile`: see boot.sh. The kernel refuses another mount while the marker of the previous one exists.
+rm -rf "$work/work/work/incompat"
+layers=lowerdir=$root,upperdir=$work/upper,workdir=$work/work
+mount -t overlay -o "$layers,volatile" inside "$top" 2> /dev/null || mount -t overlay -o "$layers" inside "$top"
 mount -t proc proc "$top/proc"
 mount --rbind /sys "$top/sys"
 mount --rbind /dev "$top/dev"

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
+import { isThorough } from '../support/thorough.ts';
 import { type Booted, boot, cannotBoot, repository } from './booted.ts';
 import { connectMachines } from './network.ts';
 
@@ -54,7 +55,9 @@ describe.skipIf(skipped(reason === null, 'the commands of docs/install.md', reas
 
     it('are marked in the page', () => expect(blocks.length).toBeGreaterThan(5));
 
-    for (const { line, script, until } of blocks) {
+    // quickstart.test.ts runs the block of the demonstration with the same package, as an ordinary user.
+    const chosen = blocks.filter(({ script }) => isThorough || script !== 'stellwerk quickstart --check\n');
+    for (const { line, script, until } of chosen) {
       it(
         `line ${line}: ${script.split('\n').find((each) => !each.startsWith('#'))}`,
         async () => {

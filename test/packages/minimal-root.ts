@@ -1,34 +1,25 @@
 import { execFile, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { missingPrograms } from '../support/skipped.ts';
-import { repository } from './place.ts';
 
 export type Suite = 'bookworm' | 'trixie';
 
 /** A Debian without systemd, or the reason why there is none. */
 export type MinimalRoot = { readonly folder: string } | { readonly problem: string };
 
-/** debootstrap(8) creates it at the first call in `.stellwerk/roots`. Tests must not change it. */
+/** The first call creates the root, which takes a minute. Tests must not change it. */
 export async function minimalRoot(suite: Suite): Promise<MinimalRoot> {
   const missing = cannotEnter();
   if (missing !== null) return { problem: missing };
-  const folder = join(repository, '.stellwerk', 'roots', `${suite}-minimal`);
-  if (existsSync(folder)) return { folder };
-  const fresh = `${folder}.${process.pid}`;
-  mkdirSync(fresh, { recursive: true });
   try {
-    await promisify(execFile)('debootstrap', ['--variant=minbase', suite, fresh], { maxBuffer: 2 ** 24 });
-    rmSync(join(fresh, 'var', 'cache', 'apt', 'archives'), { recursive: true });
-    renameSync(fresh, folder);
-    return { folder };
+    const { stdout } = await promisify(execFile)(join(import.meta.dirname, 'root.sh'), [suite, 'minimal']);
+    return { folder: stdout.trim() };
   } catch (error) {
-    const { stdout = '', message } = error as { readonly stdout?: string; readonly message: string };
-    return { problem: `debootstrap ${suite}: ${stdout.trim().split('\n').at(-1) || message}` };
-  } finally {
-    rmSync(fresh, { recursive: true, force: true });
+    const { stderr = '', message } = error as { readonly stderr?: string; readonly message: string };
+    return { problem: stderr.trim() || message };
   }
 }
 

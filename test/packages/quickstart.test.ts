@@ -1,26 +1,22 @@
-import { cpSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { type Booted, boot, cannotBoot, repository } from './booted.ts';
-import { installedCheckout } from './installed.ts';
+import { type Booted, boot, cannotBoot } from './booted.ts';
+import { debianPackage } from './place.ts';
 
 const reason = cannotBoot();
 
 describe.skipIf(skipped(reason === null, 'the quickstart of an installation', reason ?? ''))(
-  'the quickstart of an installation that nobody can write to, on a Debian without python3 and nginx',
+  'the quickstart of the Debian package in a read-only /usr, on a host without python3',
   () => {
-    const installed = installedCheckout();
-    const example = join('examples', 'quickstart');
-    cpSync(join(repository, example), join(installed.folder, 'usr', 'lib', 'stellwerk', example), { recursive: true });
     let machine: Booted;
     beforeAll(async () => {
-      machine = await boot({ layers: [installed.folder] });
+      machine = await boot();
+      machine.copyIn(debianPackage(), '/root/stellwerk.deb');
+      await machine.must('dpkg -i /root/stellwerk.deb', { timeoutMs: 120_000 });
       await machine.must('useradd --create-home anna; mount --bind /usr /usr; mount -o remount,bind,ro /usr');
     }, 120_000);
     afterAll(async () => {
       await machine?.stop();
-      installed.remove();
     }, 60_000);
 
     it('runs the whole demonstration as an ordinary user and leaves nothing in the home folder', async () => {

@@ -1,0 +1,27 @@
+// Prepares what the tests in test/packages install and boot: the packages for this architecture, and Debian roots.
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { ownArchitecture } from './package/architectures.mjs';
+import { root, runInBackground } from './run.mjs';
+
+/** Sets STELLWERK_PACKAGES, unless it already names a folder with packages. Returns the result of their build. */
+export async function preparePackageTests() {
+  const [built] = await Promise.all([buildPackages(), createRoots()]);
+  return built;
+}
+
+async function buildPackages() {
+  if (process.env.STELLWERK_PACKAGES !== undefined) return { passed: true, output: '' };
+  const out = join(root, 'build', 'package', 'tested');
+  rmSync(out, { recursive: true, force: true });
+  process.env.STELLWERK_PACKAGES = out;
+  const words = ['--fast', '--arch', ownArchitecture(), '--only', 'deb', '--only', 'archive', '--out', out];
+  return runInBackground(process.execPath, [join(root, 'scripts', 'package', 'main.mjs'), ...words]);
+}
+
+/** Ignores failures, because a test that needs a missing root calls the script too and reports the reason. */
+async function createRoots() {
+  if (process.getuid() !== 0) return;
+  const script = join(root, 'test', 'packages', 'root.sh');
+  await Promise.all([runInBackground(script, ['bookworm', 'server']), runInBackground(script, ['trixie', 'minimal'])]);
+}

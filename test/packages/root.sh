@@ -1,0 +1,36 @@
+#!/bin/sh
+# root.sh SUITE KIND: prints the folder of a Debian root in .stellwerk/roots. KIND is `server`, which has systemd, or
+# `minimal`. The first call creates the root, which takes a minute; other calls wait for it. Tests must not change it.
+set -eu
+suite=$1 kind=$2
+roots=$(cd "$(dirname "$0")/../.." && pwd)/.stellwerk/roots
+case $kind in
+  server)
+    root=$roots/$suite proof=usr/sbin/nginx
+    # Packages of a typical server, and those that the tests need.
+    set -- --include=systemd-sysv,dbus,sudo,curl,ca-certificates,iproute2,procps,busybox-static,nginx,openssh-server
+    ;;
+  minimal)
+    root=$roots/$suite-minimal proof=usr/bin/dpkg
+    set --
+    ;;
+  *) echo "root.sh: the kind must be server or minimal, not $kind" >&2; exit 2 ;;
+esac
+
+mkdir -p "$roots"
+exec 9> "$root.lock"
+flock 9
+if [ ! -e "$root/$proof" ]; then
+  rm -rf "$root.new"
+  # In a mount namespace, so that an interrupted debootstrap leaves no /proc mounted in the folder.
+  if ! unshare --mount debootstrap --variant=minbase "$@" "$suite" "$root.new" > "$root.log" 2>&1; then
+    echo "debootstrap $suite: $(tail -n 1 "$root.log") (see $root.log)" >&2
+    exit 1
+  fi
+  rm -rf "$root.new/var/cache/apt/archives"
+  # Only the tests of apps start these servers.
+  for unit in nginx ssh; do rm -f "$root.new/etc/systemd/system/multi-user.target.wants/$unit.service"; done
+  rm -rf "$root"
+  mv "$root.new" "$root"
+fi
+echo "$root"
