@@ -4,7 +4,6 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { nativeFile, packageRoot } from '../../src/native/load.ts';
 import { freePort } from '../support/free-port.ts';
@@ -94,10 +93,10 @@ describe('cantal-agent', () => {
 
     writeFileSync(join(config, 'main.carbon.yaml'), 'host: 127.0.0.1\nport: 1\nenable-cgroup-stats: true\n');
     agent.child.kill('SIGHUP');
-    let sinks: readonly object[] = [];
-    for (let attempt = 0; attempt < 200 && sinks.length === 0; attempt++) {
-      ({ sinks } = (await (await agent.get('/v1/sinks')).json()) as { sinks: object[] });
-    }
+    const sinks = await until(async () => {
+      const all = ((await (await agent.get('/v1/sinks')).json()) as { sinks: object[] }).sinks;
+      return all.length > 0 && all;
+    });
     expect(sinks).toMatchObject([{ name: 'main', kind: 'carbon', host: '127.0.0.1', port: 1 }]);
     expect(await agent.end('SIGTERM')).toBe(0);
     expect(readdirSync(storage)).toContain('current.history');
@@ -108,11 +107,10 @@ describe('cantal-agent', () => {
     const first = await launch(['--cluster-name', 'c', '--override-machine-id', '1'.repeat(32)]);
     const more = ['--join', `127.0.0.1:${first.port}`, '-d', folder];
     const second = await launch(['--cluster-name', 'c', '--override-machine-id', '2'.repeat(32), ...more]);
-    let peers: readonly object[] = [];
-    for (let attempt = 0; attempt < 500 && peers.length === 0; attempt++) {
-      ({ peers } = (await (await first.get('/all_peers')).json()) as { peers: object[] });
-      await sleep(20);
-    }
+    const peers = await until(async () => {
+      const all = ((await (await first.get('/all_peers')).json()) as { peers: object[] }).peers;
+      return all.length > 0 && all;
+    });
     expect(peers).toMatchObject([{ id: '2'.repeat(32), primary_addr: `127.0.0.1:${second.port}` }]);
     const election = (await (await first.get('/v1/election')).json()) as Record<string, unknown>;
     expect(JSON.stringify(election)).not.toContain('"leader":"1');

@@ -3,10 +3,11 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import type { PeerTlsStatus } from '../../src/agent/peers/link.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { freePort } from '../support/free-port.ts';
+import { untilPasses } from '../support/until.ts';
 
 const program = join(packageRoot(), 'bin/stellwerk.js');
 const folder = mkdtempSync(join(tmpdir(), 'peer-tls-'));
@@ -47,7 +48,6 @@ function isConnected(number: number, port: number): boolean {
 test('agents ask each other over TLS, and without it if one of them has switched it off', async () => {
   const port = await freePort();
   writeFileSync(join(folder, 'key'), `${'5e'.repeat(32)}\n`, { mode: 0o600 });
-  const until = (holds: () => Promise<void>) => vi.waitFor(holds, { timeout: 80_000, interval: 500 });
   const status = async (number: number): Promise<PeerTlsStatus> => {
     const reply = await fetch(`http://${hostOf(number)}:${port}/status`);
     return ((await reply.json()) as { peer_tls: PeerTlsStatus }).peer_tls;
@@ -68,17 +68,17 @@ test('agents ask each other over TLS, and without it if one of them has switched
 
   start(1, port);
   const second = start(2, port);
-  await until(asked);
-  await until(async () => expect(isConnected(2, port + 2)).toBe(true));
+  await untilPasses(asked);
+  await untilPasses(async () => expect(isConnected(2, port + 2)).toBe(true));
   const fine = { mode: 'auto', port: port + 2, problem: null, unencrypted: [], blocked: [] };
   for (const number of [1, 2]) expect(await status(number)).toEqual(fine);
   // Idle connections of this test and of the first question end soon. The stream of the agent stays.
-  await until(async () => expect(isConnected(2, port)).toBe(false));
+  await untilPasses(async () => expect(isConnected(2, port)).toBe(false));
   expect(isConnected(2, port + 2)).toBe(true);
 
   await end(second);
   start(2, port, ['--peer-tls', 'off']);
-  await until(async () => {
+  await untilPasses(async () => {
     await asked();
     expect(isConnected(2, port)).toBe(true);
     expect((await status(1)).unencrypted).toMatchObject([{ reason: expect.stringContaining('--peer-tls off') }]);

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { chmodSync, chownSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { freePort } from '../support/free-port.ts';
 import { skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 
 const program = join(packageRoot(), 'bin/stellwerk.js');
 const nobody = 65_534;
@@ -83,11 +83,7 @@ describe.skipIf(
       const words = [...asUser(kept), process.execPath, program, 'cantal-agent', '-p', String(port)];
       const child = spawn('setpriv', words, { stdio: 'ignore', cwd: '/' });
       try {
-        for (let attempt = 0; attempt < 1000; attempt++) {
-          const health = await fetch(`http://127.0.0.1:${port}/v1/health`).catch(() => null);
-          if (health?.status === 200) break;
-          await sleep(20);
-        }
+        await until(async () => (await fetch(`http://127.0.0.1:${port}/v1/health`)).ok, { retryErrors: true });
         const status = (await (await fetch(`http://127.0.0.1:${port}/status`)).json()) as {
           unreadable: readonly { processes: number; needs: string }[];
         };

@@ -2,11 +2,11 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { decode } from 'cborg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { freePort } from '../support/free-port.ts';
+import { until } from '../support/until.ts';
 
 /** The content of a package. None of it may need node_modules. */
 const parts = ['bin', 'dist', 'prebuilds', 'keys', 'examples', 'package.json'];
@@ -54,15 +54,8 @@ async function startAgent(): Promise<string> {
   const folders = ['storage', 'log', 'carbon'].flatMap((name) => [`--${name}-dir`, join(folder, name)]);
   agent = spawn(join(installed, 'bin/stellwerk'), [...words, ...folders], { stdio: ['ignore', 'inherit', 'inherit'] });
   const url = `http://127.0.0.1:${port}`;
-  for (let attempt = 0; attempt < 400; attempt++) {
-    const isReady = await fetch(`${url}/ready`).then(
-      ({ ok }) => ok,
-      () => false,
-    );
-    if (isReady) return url;
-    await sleep(100);
-  }
-  throw new Error('the agent does not answer');
+  await until(async () => (await fetch(`${url}/ready`)).ok, { what: 'the agent is ready', retryErrors: true });
+  return url;
 }
 
 describe('an installation without node_modules', () => {

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type ByHost, type ClusterMember, type ClusterView, queryByHost } from '../../src/cantal/remote/by-host.ts';
 import { type Remote, startRemote } from '../../src/cantal/remote/remote.ts';
 import { cantalRoutes } from '../../src/cantal/routes.ts';
@@ -9,6 +9,7 @@ import { router } from '../../src/http/router.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
 import { SeriesKind } from '../../src/native/scanner.ts';
 import type { MetricSource, Peers } from '../../src/verwalter/ports.ts';
+import { until } from '../support/until.ts';
 import { type MemoryScanner, memoryScanner, processRow } from './memory-scanner.ts';
 
 const { counter, integer, float } = SeriesKind;
@@ -338,12 +339,28 @@ describe('cluster-wide', () => {
   test('a host that is slower than the deadline is missing, and does not delay the others', async () => {
     const a = await serve(host('a', 20));
     const http = client();
+    let reply: Promise<unknown> | undefined;
     const remote = remoteOf([member('slow', 9), member('a', a.port)], {
-      postJson: (addr, ...rest) => (addr.endsWith(':9') ? new Promise(() => {}) : http.postJson(addr, ...rest)),
+      postJson(addr, ...rest) {
+        if (addr.endsWith(':9')) return new Promise(() => {});
+        const asked = http.postJson(addr, ...rest);
+        reply = asked;
+        return asked;
+      },
     });
-    const since = performance.now();
-    const answer = await remote.queryByHost({ r: requests }, 300);
-    expect(performance.now() - since).toBeLessThan(1500);
+    // The deadline passes when the test says so, after the other host has answered.
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    let isAnswered = false;
+    const answering = remote.queryByHost({ r: requests }, 300).finally(() => {
+      isAnswered = true;
+    });
+    await until(() => reply);
+    await vi.advanceTimersByTimeAsync(299);
+    expect(isAnswered).toBe(false);
+    await vi.advanceTimersByTimeAsync(1);
+    expect(isAnswered).toBe(true);
+    const answer = await answering;
     expect(Object.keys(answer.byHost)).toEqual(['self', 'a']);
     expect(answer.missing).toEqual(['slow']);
   });

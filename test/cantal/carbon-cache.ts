@@ -4,8 +4,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from '../support/free-port.ts';
+import { until } from '../support/until.ts';
 
 export const hasCarbon =
   spawnSync('carbon-cache', ['--version']).error === undefined && spawnSync('whisper-fetch').error === undefined;
@@ -70,18 +70,17 @@ CARBON_METRIC_INTERVAL = 0
     async start() {
       const words = [`--config=${dir}/conf/carbon.conf`, '--nodaemon', 'start'];
       child = spawn('carbon-cache', words, { stdio: 'ignore', env: { ...process.env, GRAPHITE_ROOT: dir } });
-      for (let attempt = 0; attempt < 600; attempt++) {
-        if (await listens(port)) return;
-        await sleep(100);
-      }
-      throw new Error('carbon-cache does not listen');
+      await until(() => listens(port), { what: 'carbon-cache listens' });
     },
     async valueAt(path, seconds) {
-      for (const end = Date.now() + 30_000; Date.now() < end; await sleep(100)) {
-        const value = stored(path, seconds - 1, seconds).get(seconds);
-        if (value !== undefined) return value;
-      }
-      return null;
+      const found = await until(
+        () => {
+          const value = stored(path, seconds - 1, seconds).get(seconds);
+          return value !== undefined && { value };
+        },
+        { what: `carbon-cache has stored ${path} at ${seconds}`, intervalMs: 100 },
+      );
+      return found.value;
     },
     valuesSince: (path, seconds) => [...stored(path, seconds, Math.ceil(Date.now() / 1000)).values()],
     async remove() {

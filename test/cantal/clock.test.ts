@@ -7,8 +7,9 @@ import { partEncoder } from '../../src/cantal/sinks/push/part.ts';
 import type { Protocol } from '../../src/cantal/sinks/push/protocol.ts';
 import { startPusher } from '../../src/cantal/sinks/push/pusher.ts';
 import { createScanner, SeriesKind } from '../../src/native/scanner.ts';
+import { until } from '../support/until.ts';
 import { memoryScanner } from './memory-scanner.ts';
-import { testNodes, until } from './remote/nodes.ts';
+import { testNodes } from './remote/nodes.ts';
 
 /** Components that remember a time must still work after the clock was set by an hour. */
 const hour = 3_600_000;
@@ -98,7 +99,7 @@ describe.each([
     cleanups.push(() => pusher.stop(0));
     const sent = async (count: number) => {
       pusher.poke();
-      await until(`${count} samples`, () => got.length >= count && pusher.status().queued === 0);
+      await until(() => got.length >= count && pusher.status().queued === 0, { what: `${count} samples` });
     };
     scan();
     await sent(1);
@@ -144,7 +145,7 @@ describe.each([
   it('does not make an agent unhealthy', async () => {
     const cantal = startCantal({ scanner: createScanner({ intervalMs: 3_600_000 }), intervalMs: 60_000, version: '1' });
     cleanups.push(() => cantal.stop());
-    await until('the first scan', () => cantal.healthy());
+    await until(() => cantal.healthy(), { what: 'the first scan' });
     const now = Date.now();
     vi.spyOn(Date, 'now').mockReturnValue(now + ms);
     expect(cantal.healthy()).toBe(true);

@@ -14,6 +14,7 @@ import { createScanner } from '../../src/native/scanner.ts';
 import { ask } from '../http/ask.ts';
 import { exposition } from '../support/exposition.ts';
 import { skipped } from '../support/skipped.ts';
+import { untilPasses } from '../support/until.ts';
 
 const hasPrometheus = spawnSync('promtool', ['--version']).error === undefined;
 const without = 'prometheus is missing (apt-get install prometheus)';
@@ -193,14 +194,8 @@ describe('/metrics', () => {
           };
           return reply.data.result[0]?.value[1];
         };
-        const eventually = async (query: string, wanted: string): Promise<void> => {
-          let last: unknown = 'nothing';
-          for (let attempt = 0; attempt < 100 && last !== wanted; attempt++) {
-            last = await value(query).catch((error: Error) => error.message);
-            if (last !== wanted) await sleep(200);
-          }
-          expect(last, query).toBe(wanted);
-        };
+        const eventually = (query: string, wanted: string) =>
+          untilPasses(async () => expect(await value(query), query).toBe(wanted));
         await eventually('up{job="c"}', '1');
         await eventually('cantal_body_temperature', '36.6');
         await eventually('cantal_jobs_done_total{group="other"}', '7');

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from '../support/free-port.ts';
+import { until } from '../support/until.ts';
 
 export const hasPrometheus = spawnSync('prometheus', ['--version']).error === undefined;
 export const withoutPrometheus = 'prometheus is missing (apt-get install prometheus)';
@@ -44,12 +44,7 @@ export async function prometheus(): Promise<Prometheus> {
         '--web.enable-remote-write-receiver',
       ];
       child = spawn('prometheus', words, { stdio: 'ignore', cwd: dir });
-      for (let attempt = 0; attempt < 300; attempt++) {
-        const ready = await fetch(`${base}/-/ready`).catch(() => null);
-        if (ready?.ok === true) return;
-        await sleep(100);
-      }
-      throw new Error('prometheus is not ready');
+      await until(async () => (await fetch(`${base}/-/ready`)).ok, { what: 'prometheus is ready', retryErrors: true });
     },
     async samples(selector) {
       const query = new URLSearchParams({ query: `${selector}[1h]` });

@@ -51,19 +51,6 @@ export function testNodes(): Nodes {
   };
 }
 
-/** Limits are for an idle machine, so they are multiplied by this. test/sim checks the exact times in virtual time. */
-const busyMachine = 6;
-
-/** Returns how long it took, in milliseconds. Rejects with `what` if the condition does not become true in time. */
-export async function until(what: string, limitMs: number, isTrue: () => boolean): Promise<number> {
-  const startedMs = performance.now();
-  while (!isTrue()) {
-    if (performance.now() - startedMs > limitMs * busyMachine) throw new Error(`not within ${limitMs} ms: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-  return performance.now() - startedMs;
-}
-
 /** The leader if all nodes, including the leader, agree on it and on the epoch. */
 export function leaderOf(nodes: readonly Cluster[]): Cluster | null {
   const leaders = nodes.filter((node) => node.leadership().role === 'leader');

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { joinAddr, splitAddr } from '../../src/base/address.ts';
 import type { Cluster } from '../../src/cluster/shell.ts';
-import { clusterKey, idOf, leaderOf, type Nodes, testNodes, until } from './nodes.ts';
+import { until } from '../support/until.ts';
+import { clusterKey, idOf, leaderOf, type Nodes, testNodes } from './nodes.ts';
 
 let nodes: Nodes;
 beforeEach(() => {
@@ -17,6 +18,8 @@ const knows = (node: Cluster, count: number): boolean =>
 
 const stamp = (origin: string, timestamp: number) => ({ timestamp, hash: 'ab'.repeat(32), origin });
 
+// These tests assert no times. test/sim checks them in virtual time.
+
 /** Shorter times than the defaults, for tests that need a leader but do not test the timing. */
 const soon = { startMs: 1_000, intervalMs: [800, 1_600] as const };
 
@@ -27,8 +30,8 @@ describe('three nodes with the default timing', () => {
     const third = await nodes.start(3, { join: [first.self.addr] });
     const all = [first, second, third];
 
-    await until('all three know each other', 2_000, () => all.every((node) => knows(node, 2)));
-    await until('one leader', 12_000, () => leaderOf(all) !== null);
+    await until(() => all.every((node) => knows(node, 2)), { what: 'all three know each other' });
+    await until(() => leaderOf(all) !== null, { what: 'one leader' });
 
     const leader = leaderOf(all) as Cluster;
     const survivors = all.filter((node) => node !== leader);
@@ -36,19 +39,22 @@ describe('three nodes with the default timing', () => {
     const lifeBefore = Number(readFileSync(join(nodes.folder(number), 'life'), 'utf8'));
     // Has the same effect as SIGKILL: the socket is closed, and nobody is informed.
     await leader.stop();
-    const failoverMs = await until('another leader', 5_000, () => leaderOf(survivors) !== null);
-    expect(failoverMs).toBeGreaterThan(500);
+    const killedMs = performance.now();
+    await until(() => leaderOf(survivors) !== null, { what: 'another leader' });
+    // A lower limit, which a slow machine cannot break: the others wait for missed heartbeats.
+    expect(performance.now() - killedMs).toBeGreaterThan(500);
     expect(leaderOf(survivors)?.leadership().epoch).toBeGreaterThan(1);
-    await until('the killed one is found dead', 10_000, () =>
-      survivors.every((node) => node.members().some((m) => m.id === leader.self.id && m.liveness === 'dead')),
+    await until(
+      () => survivors.every((node) => node.members().some((m) => m.id === leader.self.id && m.liveness === 'dead')),
+      { what: 'the killed one is found dead' },
     );
 
     // On another port and without an address to join, so it must use the stored addresses.
     const again = await nodes.start(number);
     expect(Number(readFileSync(join(nodes.folder(number), 'life'), 'utf8'))).toBeGreaterThan(lifeBefore);
-    await until('it leads or follows', 5_000, () => leaderOf([...survivors, again]) !== null);
+    await until(() => leaderOf([...survivors, again]) !== null, { what: 'it leads or follows' });
     // A node that others consider dead must first refute that through gossip.
-    await until('it is back', 10_000, () => survivors.every((node) => knows(node, 2)));
+    await until(() => survivors.every((node) => knows(node, 2)), { what: 'it is back' });
     expect(leaderOf([...survivors, again])).not.toBe(again);
     for (const node of survivors) {
       const member = node.members().find(({ id }) => id === again.self.id);
@@ -63,12 +69,12 @@ describe('restarts', () => {
     const second = await nodes.start(2, { join: [first.self.addr] });
     const third = await nodes.start(3, { join: [first.self.addr] });
     const all = [first, second, third];
-    await until('they know each other', 2_000, () => all.every((node) => knows(node, 2)));
+    await until(() => all.every((node) => knows(node, 2)), { what: 'they know each other' });
     await Promise.all(all.map((node) => node.stop()));
     const again = await Promise.all(
       all.map((node, index) => nodes.start(index + 1, { port: Number(node.self.addr.split(':')[1]) })),
     );
-    await until('they know each other again', 3_000, () => again.every((node) => knows(node, 2)));
+    await until(() => again.every((node) => knows(node, 2)), { what: 'they know each other again' });
   });
 
   test('a restarted node that reaches nobody does not consider itself the whole cluster', async () => {
@@ -76,29 +82,32 @@ describe('restarts', () => {
     const second = await nodes.start(2, { join: [first.self.addr] });
     const third = await nodes.start(3, { join: [first.self.addr] });
     const all = [first, second, third];
-    await until('they know each other', 2_000, () => all.every((node) => knows(node, 2)));
+    await until(() => all.every((node) => knows(node, 2)), { what: 'they know each other' });
     await Promise.all(all.map((node) => node.stop()));
     const quick = { election: { startMs: 200, intervalMs: [160, 400] as const } };
     const alone = await nodes.start(1, quick);
-    await until('it asks for votes', 6_000, () => alone.electionView().counts.asked >= 2);
+    await until(() => alone.electionView().counts.asked >= 2, { what: 'it asks for votes' });
     expect(alone.electionView()).toMatchObject({ known: 3, needed: 2 });
     expect(alone.leadership().role).toBe('none');
     await nodes.start(2, { ...quick, join: [alone.self.addr] });
-    await until('one of the two leads', 12_000, () => alone.leadership().role !== 'none');
+    await until(() => alone.leadership().role !== 'none', { what: 'one of the two leads' });
   }, 120_000);
 
   test('a node that returns before others miss it is recognised as restarted', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
-    await until('they know each other', 2_000, () => knows(first, 1) && knows(second, 1));
+    await until(() => knows(first, 1) && knows(second, 1), { what: 'they know each other' });
     second.announce({ schedule: stamp(idOf(2), 1), errors: 1 });
-    await until('told', 2_000, () => first.members()[0]?.errors === 1);
+    await until(() => first.members()[0]?.errors === 1, { what: 'told' });
     await second.stop();
     const again = await nodes.start(2, { port: Number(second.self.addr.split(':')[1]) });
-    await until('it says itself what is true now', 5_000, () => {
-      const [member] = first.members();
-      return member?.schedule === null && member.errors === 0 && member.liveness === 'alive';
-    });
+    await until(
+      () => {
+        const [member] = first.members();
+        return member?.schedule === null && member.errors === 0 && member.liveness === 'alive';
+      },
+      { what: 'it says itself what is true now' },
+    );
     expect(first.gossipView().packets.refused['earlier-life']).toBe(0);
     expect(knows(again, 1)).toBe(true);
   });
@@ -108,45 +117,48 @@ describe('announcements', () => {
   test('reach every node and trigger a notification there', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
-    await until('they know each other', 2_000, () => knows(first, 1) && knows(second, 1));
+    await until(() => knows(first, 1) && knows(second, 1), { what: 'they know each other' });
     let told = 0;
     const end = first.onChange(() => {
       told += 1;
     });
     const schedule = stamp(idOf(2), 1_700_000_000_000.5);
     second.announce({ schedule, errors: 3 });
-    await until('the stamp is known', 2_000, () => first.members()[0]?.schedule?.timestamp === schedule.timestamp);
+    await until(() => first.members()[0]?.schedule?.timestamp === schedule.timestamp, { what: 'the stamp is known' });
     expect(first.members()[0]).toMatchObject({ schedule, errors: 3 });
     expect(told).toBeGreaterThan(0);
     end();
     const before = told;
     second.announce({ schedule: stamp(idOf(2), 1_700_000_000_001), errors: 0 });
-    await until('the next one too', 2_000, () => first.members()[0]?.errors === 0);
+    await until(() => first.members()[0]?.errors === 0, { what: 'the next one too' });
     expect(told).toBe(before);
   });
 
   test('that a node has or closes connections for queries is known to all', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
-    await until('they know each other', 2_000, () => knows(first, 1) && knows(second, 1));
+    await until(() => knows(first, 1) && knows(second, 1), { what: 'they know each other' });
     expect(first.members()[0]?.hasRemote).toBe(false);
     second.announceRemote(true);
-    await until('it is told', 2_000, () => first.members()[0]?.hasRemote === true);
+    await until(() => first.members()[0]?.hasRemote === true, { what: 'it is told' });
     second.announceRemote(false);
-    await until('it is taken back', 2_000, () => first.members()[0]?.hasRemote === false);
+    await until(() => first.members()[0]?.hasRemote === false, { what: 'it is taken back' });
   });
 
   test('the leader’s stamp reaches a follower with its ping', async () => {
     const first = await nodes.start(1, { election: soon });
     const second = await nodes.start(2, { join: [first.self.addr], election: soon });
-    await until('one leader', 12_000, () => leaderOf([first, second]) !== null);
+    await until(() => leaderOf([first, second]) !== null, { what: 'one leader' });
     const leader = leaderOf([first, second]) as Cluster;
     const follower = leader === first ? second : first;
     leader.announce({ schedule: stamp(leader.self.id, 5), errors: 0 });
-    await until('followed', 1_000, () => {
-      const view = follower.leadership();
-      return view.role === 'follower' && view.schedule?.timestamp === 5;
-    });
+    await until(
+      () => {
+        const view = follower.leadership();
+        return view.role === 'follower' && view.schedule?.timestamp === 5;
+      },
+      { what: 'followed' },
+    );
   }, 90_000);
 
   test('values that do not fit into a packet are refused at once', async () => {
@@ -163,10 +175,13 @@ describe('strangers', () => {
     const first = await nodes.start(1);
     const wrongKey = await nodes.start(2, { join: [first.self.addr], keys: [Buffer.alloc(32, 7)] });
     const elsewhere = await nodes.start(3, { join: [first.self.addr], clusterName: 'other' });
-    await until('both knocked', 3_000, () => {
-      const { refused } = first.gossipView().packets;
-      return refused.mac > 0 && refused['other-cluster'] > 0;
-    });
+    await until(
+      () => {
+        const { refused } = first.gossipView().packets;
+        return refused.mac > 0 && refused['other-cluster'] > 0;
+      },
+      { what: 'both knocked' },
+    );
     expect([first, wrongKey, elsewhere].map((node) => node.members())).toEqual([[], [], []]);
     expect(nodes.lines(1).join('\n')).toMatch(/dropped: signed with another key/);
     expect(nodes.lines(1).join('\n')).toMatch(/dropped: of a cluster with another name/);
@@ -177,13 +192,13 @@ describe('strangers', () => {
     const next = Buffer.alloc(32, 9);
     const first = await nodes.start(1, { keys: [clusterKey, next] });
     const second = await nodes.start(2, { keys: [next, clusterKey], join: [first.self.addr] });
-    await until('they know each other', 2_000, () => knows(first, 1) && knows(second, 1));
+    await until(() => knows(first, 1) && knows(second, 1), { what: 'they know each other' });
   });
 
   test('another machine with our id is detected and reported', async () => {
     const first = await nodes.start(1);
     const double = await nodes.start(2, { machineId: idOf(1), join: [first.self.addr] });
-    await until('noticed', 3_000, () => first.gossipView().packets.refused['own-id'] > 0);
+    await until(() => first.gossipView().packets.refused['own-id'] > 0, { what: 'noticed' });
     expect(first.members()).toEqual([]);
     expect(double.members()).toEqual([]);
     expect(nodes.lines(1).join('\n')).toMatch(/each machine needs its own/);
@@ -193,9 +208,9 @@ describe('strangers', () => {
   test('two machines with the same id are detected by a third one', async () => {
     const third = await nodes.start(3);
     const first = await nodes.start(1, { join: [third.self.addr] });
-    await until('they know each other', 3_000, () => knows(third, 1) && knows(first, 1));
+    await until(() => knows(third, 1) && knows(first, 1), { what: 'they know each other' });
     await nodes.start(2, { machineId: idOf(1), join: [third.self.addr] });
-    await until('noticed', 10_000, () => third.electionView().twins.some(({ id }) => id === idOf(1)));
+    await until(() => third.electionView().twins.some(({ id }) => id === idOf(1)), { what: 'noticed' });
   });
 
   test('a recorded packet sent again is dropped', async () => {
@@ -204,27 +219,30 @@ describe('strangers', () => {
     // The second node joins through the tap, which therefore receives what an eavesdropper could see.
     await nodes.start(2, { join: [tap.addr, first.self.addr] });
     const recorded = await tap.first;
-    await until('they know each other', 2_000, () => knows(first, 1));
+    await until(() => knows(first, 1), { what: 'they know each other' });
     expect(first.gossipView().packets.refused.replayed).toBe(0);
     for (let times = 0; times < 3; times += 1) tap.send(recorded, first.self.addr);
-    await until('counted', 2_000, () => first.gossipView().packets.refused.replayed >= 2);
+    await until(() => first.gossipView().packets.refused.replayed >= 2, { what: 'counted' });
     tap.close();
   });
 
   test('a flood of invalid packets has no effect', async () => {
     const first = await nodes.start(1, { election: soon });
     const second = await nodes.start(2, { join: [first.self.addr], election: soon });
-    await until('one leader', 12_000, () => leaderOf([first, second]) !== null);
+    await until(() => leaderOf([first, second]) !== null, { what: 'one leader' });
     const { epoch } = first.leadership();
     const tap = await openTap('127.0.0.9');
     for (let round = 0; round < 100; round += 1) {
       for (let index = 0; index < 50; index += 1) tap.send(rubbish(round * 50 + index), first.self.addr);
       await new Promise((resolve) => setTimeout(resolve, 10));
     }
-    await until('all seen', 5_000, () => {
-      const { refused } = first.gossipView().packets;
-      return refused['not-ours'] + refused.mac + refused['other-cluster'] + refused['too-long'] > 2_500;
-    });
+    await until(
+      () => {
+        const { refused } = first.gossipView().packets;
+        return refused['not-ours'] + refused.mac + refused['other-cluster'] + refused['too-long'] > 2_500;
+      },
+      { what: 'all seen' },
+    );
     expect(leaderOf([first, second])?.leadership().epoch).toBe(epoch);
     expect(first.members().map((member) => member.id)).toEqual([second.self.id]);
     expect(first.members()[0]?.liveness).toBe('alive');
@@ -265,10 +283,10 @@ describe('problems at the start and later', () => {
     const first = await nodes.start(1);
     // The address belongs to another family than the socket.
     expect(first.addHost('[::1]:9')).toBeNull();
-    await until('counted', 2_000, () => Object.keys(first.gossipView().packets.sendErrors).length > 0);
+    await until(() => Object.keys(first.gossipView().packets.sendErrors).length > 0, { what: 'counted' });
     const second = await nodes.start(2);
     expect(first.addHost(second.self.addr)).toBeNull();
-    await until('the next host is met all the same', 2_000, () => knows(first, 1) && knows(second, 1));
+    await until(() => knows(first, 1) && knows(second, 1), { what: 'the next host is met all the same' });
     expect(first.addHost('node2:1')).toBe('no IP:PORT');
   });
 
@@ -289,7 +307,7 @@ describe('problems at the start and later', () => {
     const { port } = splitAddr(first.self.addr) ?? { port: 0 };
     expect(first.self.addr).toBe(`192.0.2.7:${port}`);
     const second = await nodes.start(2, { host: from, join: [joinAddr(from, port)] });
-    await until('they know each other', 2_000, () => knows(first, 1) && knows(second, 1));
+    await until(() => knows(first, 1) && knows(second, 1), { what: 'they know each other' });
     // The address from which its packets arrive comes before the reported one.
     expect(second.peerViews()[0]?.addresses).toEqual([
       joinAddr(from, port),
@@ -303,19 +321,19 @@ describe('problems at the start and later', () => {
     const first = await nodes.start(1, { host: '0.0.0.0', interfaces, interfacesEveryMs: 200 });
     const { port } = splitAddr(first.self.addr) ?? { port: 0 };
     const second = await nodes.start(2, { join: [joinAddr('127.0.0.1', port)] });
-    await until('they know each other', 2_000, () => knows(first, 1) && knows(second, 1));
+    await until(() => knows(first, 1) && knows(second, 1), { what: 'they know each other' });
     ip = '192.0.2.8';
-    await until('told', 5_000, () => second.peerViews()[0]?.addresses.includes(`192.0.2.8:${port}`) === true);
+    await until(() => second.peerViews()[0]?.addresses.includes(`192.0.2.8:${port}`) === true, { what: 'told' });
     expect(first.self.addr).toBe(`192.0.2.8:${port}`);
   });
 
   test('a node that returns under another name is reported', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
-    await until('they know each other', 2_000, () => knows(first, 1) && knows(second, 1));
+    await until(() => knows(first, 1) && knows(second, 1), { what: 'they know each other' });
     await second.stop();
     await nodes.start(2, { join: [first.self.addr], name: 'renamed.test' });
-    await until('known', 3_000, () => first.members()[0]?.name === 'renamed.test');
+    await until(() => first.members()[0]?.name === 'renamed.test', { what: 'known' });
     expect(nodes.lines(1)).toContain(`${idOf(2)}, known as node2.test, now calls itself renamed.test`);
   });
 
@@ -323,7 +341,7 @@ describe('problems at the start and later', () => {
     const first = await nodes.start(1, { host: '::1' });
     const second = await nodes.start(2, { host: '::1', join: [first.self.addr] });
     expect(first.self.addr).toMatch(/^\[::1\]:\d+$/);
-    await until('they know each other', 2_000, () => knows(first, 1) && knows(second, 1));
+    await until(() => knows(first, 1) && knows(second, 1), { what: 'they know each other' });
   });
 
   test('after stop no timer, no socket and no listener is left', async () => {

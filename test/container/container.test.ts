@@ -21,15 +21,14 @@ const isRoot = process.getuid?.() === 0;
 const noBusybox = skipped(hasBusybox, 'containers of the addon', busyboxMissing);
 const addon = containerAddon();
 let root: ReturnType<typeof makeRoot>;
-let mountsBefore: string;
 
 beforeAll(() => {
-  mountsBefore = readFileSync('/proc/self/mountinfo', 'utf8');
   root = makeRoot();
 });
 afterAll(() => {
+  // A container mounts only at and below its root. Other tests change the rest of the table at the same time.
+  expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toContain(root.path);
   root.remove();
-  expect(readFileSync('/proc/self/mountinfo', 'utf8')).toBe(mountsBefore);
 });
 
 async function run(argv: readonly string[], change: Partial<ContainerSpec> = {}) {
@@ -264,10 +263,9 @@ describe.skipIf(noBusybox)('a start that fails', () => {
   });
 
   it('names the limit that cannot be raised', () => {
-    const hard = Number(/Max processes\s+\S+\s+(\S+)/.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]);
-    const raises = /CapEff:\s+(\S+)/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '0';
-    if (!Number.isFinite(hard) || (BigInt(`0x${raises}`) >> 24n) & 1n) return; // CAP_SYS_RESOURCE: nothing to refuse
-    expect(failureOf({ rlimits: { nproc: hard + 1 } })).toMatchObject({ step: 'set resource limit', subject: 'nproc' });
+    // Not even a process with CAP_SYS_RESOURCE may exceed this number.
+    const nofile = Number(readFileSync('/proc/sys/fs/nr_open', 'utf8')) + 1;
+    expect(failureOf({ rlimits: { nofile } })).toMatchObject({ step: 'set resource limit', subject: 'nofile' });
   });
 
   it('names the unknown limit and the unknown capability', () => {

@@ -2,13 +2,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { nativeFile } from '../../src/native/load.ts';
+import { until } from '../support/until.ts';
 import { makeRoot, ownMaps } from './root.ts';
 
 export const knotProgram = nativeFile('knot');
-const deadlineMs = 5_000; // a busy two-core machine
-
 /** The part of a knot's status file that tests use. */
 export interface Reported {
   readonly phase: string;
@@ -73,12 +71,8 @@ export function knotRun() {
       if (!existsSync(file)) return '';
       return readFileSync(file, 'utf8').replace(/^\S+Z: ----- .* -----\n/gm, '');
     },
-    async until<T>(what: string, look: () => T | false | null | undefined): Promise<T> {
-      for (const end = Date.now() + deadlineMs; Date.now() < end; await sleep(5)) {
-        const found = look();
-        if (found) return found;
-      }
-      throw new Error(`never: ${what}, status ${JSON.stringify(run.status())}, output ${JSON.stringify(run.output())}`);
+    until<T>(what: string, look: () => T | false | null | undefined): Promise<T> {
+      return until(look, { what, intervalMs: 5, tell: () => ({ status: run.status(), output: run.output() }) });
     },
     running(): Promise<Reported> {
       return run.until('running', () => {

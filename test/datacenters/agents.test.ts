@@ -108,15 +108,20 @@ describe('agents with the options of a data centre', () => {
 
   test('close a link with an oversized message, and stay usable under idle connections', async () => {
     const site = play('sin', linkAddr(agent), key);
+    const dial = async (to: TestAgent) => {
+      const socket = site.port.dial(linkAddr(to), () => {});
+      await once(socket, 'secureConnect');
+      return socket.resume();
+    };
     for (const line of [randomBytes(1 << 20).toString('hex'), ' '.repeat(100 << 20)]) {
       for (const each of fra.all) {
-        const socket = site.port.dial(linkAddr(each), () => {});
-        await once(socket, 'secureConnect');
-        socket.resume().write(deflateRawSync(line, { finishFlush: constants.Z_SYNC_FLUSH }));
-        const startMs = performance.now();
+        // The agent also closes silent connections, but it would close the older one first.
+        const silent = await dial(each);
+        const socket = await dial(each);
+        socket.write(deflateRawSync(line, { finishFlush: constants.Z_SYNC_FLUSH }));
         await new Promise((resolve) => socket.once('close', resolve));
-        // A silent connection would be closed after 15 s too.
-        expect(performance.now() - startMs).toBeLessThan(14_000);
+        expect(silent.readableEnded || silent.destroyed).toBe(false);
+        silent.destroy();
       }
     }
     const [host = '', port] = linkAddr(agent).split(':');

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type AddressInfo, createServer } from 'node:net';
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { clockToleranceMs, clusterGate, proofHeaders, prove } from '../../src/http/access/cluster-auth.ts';
 import { type PeerClient, PeerError, peerHttp } from '../../src/http/peers/peer-http.ts';
 import { json, type Route } from '../../src/http/route.ts';
@@ -97,9 +97,14 @@ describe('a peer with the key', () => {
   });
 
   test('waits no longer than its time limit', async () => {
-    const since = performance.now();
-    await expect(peers.getJson(addr, '/v1/peer/never', 100, 1000)).rejects.toThrow('no answer within 100 ms');
-    expect(performance.now() - since).toBeLessThan(1000);
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const failed = vi.fn();
+    peers.getJson(addr, '/v1/peer/never', 100, 1000).catch((error: Error) => failed(error.message));
+    await vi.advanceTimersByTimeAsync(99);
+    expect(failed).not.toHaveBeenCalled();
+    await vi.advanceTimersByTimeAsync(1);
+    expect(failed).toHaveBeenCalledWith(expect.stringContaining('no answer within 100 ms'));
   });
 
   test('accepts no more than its size limit', async () => {

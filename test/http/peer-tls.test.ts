@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
 import { openNodeApp } from '../../src/http/backends/node-backend.ts';
 import { type PeerConnector, type PeerConnectorOptions, peerConnector } from '../../src/http/peers/peer-connector.ts';
 import { type PeerClient, peerHttp } from '../../src/http/peers/peer-http.ts';
@@ -13,6 +13,7 @@ import { openTlsPort } from '../../src/http/peers/tls-port.ts';
 import { json } from '../../src/http/route.ts';
 import { type HttpOptions, type HttpServer, startHttp } from '../../src/http/server.ts';
 import { freePort } from '../support/free-port.ts';
+import { untilPasses } from '../support/until.ts';
 import { listening } from './listening.ts';
 
 const key = Buffer.alloc(32, 1);
@@ -23,11 +24,6 @@ const stops: (() => unknown)[] = [];
 afterEach(async () => {
   for (const stop of stops.splice(0).reverse()) await stop();
 });
-
-/** Long, because the machine may be busy. */
-function until(holds: () => unknown): Promise<unknown> {
-  return vi.waitFor(holds, { timeout: 20_000, interval: 20 });
-}
 
 /** An agent's HTTP server. `isOld`: one of version 0.1.0, whose status does not mention TLS. */
 async function serve(port: number, options: Partial<HttpOptions> = {}, isOld = false): Promise<HttpServer> {
@@ -156,9 +152,9 @@ describe('between two agents that have TLS', () => {
     const { echo, connector } = asker(port);
     expect(await echo()).toBe(word);
     const { state, send } = stream(port, connector);
-    await until(() => expect(state.opened).toBe(1));
+    await untilPasses(() => expect(state.opened).toBe(1));
     send(word);
-    await until(() => expect(state.messages).toEqual([word]));
+    await untilPasses(() => expect(state.messages).toEqual([word]));
     expect(tls.recorded().length).toBeGreaterThan(1000);
     expect(tls.recorded()).not.toMatch(/wordOf|HTTP|v1|stellwerk/);
     expect(clear.recorded()).toContain('GET /status');
@@ -220,14 +216,14 @@ describe('an agent without TLS', () => {
     const { echo, connector, said } = asker(port, { againMs: 50 });
     expect(await echo()).toBe(word);
     const before = stream(port, connector);
-    await until(() => expect(before.state.opened).toBe(1));
+    await untilPasses(() => expect(before.state.opened).toBe(1));
     const unencrypted = [{ addr: `127.0.0.1:${port}`, hostname: 'n2', reason: 'its version has no TLS' }];
     expect(connector.view()).toEqual({ unencrypted, blocked: [] });
     // Expected during an upgrade.
     expect(said).toEqual([]);
     await old.stop(1);
     await serve(port);
-    await until(() => expect(connector.view().unencrypted).toEqual([]));
+    await untilPasses(() => expect(connector.view().unencrypted).toEqual([]));
     expect(await echo()).toBe(word);
   });
 
@@ -259,18 +255,18 @@ describe('a blocked TLS port', () => {
     const { echo, connector, said } = asker(port, { againMs: 50 });
     expect(await echo()).toBe(word);
     const { state } = stream(port, connector);
-    await until(() => expect(state.opened).toBe(1));
+    await untilPasses(() => expect(state.opened).toBe(1));
     expect(said).toEqual([expect.stringMatching(/^n2 .* without encryption: .* TLS port \d+, which a firewall may/)]);
     expect(connector.view().unencrypted).toHaveLength(1);
 
     tls.isBlocked = false;
     // The stream is opened again by its user.
-    await until(() => expect(state.losses).toHaveLength(1));
+    await untilPasses(() => expect(state.losses).toHaveLength(1));
     expect(connector.view().unencrypted).toEqual([]);
     expect(said[1]).toContain('over TLS again');
     const before = tls.recorded().length;
     expect(await echo()).toBe(word);
-    await until(async () => {
+    await untilPasses(async () => {
       await echo();
       expect(tls.recorded().length).toBeGreaterThan(before);
     });
@@ -316,7 +312,7 @@ describe('--peer-tls required', () => {
     const asked = bare.postJson(`127.0.0.1:${port}`, '/v1/peer/echo', word, 10_000, 1000);
     await expect(asked).rejects.toMatchObject({ status: 403 });
     const { state } = stream(port, undefined);
-    await until(() => expect(state.losses).toEqual(['403 Forbidden']));
+    await untilPasses(() => expect(state.losses).toEqual(['403 Forbidden']));
     for (const mode of ['auto', 'required'] as const) expect(await asker(port, { mode }).echo()).toBe(word);
   });
 
@@ -354,6 +350,6 @@ test('a port that was in use is opened when it is free', async () => {
   );
   expect(opened.state()).toEqual({ port: null, problem: expect.stringContaining('another program has it') });
   other.close();
-  await until(() => expect(opened.state()).toEqual({ port, problem: null }));
+  await untilPasses(() => expect(opened.state()).toEqual({ port, problem: null }));
   opened.close();
 });

@@ -1,11 +1,13 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { ListenError } from '../../src/http/listen-error.ts';
 import { type HttpRequest, json, type Route, type Stream } from '../../src/http/route.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
 import { freePort } from '../support/free-port.ts';
+import { skipped } from '../support/skipped.ts';
 import { asJson, ask, throwAt } from './ask.ts';
 import { WebSocket } from './websocket.ts';
 
@@ -257,12 +259,12 @@ describe('permissions', () => {
     expect((await act({ authorization, origin: `http://127.0.0.1:${port}` })).status).toBe(200);
   });
 
-  test('another host may read only with a token, or if it is allowed', async () => {
-    const { networkInterfaces } = await import('node:os');
+  test('another host may read only with a token, or if it is allowed', async (context) => {
     const own = Object.values(networkInterfaces())
       .flat()
       .find((address) => address?.family === 'IPv4' && !address.internal)?.address;
-    if (own === undefined) return;
+    if (skipped(own !== undefined, 'requests from another host', 'this host has no IPv4 address besides loopback'))
+      context.skip();
     const routes = [echo('GET', '/v1/read', 'read')];
     const strict = await startHttp({ host: '0.0.0.0', port: 0, routes, tokens: ['secret'] });
     const open = await startHttp({ host: '0.0.0.0', port: 0, routes, openTo: 'anyone' });

@@ -1,12 +1,12 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { surveyJson } from '../../src/lithos/ps/json.ts';
 import { openProc } from '../../src/lithos/ps/proc.ts';
 import { survey } from '../../src/lithos/ps/survey.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 import { type LithosHost, lithosHost } from '../system/lithos-host.ts';
 
 const isBuilt = existsSync(join(packageRoot(), 'dist', 'main.js'));
@@ -48,11 +48,6 @@ interface Document {
 }
 
 const look = (config: string): Document => JSON.parse(surveyJson(survey(openProc('/proc'), config))) as Document;
-
-async function until(what: string, holds: () => boolean): Promise<void> {
-  for (const end = Date.now() + 20_000; !holds(); await sleep(20))
-    if (Date.now() > end) throw new Error(`never: ${what}`);
-}
 
 describe.skipIf(
   skipped(isBuilt && isRoot, 'ps of real containers', isBuilt ? 'needs root' : 'dist is missing: npm run build'),
@@ -96,7 +91,7 @@ describe.skipIf(
       const { master, endTree, treePid } = await startWith({ sleeper: 2 });
       const names = ['box/sleeper.0', 'box/sleeper.1'];
       const ready = (): boolean => look(master).trees[0]?.children.filter(({ ok }) => ok).length === 2;
-      await until('both run', ready);
+      await until(ready, { what: 'both run' });
       expect(look(master).trees[0]?.pid).toBe(treePid());
       await endTree('SIGKILL');
       const { trees } = look(master);

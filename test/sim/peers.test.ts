@@ -91,6 +91,14 @@ describe('a node with two addresses whose first one fails', () => {
   });
 });
 
+it('two nodes know each other within 2 s after one is told the address of the other', () => {
+  const sim = world({ machine: gossipOnly, seed: 35, nodes: 2, seedsOf: () => [] });
+  for (const node of sim.nodes) sim.start(node.index);
+  expect(whole(sim, 5 * second)).toBeNull();
+  sim.tell(0, { kind: 'add-host', addr: sim.nodes[1]?.addr ?? '' });
+  expect(whole(sim, 2 * second)).not.toBeNull();
+});
+
 /** Each node is introduced once, without a retry. */
 function introduced(seed: number, nodes: number, step?: StepNode): World {
   const sim = started({ seed, nodes, seedsOf: () => [] }, step);

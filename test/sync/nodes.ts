@@ -1,11 +1,12 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import type { SyncView } from '../../src/sync/api.ts';
 import { type ClusterOptions, type Ended, SyncCluster } from '../support/cluster/sync.ts';
 import { freePort } from '../support/free-port.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { untilPasses } from '../support/until.ts';
 import { describeTree, writeTree } from './trees.ts';
 
 /** For skipIf(). */
@@ -14,7 +15,7 @@ export function cannotSync(what: string, needsRoot = false, ...programs: readonl
   return skipped(reason === null, what, reason ?? '');
 }
 
-export const eventually = <T>(check: () => T | Promise<T>) => vi.waitFor(check, { timeout: 60_000, interval: 100 });
+export const eventually = <T>(check: () => T | Promise<T>) => untilPasses(check, { intervalMs: 100 });
 
 export async function ends(running: Promise<Ended>, code: number, pattern = /./) {
   const ended = await running;

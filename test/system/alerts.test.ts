@@ -9,7 +9,8 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { Problem } from '../../src/agent/problems/problem.ts';
 import { freePort } from '../support/free-port.ts';
 import { skipped } from '../support/skipped.ts';
-import { startAgents, type TestAgents, until } from '../web/agents.ts';
+import { until } from '../support/until.ts';
+import { startAgents, type TestAgents } from '../web/agents.ts';
 
 const program = join(import.meta.dirname, '../../bin/stellwerk.js');
 const patienceMs = 90_000;
@@ -25,10 +26,11 @@ function configure(index: number, name: string, text: string) {
   agents.all[index]?.reload();
 }
 const rule = (name: string) => `rules:\n  ${name}: {expr: 'vector(7)', for: 1s, message: '${name} is {{ $value }}'}\n`;
-const arrives = (line: string) => until(line, async () => received.some((each) => each.includes(line)), patienceMs);
+const arrives = (line: string) =>
+  until(() => received.some((each) => each.includes(line)), { what: line, limitMs: patienceMs });
 const problems = async () => ((await agents.all[1]!.get('/v1/problems')) as { problems: Problem[] }).problems;
 const listed = (kind: string) =>
-  until(kind, async () => (await problems()).some((each) => each.kind === kind), patienceMs);
+  until(async () => (await problems()).some((each) => each.kind === kind), { what: kind, limitMs: patienceMs });
 async function stellwerk(...words: string[]) {
   const connection = ['--to', agents.all[2]!.origin, '--token-file', join(agents.folder, 'token')];
   return (await promisify(execFile)(process.execPath, [program, ...words, ...connection])).stdout;
@@ -108,12 +110,12 @@ it.skipIf(noAlertmanager)('Alertmanager gets the start and the end of an alert',
     (await fetch(`http://${address}/api/v2/alerts?filter=alertname=paged`)).json() as Promise<unknown[]>;
   configure(1, 'main.alertmanager.yaml', `url: http://${address}\n`);
   configure(2, 'my.alerts.yaml', rule('paged'));
-  await until('it fires', async () => (await known().catch(() => [])).length > 0, patienceMs);
+  await until(async () => (await known().catch(() => [])).length > 0, { what: 'it fires', limitMs: patienceMs });
   expect(await known()).toMatchObject([
     { labels: { host: 'n3', cluster: 'pages' }, annotations: { summary: 'paged is 7' } },
   ]);
   configure(2, 'my.alerts.yaml', '');
-  await until('it ends', async () => (await known()).length === 0, patienceMs);
+  await until(async () => (await known()).length === 0, { what: 'it ends', limitMs: patienceMs });
 });
 
 it('a host that is only monitored reports its alerts and invalid rules to the cluster', async () => {

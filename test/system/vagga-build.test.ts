@@ -18,7 +18,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { skipped } from '../support/skipped.ts';
-import { account, missingForRootless, mode, type Project, until, vaggaHost } from './vagga/host.ts';
+import { until } from '../support/until.ts';
+import { account, missingForRootless, mode, type Project, vaggaHost } from './vagga/host.ts';
 
 const missing = missingForRootless();
 const noRootless = skipped(missing === null, 'builds of vagga', missing ?? '');
@@ -331,8 +332,8 @@ containers:
       const killed = project.start(['_build', 'c']);
       await sleep(150 * (round + 1)); // at different moments, from the start of the program to the middle of the steps
       killed.kill('SIGKILL');
-      await until('its end', () => killed.signalCode !== null || killed.exitCode !== null);
-      await until('the end of its children', () => host.processes() === '');
+      await until(() => killed.signalCode !== null || killed.exitCode !== null, { what: 'its end' });
+      await until(() => host.processes() === '', { what: 'the end of its children' });
       const names = existsSync(project.file('.vagga/.roots')) ? readdirSync(project.file('.vagga/.roots')) : [];
       expect(names.filter((name) => !name.startsWith('.tmp.'))).toEqual([]);
     }
@@ -346,7 +347,7 @@ containers:
       yaml('touch /data/begun /work/begun; while ! test -e /work/go; do sleep 0.1; done'),
     );
     const first = project.start(['_build', 'c']);
-    await until('the first build to be at its step', () => existsSync(project.file('begun')));
+    await until(() => existsSync(project.file('begun')), { what: 'the first build to be at its step' });
     const second = project.vagga(['_build', 'c'], { env: { VAGGA_SETTINGS: 'build-lock-wait: false' } });
     expect([second.status, second.stderr]).toEqual([121, expect.stringContaining('Other process is doing build')]);
     const third = project.start(['_build', 'c']);
@@ -354,9 +355,9 @@ containers:
     third.stderr?.on('data', (bytes) => {
       said += bytes;
     });
-    await until('the third to say that it waits', () => said.includes('waiting for it'));
+    await until(() => said.includes('waiting for it'), { what: 'the third to say that it waits' });
     writeFileSync(project.file('go'), '');
-    await until('both to end', () => first.exitCode !== null && third.exitCode !== null);
+    await until(() => first.exitCode !== null && third.exitCode !== null, { what: 'both to end' });
     expect([first.exitCode, third.exitCode]).toEqual([0, 0]);
     const builtBefore = statSync(project.file('.vagga/c/data/begun')).ino;
     expect(project.vagga(['_build', '--force', 'c']).status).toBe(0);

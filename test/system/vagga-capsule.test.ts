@@ -5,7 +5,8 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { missingForRootless, type Project, until, vaggaHost } from './vagga/host.ts';
+import { until } from '../support/until.ts';
+import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
 import { playInShell } from './vagga/terminal.ts';
 
 const missing = missingForRootless();
@@ -155,7 +156,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('the capsule, as %s'
       server.stderr.on('data', (text) => {
         requests += String(text).split('"GET ').length - 1;
       });
-      await until('the server', () => /port \d+/.test(said));
+      await until(() => /port \d+/.test(said), { what: 'the server' });
       const url = `http://127.0.0.1:${/port (\d+)/.exec(said)?.[1]}/script.sh`;
       const first = vagga('_capsule', 'script', url, 'x');
       expect([first.status, first.stdout]).toEqual([0, 'script 1 x\nfrom-script\n']);
@@ -169,7 +170,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('the capsule, as %s'
       expect(vagga('_capsule', 'script', url).stdout).toContain('script 0');
       expect(vagga('_capsule', 'script', '--refresh', url).stdout).toBe('changed\n');
       expect(vagga('_capsule', 'script', url).stdout).toBe('changed\n');
-      await until('its log', () => requests >= 3);
+      await until(() => requests >= 3, { what: 'its log' });
       expect(requests).toBe(3);
     } finally {
       server.kill();
@@ -201,10 +202,10 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('the capsule, as %s'
     launcher.stdout?.on('data', (text) => {
       output += text;
     });
-    await until('the command', () => output.includes('up'));
+    await until(() => output.includes('up'), { what: 'the command' });
     expect(sleepers().trim().split('\n')).toHaveLength(2);
     launcher.kill('SIGKILL');
-    await until('its end', () => sleepers() === '');
+    await until(() => sleepers() === '', { what: 'its end' });
   });
 });
 

@@ -19,7 +19,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { missingForRootless, type Project, until, vaggaHost } from './vagga/host.ts';
+import { until } from '../support/until.ts';
+import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
 import { playInShell } from './vagga/terminal.ts';
 
 const missing = missingForRootless();
@@ -94,7 +95,7 @@ const runs = (project: Project, args: readonly string[], options: Options = {}):
   project.installed(args, { ...options, env: { ...own(project), ...options.env, ...debug } }).stderr.startsWith(taken);
 
 async function warm(project: Project, ...commands: readonly string[]): Promise<void> {
-  for (const command of commands) await until(`a plan of ${command}`, () => runs(project, [command]));
+  for (const command of commands) await until(() => runs(project, [command]), { what: `a plan of ${command}` });
 }
 
 /** For a command that does not end: its plan is written after its start. */
@@ -102,7 +103,7 @@ async function warmEndless(project: Project, command: string): Promise<void> {
   const env = { PATH: process.env.PATH ?? '', HOME: join(project.folder, '..'), ...own(project), ...debug };
   const words = ['-s', 'INT', '1', ...project.program([command])];
   const options = { cwd: project.folder, env, encoding: 'utf8', input: '' } as const;
-  await until(`a plan of ${command}`, () => spawnSync('timeout', words, options).stderr.startsWith(taken));
+  await until(() => spawnSync('timeout', words, options).stderr.startsWith(taken), { what: `a plan of ${command}` });
 }
 
 /** Checks whether the fast path is used, and that the result equals that of the Node program alone. */
@@ -266,10 +267,12 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     const launcher = spawn(program, args, { cwd: project.folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
     let output = '';
     for (const stream of [launcher.stdout, launcher.stderr]) stream?.on('data', (text) => (output += text));
-    await until('the command', () => output.includes('ready'));
+    await until(() => output.includes('ready'), { what: 'the command' });
     expect(output).toContain(taken);
     launcher.kill('SIGKILL');
-    await until('its end', () => spawnSync('pgrep', ['-fx', 'sleep 1234'], { encoding: 'utf8' }).stdout === '');
+    await until(() => spawnSync('pgrep', ['-fx', 'sleep 1234'], { encoding: 'utf8' }).stdout === '', {
+      what: 'its end',
+    });
   });
 
   onlyOnce('is not used with additional commands, a banner, options or a writable root', () => {
@@ -305,8 +308,10 @@ describe.skipIf(noFastPath)('the fast path', () => {
     const project = host.project('user', yaml);
     const env = { HOME: project.folder };
     for (let time = 0; time < 2; time++) project.installed(['plain'], { env });
-    await until('a refusal', () =>
-      /no plan: containers of the project/.test(project.installed(['plain'], { env: { ...env, ...debug } }).stderr),
+    await until(
+      () =>
+        /no plan: containers of the project/.test(project.installed(['plain'], { env: { ...env, ...debug } }).stderr),
+      { what: 'a refusal' },
     );
     expect(existsSync(project.file('.cache/stellwerk/vagga-plans/x'))).toBe(false);
     mkdirSync(project.file('.cache/stellwerk/vagga-plans'), { recursive: true });

@@ -18,7 +18,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { missingForRootless, mode, type Project, until, vaggaHost, type Who } from './vagga/host.ts';
+import { until } from '../support/until.ts';
+import { missingForRootless, mode, type Project, vaggaHost, type Who } from './vagga/host.ts';
 
 const missing = missingForRootless();
 const noRootless = skipped(missing === null, 'layers of vagga', missing ?? '');
@@ -334,7 +335,7 @@ describe.skipIf(noRootless)('builds that are killed while others build and colle
       await sleep(Math.random() * 2000);
       for (const child of children) if (Math.random() < 0.8) child.kill('SIGKILL');
       await Promise.all(all);
-      await until('what was killed to be gone', () => host.processes() === '');
+      await until(() => host.processes() === '', { what: 'what was killed to be gone' });
     }
     for (const name of ['0', '1', 'last']) {
       configure(project, yaml(name));

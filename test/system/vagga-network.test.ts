@@ -6,7 +6,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { freePort } from '../support/free-port.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { missingForRootless, type Project, until, vaggaHost, type Who } from './vagga/host.ts';
+import { until } from '../support/until.ts';
+import { missingForRootless, type Project, vaggaHost, type Who } from './vagga/host.ts';
 
 const missing = missingForRootless() ?? missingPrograms('ip', 'nft') ?? missingForNetworks();
 const noNetworks = skipped(missing === null, 'test networks of vagga', missing ?? '');
@@ -208,7 +209,7 @@ while ! [ -e /work/no-vagga ]; do sleep 0.1; done
       running.stdout?.on('data', (text) => {
         output += text;
       });
-      await until('the test network', () => output.includes('ready'));
+      await until(() => output.includes('ready'), { what: 'the test network' });
       expect(await answerOf(port)).toBe('one\n');
       expect(await answerOf(port)).toBe('one\n');
       expect(interfaces()).toEqual(before);
@@ -223,8 +224,8 @@ while ! [ -e /work/no-vagga ]; do sleep 0.1; done
       const inNode = project.vagga(['_run_in_netns', '--pid', String(server), 'c', 'hostname']);
       expect(inNode.stdout, inNode.stderr).toMatch(/^(one|zwei|three)\n$/);
       process.kill(pid, 'SIGKILL');
-      await until('the end of all processes', () => processesIn(networks).length === 0);
-      await until('its own end', () => running?.signalCode === 'SIGKILL');
+      await until(() => processesIn(networks).length === 0, { what: 'the end of all processes' });
+      await until(() => running?.signalCode === 'SIGKILL', { what: 'its own end' });
       expect(interfaces()).toEqual(before);
       // The next run removes what the killed one has left.
       expect(project.vagga(['low']).status).toBe(0);

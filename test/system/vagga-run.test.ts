@@ -2,9 +2,12 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { account, missingForRootless, type Project, until, vaggaHost } from './vagga/host.ts';
+import { until } from '../support/until.ts';
+import { account, missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
 import { playInShell } from './vagga/terminal.ts';
 
+/** Distinguishes the `sleep` of this file from those of tests that run at the same time. */
+const nap = 300_000 + process.pid;
 const missing = missingForRootless();
 const noRootless = skipped(missing === null, 'commands of vagga', missing ?? '');
 
@@ -50,7 +53,7 @@ commands:
   sub: !Command { container: base, run: pwd, work-dir: sub }
   here: !Command { container: base, run: pwd }
   signal: !Command { container: base, run: 'kill -9 $$' }
-  sleep: !Command { container: base, run: 'echo ready; sleep 1000' }
+  sleep: !Command { container: base, run: 'echo ready; sleep ${nap}' }
   socket: !Command { container: base, run: 'readlink /proc/self/fd/3', pass-tcp-socket: 18379 }
 `;
 
@@ -106,11 +109,11 @@ for (const who of ['user', 'root'] as const) {
       launcher.stdout?.on('data', (text) => {
         output += text;
       });
-      await until('the command', () => output.includes('ready'));
-      const running = (): string => spawnSync('pgrep', ['-fx', 'sleep 1000'], { encoding: 'utf8' }).stdout;
+      await until(() => output.includes('ready'), { what: 'the command' });
+      const running = (): string => spawnSync('pgrep', ['-fx', `sleep ${nap}`], { encoding: 'utf8' }).stdout;
       expect(running()).not.toBe('');
       launcher.kill('SIGKILL');
-      await until('its end', () => running() === '');
+      await until(() => running() === '', { what: 'its end' });
     });
   });
 }

@@ -20,8 +20,9 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 import { type FileServer, fileServer } from './vagga/file-server.ts';
-import { missingForRootless, type Project, until, vaggaHost } from './vagga/host.ts';
+import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
 
 const missing = missingForRootless();
 const noRootless = skipped(missing === null, 'places of vagga’s builds', missing ?? '');
@@ -303,7 +304,7 @@ describe.skipIf(noRootless)('cache-dir', () => {
     const part = (): boolean =>
       existsSync(join(cache, 'downloads')) &&
       readdirSync(join(cache, 'downloads')).some((name) => name.endsWith('.part'));
-    await until('a download', part);
+    await until(part, { what: 'a download' });
     killed.kill('SIGKILL');
     await end;
     const next = project('root', 8);

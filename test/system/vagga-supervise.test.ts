@@ -2,7 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { missingForRootless, type Project, until, vaggaHost } from './vagga/host.ts';
+import { until } from '../support/until.ts';
+import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
 import { playInShell } from './vagga/terminal.ts';
 
 const missing = missingForRootless();
@@ -229,11 +230,11 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a supervise, as %s'
       output += text;
     });
     const ended = new Promise((resolve) => launcher.once('exit', resolve));
-    await until('both children', () => output.split('up\n').length === 3);
+    await until(() => output.split('up\n').length === 3, { what: 'both children' });
     expect(sleepers().trim().split('\n')).toHaveLength(2);
     launcher.kill(signal);
     expect(await ended).toBe(code);
-    await until('their end', () => sleepers() === '');
+    await until(() => sleepers() === '', { what: 'their end' });
     expect(output).toBe('up\nup\n');
   });
 });
@@ -272,7 +273,7 @@ commands:
       told += text;
     });
     const ended = new Promise((resolve) => launcher.once('exit', resolve));
-    await until('the banner', () => told === 'It is up.\n');
+    await until(() => told === 'It is up.\n', { what: 'the banner' });
     writeFileSync(project.file('go'), '');
     expect(await ended).toBe(0);
   });

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { missingForRootless, type Project, until, vaggaHost } from './vagga/host.ts';
+import { until } from '../support/until.ts';
+import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
 
 const missing = missingForRootless();
 const noRootless = skipped(missing === null, 'versions of vagga', missing ?? '');
@@ -215,6 +216,6 @@ describe.skipIf(noRootless)('independent builds', () => {
     );
     const done = project.vagga(['_build', 'both']);
     expect([done.status, done.stderr]).toEqual([121, expect.stringContaining('Error building container bad')]);
-    await until('the good one to be there', () => existsSync(project.file('.vagga/good/data/good')));
+    await until(() => existsSync(project.file('.vagga/good/data/good')), { what: 'the good one to be there' });
   });
 });

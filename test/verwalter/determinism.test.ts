@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { hashJson } from '../../src/base/canonical-json.ts';
 import { runScheduler, type SchedulerRequest } from '../../src/verwalter/scheduler/engine.ts';
+import { skipped } from '../support/skipped.ts';
 import { bundleEntry } from './worker-bundle.ts';
 
 // The golden file contains the expected result for all machines and Node.js versions. To update it after an intended
@@ -70,7 +71,8 @@ describe('the same input', () => {
 
   // Another architecture's Node.js in an emulator: STELLWERK_FOREIGN_NODE='qemu-aarch64-static /path/to/node'.
   const [foreign, ...words] = (process.env.STELLWERK_FOREIGN_NODE ?? '').split(' ').filter((word) => word !== '');
-  it.skipIf(foreign === undefined)(
+  const reason = 'STELLWERK_FOREIGN_NODE names no Node.js of another architecture';
+  it.skipIf(skipped(foreign !== undefined, 'schedules on another architecture', reason))(
     'gives the same bytes on another processor',
     async () => {
       const args = [bundle.path, join(folder, 'request.json'), '2'];

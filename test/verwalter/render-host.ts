@@ -5,6 +5,7 @@ import { hashJson } from '../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { type Renderer, type RendererOptions, startRenderer } from '../../src/verwalter/render/renderer.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
+import { until } from '../support/until.ts';
 
 /** A node "h" with its own config folder, whose role "r" uses templates/t. */
 export interface RenderHost {
@@ -52,12 +53,10 @@ export const renderHost = (options: Partial<RendererOptions> = {}): RenderHost =
       const schedule: Schedule = { timestamp: 1_800_000_000_000, hash: hashJson(data), origin: 'a'.repeat(32), data };
       const active = host.renderer();
       active.render(schedule);
-      for (let tries = 0; tries < 2000; tries++) {
+      return until(() => {
         const status = active.status();
-        if (!status.running && status.renderedHash === schedule.hash) return status;
-        await new Promise((resolve) => setTimeout(resolve, 5));
-      }
-      throw new Error('the render did not end');
+        return !status.running && status.renderedHash === schedule.hash && status;
+      }, active.status);
     },
     async remove() {
       await renderer?.stop();

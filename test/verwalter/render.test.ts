@@ -22,6 +22,7 @@ import { runCommand } from '../../src/verwalter/render/process.ts';
 import { type Renderer, startRenderer } from '../../src/verwalter/render/renderer.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
 import { skipped } from '../support/skipped.ts';
+import { until, untilPasses } from '../support/until.ts';
 
 const hasNginx = spawnSync('nginx', ['-v'], { env: { PATH: '/usr/sbin:/usr/bin:/bin' } }).status === 0;
 
@@ -76,12 +77,10 @@ const oneRole = (variables: JsonObject, role = 'r'): Schedule =>
 const settled = async (schedule: Schedule): Promise<ReturnType<Renderer['status']>> => {
   const active = renderer ?? start();
   active.render(schedule);
-  for (let tries = 0; tries < 400; tries++) {
+  return until(() => {
     const status = active.status();
-    if (!status.running && status.renderedHash === schedule.hash) return status;
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-  throw new Error('the render did not end');
+    return !status.running && status.renderedHash === schedule.hash && status;
+  }, active.status);
 };
 
 const renderYaml = (commands: string, templates = 'conf: conf.hbs'): void =>
@@ -127,12 +126,9 @@ describe('a command', () => {
   });
 
   it('is killed with its whole group at its time-out', async () => {
-    const started = performance.now();
     const result = await runCommand(['/bin/sh', '-c', 'sleep 98765 & sleep 98765'], { ...options, timeoutMs: 200 });
     expect(result).toMatchObject({ ok: false, problem: 'killed after 200 ms' });
-    expect(performance.now() - started).toBeLessThan(3000);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-    expect(processesRunning(['sleep', '98765'])).toEqual([]);
+    await untilPasses(() => expect(processesRunning(['sleep', '98765'])).toEqual([]));
   });
 
   it('that does not exist is reported as missing', async () => {

@@ -407,16 +407,15 @@ describe('the scheduler’s thread', () => {
   });
 
   it('does not block the event loop while Lua loops, and serves the next round', async () => {
-    let longest = 0;
-    let last = performance.now();
-    const timer = setInterval(() => {
-      longest = Math.max(longest, performance.now() - last);
-      last = performance.now();
-    }, 5);
+    // The first round also waits for the start of the thread, during which timers run in any case.
+    await runner.run({ sources: lua('return "{}"'), input: {}, seed: 1 });
+    let turns = 0;
+    const timer = setInterval(() => turns++, 1);
     const looping = await runner.run({ sources: lua('while true do end'), input: {}, seed: 1 });
     clearInterval(timer);
     expect(looping).toMatchObject({ ok: false, kind: 'time' });
-    expect(longest).toBeLessThan(100);
+    // A blocked loop would run the timer at most once before the round and once after it.
+    expect(turns).toBeGreaterThan(2);
     expect(await runner.run({ sources: lua('return "{}"'), input: {}, seed: 1 })).toMatchObject({ ok: true });
   });
 

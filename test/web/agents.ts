@@ -4,12 +4,11 @@ import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from '../support/free-port.ts';
+import { until } from '../support/until.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 export const token = 'a-token-of-the-test';
-const startDeadlineMs = 30_000;
 
 export interface TestAgent {
   readonly origin: string;
@@ -66,14 +65,20 @@ export async function startAgents(
       await answers(agent, join(folder, `${index + 1}.log`), child);
       all.push(agent);
     }
-    await until('they know each other', async () => {
-      const peers = await Promise.all(all.map((agent) => agent.get('/all_peers') as Promise<{ peers: unknown[] }>));
-      return peers.every((each) => each.peers.length === all.length - 1);
-    });
-    await until('they have the figures of the program', async () => {
-      const found = await Promise.all(all.map((agent) => agent.get('/v1/metrics?pattern=^requests$')));
-      return found.every((each) => (each as { metrics: unknown[] }).metrics.length > 0);
-    });
+    await until(
+      async () => {
+        const peers = await Promise.all(all.map((agent) => agent.get('/all_peers') as Promise<{ peers: unknown[] }>));
+        return peers.every((each) => each.peers.length === all.length - 1);
+      },
+      { what: 'they know each other' },
+    );
+    await until(
+      async () => {
+        const found = await Promise.all(all.map((agent) => agent.get('/v1/metrics?pattern=^requests$')));
+        return found.every((each) => (each as { metrics: unknown[] }).metrics.length > 0);
+      },
+      { what: 'they have the figures of the program' },
+    );
     const restart = async (index: number): Promise<void> => {
       const { child, agent } = startAgent(folder, index + 1, hostnames[index] ?? '', port, more);
       children.push(child);
@@ -163,19 +168,14 @@ function startAgent(folder: string, number: number, hostname: string, port: numb
 }
 
 async function answers(agent: TestAgent, log: string, child: ChildProcess): Promise<void> {
-  await until(`the agent at ${agent.origin} answers`, async () => {
-    if (child.exitCode !== null) throw new Error(`the agent ended: ${readFileSync(log, 'utf8')}`);
-    const status = (await agent.get('/status').catch(() => null)) as { health: { scans: number } } | null;
-    return (status?.health.scans ?? 0) >= 3;
-  });
-}
-
-export async function until(what: string, holds: () => Promise<boolean>, deadlineMs = startDeadlineMs): Promise<void> {
-  const end = Date.now() + deadlineMs;
-  while (!(await holds())) {
-    if (Date.now() > end) throw new Error(`not within ${deadlineMs} ms: ${what}`);
-    await sleep(100);
-  }
+  await until(
+    async () => {
+      if (child.exitCode !== null) throw new Error(`the agent ended: ${readFileSync(log, 'utf8')}`);
+      const status = (await agent.get('/status').catch(() => null)) as { health: { scans: number } } | null;
+      return (status?.health.scans ?? 0) >= 3;
+    },
+    { what: `the agent at ${agent.origin} answers` },
+  );
 }
 
 async function ended(child: ChildProcess): Promise<void> {

@@ -2,7 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startAgents, type TestAgents, token, until } from './agents.ts';
+import { until } from '../support/until.ts';
+import { startAgents, type TestAgents, token } from './agents.ts';
 import {
   launch,
   noBrowser,
@@ -58,19 +59,22 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const facts = page.locator('.facts');
       await facts.getByText('b.example.org').waitFor();
       const words = async () => (await facts.textContent()) ?? '';
-      await until('the gauges have figures', async () => /\d+ % ?CPU of \d+ %/.test(await words()));
+      await until(async () => /\d+ % ?CPU of \d+ %/.test(await words()), { what: 'the gauges have figures' });
       expect(await words()).toMatch(/clusterpages.*version[\d.]+.*id0000…00000001/);
-      await until('memory came', async () => /GiB of [\d.]+ GiB memory/.test(await words()));
+      await until(async () => /GiB of [\d.]+ GiB memory/.test(await words()), { what: 'memory came' });
       expect(await words()).toMatch(/machine up.*agent up.*scan[\d.]+ ms.*latency\d.* ms.*own memory.*MiB.*own CPU/);
       const menu = page.getByRole('navigation', { name: 'Pages' });
       expect(await menu.getByRole('link', { name: /^Processes/ }).textContent()).toMatch(/^Processes \d+$/);
       expect(await menu.getByRole('link', { name: /^Metrics/ }).textContent()).toMatch(/^Metrics [\d\s]+$/);
       // Threads of the pool start when they are needed.
       let threads: readonly string[] = [];
-      await until('the page has all threads', async () => {
-        threads = Object.keys(((await ask('/status')) as { threads_report: object }).threads_report);
-        return (await words()).includes(`${threads.length} threads`);
-      });
+      await until(
+        async () => {
+          threads = Object.keys(((await ask('/status')) as { threads_report: object }).threads_report);
+          return (await words()).includes(`${threads.length} threads`);
+        },
+        { what: 'the page has all threads' },
+      );
       await facts.getByText(`${threads.length} threads`).press('Enter');
       expect(await facts.getByRole('rowheader').allTextContents()).toEqual(threads);
       expect(threads).toContain('scan');
@@ -102,9 +106,9 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const names = await page.getByRole('region', { name: 'Network' }).locator('.strip-name').allTextContents();
       expect(names.length === 0 || names.join() === 'received,sent').toBe(true);
       const total = cpu.getByRole('img').first();
-      await until('the strip has a figure', async () =>
-        /now \d[\d.]* %, highest \d/.test((await total.getAttribute('aria-label')) ?? ''),
-      );
+      await until(async () => /now \d[\d.]* %, highest \d/.test((await total.getAttribute('aria-label')) ?? ''), {
+        what: 'the strip has a figure',
+      });
       const painted = await page.evaluate<number>(`(() => {
       const canvas = document.querySelector('.strips canvas');
       const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
@@ -164,7 +168,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await list.locator('button.fold[aria-expanded="false"]').waitFor();
       await page.getByRole('button', { name: 'unfold all' }).press('Enter');
       await row.waitFor();
-      await until('CPU is measured', async () => /\d %/.test((await row.textContent()) ?? ''));
+      await until(async () => /\d %/.test((await row.textContent()) ?? ''), { what: 'CPU is measured' });
       await box.fill('');
       await walkByKeyboard(watched, 16).then((names) => expect(names).toContain('Tree'));
       await photograph(watched, 'processes');
@@ -182,7 +186,9 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const top = async (): Promise<readonly { pid: number; rss: number; highest_at: number }[]> =>
         ((await ask('/v1/top?limit=5&from=0&to=9999999999999')) as { processes: [] }).processes;
       // The first record may be taken while it still allocates.
-      await until('it is recorded', async () => (await top()).some(({ pid, rss }) => pid === hog.pid && rss >= 700e6));
+      await until(async () => (await top()).some(({ pid, rss }) => pid === hog.pid && rss >= 700e6), {
+        what: 'it is recorded',
+      });
       hog.kill('SIGKILL');
       await once(hog, 'exit');
       const at = (await top()).find(({ pid }) => pid === hog.pid)?.highest_at ?? 0;
@@ -274,9 +280,9 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       } else {
         await page.locator('.u-wrap').nth(1).waitFor();
         const rows = page.getByRole('region', { name: 'Of late' }).getByRole('row', { name: /some tasks/ });
-        await until('there are rates', async () =>
-          /CPUsome tasks[\d.]+ %/.test((await rows.first().textContent()) ?? ''),
-        );
+        await until(async () => /CPUsome tasks[\d.]+ %/.test((await rows.first().textContent()) ?? ''), {
+          what: 'there are rates',
+        });
       }
       await walkByKeyboard(watched, 4);
       await finish(watched, 'pressure');
@@ -309,16 +315,15 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
         Number(((await row.locator('td.number').first().textContent()) ?? '').replace(/\D/g, ''));
       await row.waitFor();
       await page.locator('.u-wrap').waitFor();
-      await until('the first delta has come', async () =>
-        messages.some(({ appends }) => JSON.stringify(appends) === '["plot"]'),
-      );
+      await until(async () => messages.some(({ appends }) => JSON.stringify(appends) === '["plot"]'), {
+        what: 'the first delta has come',
+      });
       const [askedBefore, before, deltasBefore] = [asked.length, await value(), messages.length];
       const deltas = () =>
         messages.slice(deltasBefore).filter(({ after, values }) => after !== null && plotTimes(values).length > 0);
-      await until(
-        'two deltas have come, and the figure has grown',
-        async () => deltas().length >= 2 && (await value()) > before,
-      );
+      await until(async () => deltas().length >= 2 && (await value()) > before, {
+        what: 'two deltas have come, and the figure has grown',
+      });
       expect(asked.slice(askedBefore).filter((path) => !['/status', '/v1/anomalies'].includes(path))).toEqual([]);
       for (const { after, values } of deltas()) {
         // Contains only newer samples, because the page already has the older ones.
@@ -339,7 +344,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await page.keyboard.press('Space');
       await page.waitForURL(/pick=/);
       await page.locator('figcaption').getByText('one metric').waitFor();
-      await until('it is drawn alone', async () => (await page.locator('.legend .entry').count()) === 1);
+      await until(async () => (await page.locator('.legend .entry').count()) === 1, { what: 'it is drawn alone' });
       await page
         .getByRole('row', { name: /^waiting / })
         .getByRole('checkbox')
@@ -366,7 +371,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const { page } = watched;
       const peers = page.getByRole('region', { name: 'Peers' });
       await peers.getByRole('row').nth(2).waitFor();
-      await until('both were probed', async () => (await peers.getByText(/^[\d.]+ ms$/).count()) >= 2);
+      await until(async () => (await peers.getByText(/^[\d.]+ ms$/).count()) >= 2, { what: 'both were probed' });
       const link = peers.getByRole('link', { name: 'a.example.org' });
       expect(await link.getAttribute('href')).toBe(`${origin(2)}/local/status`);
       expect(await peers.getByRole('row', { name: /^a\.example\.org/ }).textContent()).toMatch(/alive127\.0\.0\.3:\d+/);
@@ -380,7 +385,9 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const hosts = page.getByRole('region', { name: 'Hosts', exact: true });
       await hosts.getByRole('row').nth(3).waitFor();
       const names = () => hosts.getByRole('rowheader').getByRole('link').allTextContents();
-      await until('they are named', async () => (await names()).join() === 'c.example.com,a.example.org,b.example.org');
+      await until(async () => (await names()).join() === 'c.example.com,a.example.org,b.example.org', {
+        what: 'they are named',
+      });
       expect(await hosts.getByRole('img', { name: /^CPU of a\.example\.org, now \d/ }).count()).toBe(1);
       expect(await hosts.getByRole('row', { name: /c\.example\.com/ }).textContent()).toMatch(/GiB of [\d.]+ GiB\d+/);
       expect(await hosts.getByRole('rowheader', { name: 'b.example.org' }).getAttribute('title')).toMatch(
@@ -409,10 +416,9 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
         await page.getByRole('searchbox').fill('a.example.org');
         const list = page.getByRole('region', { name: 'Containers', exact: true });
         await list.getByRole('rowheader').first().waitFor();
-        await until(
-          'they are of one host',
-          async () => (await list.getByRole('row').filter({ hasText: 'c.example.com' }).count()) === 0,
-        );
+        await until(async () => (await list.getByRole('row').filter({ hasText: 'c.example.com' }).count()) === 0, {
+          what: 'they are of one host',
+        });
         expect(await list.getByRole('rowheader').first().getByRole('link').getAttribute('href')).toMatch(
           /127\.0\.0\.3/,
         );
@@ -427,8 +433,9 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const list = await open('/remote/list');
       const rows = list.page.getByRole('region', { name: 'Connections to other agents' }).getByRole('row');
       await rows.filter({ hasText: /^a\.example\.org.*connected.*127\.0\.0\.3:\d+/ }).waitFor();
-      await until('beacons have come', async () =>
-        /c\.example\.com.* s ago[\d\u202f]+2[+-]?\d+ ms$/.test((await rows.nth(1).textContent()) ?? ''),
+      await until(
+        async () => /c\.example\.com.* s ago[\d\u202f]+2[+-]?\d+ ms$/.test((await rows.nth(1).textContent()) ?? ''),
+        { what: 'beacons have come' },
       );
       await finish(list, 'connections');
 

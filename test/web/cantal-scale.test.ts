@@ -8,7 +8,7 @@ import { json, type Route } from '../../src/http/route.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
 import { SeriesKind } from '../../src/native/scanner.ts';
 import { memoryScanner } from '../cantal/memory-scanner.ts';
-import { until } from './agents.ts';
+import { until } from '../support/until.ts';
 import { builtUi, launch, noBrowser, openPage, pageTestMs, photograph } from './browser.ts';
 
 const { counter, integer } = SeriesKind;
@@ -162,10 +162,13 @@ describe.skipIf(noBrowser('pages of large hosts and clusters'))(
       expect(await last.getAttribute('aria-rowindex')).toBe(String(metricCount + 1));
       const value = async () => Number((await last.locator('td.number').first().textContent())?.replace(/\D/g, ''));
       const before = await value();
-      await until('the last row follows the scans', async () => {
-        scan();
-        return (await value()) > before + 3;
-      });
+      await until(
+        async () => {
+          scan();
+          return (await value()) > before + 3;
+        },
+        { what: 'the last row follows the scans' },
+      );
       await page.getByRole('searchbox').fill('^m7$ cgroup~s7$');
       await page.getByText(/^\d+ of 10\s000 now$/).waitFor();
       await page.locator('.u-wrap').waitFor();

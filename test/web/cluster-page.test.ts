@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startAgents, type TestAgents, token, until } from './agents.ts';
+import { until } from '../support/until.ts';
+import { startAgents, type TestAgents, token } from './agents.ts';
 import { launch, noBrowser, openPage, pageTestMs, results, type Watched } from './browser.ts';
 
 const quickstart = join(import.meta.dirname, '..', '..', 'examples', 'quickstart');
@@ -58,10 +59,13 @@ describe.skipIf(noBrowser('the page Cluster in a browser'))(
       agents = await startAgents(hostnames, config);
       try {
         const [agent] = agents.all;
-        await until('there is a schedule', async () => {
-          const overview = (await agent?.get('/v1/overview')) as { schedule: unknown };
-          return overview.schedule !== null;
-        });
+        await until(
+          async () => {
+            const overview = (await agent?.get('/v1/overview')) as { schedule: unknown };
+            return overview.schedule !== null;
+          },
+          { what: 'there is a schedule' },
+        );
         const watched = await openPage(browser, `${agent?.origin}/#token=${token}`);
         await watched.page.getByRole('heading', { name: 'Schedule' }).waitFor();
         await look(watched);

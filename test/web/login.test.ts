@@ -7,7 +7,8 @@ import { newRecord } from '../../src/agent/records/merge.ts';
 import type { Json } from '../../src/base/json.ts';
 import { digestOf } from '../../src/http/access/token.ts';
 import { peerHttp } from '../../src/http/peers/peer-http.ts';
-import { startAgents, type TestAgents, token, until } from './agents.ts';
+import { until } from '../support/until.ts';
+import { startAgents, type TestAgents, token } from './agents.ts';
 import { launch, noBrowser, pageTestMs, patienceMs, results } from './browser.ts';
 
 interface Refusal {
@@ -163,11 +164,14 @@ describe.skipIf(noBrowser('the login'))('the login', { timeout: pageTestMs }, ()
     const url = `${origin(0)}/v1/force_render_all`;
     await page.evaluate(`fetch(${JSON.stringify(url)}, ${JSON.stringify(request)}).catch(() => {})`);
     evil.close();
-    await until('the refusal is in the audit log', async () => {
-      const audit = (await agents.all[0]?.get('/v1/audit')) as { entries: Refusal[] } | undefined;
-      const found = audit?.entries.find(({ error }) => error?.includes(`a page of http://127.0.0.1:${port}`));
-      return found?.status === 403;
-    });
+    await until(
+      async () => {
+        const audit = (await agents.all[0]?.get('/v1/audit')) as { entries: Refusal[] } | undefined;
+        const found = audit?.entries.find(({ error }) => error?.includes(`a page of http://127.0.0.1:${port}`));
+        return found?.status === 403;
+      },
+      { what: 'the refusal is in the audit log' },
+    );
     await context.close();
   });
 });

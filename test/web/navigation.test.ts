@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { sections } from '../../web/src/sections.ts';
-import { startAgents, type TestAgents, token, until } from './agents.ts';
+import { until } from '../support/until.ts';
+import { startAgents, type TestAgents, token } from './agents.ts';
 import { launch, noBrowser, openPage, pageTestMs, photograph } from './browser.ts';
 
 describe.skipIf(noBrowser('navigation in a browser'))('navigation', { timeout: pageTestMs }, () => {
@@ -39,10 +40,13 @@ describe.skipIf(noBrowser('navigation in a browser'))('navigation', { timeout: p
     await page.getByRole('combobox').waitFor();
     const find = async (text: string, name: RegExp, url: RegExp) => {
       await page.locator('main section').first().waitFor();
-      await until('the field has the focus', async () => {
-        await page.keyboard.press('/');
-        return (await page.locator('.finder input:focus').count()) === 1;
-      });
+      await until(
+        async () => {
+          await page.keyboard.press('/');
+          return (await page.locator('.finder input:focus').count()) === 1;
+        },
+        { what: 'the field has the focus' },
+      );
       await page.keyboard.type(text);
       await page.getByRole('option', { name, selected: true }).waitFor();
       await page.keyboard.press('Enter');
@@ -63,9 +67,9 @@ describe.skipIf(noBrowser('navigation in a browser'))('navigation', { timeout: p
     const { page, messages } = await open(`/local/status?at=${timestamp}`);
     await page.getByRole('link', { name: /^Metrics/ }).click();
     await page.getByRole('searchbox').fill('^uptime$');
-    await until('the past value', async () =>
-      JSON.stringify(messages).includes(`{"metric":"uptime"},["Float",${value}]`),
-    );
+    await until(async () => JSON.stringify(messages).includes(`{"metric":"uptime"},["Float",${value}]`), {
+      what: 'the past value',
+    });
     expect(page.url()).toContain(`at=${timestamp}`);
     await page.getByRole('button', { name: 'Back to the present' }).click();
     expect(page.url()).not.toContain('at=');

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import type { Browser, Locator } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startAgents, type TestAgent, type TestAgents, token, until } from './agents.ts';
+import { until } from '../support/until.ts';
+import { startAgents, type TestAgent, type TestAgents, token } from './agents.ts';
 import {
   launch,
   noBrowser,
@@ -34,9 +35,9 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
     beforeAll(async () => {
       [browser, agents] = await Promise.all([launch(), startAgents(['east', 'west'], config)]);
       const statuses = () => Promise.all(agents.all.map((agent) => agent.get('/v1/status') as Promise<Status>));
-      await until('both hold a schedule', async () =>
-        (await statuses()).every(({ schedule_status: status }) => status === 'ok'),
-      );
+      await until(async () => (await statuses()).every(({ schedule_status: status }) => status === 'ok'), {
+        what: 'both hold a schedule',
+      });
       const leads = (await statuses()).findIndex(({ leadership }) => leadership.role === 'leader');
       leader = agents.all[leads] as TestAgent;
       follower = agents.all[1 - leads] as TestAgent;
@@ -94,7 +95,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await page.getByLabel('also 1 without a page').click();
       await rows.filter({ hasText: 'plain' }).waitFor();
       await page.getByLabel('Filter roles').fill('2026 sam');
-      await until('one is left', async () => (await rows.count()) === 1);
+      await until(async () => (await rows.count()) === 1, { what: 'one is left' });
       expect(page.url()).toContain('all=1&q=2026');
       await facts.getByText('Log', { exact: true }).click();
       await facts.getByText('round of 2 hosts').waitFor();
@@ -294,9 +295,9 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       const { page } = watched;
       const rows = page.getByRole('table').locator('tbody tr');
       await rows.filter({ hasText: leader.hostname }).getByText('leader', { exact: true }).waitFor();
-      await until('times of the other came', async () =>
-        /\d s ago/.test((await rows.filter({ hasText: 'leader' }).textContent()) ?? ''),
-      );
+      await until(async () => /\d s ago/.test((await rows.filter({ hasText: 'leader' }).textContent()) ?? ''), {
+        what: 'times of the other came',
+      });
       expect(await rows.filter({ hasText: follower.hostname }).textContent()).toContain('this page');
       expect(
         await rows
@@ -331,7 +332,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await agree(watched, 'Apply anyway');
       await said(watched).getByText('Apply the held schedule').waitFor();
       await guard.waitFor({ state: 'detached' });
-      await until('they are stopped', async () => (await instances()) === '– / 0');
+      await until(async () => (await instances()) === '– / 0', { what: 'they are stopped' });
       await finish(watched);
     });
 

@@ -4,7 +4,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { freePort } from '../support/free-port.ts';
-import { token, until } from './agents.ts';
+import { until } from '../support/until.ts';
+import { token } from './agents.ts';
 
 export const program = join(import.meta.dirname, '..', '..', 'bin', 'stellwerk.js');
 
@@ -69,12 +70,11 @@ export async function startSchedulers(
     });
     for (const { hostname, get } of all) {
       await until(
-        `${hostname} has rendered a schedule`,
         async () => {
           const status = (await get('/v1/status').catch(() => null)) as { rendered_id?: unknown } | null;
           return typeof status?.rendered_id === 'string';
         },
-        60_000,
+        { what: `${hostname} has rendered a schedule` },
       );
     }
     return { all, stop };

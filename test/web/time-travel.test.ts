@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startAgents, type TestAgents, token, until } from './agents.ts';
+import { until } from '../support/until.ts';
+import { startAgents, type TestAgents, token } from './agents.ts';
 import { launch, noBrowser, openPage, pageTestMs, photograph } from './browser.ts';
 
 const main = `return { scheduler = function(input)
@@ -32,14 +33,16 @@ describe.skipIf(noBrowser('the pages of recorded rounds'))('pages of recorded ro
     folder = mkdtempSync(join(tmpdir(), 'time-travel-page-'));
     [browser, agents] = await Promise.all([launch(), startAgents(['alpha'], configWith(main))]);
     origin = agents.all[0]?.origin ?? '';
-    await until('a round is recorded', async () => (await rounds()).length > 0, 60_000);
+    await until(async () => (await rounds()).length > 0, { what: 'a round is recorded' });
     const reply = await fetch(`${origin}/v1/wait_action`, {
       method: 'POST',
       headers: { 'content-type': 'application/json', authorization: `Bearer ${token}` },
       body: JSON.stringify({ count: 5 }),
     });
     expect(reply.status).toBe(204);
-    await until('the change is recorded', async () => (await rounds()).filter(({ changed }) => changed).length === 2);
+    await until(async () => (await rounds()).filter(({ changed }) => changed).length === 2, {
+      what: 'the change is recorded',
+    });
   }, 120_000);
 
   afterAll(async () => {

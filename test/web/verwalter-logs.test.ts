@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { until } from './agents.ts';
+import { until } from '../support/until.ts';
 import { launch, noBrowser, openPage, pageTestMs, photograph, type Watched } from './browser.ts';
 import { program, type Scheduler, type Schedulers, startSchedulers } from './schedulers.ts';
 
@@ -85,11 +85,14 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
     /** The current leader. On a busy machine, it may change during the test. */
     const leaderNow = async (): Promise<Scheduler> => {
       let leading: Scheduler | undefined;
-      await until('somebody leads', async () => {
-        const { leaderId } = (await node1().get('/v1/election')) as { leaderId: string | null };
-        leading = agents.all.find(({ id }) => id === leaderId);
-        return leading !== undefined;
-      });
+      await until(
+        async () => {
+          const { leaderId } = (await node1().get('/v1/election')) as { leaderId: string | null };
+          leading = agents.all.find(({ id }) => id === leaderId);
+          return leading !== undefined;
+        },
+        { what: 'somebody leads' },
+      );
       return leading ?? node1();
     };
     const hashes = async (): Promise<readonly unknown[]> => {
@@ -99,15 +102,18 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
 
     beforeAll(async () => {
       [browser, agents] = await Promise.all([launch(), startSchedulers(['node1', 'node2'], files)]);
-      await until('both have rendered the first schedule', async () => new Set(await hashes()).size === 1);
+      await until(async () => new Set(await hashes()).size === 1, { what: 'both have rendered the first schedule' });
       const before = await hashes();
       // Triggers a second schedule, which moves an instance to the other node. All agents get the file, because any of
       // them may lead.
       for (const each of agents.all) each.write('config/runtime/web/instances.yaml', 'node1: 2\nnode2: 2\n');
-      await until('both have rendered the new schedule', async () => {
-        const after = await hashes();
-        return new Set(after).size === 1 && after[0] !== before[0];
-      });
+      await until(
+        async () => {
+          const after = await hashes();
+          return new Set(after).size === 1 && after[0] !== before[0];
+        },
+        { what: 'both have rendered the new schedule' },
+      );
     }, 120_000);
 
     afterAll(async () => {
@@ -136,10 +142,13 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       await photograph(watched, 'logs-index');
       await page.getByLabel('Role').selectOption('web');
       await page.waitForURL('**/logs?role=web');
-      await until('only web is shown', async () => {
-        const roles = await table.locator('tbody th[scope="row"]').allTextContents();
-        return roles.length > 0 && roles.every((role) => role === 'web');
-      });
+      await until(
+        async () => {
+          const roles = await table.locator('tbody th[scope="row"]').allTextContents();
+          return roles.length > 0 && roles.every((role) => role === 'web');
+        },
+        { what: 'only web is shown' },
+      );
       await page.getByLabel('each mark of the index').check();
       await page.locator('table.marks').getByText('RoleStart').first().waitFor();
       await finish(watched, 'marks');
@@ -159,9 +168,9 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       expect(await page.title()).toBe('Log · Stellwerk');
       expect(await text.locator('img, script').count()).toBe(0);
       await page.getByRole('button', { name: 'Load previous' }).click();
-      await until('the file is there from its beginning', async () =>
-        /bytes 0 to/.test((await page.locator('.tail .bar').textContent()) ?? ''),
-      );
+      await until(async () => /bytes 0 to/.test((await page.locator('.tail .bar').textContent()) ?? ''), {
+        what: 'the file is there from its beginning',
+      });
       await finish(watched, 'tail');
     });
 
@@ -178,15 +187,17 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       await text.getByText('before the deployment').waitFor();
       expect(await text.textContent()).not.toContain('line 1999');
       await page.getByRole('button', { name: 'Load next' }).click();
-      await until('two pieces are there', async () => ((await text.textContent()) ?? '').length === 2 * 16 * 1024);
+      await until(async () => ((await text.textContent()) ?? '').length === 2 * 16 * 1024, {
+        what: 'two pieces are there',
+      });
       await page.getByRole('button', { name: 'Skip to end' }).click();
       await text.getByText('line 1999').waitFor();
       await page.getByRole('button', { name: 'Follow' }).click();
       appendFileSync(file, 'and one that came while it was looked at: größer\n');
       await text.getByText('while it was looked at: größer').waitFor();
-      await until('its end is in sight', () =>
-        text.evaluate((box) => box.scrollHeight - box.scrollTop - box.clientHeight < 5),
-      );
+      await until(() => text.evaluate((box) => box.scrollHeight - box.scrollTop - box.clientHeight < 5), {
+        what: 'its end is in sight',
+      });
       const raw = await page.getByRole('link', { name: 'Raw' }).getAttribute('href');
       expect(await (await fetch(node1().origin + raw)).text()).toBe(readFileSync(file, 'utf8'));
       expect(await page.locator('.ways code').textContent()).toBe(
@@ -214,19 +225,25 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       expect(await rows.textContent()).toMatch(/node1.*placed.*web × 2.*capacity 8, wanted 2/);
       await page.getByText('web: node1 2, node2 2').waitFor();
       const metrics = page.locator('table.why').nth(1);
-      await until('metrics are there, or another leads by now', async () => {
-        if (/web\.memory.* \d{9,}/.test((await metrics.textContent({ timeout: 1000 }).catch(() => '')) ?? ''))
-          return true;
-        return (await leaderNow()) !== leader;
-      });
+      await until(
+        async () => {
+          if (/web\.memory.* \d{9,}/.test((await metrics.textContent({ timeout: 1000 }).catch(() => '')) ?? ''))
+            return true;
+          return (await leaderNow()) !== leader;
+        },
+        { what: 'metrics are there, or another leads by now' },
+      );
       await finish(watched, 'why');
       const follower = leader === node1() ? node2() : node1();
       const other = await open(follower, '/why?role=web');
       const link = other.page.getByRole('link', { name: /the same page of/ });
-      await until('the follower names its leader, or leads by now', async () => {
-        const href = await link.getAttribute('href', { timeout: 1000 }).catch(() => null);
-        return href === `${leader.origin}/why?role=web` || (await leaderNow()) === follower;
-      });
+      await until(
+        async () => {
+          const href = await link.getAttribute('href', { timeout: 1000 }).catch(() => null);
+          return href === `${leader.origin}/why?role=web` || (await leaderNow()) === follower;
+        },
+        { what: 'the follower names its leader, or leads by now' },
+      );
       await other.page.close();
     });
 
@@ -254,8 +271,10 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       const watched = await open(node1(), '/election');
       const { page } = watched;
       await page.getByRole('heading', { name: /^(leader|follower)$/ }).waitFor();
-      await until('the leader has its name', async () =>
-        /Leadernode[12].*Epoch\d+Votes for this node/.test((await page.locator('main').textContent()) ?? ''),
+      await until(
+        async () =>
+          /Leadernode[12].*Epoch\d+Votes for this node/.test((await page.locator('main').textContent()) ?? ''),
+        { what: 'the leader has its name' },
       );
       await finish(watched, 'election');
     });
@@ -283,7 +302,9 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       const watched = await open(node1(), '/api-links');
       const { page } = watched;
       const { routes } = (await node1().get('/v1')) as { routes: unknown[] };
-      await until('all are there', async () => (await page.locator('table.api tbody tr').count()) >= routes.length);
+      await until(async () => (await page.locator('table.api tbody tr').count()) >= routes.length, {
+        what: 'all are there',
+      });
       const row = page.locator('table.api tbody tr').filter({ hasText: '/v1/backups' }).first();
       const links = await row
         .getByRole('link')
@@ -297,7 +318,7 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       for (const link of all.filter((each) => each.endsWith('.json')))
         expect([link, (await fetch(node1().origin + link, { redirect: 'manual' })).status]).not.toEqual([link, 406]);
       await page.getByRole('searchbox').fill('log external');
-      await until('it is filtered', async () => (await page.locator('table.api tbody tr').count()) === 2);
+      await until(async () => (await page.locator('table.api tbody tr').count()) === 2, { what: 'it is filtered' });
       await page.getByRole('searchbox').fill('');
       await finish(watched, 'api');
     });

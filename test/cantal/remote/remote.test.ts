@@ -4,7 +4,8 @@ import { decodeReply } from '../../../src/cantal/remote/decode.ts';
 import { encodeRequest } from '../../../src/cantal/remote/encode.ts';
 import { filterId, filtersOf } from '../../../src/cantal/remote/filter.ts';
 import { createMirror } from '../../../src/cantal/remote/mirror.ts';
-import { idOf, interval, type TestNode, testNodes, until } from './nodes.ts';
+import { until } from '../../support/until.ts';
+import { idOf, interval, type TestNode, testNodes } from './nodes.ts';
 
 type Nodes = Awaited<ReturnType<typeof testNodes>>;
 let running: Nodes | null = null;
@@ -35,10 +36,13 @@ async function byHost(node: TestNode | undefined, samples: number) {
 const lookByHost = (node: TestNode | undefined, samples: number) =>
   node?.remote.queryByHost(load(samples), 10_000) ?? Promise.reject(new Error('no node'));
 const connected = (node: TestNode | undefined, count: number) =>
-  until(`${count} connections`, async () => {
-    const stats = (await node?.get('/remote_stats')) as { peers: { connected: boolean; last_beacon: unknown }[] };
-    return stats.peers.filter((peer) => peer.connected && peer.last_beacon !== null).length === count;
-  });
+  until(
+    async () => {
+      const stats = (await node?.get('/remote_stats')) as { peers: { connected: boolean; last_beacon: unknown }[] };
+      return stats.peers.filter((peer) => peer.connected && peer.last_beacon !== null).length === count;
+    },
+    { what: `${count} connections` },
+  );
 
 describe('a query about all hosts', () => {
   test('is first answered by requests, then from streams, with the same values and their sources', async () => {
@@ -51,19 +55,25 @@ describe('a query about all hosts', () => {
       [third]: { from: 'asked', age_ms: expect.any(Number) },
     });
     expect(nodes[0]?.announced).toEqual([true]);
-    await until('streams', async () => {
-      const answer = await lookByHost(nodes[0], 5);
-      return [other, third].every((id) => fromOf(answer, id) === 'stream');
-    });
+    await until(
+      async () => {
+        const answer = await lookByHost(nodes[0], 5);
+        return [other, third].every((id) => fromOf(answer, id) === 'stream');
+      },
+      { what: 'streams' },
+    );
     const asked = nodes[0]?.asked.length;
     scanAll(nodes, 3);
-    await until('the newest scan', async () => {
-      const { byHost: answers } = await lookByHost(nodes[0], 5);
-      return [other, third].every((id, index) => {
-        const dataset = answers[id]?.r;
-        return dataset?.[0] === 'SingleSeries' && dataset[3][0] === nodes[index + 1]?.cantal.brief().scan_time;
-      });
-    });
+    await until(
+      async () => {
+        const { byHost: answers } = await lookByHost(nodes[0], 5);
+        return [other, third].every((id, index) => {
+          const dataset = answers[id]?.r;
+          return dataset?.[0] === 'SingleSeries' && dataset[3][0] === nodes[index + 1]?.cantal.brief().scan_time;
+        });
+      },
+      { what: 'the newest scan' },
+    );
     const { json } = await byHost(nodes[0], 5);
     expect(json.missing).toEqual([]);
     for (const [index, id] of [own, other, third].entries()) {
@@ -88,9 +98,9 @@ describe('a query about all hosts', () => {
     scanAll(nodes, 10);
     await byHost(nodes[0], 5);
     await connected(nodes[0], 1);
-    await until('a stream', async () => fromOf(await lookByHost(nodes[0], 5), other) === 'stream');
+    await until(async () => fromOf(await lookByHost(nodes[0], 5), other) === 'stream', { what: 'a stream' });
     await nodes[1]?.stopServer();
-    await until('it is missed', async () => (await lookByHost(nodes[0], 5)).missing.includes(other));
+    await until(async () => (await lookByHost(nodes[0], 5)).missing.includes(other), { what: 'it is missed' });
     const { json } = await byHost(nodes[0], 5);
     expect(fromOf(json, other)).toBe('mirror');
     const [, , [, values]] = json.by_host[other].r;
@@ -100,7 +110,7 @@ describe('a query about all hosts', () => {
     expect(Object.keys(inner?.byHost ?? {})).toEqual([own]);
 
     await nodes[1]?.startServer();
-    await until('the stream again', async () => fromOf(await lookByHost(nodes[0], 5), other) === 'stream');
+    await until(async () => fromOf(await lookByHost(nodes[0], 5), other) === 'stream', { what: 'the stream again' });
     expect((await byHost(nodes[0], 5)).json.missing).toEqual([]);
   });
 

@@ -1,4 +1,4 @@
-import { type ChildProcessByStdio, type SpawnSyncReturns, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcessByStdio, execFileSync, type SpawnSyncReturns, spawn, spawnSync } from 'node:child_process';
 import {
   chmodSync,
   chownSync,
@@ -13,7 +13,6 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Readable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { packageRoot } from '../../../src/native/load.ts';
 
 /** Unique for this process, because several test runs may share a machine. */
@@ -72,7 +71,7 @@ interface LaunchOptions {
 export async function vaggaHost() {
   const source = (path: string): string => join(packageRoot(), path);
   const home = mkdtempSync(join(tmpdir(), 'vagga-test-'));
-  await addAccount(home);
+  changeAccount('useradd', '--no-create-home', '--home-dir', home, '--shell', '/bin/sh');
   const id = (kind: string): number => Number(spawnSync('id', [kind, account], { encoding: 'utf8' }).stdout);
   const [uid, gid] = [id('-u'), id('-g')];
   chownSync(home, uid, gid);
@@ -133,7 +132,8 @@ export async function vaggaHost() {
     processes: () => spawnSync('ps', ['-u', String(uid), '-o', 'pid=,args='], { encoding: 'utf8' }).stdout.trim(),
     remove: () => {
       spawnSync('pkill', ['-KILL', '-u', String(uid)]);
-      spawnSync('userdel', [account]);
+      // --force: the killed processes may not have ended yet.
+      changeAccount('userdel', '--force');
       rmSync(home, { recursive: true, force: true });
     },
   };
@@ -152,15 +152,9 @@ function ended(child: ChildProcessByStdio<null, Readable, Readable>): Promise<En
   });
 }
 
-/** Retries, because useradd fails if another process has locked /etc/passwd. */
-async function addAccount(home: string): Promise<void> {
-  const words = ['--no-create-home', '--home-dir', home, '--shell', '/bin/sh', account];
-  for (let left = 20; ; left -= 1) {
-    const added = spawnSync('useradd', words, { encoding: 'utf8' });
-    if (added.status === 0) return;
-    if (left === 0 || !/cannot lock/.test(added.stderr)) throw new Error(`useradd: ${added.stderr}`);
-    await sleep(100);
-  }
+/** useradd and userdel fail while another one has locked /etc/passwd, so the test files take turns. */
+function changeAccount(program: 'useradd' | 'userdel', ...options: readonly string[]): void {
+  execFileSync('flock', [join(tmpdir(), 'vagga-test-accounts.lock'), program, ...options, account], { stdio: 'pipe' });
 }
 
 /** Busybox with a link for each of its programs, and other files that distributions have. */
@@ -184,11 +178,3 @@ function makeBase(home: string): string {
 
 /** The permission bits of the file itself, not of a link's target. */
 export const mode = (path: string): number => lstatSync(path).mode & 0o7777;
-
-export async function until(what: string, condition: () => boolean): Promise<void> {
-  const end = Date.now() + deadlineMs;
-  while (!condition()) {
-    if (Date.now() > end) throw new Error(`waited in vain for ${what}`);
-    await sleep(50);
-  }
-}

@@ -3,7 +3,8 @@ import { createHash } from 'node:crypto';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { until } from './host.ts';
+
+import { until } from '../../support/until.ts';
 
 // Repositories of gems and of Composer's packages in their static formats, served on loopback.
 
@@ -26,7 +27,7 @@ export async function serveRepositories(): Promise<Repositories> {
   });
   closeSync(log);
   const said = (): string => readFileSync(join(folder, 'log'), 'utf8');
-  await until('a server of files', () => / port \d+ /.test(said()));
+  await until(() => / port \d+ /.test(said()), { what: 'a server of files' });
   const port = / port (\d+) /.exec(said())?.[1];
   const origin = `http://127.0.0.1:${port}`;
   makeGems(join(files, 'ruby'));

@@ -83,12 +83,11 @@ describe('regexes in the syntax of Rust', () => {
   });
 
   it('match in linear time', () => {
-    const started = process.cpuUsage();
+    // With backtracking, these matches would never end.
     for (const pattern of ['^(\\w+/?)+\\.pyc$', '(a|a)*$', '(a*)*b', '(.*)(.*)(.*)(.*)x$']) {
       expect(matches(pattern, `${'a'.repeat(4000)}!`)).toBe(pattern === '(a|a)*$');
     }
     expect(matches('^(\\w+/?)+\\.pyc$', 'some/long_folder_name/module.pyc')).toBe(true);
-    expect(process.cpuUsage(started).user / 1e6).toBeLessThan(2);
   });
 
   const pieces = [
