@@ -72,7 +72,7 @@ export function syncCommand(): Command {
     .action((options: HostOptions) => attempt('sync place', async () => (await import('./host.ts')).place(options)));
   return withNotes(command, {
     text: [
-      'A share is a folder with the same name on several nodes. For the images of the lithos sandbox "billing", write the lines "lithos: billing" and "upload-keys: [ci]" to configs/images.yaml, and an ssh-ed25519 public key to keys/ci.key, on each node.',
+      'A share is a folder with the same name on several nodes. To define the share /images, write the lines "directory: /srv/images" and "upload-keys: [ci]" to configs/images.yaml, and an ssh-ed25519 public key to keys/ci.key, on each node.',
     ],
     exitStatus: [
       ['0', 'done'],

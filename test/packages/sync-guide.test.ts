@@ -1,0 +1,22 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { skipped } from '../support/skipped.ts';
+import { boot, cannotBoot } from './booted.ts';
+import { installedCheckout } from './installed.ts';
+import { blocksOf, blockTimeoutMs, nameMachine, runBlock } from './manual.ts';
+
+const reason = cannotBoot();
+
+it.skipIf(skipped(reason === null, 'the commands of docs/sync.md', reason ?? ''))(
+  'the first upload of docs/sync.md works on a new host',
+  async () => {
+    const installed = installedCheckout();
+    onTestFinished(installed.remove);
+    const machine = await boot({ layers: [installed.folder] });
+    onTestFinished(machine.stop);
+    await nameMachine(machine, 'web1', ['web1']);
+    await machine.must('systemctl start stellwerk-agent');
+    for (const block of blocksOf('docs/sync.md')) await runBlock(machine, block, new Map());
+    expect(await machine.must('cat /srv/images/api-1.3/version')).toBe('1.3\n');
+  },
+  blockTimeoutMs,
+);
