@@ -1,0 +1,74 @@
+// The program of `npm run screenshots`. Whole pages at the widths of a laptop and a phone go to test-results/.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { type Browser, chromium } from 'playwright-core';
+import type { Booted } from './booted.ts';
+import { repository } from './place.ts';
+import { cannotRunTutorial, tutorialHosts } from './tutorial-hosts.ts';
+import { tutorialSteps } from './tutorial-steps.ts';
+
+interface Shot {
+  readonly path: string;
+  /** The page is complete when it shows this text. */
+  readonly text: RegExp;
+  readonly height: number;
+  /** The label of a button to press first. */
+  readonly button?: string;
+}
+
+const shots: Readonly<Record<string, Shot>> = {
+  'images/tutorial-apps.png': { path: '/apps', text: /hello\.apps\.example\.com/, height: 300 },
+  'images/tutorial-app.png': { path: '/app?name=hello', text: /has ended 3 times/, height: 850, button: '10 min' },
+};
+
+const results = join(repository, 'test-results');
+
+/** Starts Chromium in the network of the machine, where the web UI listens on loopback. */
+function launchBeside({ pid }: Booted): Promise<Browser> {
+  const executablePath = join(repository, 'build', 'tools', 'chromium-beside-machine');
+  writeFileSync(executablePath, `#!/bin/sh\nexec nsenter --target=${pid} --net chromium "$@"\n`, { mode: 0o755 });
+  return chromium.launch({ executablePath, args: ['--no-sandbox', '--disable-gpu'] });
+}
+
+async function photograph(machine: Booted, token: string, image: string): Promise<void> {
+  const shot = shots[image];
+  if (shot === undefined) throw new Error(`${image}: add its page to test/packages/tutorial-screenshots.ts`);
+  // Gives the plots some requests to show.
+  await machine.must('for n in $(seq 100); do curl -sS http://hello.apps.example.com; sleep 0.1; done');
+  const browser = await launchBeside(machine);
+  try {
+    const page = await browser.newPage({ viewport: { width: 1280, height: shot.height }, colorScheme: 'light' });
+    await page.goto(`http://127.0.0.1:8379${shot.path}`);
+    await page.getByLabel('Access token').fill(token);
+    await page.getByRole('button', { name: 'Log in' }).click();
+    await page.getByText(shot.text).first().waitFor();
+    if (shot.button !== undefined) await page.getByText(shot.button, { exact: true }).click();
+    await page.waitForLoadState('networkidle');
+    await page.screenshot({ path: join(repository, 'docs', image) });
+    for (const width of [1280, 390]) {
+      await page.setViewportSize({ width, height: 900 });
+      await page.screenshot({ path: join(results, `${width}-${basename(image)}`), fullPage: true });
+    }
+  } finally {
+    await browser.close();
+  }
+  process.stdout.write(`wrote docs/${image}\n`);
+}
+
+const reason = cannotRunTutorial();
+if (reason !== null) throw new Error(`cannot follow the tutorial: ${reason}`);
+mkdirSync(results, { recursive: true });
+const steps = tutorialSteps();
+const hosts = await tutorialHosts();
+try {
+  let token = '';
+  for (const step of steps.slice(0, steps.findLastIndex(({ images }) => images.length > 0) + 1)) {
+    const { code, output } = await hosts.run(step);
+    if (code !== step.exitCode) throw new Error(`docs/tutorial.md:${step.line}: exit code ${code}\n${output}`);
+    // `stellwerk allow` prints the token on a line of its own.
+    token = /^[0-9a-f]{40}$/m.exec(output)?.[0] ?? token;
+    for (const image of step.images) await photograph(hosts.web1, token, image);
+  }
+} finally {
+  await hosts.stop();
+}
