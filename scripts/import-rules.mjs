@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fail, root } from './run.mjs';
 
 /** The folders that each folder may import. It may also import all that these may import. */
-const below = {
+export const below = {
   base: [],
   config: ['base'],
   native: ['base'],
