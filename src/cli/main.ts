@@ -1,7 +1,7 @@
 import { lstatSync } from 'node:fs';
 import { basename } from 'node:path';
 import { version } from '../base/version.ts';
-import { type CommandName, commandNames, isCommandName, isProgramName, summaries } from './program/names.ts';
+import { type CommandName, isCommandName, isProgramName } from './program/names.ts';
 import { currentWords, isOriginalName } from './program/original-names.ts';
 
 /**
@@ -22,8 +22,10 @@ const runsOn: ReadonlySet<CommandName> = new Set(['agent', 'cantal-agent', 'quic
 
 if (isSymlinkName) {
   await (await import('../vagga/commands.ts')).vaggaBySymlink(invokedAs, words);
+} else if (first === 'help' && rest[0] !== undefined && rest[0] !== 'help' && !rest[0].startsWith('-')) {
+  await run(rest[0], [...rest.slice(1), '--help']);
 } else if (first === undefined || first === '--help' || first === '-h' || first === 'help') {
-  process.stdout.write(overview());
+  process.stdout.write((await import('./program/overview.ts')).overview());
 } else if (first === '--version' || first === '-V') {
   process.stdout.write(`stellwerk ${version}\n`);
 } else if (first === '_compgen') {
@@ -32,14 +34,16 @@ if (isSymlinkName) {
   await (await import('./program/manual/write.ts')).manualCommand(rest);
 } else if (first === '_ssh-keys') {
   (await import('./host/setup/ssh-keys.ts')).printSshKeys();
-} else if (isCommandName(first)) {
-  await run(first, rest);
 } else {
-  process.stderr.write(`stellwerk: there is no command "${first}"\n\n${overview()}`);
-  process.exitCode = 2;
+  await run(first, rest);
 }
 
-async function run(name: CommandName, args: readonly string[]): Promise<void> {
+async function run(name: string, args: readonly string[]): Promise<void> {
+  if (!isCommandName(name)) {
+    process.stderr.write((await import('./program/typos.ts')).unknownCommandText(name));
+    process.exitCode = 2;
+    return;
+  }
   // vagga parses its own command line, because most of its commands are defined by the project.
   if (name === 'vagga') return (await import('../vagga/commands.ts')).vagga(args);
   if (args[0] === '_compgen')
@@ -52,18 +56,8 @@ async function run(name: CommandName, args: readonly string[]): Promise<void> {
   const command = await commandLine(name);
   // Usage errors exit with 2; commander's default is 1.
   for (const each of allOf(command)) each.exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
-  await command.parseAsync(args, { from: 'user' });
-}
-
-function overview(): string {
-  const lines = commandNames.map((name) => `  ${name.padEnd(14)}${summaries[name]}`);
-  return `stellwerk ${version}: orchestration for small and medium Linux clusters
-
-usage: stellwerk COMMAND …        (vagga, lithos, cantal, cantal-agent and verwalter are also programs)
-
-${lines.join('\n')}
-
-  stellwerk COMMAND --help   help on a command
-  stellwerk --version        version of this program
-`;
+  const { cantalTypoText, withoutFutileHelp } = await import('./program/typos.ts');
+  const parsed = withoutFutileHelp(command, args);
+  if (name === 'cantal') process.stderr.write(cantalTypoText(command, parsed[0] ?? ''));
+  await command.parseAsync(parsed, { from: 'user' });
 }

@@ -1,42 +1,61 @@
-export const summaries = {
+const apps = {
   deploy: 'build the project in this folder and run it on the cluster',
   secret: 'set, list and remove the secrets of an app',
   rollback: 'return an app to an earlier release',
   scale: 'change the number of instances of an app',
-  run: 'run a program once in a new container of an app',
+  restart: 'restart the instances of an app or sandbox, one after the other',
+  logs: 'print or follow the output of apps and containers on all hosts',
   top: 'requests, errors, memory and CPU of the apps, live',
+  exec: 'run a program in a running container on any host',
+  run: 'run a program once in a new container of an app',
   pause: 'answer the requests of an app with a maintenance page',
   resume: 'end the pause of an app',
   move: 'start a process on another host, without the data of its volumes',
   remove: 'stop an app and free its names',
   certificate: 'list certificates; install or remove your own',
+} as const;
+
+const cluster = {
+  status: 'nodes, problems and apps of the cluster',
+  alerts: 'list alerts, silences and receivers',
+  silence: 'suppress notifications for a limited time',
+  drain: 'empty a node before maintenance',
+  undrain: 'give a drained node work again',
+  forget: 'remove a node from the cluster',
+  invite: 'print an invitation for new hosts',
+  allow: 'let people use the cluster; list and remove them',
+  link: 'link this cluster to other data centres',
+  sync: 'distribute images and other folders to all nodes',
+} as const;
+
+const host = {
+  setup: 'make this host the first one of a cluster, or let it join one',
+  doctor: 'check this host and the installation',
+  backup: 'save configuration, keys, schedules and state of this host in one file',
+  restore: 'restore a backup, on the same or another host',
+  agent: 'daemon of a node: monitoring and scheduling, gossip, HTTP, web UI',
+  'cantal-agent': 'daemon of a node that is only monitored: scans, history, gossip, HTTP',
+  receive: 'pass requests and uploads from ssh to the agent of this host',
+  quickstart: 'start a demonstration cluster of three nodes on this host',
+  completion: 'print the completion script of a shell',
+} as const;
+
+const parts = {
   vagga: 'development environments in rootless containers',
   lithos: 'production containers: run, check, switch and list them',
   cantal: 'monitoring: values of applications, one scan, the monitoring daemon',
   verwalter: 'scheduling: check, run, replay and simulate a scheduler; ask a running agent',
-  'cantal-agent': 'daemon of a node that is only monitored: scans, history, gossip, HTTP',
-  agent: 'daemon of a node: monitoring and scheduling, gossip, HTTP, web UI',
-  setup: 'make this host the first one of a cluster, or let it join one',
-  invite: 'print an invitation for new hosts',
-  allow: 'let people use the cluster; list and remove them',
-  sync: 'distribute images and other folders to all nodes',
-  receive: 'pass requests and uploads from ssh to the agent of this host',
-  logs: 'print or follow the output of apps and containers on all hosts',
-  restart: 'restart the instances of an app or sandbox, one after the other',
-  exec: 'run a program in a running container on any host',
-  quickstart: 'start a demonstration cluster of three nodes on this host',
-  drain: 'empty a node before maintenance',
-  undrain: 'give a drained node work again',
-  forget: 'remove a node from the cluster',
-  link: 'link this cluster to other data centres',
-  backup: 'save configuration, keys, schedules and state of this host in one file',
-  restore: 'restore a backup, on the same or another host',
-  doctor: 'check this host and the installation',
-  status: 'nodes, problems and apps of the cluster',
-  alerts: 'list alerts, silences and receivers',
-  silence: 'suppress notifications for a limited time',
-  completion: 'print the completion script of a shell',
 } as const;
+
+/** The sections of `stellwerk --help`. */
+export const commandGroups = {
+  Apps: apps,
+  Cluster: cluster,
+  'This host': host,
+  'Parts (each is also a program)': parts,
+} as const;
+
+export const summaries = { ...apps, ...cluster, ...host, ...parts } as const;
 
 export type CommandName = keyof typeof summaries;
 
