@@ -14,6 +14,7 @@ import { signGrant } from './grant.ts';
 
 interface AllowOptions extends RemoteOptions {
   readonly role?: TokenRole;
+  readonly admin?: true;
   readonly apps?: readonly string[];
   readonly remove: boolean;
   readonly identity?: string;
@@ -40,13 +41,15 @@ export function allowCommand(): Command {
     .option('--apps <names>', 'act on these roles of the scheduler only, such as shop,blog', (text: string) =>
       text.split(','),
     )
-    .addOption(new Option('--admin', 'the same as --role admin').implies({ role: 'admin' }).conflicts('role'))
+    .addOption(new Option('--admin', 'the same as --role admin').conflicts('role'))
     .option(
       '-i, --identity <file>',
       'private key that signs or revokes the right to upload (default: /etc/verwalter/deploy.key for root on a host, otherwise as for sync push)',
     )
     .option('--remove', 'the person may no longer use the cluster', false)
-    .action((name: string | undefined, keyFile: string | undefined, options: AllowOptions, self: Command) => {
+    .action((name: string | undefined, keyFile: string | undefined, given: AllowOptions, self: Command) => {
+      // With `implies`, commander would report the implied role as a conflict.
+      const options: AllowOptions = given.admin ? { ...given, role: 'admin' } : given;
       const wrong = options.remove && keyFile !== undefined ? '--remove takes no key' : misuse(name, options);
       if (wrong !== null) self.error(`error: ${wrong}`);
       return onCluster('allow', options, (session) => allow(session, name, keyFile, options), preference);
