@@ -1,0 +1,62 @@
+import type { Command } from 'commander';
+import { allOf, programLine } from '../../src/cli/program/command-lines.ts';
+
+/** Commands that take no cluster, with all their subcommands. Every other command must behave as a remote command. */
+const localCommands = [
+  ...['setup', 'doctor', 'backup', 'restore', 'agent', 'cantal-agent', 'receive', 'quickstart', 'completion'],
+  ...['vagga', 'lithos', 'sync check', 'sync place', 'cantal once', 'cantal values', 'cantal graphite-bridge'],
+  ...['check', 'defaults', 'schedule', 'render', 'replay', 'simulate'].map((name) => `verwalter ${name}`),
+];
+
+const hash = 'a'.repeat(64);
+
+/** Valid arguments of the remote commands that require some, for a project folder. */
+const sampleArguments: Readonly<Record<string, readonly string[]>> = {
+  scale: ['web=1'],
+  exec: ['shop', 'true'],
+  run: ['shop', 'true'],
+  move: ['shop/web', 'web1'],
+  remove: ['shop'],
+  silence: ['disk-full'],
+  drain: ['web1'],
+  undrain: ['web1'],
+  forget: ['web1'],
+  'sync push': ['.:/images/a'],
+  'sync remove': ['/images/a'],
+  'verwalter action': ['{}'],
+  'verwalter explain': ['shop'],
+  'verwalter diff': [hash, hash],
+  'verwalter pull': ['pulled'],
+};
+
+/** The exceptions of docs/commands.md. */
+const unreachableCodes: Readonly<Record<string, number>> = {
+  exec: 124,
+  run: 124,
+  'verwalter explain': 1,
+  'verwalter diff': 2,
+};
+
+export interface RemoteCommand {
+  /** Without `stellwerk`, such as "sync status". */
+  readonly name: string;
+  readonly command: Command;
+  readonly args: readonly string[];
+  /** Its exit code if no agent answers. */
+  readonly unreachable: number;
+}
+
+function nameOf(command: Command): string {
+  return command.parent?.parent ? `${nameOf(command.parent)} ${command.name()}` : command.name();
+}
+
+export const remoteCommands: readonly RemoteCommand[] = allOf(await programLine('stellwerk'))
+  .filter(({ commands }) => commands.length === 0)
+  .map((command) => ({ command, name: nameOf(command) }))
+  .filter(({ name }) => !localCommands.some((local) => `${name} `.startsWith(`${local} `)))
+  .map(({ command, name }) => ({
+    command,
+    name,
+    args: sampleArguments[name] ?? [],
+    unreachable: unreachableCodes[name] ?? 3,
+  }));
