@@ -9,7 +9,7 @@ export const linkConfig = {
   leaderlessMs: 30_000,
   connectMs: 10_000,
   /** Doubles with each failure. A random factor of 0.5 to 1.5 keeps sites from retrying in step. */
-  retryMs: { first: 1_000, most: 30_000 },
+  retryMs: { firstMs: 1_000, maxMs: 30_000 },
   /** Longer than the pause between two attempts. */
   incompatibleMs: 75_000,
   reportMs: 5_000,

@@ -1,4 +1,5 @@
 // Which connections to open, keep and close.
+import { backoffMs } from '../base/backoff.ts';
 import { type Env, uniform } from '../base/env.ts';
 import { type Hello, protocols } from './messages.ts';
 import { type Connection, connectionsTo, type LinkEffect, type Links, siteOf } from './state.ts';
@@ -67,12 +68,12 @@ export function onClosed(links: Links, id: string, problem: string | null, isRef
   const { retryMs, silentMs } = links.config;
   const hasWorked = connection.pulse !== null && env.nowMs - connection.openedMs > silentMs;
   if (hasWorked) target.failures = 0;
-  const pauseMs = Math.min(retryMs.most, retryMs.first * 2 ** target.failures) * uniform(env, 0.5, 1.5);
+  const pauseMs = backoffMs(retryMs, target.failures + 1) * uniform(env, 0.5, 1.5);
   target.connection = null;
   target.failures += 1;
   target.problem = problem;
   // Counts from the start of a failed attempt, so that its timeout does not add to the pause.
-  target.dueMs = (hasWorked ? env.nowMs : connection.openedMs) + (isRefused ? retryMs.most : pauseMs);
+  target.dueMs = (hasWorked ? env.nowMs : connection.openedMs) + (isRefused ? retryMs.maxMs : pauseMs);
 }
 
 function close(links: Links, id: string, problem: string | null, env: Env, isRefused = false): readonly LinkEffect[] {

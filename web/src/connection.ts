@@ -1,3 +1,5 @@
+import { backoffMs } from '../../src/base/backoff.ts';
+
 /** The live stream's lifecycle as a pure state machine. held-socket.ts owns the socket. */
 
 export type Connection =
@@ -28,7 +30,7 @@ const firstRetryMs = 500;
 const longestRetryMs = 4_000;
 
 export function retryDelayMs(attempt: number) {
-  return Math.min(longestRetryMs, firstRetryMs * 2 ** Math.min(attempt, 10));
+  return backoffMs({ firstMs: firstRetryMs, maxMs: longestRetryMs }, attempt + 1);
 }
 
 export function connecting(nowMs: number): Connection {

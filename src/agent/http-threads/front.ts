@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads';
+import { type Backoff, nextBackoffMs } from '../../base/backoff.ts';
 import { keptTokens } from '../../http/access/token.ts';
 import { ListenError } from '../../http/listen-error.ts';
 import type { PeerStream } from '../../http/peers/peer-streams.ts';
@@ -66,7 +67,7 @@ const beatMs = 1_000;
 /** Delay of a report after a change, so that several changes share one report. */
 const earlyBeatMs = 100;
 /** Delay before a restart after a failure. It doubles with each failure, up to the maximum. */
-const restartMs = { first: 100, longest: 10_000 } as const;
+const restarts: Backoff = { firstMs: 100, maxMs: 10_000 };
 /** Default of the server (server.ts), and the additional time that the thread needs. */
 const usualGraceMs = 10_000;
 const endMs = 2_000;
@@ -97,7 +98,7 @@ export async function startFront(options: FrontOptions): Promise<Front> {
   let peerTls: PeerTlsPort | null = null;
   let running: Running | null = null;
   let stopping = false;
-  let delayMs: number = restartMs.first;
+  let delayMs = restarts.firstMs;
   let restart: NodeJS.Timeout | undefined;
 
   const program = threadProgram(options.workerUrl ?? new URL('./front-worker.cjs', import.meta.url));
@@ -134,7 +135,7 @@ export async function startFront(options: FrontOptions): Promise<Front> {
           running = started;
           // They may have changed while the thread started.
           started.post({ kind: 'tokens', tokens });
-          delayMs = restartMs.first;
+          delayMs = restarts.firstMs;
           beat();
         },
         (error: unknown) => {
@@ -144,7 +145,7 @@ export async function startFront(options: FrontOptions): Promise<Front> {
         },
       );
     }, delayMs);
-    delayMs = Math.min(restartMs.longest, 2 * delayMs);
+    delayMs = nextBackoffMs(restarts, delayMs);
   };
 
   const told = (): Promise<readonly Told[]> =>

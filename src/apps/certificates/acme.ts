@@ -1,6 +1,8 @@
 // A client for RFC 8555, limited to one name per order and the challenge http-01.
+
 import { sign } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '../../base/backoff.ts';
 import { version } from '../../base/version.ts';
 import { type ShortAnswer, shortRequest } from '../../http/short-request.ts';
 import type { Account } from './account.ts';
@@ -104,10 +106,11 @@ async function authorize(post: Post, url: string): Promise<void> {
 /** Reads a resource until it has none of these states. */
 async function readAfter<T extends Resource>(post: Post, url: string, states: readonly string[]): Promise<T> {
   const endMs = performance.now() + longestWaitMs;
-  for (let pauseMs = 250; ; pauseMs = Math.min(2 * pauseMs, 5_000)) {
+  for (let attempt = 1; ; attempt += 1) {
     const answer = await post(url);
     const resource: T = JSON.parse(answer.text);
     if (!states.includes(resource.status)) return resource;
+    const pauseMs = backoffMs({ firstMs: 250, maxMs: 5_000 }, attempt);
     const waitMs = Math.max(pauseMs, Number(answer.headers['retry-after']) * 1000 || 0);
     if (performance.now() + waitMs > endMs) throw new Error(`${url} is still ${resource.status}`);
     await sleep(waitMs, undefined, { ref: false });

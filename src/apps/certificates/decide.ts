@@ -1,4 +1,5 @@
 // Which certificate a site uses, and when it is renewed.
+import { backoffMs } from '../../base/backoff.ts';
 import { formatDuration } from '../../base/quantities.ts';
 import type { CertificateView } from '../model/api.ts';
 import type { Site } from '../model/sites.ts';
@@ -45,7 +46,7 @@ export function isDue(entry: Entry | undefined, now: Date, isLost: boolean): boo
 }
 
 export function retryDelayMs(failures: number): number {
-  return Math.min(60_000 * 2 ** (failures - 1), 6 * 3_600_000);
+  return backoffMs({ firstMs: 60_000, maxMs: 6 * 3_600_000 }, failures);
 }
 
 /** The text stays the same until the certificate is replaced, so that it causes one alert. */

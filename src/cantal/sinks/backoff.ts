@@ -1,10 +1,10 @@
-const firstRetryMs = 50;
+import { backoffMs } from '../../base/backoff.ts';
+
 export const longestRetryMs = 30_000;
 
 /**
  * The delay before the next attempt: 50 to 150 ms after the first failure, doubled with each further one, up to 30 s.
  */
 export function retryDelayMs(failures: number, random: number): number {
-  const mean = 2 * firstRetryMs * 2 ** Math.min(failures, 20);
-  return Math.min(longestRetryMs, mean * (0.5 + random));
+  return backoffMs({ firstMs: 100, maxMs: longestRetryMs }, failures + 1, 0.5 + random);
 }

@@ -1,3 +1,4 @@
+import { nextBackoffMs } from '../../base/backoff.ts';
 import { uniform } from '../../base/env.ts';
 import { addressesOf } from './addresses.ts';
 import { type Edit, isLive, send } from './edit.ts';
@@ -33,7 +34,7 @@ export function joinTimers(draft: Edit): void {
     send(draft, join.addr, { kind: 'ping', seq: state.seq, target: null, news: takeNews(draft) });
     const { seedRetryMs, aloneRetryMs, joinMostMs } = state.config;
     const most = join.seed ? seedRetryMs : state.live === 0 ? aloneRetryMs : joinMostMs;
-    const delayMs = Math.min(most, join.delayMs * 2 * uniform(env, 0.5, 1.5));
+    const delayMs = nextBackoffMs({ firstMs: 0, maxMs: most }, join.delayMs, uniform(env, 0.5, 1.5));
     state.joins.set(join.addr, { ...join, attempts: join.attempts + 1, delayMs, nextMs: env.nowMs + delayMs });
   }
 }

@@ -1,3 +1,4 @@
+import { nextBackoffMs } from '../../base/backoff.ts';
 import type { DesiredInstance } from '../instance/desired.ts';
 import type { KnotStatus } from '../instance/knot-status.ts';
 import type { ContainerEnd } from '../tree/status.ts';
@@ -250,7 +251,7 @@ function earliestStart(
 function nextGapMs({ gapMs, lastStartMs }: Instance, wanted: DesiredInstance, nowMs: number): number {
   const { restartTimeoutMs, restartTimeoutMaxMs } = wanted;
   if (gapMs === null || nowMs - (lastStartMs ?? 0) >= restartTimeoutMaxMs) return restartTimeoutMs;
-  return Math.min(Math.max(gapMs * 2, restartTimeoutMs), restartTimeoutMaxMs);
+  return nextBackoffMs({ firstMs: restartTimeoutMs, maxMs: restartTimeoutMaxMs }, gapMs);
 }
 
 /** A manual restart is not a failure, so it adds no backoff. */

@@ -95,5 +95,5 @@ export const brokenCopies = {
       'function borrow.step(round, role, kept)\n  if round.links.uptime_ms < 20000 then kept.asks, kept.full = nil, nil end',
     ]),
   tellsEverything: (): Copy => ({ config: { ...linkConfig, reportBytes: { perSecond: 1e9, saved: 1e9 } } }),
-  neverDialsAgain: (): Copy => ({ config: { ...linkConfig, retryMs: { first: 1e12, most: 1e12 } } }),
+  neverDialsAgain: (): Copy => ({ config: { ...linkConfig, retryMs: { firstMs: 1e12, maxMs: 1e12 } } }),
 } satisfies Readonly<Record<string, () => Copy>>;

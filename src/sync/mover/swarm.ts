@@ -1,3 +1,4 @@
+import { type Backoff, nextBackoffMs } from '../../base/backoff.ts';
 import { type Env, sample } from '../../base/env.ts';
 import { bitsWhere, hasBit, noBits, setBit } from '../image/bits.ts';
 
@@ -15,7 +16,7 @@ const uploaderRequests = 6;
 const fewRequests = 4;
 const overdueMs = 3_000;
 export const stalledMs = 5_000;
-const restMs = { first: 1_000, most: 30_000 };
+const rests: Backoff = { firstMs: 1_000, maxMs: 30_000 };
 
 interface Source {
   readonly isUploader: boolean;
@@ -90,7 +91,7 @@ export function stepSwarm(swarm: Swarm, event: SwarmEvent, env: Env): readonly S
       if (piece !== undefined) effects.push(request(swarm, event.source, source, piece, env));
       // An image that nobody has must not keep the cluster busy.
       else if (isStalled(swarm, env.nowMs))
-        source.restUntilMs = env.nowMs + Math.min(restMs.most, (env.nowMs - swarm.progressMs) / 10);
+        source.restUntilMs = env.nowMs + Math.min(rests.maxMs, (env.nowMs - swarm.progressMs) / 10);
       break;
     }
     case 'received':
@@ -99,7 +100,7 @@ export function stepSwarm(swarm: Swarm, event: SwarmEvent, env: Env): readonly S
       if (hasBit(swarm.missing, event.piece)) swarm.left -= 1;
       setBit(swarm.missing, event.piece, false);
       swarm.progressMs = env.nowMs;
-      if (source !== undefined) Object.assign(source, { usefulMs: env.nowMs, restMs: restMs.first });
+      if (source !== undefined) Object.assign(source, { usefulMs: env.nowMs, restMs: rests.firstMs });
       break;
     case 'failed':
       if (event.piece !== null) endRequest(swarm, event.source, event.piece);
@@ -107,7 +108,7 @@ export function stepSwarm(swarm: Swarm, event: SwarmEvent, env: Env): readonly S
       if (event.piece === null) source.isAsked = false;
       if (env.nowMs < source.restUntilMs) break;
       source.restUntilMs = env.nowMs + source.restMs;
-      source.restMs = Math.min(restMs.most, 2 * source.restMs);
+      source.restMs = nextBackoffMs(rests, source.restMs);
       break;
     default:
       event satisfies never;
@@ -130,7 +131,7 @@ function updateSources(swarm: Swarm, peers: readonly string[], uploaders: readon
       isUploader: uploaders.includes(name),
       isAsked: false,
       requests: 0,
-      restMs: restMs.first,
+      restMs: rests.firstMs,
       restUntilMs: 0,
     };
     sources.set(name, { ...(sources.get(name) ?? fresh), isNeighbour: true, usefulMs: env.nowMs });

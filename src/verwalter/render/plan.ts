@@ -1,3 +1,4 @@
+import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import { hashJson } from '../../base/canonical-json.ts';
 import { emptyRecord, isObject, type Json, type JsonObject } from '../../base/json.ts';
 import type { Schedule } from '../schedule/schedule.ts';
@@ -38,8 +39,7 @@ export interface PlannedRole {
 export type RolePlan = PlannedRole | { readonly role: string; readonly error: string };
 
 /** Initial and maximum backoff, so that a node that cannot render does not waste its time on retries. */
-const retryFirstMs = 10_000;
-const retryMostMs = 300_000;
+const retries: Backoff = { firstMs: 10_000, maxMs: 300_000 };
 
 /** Tolerance for small backward adjustments of the clock. */
 const slewedMs = 1000;
@@ -51,7 +51,7 @@ export function retryInMs({ retryAtMs, count }: Pick<RoleFailure, 'retryAtMs' | 
 }
 
 export function retryDelayMs(failures: number): number {
-  return Math.min(retryMostMs, retryFirstMs * 2 ** Math.max(0, failures - 1));
+  return backoffMs(retries, failures);
 }
 
 /** The roles that query.lua returns for a node. They override the schedule. */
