@@ -1,10 +1,22 @@
-import { closeSync, fchmodSync, fsyncSync, lstatSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  fchmodSync,
+  fsyncSync,
+  lstatSync,
+  openSync,
+  promises,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeSync,
+} from 'node:fs';
 import { dirname } from 'node:path';
 
 interface Replacement {
-  readonly mode: number;
-  /** Path of the temporary file, in the same folder. */
-  readonly temporary: string;
+  /** Default: as the umask allows. */
+  readonly mode?: number;
+  /** Path of the temporary file, in the same folder. Default: `PATH.new`. Concurrent writers need different ones. */
+  readonly temporary?: string;
   /** Also guarantees the old or the new content after a power failure. */
   readonly durable: boolean;
 }
@@ -16,7 +28,7 @@ interface Replacement {
 export function replaceFile(
   path: string,
   content: string | Uint8Array,
-  { mode, temporary, durable }: Replacement,
+  { mode, temporary = `${path}.new`, durable }: Replacement,
 ): void {
   const bytes = typeof content === 'string' ? Buffer.from(content) : content;
   removeFile(temporary);
@@ -25,7 +37,7 @@ export function replaceFile(
     try {
       for (let at = 0; at < bytes.length; at += writeSync(fd, bytes, at));
       // Sets the mode explicitly, because the umask may have changed it.
-      fchmodSync(fd, mode);
+      if (mode !== undefined) fchmodSync(fd, mode);
       if (durable) fsyncSync(fd);
     } finally {
       closeSync(fd);
@@ -36,6 +48,44 @@ export function replaceFile(
     throw error;
   }
   if (durable) syncFolder(dirname(path));
+}
+
+/**
+ * A durable replaceFile() that does not block the event loop. Rejects with the system's error. Only one writer at a
+ * time may use a path.
+ */
+export async function writeDurably(
+  path: string,
+  content: string | Uint8Array | ((file: promises.FileHandle) => Promise<void>),
+  mode = 0o640,
+): Promise<void> {
+  const temporary = `${path}.new`;
+  const file = await promises.open(temporary, 'w', mode);
+  try {
+    await (typeof content === 'function' ? content(file) : file.writeFile(content));
+    await file.sync();
+  } catch (error) {
+    // On a full disk the incomplete file would keep the last free space.
+    await promises.rm(temporary, { force: true }).catch(() => {});
+    throw error;
+  } finally {
+    await file.close();
+  }
+  await promises.rename(temporary, path);
+  // The rename is durable only after the folder was synced too.
+  const folder = await promises.open(dirname(path), 'r');
+  try {
+    await folder.sync();
+  } finally {
+    await folder.close();
+  }
+}
+
+/** Replaces a file or link with a symbolic link, so that the path never ceases to exist. */
+export function replaceLink(path: string, target: string, temporary = `${path}.new`): void {
+  removeFile(temporary);
+  symlinkSync(target, temporary);
+  renameSync(temporary, path);
 }
 
 /** Does nothing if the file is missing. In that case rmSync() alone would create an Error, which takes ten times as long. */

@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { splitAddr } from '../base/address.ts';
-import { writeDurably } from '../base/durable-file.ts';
+import { writeDurably } from '../base/replace-file.ts';
 import { readStoredFile } from '../base/stored-file.ts';
 import { isNodeId } from './wire/bounds.ts';
 

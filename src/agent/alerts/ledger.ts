@@ -1,5 +1,5 @@
 import pLimit from 'p-limit';
-import { writeDurably } from '../../base/durable-file.ts';
+import { writeDurably } from '../../base/replace-file.ts';
 import { listOfVersion1, readStoredFile } from '../../base/stored-file.ts';
 import { type Alert, isAlert, redactedAlert } from './alert.ts';
 

@@ -1,7 +1,6 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeDurably } from '../../base/durable-file.ts';
-import { replaceFile } from '../../base/replace-file.ts';
+import { replaceFile, writeDurably } from '../../base/replace-file.ts';
 import { keptFilesIn, readStoredFile } from '../../base/stored-file.ts';
 import type { SharedRecord } from './merge.ts';
 import { entriesOfText, keysInDoubt, sortOut, storedText, textOfEntries } from './stored.ts';
@@ -41,7 +40,7 @@ export function openRecordFiles(folder: string, keys: readonly Uint8Array[], log
   );
 
   const put = (path: string, text: string, before: string | undefined): void => {
-    if (text !== before) replaceFile(path, text, { mode: 0o600, temporary: `${path}.new`, durable: true });
+    if (text !== before) replaceFile(path, text, { mode: 0o600, durable: true });
   };
   const textOf = (list: readonly SharedRecord[]): string => storedText(keys, list, isSorted ? [] : unverified);
   let isSorted = false;

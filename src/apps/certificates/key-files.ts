@@ -61,7 +61,7 @@ export function keyFiles({ settings, peers, http }: KeyFileOptions): KeyFiles {
   function write(text: string): void {
     const file = fileOf(digestOf(text));
     mkdirSync(pathOf('certificates'), { recursive: true, mode: 0o700 });
-    replaceFile(file, text, { mode: 0o600, temporary: `${file}.new`, durable: true });
+    replaceFile(file, text, { mode: 0o600, durable: true });
   }
 
   function others(): ReturnType<Peers['members']> {

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeDurably } from '../../base/durable-file.ts';
+import { writeDurably } from '../../base/replace-file.ts';
 
 /** Writes keep lists by file name. Calls must not overlap. */
 export type KeepFileWriter = (folder: string, lists: Readonly<Record<string, string>>) => Promise<void>;

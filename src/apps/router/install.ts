@@ -103,5 +103,5 @@ function makePublicFolder(path: string): void {
 }
 
 function write(path: string, text: string): void {
-  replaceFile(path, text, { mode: 0o644, temporary: `${path}.new`, durable: true });
+  replaceFile(path, text, { mode: 0o644, durable: true });
 }

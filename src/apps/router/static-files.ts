@@ -1,6 +1,8 @@
 // A location with static files has the links ID.0, ID.1 and ID.2 to the folders that nginx tries in this order.
-import { existsSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceLink } from '../../base/replace-file.ts';
 import { resolveInView } from '../../config/view.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import type { RouterRole } from '../model/sites.ts';
@@ -41,7 +43,8 @@ export function linkStaticFiles(
       return [];
     });
     if (targets.length === 0) continue;
-    for (const number of linkNumbers) link(join(folder, `${id}.${number}`), targets[number] ?? inContainer.empty);
+    for (const number of linkNumbers)
+      replaceLink(join(folder, `${id}.${number}`), targets[number] ?? inContainer.empty);
   }
   return missing;
 }
@@ -61,11 +64,4 @@ function targetOf(root: string, { app, prefix }: Location, release: Files): stri
   const found = typeof folder === 'string' ? resolveInView({ root, mounts: new Map() }, folder) : null;
   if (found?.kind !== 'found' || !found.stats.isDirectory()) return inContainer.empty;
   return join(inContainer.images, app, release.image, found.path);
-}
-
-function link(path: string, target: string): void {
-  const temporary = `${path}.new`;
-  rmSync(temporary, { force: true });
-  symlinkSync(target, temporary);
-  renameSync(temporary, path);
 }

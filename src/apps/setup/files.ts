@@ -12,7 +12,7 @@ export interface Owner {
 export function ensureText(file: string, text: string, mode = 0o644): boolean {
   if (existsSync(file) && readFileSync(file, 'utf8') === text) return false;
   makeFolders(dirname(file), 0o755);
-  replaceFile(file, text, { mode, temporary: `${file}.new`, durable: true });
+  replaceFile(file, text, { mode, durable: true });
   return true;
 }
 

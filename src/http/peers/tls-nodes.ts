@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { writeDurably } from '../../base/durable-file.ts';
+import { writeDurably } from '../../base/replace-file.ts';
 import { listOfVersion1, readStoredFile } from '../../base/stored-file.ts';
 
 /** The nodes with which TLS has worked. STORAGE/tls-nodes.json keeps them over a restart. */

@@ -29,5 +29,5 @@ function parseDoors(bytes: Buffer): SavedDoors {
 }
 
 export function saveDoors(path: string, saved: SavedDoors): void {
-  replaceFile(path, JSON.stringify({ format, ...saved }), { mode: 0o600, temporary: `${path}.new`, durable: false });
+  replaceFile(path, JSON.stringify({ format, ...saved }), { mode: 0o600, durable: false });
 }

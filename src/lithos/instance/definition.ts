@@ -14,7 +14,7 @@ function fileOf(dir: string): string {
 export function writeDefinition(dir: string, instance: DesiredInstance): void {
   const path = fileOf(dir);
   // Private to the tree's user, like the plan: secrets are encrypted in it, but the environment is not.
-  replaceFile(path, encodeDefinition(instance), { mode: 0o600, temporary: `${path}.new`, durable: false });
+  replaceFile(path, encodeDefinition(instance), { mode: 0o600, durable: false });
 }
 
 export function encodeDefinition({ secrets, ...instance }: DesiredInstance): string {

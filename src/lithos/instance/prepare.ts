@@ -28,7 +28,7 @@ function prepare(preparation: Preparation): string | null {
     case 'file': {
       const { path, mode } = preparation;
       // Another running container may have the old file mounted. Renaming leaves that file intact.
-      replaceFile(path, contentOf(preparation), { mode, temporary: `${path}.new`, durable: false });
+      replaceFile(path, contentOf(preparation), { mode, durable: false });
       return null;
     }
     case 'mount-point':

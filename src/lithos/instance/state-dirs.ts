@@ -38,7 +38,7 @@ export function writeInstance(
 }
 
 function put(path: string, text: string, mode: number): void {
-  replaceFile(path, text, { mode, temporary: `${path}.new`, durable: false });
+  replaceFile(path, text, { mode, durable: false });
 }
 
 export function readStatus(dir: string): KnotStatus | null {

@@ -397,7 +397,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     if (text === published) return;
     published = text;
     const path = join(master.runtimeDir, 'metrics.prom');
-    replaceFile(path, text, { mode: 0o644, temporary: `${path}.new`, durable: false });
+    replaceFile(path, text, { mode: 0o644, durable: false });
   };
 
   const totals = (): Totals => ({

@@ -9,7 +9,7 @@ import { type ContainerEnd, failedEnd, parseEnd } from './status.ts';
 
 export function recordJob(record: string, end: ContainerEnd | null): void {
   const created = mkdirSync(dirname(record), { recursive: true, mode: 0o755 });
-  replaceFile(record, JSON.stringify(end), { mode: 0o644, temporary: `${record}.new`, durable: true });
+  replaceFile(record, JSON.stringify(end), { mode: 0o644, durable: true });
   if (created === undefined) return;
   for (let dir = dirname(record); dir.startsWith(created); dir = dirname(dir)) syncFolder(dirname(dir));
 }

@@ -93,5 +93,5 @@ export function readJournal(path: string): Journal {
 
 /** Replaces the file atomically. */
 export function writeJournal(path: string, text: string): void {
-  replaceFile(path, text, { mode: 0o644, temporary: `${path}.new`, durable: false });
+  replaceFile(path, text, { mode: 0o644, durable: false });
 }

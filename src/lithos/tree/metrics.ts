@@ -1,5 +1,6 @@
-import { closeSync, openSync, renameSync, rmSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, openSync, rmSync, writeSync } from 'node:fs';
 import { endianness } from 'node:os';
+import { replaceFile } from '../../base/replace-file.ts';
 import { type Counts, countsKey, type State } from '../supervise/state.ts';
 
 /** A metric of the tree. */
@@ -91,10 +92,8 @@ export function metricsFile(path: string): MetricsFile {
     rmSync(`${path}.meta`, { force: true });
     rmSync(`${path}.values`, { force: true });
   };
-  const replace = (name: string, bytes: Uint8Array | string): void => {
-    writeFileSync(`${path}.tmp`, bytes, { mode: 0o644 });
-    renameSync(`${path}.tmp`, name);
-  };
+  const replace = (name: string, bytes: Uint8Array | string): void =>
+    replaceFile(name, bytes, { mode: 0o644, temporary: `${path}.tmp`, durable: false });
   return {
     write(metrics) {
       const meta = metrics

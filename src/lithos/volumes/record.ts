@@ -81,7 +81,7 @@ export function readVolumeRecord(folder: string): VolumeRecord | 'unreadable' | 
 
 export function writeVolumeRecord(folder: string, record: VolumeRecord): void {
   const path = recordPathOf(folder);
-  replaceFile(path, `${JSON.stringify(record)}\n`, { mode: 0o644, temporary: `${path}.new`, durable: true });
+  replaceFile(path, `${JSON.stringify(record)}\n`, { mode: 0o644, durable: true });
 }
 
 /** Null: there is no such folder, or its disk does not answer. */

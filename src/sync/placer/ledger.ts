@@ -63,7 +63,7 @@ export class Ledger {
   save(): void {
     const text = this.#text();
     if (text === this.#written) return;
-    replaceFile(this.#file, text, { mode: 0o600, temporary: `${this.#file}.new`, durable: true });
+    replaceFile(this.#file, text, { mode: 0o600, durable: true });
     this.#written = text;
   }
 }

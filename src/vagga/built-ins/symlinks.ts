@@ -1,5 +1,6 @@
-import { lstatSync, mkdirSync, readdirSync, readlinkSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { lstatSync, mkdirSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceLink } from '../../base/replace-file.ts';
 import { packageRoot } from '../../native/load.ts';
 import { exitCodes } from '../base/exit-codes.ts';
 import { Refusal } from '../base/refusal.ts';
@@ -56,10 +57,7 @@ function link(path: string, program: string): boolean {
   const there = lstatSync(path, { throwIfNoEntry: false });
   if (there !== undefined && !there.isSymbolicLink()) return false;
   if (there !== undefined && readlinkSync(path) === program) return true;
-  const made = `${path}.tmp.${process.pid}`;
-  rmSync(made, { force: true });
-  symlinkSync(program, made);
-  renameSync(made, path);
+  replaceLink(path, program, `${path}.tmp.${process.pid}`);
   return true;
 }
 

@@ -1,14 +1,6 @@
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  realpathSync,
-  renameSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { replaceFile } from '../../base/replace-file.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import { packageRoot } from '../../native/load.ts';
 import { exitCodes } from '../base/exit-codes.ts';
@@ -115,9 +107,6 @@ function makeSkeleton(skeleton: string, { folders, files }: CapsulePlan): void {
     const file = join(skeleton, path);
     if (existsSync(file) && readFileSync(file, 'utf8') === text && (statSync(file).mode & 0o777) === mode) continue;
     mkdirSync(dirname(file), { recursive: true });
-    const made = `${file}.${process.pid}`;
-    writeFileSync(made, text);
-    chmodSync(made, mode);
-    renameSync(made, file);
+    replaceFile(file, text, { mode, temporary: `${file}.${process.pid}`, durable: false });
   }
 }

@@ -9,12 +9,12 @@ import {
   renameSync,
   rmSync,
   statSync,
-  writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { pack } from 'tar-stream';
+import { replaceFile } from '../../base/replace-file.ts';
 import { type Blob, type Descriptor, indexJson } from './image-json.ts';
 
 // An OCI layout (image-layout.md), as a folder or as an archive of one.
@@ -52,9 +52,7 @@ export function writeLayoutFolder(folder: string, content: LayoutContent): void 
 }
 
 function whole(file: string, bytes: Buffer | string): void {
-  const made = `${file}.tmp.${process.pid}`;
-  writeFileSync(made, bytes);
-  renameSync(made, file);
+  replaceFile(file, bytes, { temporary: `${file}.tmp.${process.pid}`, durable: false });
 }
 
 /** Writes the archive next to the layer's file and moves it into place when it is complete. */

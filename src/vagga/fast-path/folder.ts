@@ -1,15 +1,6 @@
-import {
-  chmodSync,
-  lstatSync,
-  mkdirSync,
-  readdirSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, lstatSync, mkdirSync, readdirSync, realpathSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { replaceFile } from '../../base/replace-file.ts';
 
 /** A few hundred bytes to a few hundred KiB each. */
 const mostPlans = 512;
@@ -38,9 +29,7 @@ export function keep(folder: string, project: string, name: string, bytes: Buffe
   const { mode } = lstatSync(folder);
   if ((mode & 0o077) !== 0) chmodSync(folder, 0o700);
   const temporary = join(folder, `.${name}.${process.pid}`);
-  rmSync(temporary, { force: true });
-  writeFileSync(temporary, bytes, { flag: 'wx', mode: 0o600 });
-  renameSync(temporary, join(folder, name));
+  replaceFile(join(folder, name), bytes, { mode: 0o600, temporary, durable: false });
   removeOldest(folder);
   return null;
 }

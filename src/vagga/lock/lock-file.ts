@@ -1,5 +1,6 @@
-import { existsSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFile } from '../../base/replace-file.ts';
 import { loadConfig, readConfig } from '../../config/load.ts';
 import { type ConfigProblem, formatProblem } from '../../config/problem.ts';
 import { list, optional, record, required } from '../../config/record.ts';
@@ -150,7 +151,5 @@ export function formatLock({ downloads, git, images }: Lock): string {
 /** Writes the file atomically. */
 export function saveLock(project: string, lock: Lock): void {
   const file = join(project, lockName);
-  const made = `${file}.tmp.${process.pid}`;
-  writeFileSync(made, formatLock(lock));
-  renameSync(made, file);
+  replaceFile(file, formatLock(lock), { temporary: `${file}.tmp.${process.pid}`, durable: true });
 }

@@ -6,11 +6,10 @@ import {
   readlinkSync,
   realpathSync,
   renameSync,
-  rmSync,
-  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { replaceLink } from '../../base/replace-file.ts';
 import { isPartOf, mapOfText, mapText } from '../run/id-map.ts';
 import { hostMaps } from '../run/own-capsule.ts';
 import type { IdMaps } from '../run/own-id-maps.ts';
@@ -99,13 +98,10 @@ export function linkBuild(store: Store, name: string, hash: string): void {
   const link = join(store.links, name);
   const target = `${store.linkPrefix}.roots/${buildName(name, hash)}/root`;
   if (leadsTo(link, target)) return;
-  const made = `${link}.tmp`;
-  rmSync(made, { force: true });
-  symlinkSync(target, made);
   if (lstatSync(link, { throwIfNoEntry: false })?.isDirectory() === true) {
     throw new Error(`${link} is a folder; expected a symbolic link: move it away`);
   }
-  renameSync(made, link);
+  replaceLink(link, target, `${link}.tmp`);
 }
 
 function leadsTo(link: string, target: string): boolean {

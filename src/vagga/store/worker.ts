@@ -2,8 +2,10 @@
  * The worker is a separate process that runs as root of a user namespace with the ids of the builds. It reads a
  * WorkerJob from stdin and writes a WorkerResult to stdout, both as JSON.
  */
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFile } from '../../base/replace-file.ts';
 import { isFailure } from '../../native/container.ts';
 import { compareIndexes, formatIndex, type IndexEntry, indexFile, indexOf, parseIndex } from './image-index.ts';
 import { linkIdentical } from './link-identical.ts';
@@ -13,9 +15,11 @@ async function work(job: WorkerJob): Promise<WorkerResult> {
   switch (job.kind) {
     case 'index':
       for (const folder of job.folders) {
-        const made = join(folder, `.${indexFile}.${process.pid}`);
-        writeFileSync(made, formatIndex(await look(folder, job.threads)));
-        renameSync(made, join(folder, indexFile));
+        const temporary = join(folder, `.${indexFile}.${process.pid}`);
+        replaceFile(join(folder, indexFile), formatIndex(await look(folder, job.threads)), {
+          temporary,
+          durable: false,
+        });
       }
       return { kind: 'done' };
     case 'verify':

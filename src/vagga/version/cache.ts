@@ -1,6 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFile } from '../../base/replace-file.ts';
 import type { LookedAt } from '../../native/hash.ts';
 
 /** Maps a hash state and the fingerprint of a file list to the state after hashing those files. */
@@ -47,11 +48,10 @@ export function folderCache(folder: string): HashCache {
       const temporary = `${path}.${randomBytes(6).toString('hex')}`;
       try {
         mkdirSync(folder, { recursive: true, mode: 0o755 });
-        writeFileSync(temporary, Buffer.concat([body, checkOf(body)]), { flag: 'wx' });
-        renameSync(temporary, path);
+        replaceFile(path, Buffer.concat([body, checkOf(body)]), { temporary, durable: false });
         removeOldest(folder);
       } catch {
-        discard(temporary);
+        // A cache that cannot be written only makes the next run slower.
       }
     },
   };

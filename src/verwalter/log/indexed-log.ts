@@ -1,15 +1,6 @@
-import {
-  appendFileSync,
-  type Dirent,
-  mkdirSync,
-  readdirSync,
-  readlinkSync,
-  renameSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-} from 'node:fs';
+import { appendFileSync, type Dirent, mkdirSync, readdirSync, readlinkSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { replaceLink } from '../../base/replace-file.ts';
 import { type Marker, markerText, type Pointer } from './pointer.ts';
 import { type LogKeep, outdatedSegments } from './retention.ts';
 
@@ -185,10 +176,7 @@ function openSegment(folder: string, name: string): string {
   const file = join(folder, name);
   if (latestOf(folder) === name) return file;
   mkdirSync(folder, { recursive: true, mode: 0o750 });
-  const link = join(folder, `.latest.${process.pid}`);
-  rmSync(link, { force: true });
-  symlinkSync(name, link);
-  renameSync(link, join(folder, 'latest'));
+  replaceLink(join(folder, 'latest'), name, join(folder, `.latest.${process.pid}`));
   return file;
 }
 

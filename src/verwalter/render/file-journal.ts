@@ -1,16 +1,6 @@
-import {
-  chownSync,
-  lstatSync,
-  readFileSync,
-  readlinkSync,
-  renameSync,
-  rmSync,
-  type Stats,
-  statSync,
-  symlinkSync,
-} from 'node:fs';
+import { chownSync, lstatSync, readFileSync, readlinkSync, rmSync, type Stats, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { replaceFile } from '../../base/replace-file.ts';
+import { replaceFile, replaceLink } from '../../base/replace-file.ts';
 
 /** The state of a path before this role first changed it. */
 type Before =
@@ -47,7 +37,12 @@ const defaultMode = 0o644;
 
 /** Even after a power cut, the file has either the old or the new contents. */
 export function replaceDurably(dest: string, bytes: Uint8Array, mode: number): void {
-  replaceFile(dest, bytes, { mode, temporary: join(dirname(dest), `.tmp.${basename(dest)}`), durable: true });
+  replaceFile(dest, bytes, { mode, temporary: temporaryOf(dest), durable: true });
+}
+
+/** A hidden name, which programs that read a whole folder ignore. */
+function temporaryOf(path: string): string {
+  return join(dirname(path), `.tmp.${basename(path)}`);
 }
 
 function lookAt(path: string): Stats | undefined {
@@ -59,13 +54,6 @@ function before(path: string): Before {
   if (stat === undefined) return { kind: 'nothing' };
   if (stat.isSymbolicLink()) return { kind: 'link', target: readlinkSync(path) };
   return { kind: 'file', bytes: readFileSync(path), mode: stat.mode & 0o7777, uid: stat.uid, gid: stat.gid };
-}
-
-function replaceLink(path: string, target: string): void {
-  const temporary = join(dirname(path), `.tmp.${basename(path)}`);
-  rmSync(temporary, { force: true });
-  symlinkSync(target, temporary);
-  renameSync(temporary, path);
 }
 
 function chownIfOther(path: string, uid: number | null, gid: number | null): void {
@@ -87,7 +75,7 @@ export function startJournal(): FileJournal {
         rmSync(path, { force: true });
         return;
       case 'link':
-        replaceLink(path, was.target);
+        replaceLink(path, was.target, temporaryOf(path));
         return;
       case 'file':
         replaceDurably(path, was.bytes, was.mode);
@@ -121,7 +109,7 @@ export function startJournal(): FileJournal {
         throw new Error(`${path} exists and is not a symlink; move it away so that one can be created`);
       }
       remember(path);
-      replaceLink(path, target);
+      replaceLink(path, target, temporaryOf(path));
     },
     changed: () => [...old.keys()],
     restore() {

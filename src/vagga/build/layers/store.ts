@@ -11,6 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { replaceFile } from '../../../base/replace-file.ts';
 import { containerAddon, isFailure } from '../../../native/container.ts';
 import { cacheFolder } from '../../store/cache-folder.ts';
 import { lockFile } from '../../store/lock.ts';
@@ -198,9 +199,8 @@ export async function keepLayer(
     if (there !== null && takeUse(session, there) !== null) return there;
     const name = newName();
     renameSync(folder, join(store.folder, 'kept', name));
-    const made = `${keyFile(store, layer.key)}.${name}`;
-    writeFileSync(made, name);
-    renameSync(made, keyFile(store, layer.key));
+    const file = keyFile(store, layer.key);
+    replaceFile(file, name, { temporary: `${file}.${name}`, durable: false });
     takeUse(session, name);
     return name;
   });

@@ -1,8 +1,9 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { partName } from '../../../../base/part-name.ts';
+import { replaceFile } from '../../../../base/replace-file.ts';
 import { type Fetcher, openFetcher } from '../../../../http/download/fetch.ts';
 import { packageRoot } from '../../../../native/load.ts';
 import type { StepOf } from '../../../config/steps.ts';
@@ -169,9 +170,7 @@ async function packageData(fetcher: Fetcher, each: ApkPackage, folder: string): 
   const bytes = await fetcher.bytes(each.url);
   if (bytes === null) throw new Error(`${each.url}: the mirror lacks it; it may be updating, try again later`);
   const data = await checkedData(bytes, each.checksum, each.url);
-  const part = partName(file);
-  writeFileSync(part, bytes);
-  renameSync(part, file);
+  replaceFile(file, bytes, { temporary: partName(file), durable: false });
   return data;
 }
 

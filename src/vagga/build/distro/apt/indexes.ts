@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { partName } from '../../../../base/part-name.ts';
+import { replaceFile } from '../../../../base/replace-file.ts';
 import type { Fetcher } from '../../../../http/download/fetch.ts';
 import { decompressed } from '../../tar.ts';
 import { type DebPackage, parsePackages } from './package-index.ts';
@@ -79,9 +80,7 @@ async function downloadIndex(fetcher: Fetcher, places: readonly IndexPlace[], fo
       const bytes = await fetcher.bytes(url);
       if (bytes === null || sumOf(bytes) !== sha256) continue;
       mkdirSync(folder, { recursive: true });
-      const part = partName(kept);
-      writeFileSync(part, bytes);
-      renameSync(part, kept);
+      replaceFile(kept, bytes, { temporary: partName(kept), durable: false });
       return kept;
     }
   }
