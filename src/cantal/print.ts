@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { errorText } from '../base/error-text.ts';
 import { createScanner, type Scanner, type ScannerOptions } from '../native/scanner.ts';
 import type { Labels, TipJson } from './query/dataset.ts';
 import { sampleToJson } from './query/sample.ts';
@@ -15,7 +16,7 @@ export async function printOnce(asJson: boolean, options: Partial<ScannerOptions
   try {
     scanner = createScanner(options);
   } catch (error) {
-    process.stderr.write(`cantal: ${error instanceof Error ? error.message : String(error)}\n`);
+    process.stderr.write(`cantal: ${errorText(error)}\n`);
     return 1;
   }
   const scanMs = scanner.scanOnce();

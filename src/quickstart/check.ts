@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ContainerReport, Overview, OverviewNode } from '../agent/overview/api.ts';
+import { errorText } from '../base/error-text.ts';
 import type { RunningCluster, RunningNode } from './cluster.ts';
 import { commandLine } from './cluster.ts';
 
@@ -40,7 +41,7 @@ export async function playStory(cluster: RunningCluster, story: Story): Promise<
       } catch (error) {
         if (story.signal.aborted) throw new StepFailed(`${step}: interrupted`);
         if (Date.now() > deadline) {
-          const reason = error instanceof Error ? error.message : String(error);
+          const reason = errorText(error);
           throw new StepFailed(`${step}: not within ${Math.round(limitMs / 1000)} s: ${reason}`);
         }
         await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, rmSync, writeFileSync } from 'node:fs';
+import { errorText } from '../base/error-text.ts';
 
 export interface ServiceOptions {
   readonly name: string;
@@ -35,7 +36,7 @@ export function startService(options: ServiceOptions): Service {
     try {
       launch();
     } catch (error) {
-      options.problem(`${options.name}: cannot start: ${error instanceof Error ? error.message : String(error)}`);
+      options.problem(`${options.name}: cannot start: ${errorText(error)}`);
       if (!stopping) timer = setTimeout(start, options.restartDelayMs);
     }
   };
@@ -100,6 +101,6 @@ function writePid({ pidFile, name, problem }: ServiceOptions, pid: number | unde
   try {
     writeFileSync(pidFile, `${pid}\n`);
   } catch (error) {
-    problem(`${name}: ${pidFile}: ${error instanceof Error ? error.message : String(error)}`);
+    problem(`${name}: ${pidFile}: ${errorText(error)}`);
   }
 }

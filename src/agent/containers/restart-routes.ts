@@ -1,3 +1,4 @@
+import { errorText } from '../../base/error-text.ts';
 import type { Audit } from '../../http/access/audit.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { RestartAnswer } from '../../lithos/tree/status.ts';
@@ -58,7 +59,7 @@ export function restartRoutes(options: RestartRoutesOptions): readonly Route[] {
         node.id === peers.self.id ? await tree.status() : await askReport(http, node.addr, timeoutMs);
       return json({ host: node.hostname, container: containers.find((each) => each.name === name) ?? null });
     } catch (error) {
-      return problem(503, `${node.hostname}: ${error instanceof Error ? error.message : String(error)}`);
+      return problem(503, `${node.hostname}: ${errorText(error)}`);
     }
   };
 
@@ -113,7 +114,7 @@ function peerRoute({ tree, audit }: RestartRoutesOptions): Route {
         note(200, null);
         return json(begun);
       } catch (error) {
-        const text = error instanceof Error ? error.message : String(error);
+        const text = errorText(error);
         note(502, text);
         return problem(502, text);
       }
@@ -123,7 +124,7 @@ function peerRoute({ tree, audit }: RestartRoutesOptions): Route {
 
 /** Agents of version 0.1.0 do not know the path. */
 function refusedBy(host: string, error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = errorText(error);
   const isOld = error instanceof Error && 'status' in error && error.status === 404;
   return `${host}: ${isOld ? 'its agent is too old to restart containers for others; upgrade it' : text}`;
 }

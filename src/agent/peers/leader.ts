@@ -1,3 +1,4 @@
+import { errorText } from '../../base/error-text.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { OtherNodes } from '../../verwalter/api/other-nodes.ts';
 import type { Peers } from '../../verwalter/ports.ts';
@@ -85,7 +86,7 @@ async function replyOf(asked: Promise<unknown>): Promise<HttpReply> {
     if (isReply(reply)) return reply;
     return problem(502, 'the leader’s answer is not understood; do all agents have the same version?');
   } catch (error) {
-    const text = `asking the leader: ${error instanceof Error ? error.message : String(error)}`;
+    const text = `asking the leader: ${errorText(error)}`;
     if (error instanceof Error && 'status' in error && typeof error.status === 'number')
       return problem(error.status, text);
     // The leader may have died with the action. If only the connection failed, it may still run it.

@@ -1,3 +1,4 @@
+import { errorText } from '../../base/error-text.ts';
 import { type HttpReply, json, problem, type Route } from '../../http/route.ts';
 import type { Member, Peers } from '../../verwalter/ports.ts';
 import type { LeaderHttp } from './leader.ts';
@@ -23,7 +24,7 @@ export async function renderEverywhere({ peers, http }: RenderEverywhereOptions)
       await http.postOnce(addr, peerPath, {}, timeoutMs, mostBytes);
       return [hostname, 'ok'];
     } catch (error) {
-      return [hostname, error instanceof Error ? error.message : String(error)];
+      return [hostname, errorText(error)];
     }
   }
   const nodes = [[peers.self.hostname, 'ok'] as const, ...(await Promise.all(peers.members().map(ask)))];

@@ -1,3 +1,4 @@
+import { errorText } from '../../base/error-text.ts';
 import { bySeverity } from '../../base/severity.ts';
 import type { RuleRunner } from '../../cantal/alerts/runner.ts';
 import type { Cantal } from '../../cantal/shell.ts';
@@ -155,6 +156,6 @@ export async function treeFacts(
     return { kind: 'answers', version, containers, problems, kills, disks, status };
   } catch (error) {
     if (error instanceof NoMaster) return { kind: 'absent', status: null };
-    return { kind: 'silent', reason: error instanceof Error ? error.message : String(error), status: null };
+    return { kind: 'silent', reason: errorText(error), status: null };
   }
 }

@@ -1,4 +1,5 @@
 import { BoundedBuffer } from '../../base/bounded-buffer.ts';
+import { errorText } from '../../base/error-text.ts';
 import type { Labels } from '../query/dataset.ts';
 import { Beacon as WireBeacon } from './generated/beacon.ts';
 import { Frame } from './generated/frame.ts';
@@ -44,7 +45,7 @@ function guarded<T>(read: () => T): Decoded<T> {
   try {
     return { kind: 'message', message: read() };
   } catch (error) {
-    return { kind: 'refused', reason: error instanceof Error ? error.message : String(error) };
+    return { kind: 'refused', reason: errorText(error) };
   }
 }
 

@@ -1,5 +1,6 @@
 import { joinAddr, splitAddr } from '../../base/address.ts';
 import { BoundedBuffer, DamagedBuffer } from '../../base/bounded-buffer.ts';
+import { errorText } from '../../base/error-text.ts';
 import type { ElectionMessage } from '../election/message.ts';
 import type { GossipMessage, Report, Sighting } from '../gossip/message.ts';
 import type { Liveness, NodeRecord, Rumour, ScheduleStamp } from '../member.ts';
@@ -45,7 +46,7 @@ export function decode(body: Uint8Array): Decoded {
   } catch (error) {
     const known = error instanceof Refusal || error instanceof DamagedBuffer;
     // Any other error is a mistake in this code. The packet is refused in this case too, with the error's message.
-    const reason = known ? error.message : `cannot be read: ${error instanceof Error ? error.message : String(error)}`;
+    const reason = known ? error.message : `cannot be read: ${errorText(error)}`;
     return { kind: 'refused', field: reader.path.join('.') || 'envelope', reason };
   }
 }

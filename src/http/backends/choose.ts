@@ -1,3 +1,4 @@
+import { errorText } from '../../base/error-text.ts';
 import { packageRoot } from '../../native/load.ts';
 import type { HttpBackend } from './backend.ts';
 import { nodeBackend } from './node-backend.ts';
@@ -39,7 +40,7 @@ function fastest(): ChosenBackend {
   try {
     return { backend: uwsBackend(loadUws(packageRoot())), fallback: null };
   } catch (error) {
-    const [reason = ''] = (error instanceof Error ? error.message : String(error)).split('\n');
+    const [reason = ''] = errorText(error).split('\n');
     return { backend: nodeBackend, fallback: reason };
   }
 }

@@ -1,6 +1,7 @@
 import { Agent, type AgentOptions, type ClientRequestArgs, type IncomingMessage, request } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { joinAddr } from '../../base/address.ts';
+import { errorText } from '../../base/error-text.ts';
 import { checkReply, proofHeaders, prove } from '../access/cluster-auth.ts';
 import type { PeerConnector } from './peer-connector.ts';
 
@@ -172,7 +173,7 @@ function once(
         .catch((error: unknown) => {
           sent.destroy();
           if (error instanceof PeerError) reject(error);
-          else fail(error instanceof Error ? error.message : String(error));
+          else fail(errorText(error));
         })
         .finally(() => clearTimeout(timer));
     });

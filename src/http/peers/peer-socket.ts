@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { type ClientOptions, WebSocket } from 'ws';
+import { errorText } from '../../base/error-text.ts';
 import { proofHeaders, prove } from '../access/cluster-auth.ts';
 import { messageAuth } from '../access/message-auth.ts';
 import type { PeerConnector } from './peer-connector.ts';
@@ -70,7 +71,7 @@ export function openPeerSocket(
     });
   } catch (error) {
     // The address is invalid. Reported later, like any other loss.
-    setImmediate(() => lost('refused', messageOf(error)));
+    setImmediate(() => lost('refused', errorText(error)));
     return {
       send() {},
       close() {
@@ -116,8 +117,4 @@ function connectedBy(connector: PeerConnector, addr: string): Pick<ClientOptions
 function lossOf({ code }: NodeJS.ErrnoException): Loss {
   if (code === 'ECONNREFUSED' || code === 'EHOSTUNREACH' || code === 'ENETUNREACH') return 'refused';
   return code === 'ETIMEDOUT' ? 'timeout' : 'reset';
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { errorText } from '../../base/error-text.ts';
 import { parseJson } from '../../base/json.ts';
 import { readConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
@@ -173,7 +174,7 @@ async function runKnot(
     if ('message' in ready) return fail(who, [ready.message]);
     return await ended(ready.plan, ready.fds);
   } catch (error) {
-    return fail(who, [error instanceof Error ? error.message : String(error)]);
+    return fail(who, [errorText(error)]);
   } finally {
     forgetInstance(master.stateDir, instance.name);
     // The kernel needs a moment to remove the last process from the cgroup.

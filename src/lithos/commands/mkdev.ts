@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { lstatSync, mkdirSync, readlinkSync, type Stats, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { errorText } from '../../base/error-text.ts';
 
 type Entry =
   | { readonly kind: 'device'; readonly name: string; readonly major: number; readonly minor: number }
@@ -48,7 +49,7 @@ export async function mkdev(dir: string): Promise<number> {
     }
     return 0;
   } catch (error) {
-    say(error instanceof Error ? error.message : String(error));
+    say(errorText(error));
     return 1;
   }
 }

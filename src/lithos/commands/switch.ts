@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { errorText } from '../../base/error-text.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { checkAll } from '../config/check.ts';
@@ -41,7 +42,7 @@ export async function switchConfig(options: SwitchOptions, output: Output = proc
   try {
     replaceDurably(file, target, sandbox);
   } catch (error) {
-    output.stderr.write(`lithos switch: ${error instanceof Error ? error.message : String(error)}\n`);
+    output.stderr.write(`lithos switch: ${errorText(error)}\n`);
     return 1;
   }
   return tell(loaded.master, verbose, only, output);
@@ -72,7 +73,7 @@ async function tellPlan(master: MasterConfig, sandbox: string, file: string, out
       wanted.filter(({ name }) => name.startsWith(`${sandbox}/`)).map((each) => [each.name, each.instanceJson]),
     );
   } catch (error) {
-    output.stderr.write(`warning: ${error instanceof Error ? error.message : String(error)}\n`);
+    output.stderr.write(`warning: ${errorText(error)}\n`);
   }
   const names = [...new Set([...now.keys(), ...next.keys()])].sort();
   let changes = 0;
@@ -93,7 +94,7 @@ async function tell(master: MasterConfig, verbose: boolean, only: string | undef
     output.stdout.write(`${changed.length} instance${changed.length === 1 ? '' : 's'} changed\n`);
     if (verbose) for (const name of changed) output.stdout.write(`  ${name}\n`);
   } catch (error) {
-    output.stderr.write(`warning: ${error instanceof Error ? error.message : String(error)}\n`);
+    output.stderr.write(`warning: ${errorText(error)}\n`);
   }
   return 0;
 }

@@ -1,4 +1,5 @@
 import { join, resolve } from 'node:path';
+import { errorText } from '../../base/error-text.ts';
 import { type ConfigProblem, formatProblem } from '../../config/problem.ts';
 import { loadMaster } from '../config/master.ts';
 import { treeClient } from '../tree/client.ts';
@@ -40,7 +41,7 @@ export async function printProcesses(options: PsOptions): Promise<number> {
     const proc = openProc('/proc');
     return options.monitor ? await watch(proc, options) : await printOnce(proc, options);
   } catch (error) {
-    return fail(error instanceof Error ? error.message : String(error));
+    return fail(errorText(error));
   }
 }
 
@@ -63,7 +64,7 @@ async function ask({ pid, socket }: SurveyedTree): Promise<Answer> {
     const told = parseTold(await treeClient(socket, answerMs).status());
     return told === null ? { kind: 'silent', reason: `${socket}: its answer is not a status` } : { kind: 'told', told };
   } catch (error) {
-    return { kind: 'silent', reason: error instanceof Error ? error.message : String(error) };
+    return { kind: 'silent', reason: errorText(error) };
   }
 }
 

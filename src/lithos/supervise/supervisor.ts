@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { errorText } from '../../base/error-text.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { version } from '../../base/version.ts';
 import { type ConfigProblem, formatProblem } from '../../config/problem.ts';
@@ -179,7 +180,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     try {
       perform(effect);
     } catch (error) {
-      log.error(`${effect.kind}: ${error instanceof Error ? error.message : String(error)}`);
+      log.error(`${effect.kind}: ${errorText(error)}`);
     }
   };
 
@@ -264,7 +265,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       };
       dispatch({ kind: 'spawned', name, knot, nowMs: nowMs() });
     } catch (error) {
-      fail(error instanceof Error ? error.message : String(error));
+      fail(errorText(error));
     }
   };
 
@@ -354,7 +355,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       oldLogsAtMs = performance.now() + oldLogsMs;
       removeOldLogs(stdioLogDir, (name) => state.instances.has(name), instanceLogLimit);
     } catch (error) {
-      log.warn(`limit of logs: ${error instanceof Error ? error.message : String(error)}`);
+      log.warn(`limit of logs: ${errorText(error)}`);
     }
   };
 
@@ -385,7 +386,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       metrics.write(numbers);
       writeOpenMetrics(numbers);
     } catch (error) {
-      log.warn(`metrics: ${error instanceof Error ? error.message : String(error)}`);
+      log.warn(`metrics: ${errorText(error)}`);
     }
     remember();
     schedule();
@@ -422,7 +423,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       writeJournal(join(master.runtimeDir, 'journal.json'), text);
       written = text;
     } catch (error) {
-      log.warn(`journal: ${error instanceof Error ? error.message : String(error)}`);
+      log.warn(`journal: ${errorText(error)}`);
     }
   };
 
@@ -468,7 +469,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
     try {
       for (const dir of new Set(sandboxes.flatMap(({ recordsDir }) => recordsDir ?? []))) removeJobRecords(dir, isKept);
     } catch (error) {
-      log.warn(`records of jobs: ${error instanceof Error ? error.message : String(error)}`);
+      log.warn(`records of jobs: ${errorText(error)}`);
     }
   };
 
@@ -504,7 +505,7 @@ export function supervisor(options: SupervisorOptions): Supervisor {
       const daemons = desired.instances.filter(({ jobRecord }) => jobRecord === undefined);
       recordConfig?.(daemons, new Date(nowMs()));
     } catch (error) {
-      log.warn(`config log: ${error instanceof Error ? error.message : String(error)}`);
+      log.warn(`config log: ${errorText(error)}`);
     }
     dispatch({ kind: 'configured', desired, endedJobs: endedJobs(), nowMs: nowMs() });
     // A host can return after its volume has continued elsewhere, under the same name.

@@ -1,4 +1,5 @@
 import { docopt } from 'docopt';
+import { errorText } from '../../base/error-text.ts';
 
 /** The parsed command line of a command that describes its options. */
 export type ParsedOptions =
@@ -63,10 +64,7 @@ export function parseOptions(name: string, doc: string, args: readonly string[])
       Record<string, Value>
     >;
   } catch (error) {
-    const usage = (error instanceof Error ? error.message : String(error)).replaceAll(
-      optionsWord + repeatable.added,
-      optionsWord,
-    );
+    const usage = errorText(error).replaceAll(optionsWord + repeatable.added, optionsWord);
     const unknown = before.find((arg) => /^--?[A-Za-z]/.test(arg) && !doc.includes(arg.split('=', 1)[0] ?? arg));
     return { kind: 'refused', message: unknown === undefined ? usage : `Unknown flag: '${unknown}'\n\n${usage}` };
   }

@@ -1,5 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { errorText } from '../../base/error-text.ts';
 import type { ContainerSpec } from '../../native/container.ts';
 import { nativeFile, packageRoot } from '../../native/load.ts';
 import { notedInputs, noteInput } from '../base/noted-inputs.ts';
@@ -61,7 +62,7 @@ export function writePlan(started: StartedCommand): string | null {
     const { dev, ino } = statSync(root, { bigint: true });
     return keep(folder, root, `${dev}-${ino}.${started.word}`, encoded.bytes);
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return errorText(error);
   }
 }
 

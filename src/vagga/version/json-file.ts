@@ -1,3 +1,4 @@
+import { errorText } from '../../base/error-text.ts';
 import { byBytes, readProjectFile } from '../config/project-file.ts';
 import { failed, type Stop } from './outcome.ts';
 
@@ -14,7 +15,7 @@ export function jsonFile(root: string, path: string): { readonly value: JsonObje
       return failed(`${path} is not a JSON object`);
     return { value: value as JsonObject };
   } catch (error) {
-    return failed(`${path} is not valid JSON: ${error instanceof Error ? error.message : String(error)}`);
+    return failed(`${path} is not valid JSON: ${errorText(error)}`);
   }
 }
 

@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { readdirSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { canonicalJson } from '../../base/canonical-json.ts';
+import { errorText } from '../../base/error-text.ts';
 import { emptyRecord, isObject, type Json, type JsonObject, parseJson } from '../../base/json.ts';
 import { decodeText, firstNonUtf8Line } from '../../base/text-file.ts';
 import { decodeYaml } from '../../config/yaml-bytes.ts';
@@ -33,11 +34,7 @@ export function readMetadata(root: string, good: GoodValues = new Map()): Metada
   const problems: FileProblem[] = [];
   const seen = new Set<string>();
   const report = (file: string, error: unknown): void => {
-    problems.push(
-      error instanceof FileError
-        ? error.problem
-        : { file, line: 0, text: error instanceof Error ? error.message : String(error) },
-    );
+    problems.push(error instanceof FileError ? error.problem : { file, line: 0, text: errorText(error) });
   };
 
   const merge = (into: Record<string, Json>, key: string, value: Json, file: string): void => {

@@ -1,4 +1,5 @@
 import { hashJson } from '../../base/canonical-json.ts';
+import { errorText } from '../../base/error-text.ts';
 import { isDeeper, isObject, type JsonObject } from '../../base/json.ts';
 import type { ScheduleStamp } from '../ports.ts';
 
@@ -32,7 +33,7 @@ export function readSchedule(body: unknown, expected?: string): Schedule | { rea
   try {
     if (hashJson(data) !== hash) return { error: 'data: does not have the hash it claims' };
   } catch (error) {
-    return { error: `data: ${error instanceof Error ? error.message : String(error)}` };
+    return { error: `data: ${errorText(error)}` };
   }
   return { timestamp, hash, origin, data };
 }
