@@ -57,14 +57,6 @@ export function folderCache(folder: string): HashCache {
   };
 }
 
-function discard(path: string): void {
-  try {
-    rmSync(path, { force: true });
-  } catch {
-    // The cache path is not a folder.
-  }
-}
-
 function keyOf(before: Buffer, fingerprint: Buffer): Buffer {
   return createHash('sha256').update(before).update(fingerprint).digest();
 }
