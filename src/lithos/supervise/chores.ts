@@ -1,0 +1,95 @@
+import { errorText } from '../../base/error-text.ts';
+import { withAddress } from '../config/network-files.ts';
+import { fileFollower } from '../instance/follow-files.ts';
+import { logLimiter } from '../logs/log-limiter.ts';
+import type { MetricsFile } from '../tree/metrics.ts';
+import { reapOrphans } from '../tree/orphans.ts';
+import { runtimeFiles } from '../tree/runtime-files.ts';
+import type { Shell, ShellOptions } from './shell.ts';
+import { nextDeadlineMs } from './step.ts';
+
+export interface ChoresOptions extends ShellOptions {
+  readonly metrics: MetricsFile;
+  readonly node: string | null;
+  /** Pids of children that other parts of this process wait for. */
+  readonly otherChildren: () => readonly number[];
+}
+
+/** The work of a tree that no event announces. */
+export interface Chores {
+  tick(): void;
+  /** The time until the next `tick` is due. */
+  delayMs(): number;
+  /** Writes the journal for the next tree. */
+  remember(): void;
+  /** Reopens all logs, including those of the knots. */
+  reopenLogs(): void;
+  /** Reaps exited orphans. */
+  reap(): void;
+}
+
+/** A knot writes its status within milliseconds of its start. A cgroup empties equally fast after an exit. */
+export const busyTickMs = 50;
+const idleTickMs = 1_000;
+/** Files, logs and cgroups of all instances are examined at each idle tick, but not at each busy one. */
+const examineMs = 900;
+
+/** `restarts` counts the starts of trees and their reloads. */
+export function treeChores(options: ChoresOptions, shell: Shell, restarts: () => number): Chores {
+  const { master, log, nowMs } = options;
+  const { state, configs, knots, leaves, network } = shell;
+  const files = runtimeFiles(master.runtimeDir, options.metrics, options.node);
+  const followFiles = fileFollower();
+  const limitLogs = logLimiter(master, reopenLogs);
+  let examineAtMs = 0;
+  let orphans = 0;
+
+  function attempt(what: string, work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      log.warn(`${what}: ${errorText(error)}`);
+    }
+  }
+
+  function examineInstances(): void {
+    examineAtMs = performance.now() + examineMs;
+    const running = [...state().instances.values()].flatMap(({ knot, desired }) => (knot && desired) ?? []);
+    followFiles(running.map((each) => withAddress(each, network.addressOf(each.name))));
+    knots.lookForOomKills();
+    attempt('limit of logs', () => limitLogs(state()));
+  }
+
+  function tick(): void {
+    knots.readReports();
+    if (performance.now() >= examineAtMs) examineInstances();
+    configs.lookAgain();
+    shell.dispatch({ kind: 'tick', nowMs: nowMs() });
+    leaves.sweep();
+    reap();
+    shell.closeUnwanted();
+    attempt('metrics', () => files.writeMetrics(state(), configs.desired(), { restarts: restarts(), orphans }));
+    remember();
+  }
+
+  function delayMs(): number {
+    const isUnreported = [...state().instances.values()].some(({ program, knot }) => knot !== null && program === null);
+    if (isUnreported || leaves.hasReleased()) return busyTickMs;
+    return Math.min(idleTickMs, Math.max(1, (nextDeadlineMs(state()) ?? Number.POSITIVE_INFINITY) - nowMs()));
+  }
+
+  function remember(): void {
+    attempt('journal', () => files.writeJournal(state(), restarts()));
+  }
+
+  function reopenLogs(): void {
+    log.reopen();
+    for (const knot of knots.all()) knot.signal('SIGUSR1');
+  }
+
+  function reap(): void {
+    orphans = reapOrphans(new Set([...knots.all().map(({ pid }) => pid), ...options.otherChildren()]));
+  }
+
+  return { tick, delayMs, remember, reopenLogs, reap };
+}

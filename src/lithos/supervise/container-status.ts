@@ -1,0 +1,68 @@
+import type { LoadedConfigs } from '../config/load-desired.ts';
+import type { DoorNetwork } from '../doors/network.ts';
+import { readLastOutput, stateDirOf } from '../instance/state-dirs.ts';
+import type { ContainerStatus } from '../tree/status.ts';
+import type { CgroupLeaves } from './cgroup-leaves.ts';
+import type { TreeConfigs } from './configs.ts';
+import { stillFailing } from './failing.ts';
+import { blockerOf } from './holders.ts';
+import type { Instance, State } from './state.ts';
+
+export interface StatusSources {
+  readonly stateDir: string;
+  readonly configs: Pick<TreeConfigs, 'loaded' | 'isKept'>;
+  readonly leaves: Pick<CgroupLeaves, 'folderOf'>;
+  readonly network: Pick<DoorNetwork, 'statusOf'>;
+  readonly nowMs: () => number;
+}
+
+export function containerStatuses(sources: StatusSources, state: State): readonly ContainerStatus[] {
+  return [...state.instances.values()].map((instance) => containerStatus(sources, state, instance)).sort(byName);
+}
+
+export function containerStatus(sources: StatusSources, state: State, instance: Instance): ContainerStatus {
+  const { configs, leaves, network } = sources;
+  return {
+    name: instance.name,
+    sandbox: instance.sandbox,
+    process: instance.process,
+    instance: instance.instance,
+    phase: instance.phase,
+    pid: instance.program?.pid ?? null,
+    knotPid: instance.knot?.pid ?? null,
+    startTime: instance.program?.startTime ?? null,
+    startedAtMs: instance.program?.startedAtMs ?? null,
+    restarts: instance.restarts,
+    adopted: instance.adopted,
+    lastEnd: instance.lastEnd,
+    ...failingOf(sources, instance),
+    nextStartAtMs: instance.nextStartAtMs,
+    waitsFor: blockerOf(state, instance) ?? undefined,
+    image: instance.desired?.image ?? '',
+    oomKills: instance.oomKills,
+    configRefused: configs.isKept(instance.name),
+    allowsExec: allowsExec(configs.loaded(), instance.sandbox),
+    cgroup: instance.knot === null ? null : leaves.folderOf(instance.name),
+    ...network.statusOf(instance.name),
+  };
+}
+
+function failingOf(
+  { stateDir, nowMs }: StatusSources,
+  instance: Instance,
+): Pick<ContainerStatus, 'failing' | 'lastOutput'> {
+  const failing = stillFailing(instance.failing, instance.program?.startedAtMs ?? null, nowMs());
+  const dir = stateDirOf(stateDir, instance.name);
+  if (instance.phase === 'ended') return { failing, lastOutput: readLastOutput(dir) };
+  if (failing === null) return { failing };
+  return { failing: { sinceMs: failing.sinceMs, ends: failing.ends }, lastOutput: readLastOutput(dir) };
+}
+
+function allowsExec({ sandboxes }: LoadedConfigs, sandbox: string): boolean {
+  const [first] = sandboxes.find(({ name }) => name === sandbox)?.processes ?? [];
+  return first?.context.sandbox.value.allowExec === true;
+}
+
+function byName(a: ContainerStatus, b: ContainerStatus): number {
+  return a.sandbox.localeCompare(b.sandbox) || a.process.localeCompare(b.process) || a.instance - b.instance;
+}

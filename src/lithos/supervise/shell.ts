@@ -1,0 +1,152 @@
+import { errorText } from '../../base/error-text.ts';
+import type { MasterConfig } from '../config/master-config.ts';
+import { type DoorNetwork, doorNetwork } from '../doors/network.ts';
+import { dropDefinition } from '../instance/definition.ts';
+import type { DesiredState } from '../instance/desired.ts';
+import type { Listeners } from '../instance/listeners.ts';
+import { stateDirOf } from '../instance/state-dirs.ts';
+import type { TreeLog } from '../logs/tree-log.ts';
+import { recordJob } from '../tree/job-records.ts';
+import type { Journal } from '../tree/journal.ts';
+import { slicedQueue } from '../tree/sliced-queue.ts';
+import type { ContainerEnd } from '../tree/status.ts';
+import { isSuperseded, noteUse } from '../volumes/identity.ts';
+import { type CgroupLeaves, cgroupLeaves } from './cgroup-leaves.ts';
+import { type TreeConfigs, treeConfigs } from './configs.ts';
+import { type KnotPool, knotPool } from './knot-pool.ts';
+import { type Effect, type Event, initialState, type State } from './state.ts';
+import { step } from './step.ts';
+
+export interface ShellOptions {
+  readonly master: MasterConfig;
+  readonly log: TreeLog;
+  readonly listeners: Listeners;
+  /** The previous tree's journal, or an empty one. */
+  readonly journal: Journal;
+  readonly nowMs: () => number;
+  /** Called after a shutdown, when the last container has exited. */
+  readonly stopped: () => void;
+}
+
+/** Runs step() and performs its effects. */
+export interface Shell {
+  readonly configs: TreeConfigs;
+  readonly knots: KnotPool;
+  readonly leaves: CgroupLeaves;
+  readonly network: DoorNetwork;
+  state(): State;
+  dispatch(event: Event): void;
+  /** Closes the listening sockets with which no instance may be started any more. */
+  closeUnwanted(): void;
+  /** Ignores all further events. Containers keep running. */
+  close(): void;
+}
+
+/** Many starts at once must not delay requests, or the shutting of a door. */
+const startSliceMs = 20;
+
+/** `planTick` is called when the next deadline may have changed. */
+export function startShell(options: ShellOptions, planTick: () => void): Shell {
+  const { master, log, listeners, journal, nowMs } = options;
+  let current: State = { ...initialState, counts: journal.counts, remembered: journal.instances };
+  const state = (): State => current;
+  const network = doorNetwork({ runtimeDir: master.runtimeDir, log, nowMs, drained: terminate });
+  const leaves = cgroupLeaves(master, (text) => log.warn(text));
+  const knots = knotPool({ master, listeners, leaves, network, nowMs, state, dispatch, exited: planTick });
+  const configs = treeConfigs({ master, log, nowMs, state, enableDoors: network.enable, changed: follow });
+  const enqueue = slicedQueue(startSliceMs, () => performance.now());
+  /** Events caused by effects are queued until all effects of the step are done. */
+  const waiting: Event[] = [];
+  let isStepping = false;
+  let isClosed = false;
+
+  function dispatch(event: Event): void {
+    waiting.push(event);
+    if (isStepping) return;
+    isStepping = true;
+    for (let next = waiting.shift(); next !== undefined && !isClosed; next = waiting.shift()) {
+      const stepped = step(current, next);
+      current = stepped.state;
+      for (const effect of stepped.effects) attempt(effect);
+    }
+    isStepping = false;
+    network.follow(current.instances);
+    if (current.stopping && current.instances.size === 0) options.stopped();
+  }
+
+  /** An error such as a full disk must fail only this effect, not the supervision of other instances. */
+  function attempt(effect: Effect): void {
+    try {
+      perform(effect);
+    } catch (error) {
+      log.error(`${effect.kind}: ${errorText(error)}`);
+    }
+  }
+
+  function perform(effect: Effect): void {
+    switch (effect.kind) {
+      case 'start':
+        enqueue(() => {
+          if (!isClosed) knots.start(effect.instance);
+          planTick();
+        });
+        return;
+      case 'stop':
+        stop(effect.name);
+        return;
+      case 'record-job':
+        recordJob(effect.record, effect.end);
+        return;
+      case 'released':
+        for (const path of effect.paths) noteUse(path, nowMs());
+        return;
+      case 'kill':
+        knots.get(effect.name)?.signal('SIGKILL');
+        return;
+      case 'forget':
+        knots.forget(effect.name);
+        return;
+      case 'say':
+        log[effect.level](effect.text);
+        return;
+      default:
+        effect satisfies never;
+    }
+  }
+
+  function terminate(name: string): void {
+    knots.get(name)?.signal('SIGTERM');
+  }
+
+  function stop(name: string): void {
+    const untilMs = network.drain(name);
+    // At a shutdown, the clients on this host are stopping too.
+    if (untilMs === null || current.stopping) terminate(name);
+    else dispatch({ kind: 'draining', name, untilMs });
+  }
+
+  function follow(desired: DesiredState, endedJobs: ReadonlyMap<string, ContainerEnd>): void {
+    dispatch({ kind: 'configured', desired, endedJobs, nowMs: nowMs() });
+    // A host can return after its volume has continued elsewhere, under the same name.
+    for (const { name, phase, desired: wanted } of [...current.instances.values()]) {
+      if (phase === 'running' && wanted?.volumes?.some(isSuperseded))
+        dispatch({ kind: 'restart', name, nowMs: nowMs() });
+    }
+    for (const each of current.instances.values()) {
+      if (each.desired === null && each.stopSentAtMs !== null) dropDefinition(stateDirOf(master.stateDir, each.name));
+    }
+    closeUnwanted();
+    planTick();
+  }
+
+  function closeUnwanted(): void {
+    listeners.keepOnly([...current.instances.values()].flatMap((each) => each.desired?.sockets ?? []));
+  }
+
+  function close(): void {
+    isClosed = true;
+    network.close();
+  }
+
+  return { configs, knots, leaves, network, state, dispatch, closeUnwanted, close };
+}

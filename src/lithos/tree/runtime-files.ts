@@ -1,0 +1,43 @@
+import { join } from 'node:path';
+import { replaceFile } from '../../base/replace-file.ts';
+import type { DesiredState } from '../instance/desired.ts';
+import type { State } from '../supervise/state.ts';
+import { encodeJournal, writeJournal } from './journal.ts';
+import { type MetricsFile, metricsOf, openMetrics } from './metrics.ts';
+
+/** The files in runtime-dir that follow the state of a tree. Each is replaced only if its content has changed. */
+export interface RuntimeFiles {
+  writeMetrics(
+    state: State,
+    desired: DesiredState,
+    counts: { readonly restarts: number; readonly orphans: number },
+  ): void;
+  writeJournal(state: State, restarts: number): void;
+}
+
+export function runtimeFiles(runtimeDir: string, metrics: MetricsFile, node: string | null): RuntimeFiles {
+  let metricsText = '';
+  let journalText = '';
+  return {
+    writeMetrics(state, { instances }, { restarts, orphans }) {
+      const totals = {
+        sandboxes: new Set(instances.map(({ sandbox }) => sandbox)).size,
+        containers: instances.length,
+        restarts,
+        unknown: orphans + [...state.instances.values()].filter((each) => each.desired === null).length,
+      };
+      const numbers = metricsOf(state, totals, node);
+      metrics.write(numbers);
+      const text = openMetrics(numbers);
+      if (text === metricsText) return;
+      metricsText = text;
+      replaceFile(join(runtimeDir, 'metrics.prom'), text, { mode: 0o644, durable: false });
+    },
+    writeJournal(state, restarts) {
+      const text = encodeJournal(state, restarts);
+      if (text === journalText) return;
+      writeJournal(join(runtimeDir, 'journal.json'), text);
+      journalText = text;
+    },
+  };
+}
