@@ -5,7 +5,7 @@ import { abortSocket, tcpSockets } from '../netlink/tcp-sockets.ts';
 import { repeatableSource } from './api.ts';
 import { gatewayAddresses } from './networks.ts';
 
-export const stalledLookMs = 200;
+const stalledLookMs = 200;
 /** On a local network, the second timeout comes about 0.7 s after the request. A single lost packet causes only one. */
 const leastTimeouts = 2;
 
@@ -18,7 +18,7 @@ function retransmissions(): string | undefined {
 }
 
 /** Returns a function to call every `stalledLookMs`. It lists sockets only after the host has retransmitted something. */
-export function stalledAborter(): () => void {
+function stalledAborter(): () => void {
   let last: string | undefined;
   return () => {
     const before = last;
@@ -29,5 +29,24 @@ export function stalledAborter(): () => void {
         if (socket.timeouts >= leastTimeouts && gatewayAddresses.includes(socket.peer.host)) abortSocket(own, socket);
       }
     });
+  };
+}
+
+/** Returns a function that switches the watch on or off. */
+export function stalledWatch(warn: (message: string) => void): (isOn: boolean) => void {
+  const abortStalled = stalledAborter();
+  let timer: NodeJS.Timeout | undefined;
+  return (isOn) => {
+    clearInterval(timer);
+    if (!isOn) return;
+    timer = setInterval(() => {
+      try {
+        abortStalled();
+      } catch (error) {
+        // The kernel lacks a feature. The next change of the doors tries again.
+        clearInterval(timer);
+        warn((error as Error).message);
+      }
+    }, stalledLookMs);
   };
 }

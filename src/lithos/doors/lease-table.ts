@@ -1,0 +1,61 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { DesiredInstance, NetworkWish } from '../instance/desired.ts';
+import type { CheckVerdicts } from './api.ts';
+import { freePlace, type Lease, noRun, shouldOpen } from './lease.ts';
+import type { SavedDoors } from './saved.ts';
+
+/** The addresses of the instances, and whether their doors are open. */
+export interface LeaseTable {
+  get(name: string): Lease | undefined;
+  all(): readonly Lease[];
+  /** An instance keeps its address until it is released. */
+  grant(instance: DesiredInstance, wish: NetworkWish): Lease;
+  release(name: string): void;
+  /** Also opens or shuts the door. Does nothing if the instance has no lease. */
+  update(name: string, change: Partial<Lease>): void;
+  /** Null while no agent checks. */
+  judge(verdicts: CheckVerdicts | null): void;
+  hasAgent(): boolean;
+  saved(): Pick<SavedDoors, 'leases' | 'cursor' | 'hasAgent'>;
+}
+
+/** `changed` is called when `saved()` differs from before. */
+export function leaseTable(saved: SavedDoors, changed: () => void): LeaseTable {
+  const leases = new Map(saved.leases.map((lease) => [lease.name, lease]));
+  let { cursor } = saved;
+  let verdicts: CheckVerdicts | null = saved.hasAgent ? {} : null;
+  const all = (): readonly Lease[] => [...leases.values()];
+
+  function update(name: string, change: Partial<Lease>): void {
+    const before = leases.get(name);
+    if (before === undefined) return;
+    const next = { ...before, ...change };
+    const after = { ...next, isOpen: shouldOpen(next, verdicts) };
+    leases.set(name, after);
+    if (!isDeepStrictEqual(before, after)) changed();
+  }
+
+  return {
+    get: (name) => leases.get(name),
+    all,
+    grant({ name, sandbox }, wish) {
+      const place = leases.get(name) ?? freePlace(all(), cursor);
+      if ('cursor' in place) cursor = place.cursor;
+      const lease = { name, sandbox, address: place.address, link: place.link, wish, isAlive: true, ...noRun };
+      leases.set(name, lease);
+      changed();
+      return lease;
+    },
+    release(name) {
+      if (leases.delete(name)) changed();
+    },
+    update,
+    judge(next) {
+      if ((verdicts === null) !== (next === null)) changed();
+      verdicts = next;
+      for (const name of leases.keys()) update(name, {});
+    },
+    hasAgent: () => verdicts !== null,
+    saved: () => ({ leases: all(), cursor, hasAgent: verdicts !== null }),
+  };
+}

@@ -1,0 +1,85 @@
+import { isLoopback } from '../../base/address.ts';
+import { tcpSockets } from '../netlink/tcp-sockets.ts';
+import type { Instance } from '../supervise/state.ts';
+import { findPort, type Lease, noRun } from './lease.ts';
+import type { LeaseTable } from './lease-table.ts';
+import { type Run, watchRun } from './run.ts';
+
+export interface ProgramWatchOptions {
+  readonly leases: Pick<LeaseTable, 'get' | 'update'>;
+  readonly nowMs: () => number;
+  /** A program has exited, and its lease says so. */
+  readonly exited: () => void;
+  /** The instance has no connections left, or its time to drain is over. */
+  readonly drained: (name: string) => void;
+}
+
+/** Finds the port of each running program, and notices when a draining one has no connections left. */
+export interface ProgramWatch {
+  get(name: string): Run | undefined;
+  all(): readonly Run[];
+  forget(name: string): void;
+  /** Call when the instance has changed. */
+  follow(lease: Lease, instance: Instance): void;
+  /** Examines the program's sockets if that is due. An idle program is examined again at `idleAtMs`. */
+  look(lease: Lease, now: number, idleAtMs: number): void;
+}
+
+export const drainLookMs = 100;
+const shortestLookMs = 20;
+/** A program that has no port yet is examined again after this part of its age. */
+const lookShare = 1 / 30;
+
+export function programWatch({ leases, nowMs, exited, drained }: ProgramWatchOptions): ProgramWatch {
+  const runs = new Map<string, Run>();
+
+  function lookForPort(lease: Lease, run: Run, now: number, idleAtMs: number): void {
+    run.lookAtMs = idleAtMs;
+    run.listening = tcpSockets(run.sockets, 'listening');
+    leases.update(lease.name, { port: findPort(lease, run.listening) });
+    if (lease.wish.door === null || leases.get(lease.name)?.isOpen) return;
+    run.lookAtMs = Math.min(idleAtMs, now + Math.max(shortestLookMs, (now - run.sinceMs) * lookShare));
+  }
+
+  function lookForConnections({ name, port }: Lease, run: Run, untilMs: number): void {
+    run.lookAtMs = performance.now() + drainLookMs;
+    const connections = nowMs() < untilMs ? tcpSockets(run.sockets, 'connected') : [];
+    if (connections.some(({ local, peer }) => local.port === port && !isLoopback(peer.host))) return;
+    run.lookAtMs = Number.POSITIVE_INFINITY;
+    drained(name);
+  }
+
+  function ended(name: string, run: Run): void {
+    if (runs.get(name) !== run) return;
+    const wasDraining = leases.get(name)?.drainUntilMs !== null;
+    // With restart-process-only, the container and its network stay.
+    runs.delete(name);
+    leases.update(name, noRun);
+    exited();
+    if (wasDraining) drained(name);
+  }
+
+  return {
+    get: (name) => runs.get(name),
+    all: () => [...runs.values()],
+    forget: (name) => void runs.delete(name),
+    follow({ name, pid, wish, isAlive }, { knot, program, desired }) {
+      if (desired?.network !== undefined && desired.network !== wish) leases.update(name, { wish: desired.network });
+      if (knot === null && isAlive) {
+        runs.delete(name);
+        leases.update(name, { ...noRun, isAlive: false });
+      }
+      if (program === null || (runs.has(name) && pid === program.pid)) return;
+      const run = watchRun(program, (own) => ended(name, own));
+      if (run !== null) runs.set(name, run);
+      if (run === null || pid !== program.pid)
+        leases.update(name, { ...noRun, pid: run === null ? null : program.pid });
+    },
+    look(lease, now, idleAtMs) {
+      const run = runs.get(lease.name);
+      if (run === undefined || run.lookAtMs > now) return;
+      if (lease.drainUntilMs === null) lookForPort(lease, run, now, idleAtMs);
+      else lookForConnections(lease, run, lease.drainUntilMs);
+    },
+  };
+}
