@@ -19,7 +19,7 @@ import { logRoutes } from '../verwalter/log/log-routes.ts';
 import { recordingRoutes } from '../verwalter/recording/recording-routes.ts';
 import { currentLogDirs } from '../verwalter/render/sandbox.ts';
 import { snapshotRendered, snapshotStore } from '../verwalter/schedule/snapshot-store.ts';
-import { startVerwalter } from '../verwalter/shell.ts';
+import { startVerwalter } from '../verwalter/start.ts';
 import { readIdentity } from './access/identity.ts';
 import { peopleRoutes } from './access/people.ts';
 import { peopleOf } from './access/token-holders.ts';

@@ -8,7 +8,7 @@ import { hashJson } from '../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { peerHttp } from '../../src/http/peers/peer-http.ts';
 import type { Member, ScheduleStamp } from '../../src/verwalter/ports.ts';
-import { startVerwalter } from '../../src/verwalter/shell.ts';
+import { startVerwalter } from '../../src/verwalter/start.ts';
 import type { Verwalter } from '../../src/verwalter/verwalter.ts';
 import { bundleWorker } from './worker-bundle.ts';
 

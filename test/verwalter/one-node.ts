@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import type { Route, Stream } from '../../src/http/route.ts';
 import { type HttpOptions, type HttpServer, startHttp } from '../../src/http/server.ts';
 import type { Leadership, Peers } from '../../src/verwalter/ports.ts';
-import { startVerwalter } from '../../src/verwalter/shell.ts';
+import { startVerwalter } from '../../src/verwalter/start.ts';
 import type { Verwalter, VerwalterOptions } from '../../src/verwalter/verwalter.ts';
 import { asJson, ask, type Reply } from '../http/ask.ts';
 

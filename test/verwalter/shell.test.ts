@@ -6,7 +6,7 @@ import type { JsonObject } from '../../src/base/json.ts';
 import type { HttpReply } from '../../src/http/route.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
 import type { Leadership, Member, Peers, ScheduleStamp } from '../../src/verwalter/ports.ts';
-import { startVerwalter } from '../../src/verwalter/shell.ts';
+import { startVerwalter } from '../../src/verwalter/start.ts';
 import type { Verwalter } from '../../src/verwalter/verwalter.ts';
 import { bundleWorker } from './worker-bundle.ts';
 

@@ -7,7 +7,7 @@ import type { HttpReply } from '../../src/http/route.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
 import type { Leadership, Peers } from '../../src/verwalter/ports.ts';
 import { recordingRoutes } from '../../src/verwalter/recording/recording-routes.ts';
-import { startVerwalter } from '../../src/verwalter/shell.ts';
+import { startVerwalter } from '../../src/verwalter/start.ts';
 import type { Verwalter } from '../../src/verwalter/verwalter.ts';
 import { bundleWorker } from './worker-bundle.ts';
 

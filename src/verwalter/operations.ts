@@ -1,0 +1,126 @@
+import type { Configuration } from './configuration/configuration.ts';
+import type { State } from './decide/state.ts';
+import type { ErrorBoard } from './error-board.ts';
+import type { Peers } from './ports.ts';
+import { planRoles } from './render/plan.ts';
+import { nameInSchedule } from './render/variables.ts';
+import { includedScheduler } from './scheduler/library.ts';
+import type { Services } from './services.ts';
+import type { Shell } from './shell.ts';
+import type { Verwalter, VerwalterStatus } from './verwalter.ts';
+
+export interface NodeParts {
+  readonly peers: Peers;
+  readonly shell: Shell;
+  readonly services: Services;
+  readonly configuration: Configuration;
+  readonly errors: ErrorBoard;
+  readonly log: (line: string) => void;
+}
+
+/** What the agent and its routes can ask of a running node. */
+export function operationsOf(parts: NodeParts): Omit<Verwalter, 'onChange' | 'stop'> {
+  const { peers, shell, configuration, errors, log } = parts;
+  const { renderer, queries, timeTravel } = parts.services;
+  const { state, dispatch, desk } = shell;
+  const ownRound = () => (state().leadership.role === 'leader' ? shell.rounds.last() : null);
+  return {
+    timeTravel,
+    status: () => statusOf(parts),
+    counts: () => ({ ...shell.counts(), errorsOccurred: errors.occurred(), rolesFailed: renderer.status().failures }),
+    schedule: () => state().lastKnown,
+    scheduleByHash: (hash) => state().store.find((schedule) => schedule.hash === hash) ?? null,
+    lastInput: () => ownRound()?.input ?? null,
+    lastLog: () => ownRound()?.log ?? null,
+    pendingActions: () => state().actions,
+    actionState(id) {
+      if (shell.isUnderWay(id) || state().actions.some((action) => action.id === id)) return 'pending';
+      return desk.wasAccepted(id) ? 'done' : 'unknown';
+    },
+    act(request) {
+      const { leadership } = state();
+      if (leadership.role === 'follower') {
+        const leader = peers.members().find((member) => member.id === leadership.leaderId);
+        if (leader !== undefined) return Promise.resolve({ leader: leader.addr });
+      }
+      return desk.act(request);
+    },
+    decideHeld(decision, hash) {
+      const held = heldOf(state());
+      if (held === null) return 'the guard of this node holds no schedule';
+      if (held.hash !== hash) return `the guard holds ${held.hash}`;
+      dispatch({ kind: 'guard', decision, hash });
+      return null;
+    },
+    async rolesData() {
+      const schedule = state().lastKnown;
+      const told = schedule === null ? null : await queries.renderRoles(schedule, '', schedule.data);
+      const plans =
+        schedule === null ? [] : planRoles(schedule.data, nameInSchedule(schedule.data, peers.self), [], told);
+      const rendered = plans.flatMap((plan) => ('error' in plan ? [] : [[plan.role, plan.variables] as const]));
+      const names = new Set([...plans.map((plan) => plan.role), ...(told?.kept ?? [])]);
+      return { to_render: Object.fromEntries(rendered), all_roles: [...names].sort() };
+    },
+    query: (path, body) => queries.query(state().lastKnown, path, body),
+    renderLog: (role) => renderer.log(role),
+    renderLogNames: () => renderer.logNames(),
+    forceRender: () => renderer.force(),
+    recheckRender: () => renderer.recheck(),
+    metadata: () => ({ runtime: configuration.runtime(), machine: configuration.machine() }),
+    rereadMetadata: () => configuration.rereadMetadata(),
+    schedulerKind() {
+      const main = configuration.sources()?.files['main.lua'];
+      if (main === undefined) return null;
+      return main === includedScheduler ? 'included' : 'own';
+    },
+    hurry: (kind = 'ready') => dispatch({ kind }),
+    standAside() {
+      if (state().sitsOutUntilMs !== null) return;
+      log('this node has only the included scheduler, so it lets a node with a scheduler file lead');
+      dispatch({ kind: 'stand-aside' });
+    },
+  };
+}
+
+function statusOf({ shell, services, configuration, errors }: NodeParts): VerwalterStatus {
+  const state = shell.state();
+  const rendered = services.renderer.status();
+  return {
+    leadership: state.leadership,
+    phase: state.phase.kind,
+    scheduleStatus: scheduleStatus(state),
+    stamp: shell.stamp(),
+    renderedHash: rendered.renderedHash,
+    failedRoles: rendered.failedRoles,
+    roles: rendered.roles,
+    errors: Object.fromEntries(errors.all()),
+    warnings: shell.rounds.warnings(),
+    schedulerHash: configuration.sources()?.hash ?? null,
+    lastRound: shell.rounds.last()?.summary ?? null,
+    pendingActions: state.actions.length,
+    held: heldOf(state),
+  };
+}
+
+/** The schedule that the guard holds back. */
+function heldOf({ phase }: State): VerwalterStatus['held'] {
+  if (phase.kind !== 'leading' || phase.held === null) return null;
+  const { hash, before, after } = phase.held;
+  return { hash, before, after };
+}
+
+function scheduleStatus({ phase, stable }: State): VerwalterStatus['scheduleStatus'] {
+  switch (phase.kind) {
+    case 'unstable':
+      return 'unstable';
+    case 'gathering':
+      return 'waiting';
+    case 'leading':
+      return phase.made ? 'ok' : 'waiting';
+    case 'following':
+      if (phase.wanted === null) return 'waiting';
+      return stable === phase.wanted.hash ? 'ok' : 'fetching';
+    default:
+      return phase satisfies never;
+  }
+}
