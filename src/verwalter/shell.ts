@@ -104,7 +104,7 @@ export function startShell(
   function perform(effect: Effect): void {
     switch (effect.kind) {
       case 'fetch':
-        void fetchSchedule(options.peerHttp, effect).then(dispatch);
+        void fetchSchedule(options.peerHttp, effect, dispatch);
         return;
       case 'start-round':
         void rounds.run(effect);

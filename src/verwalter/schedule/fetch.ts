@@ -4,17 +4,18 @@ import { maxScheduleBytes } from './schedule.ts';
 
 const fetchTimeoutMs = 3000;
 
-/** Asks a peer for a schedule. Never rejects. */
+/** Asks a peer for a schedule. The outcome is dispatched as an event. */
 export async function fetchSchedule(
   http: PeerHttp,
   { request, addr, hash }: Extract<Effect, { kind: 'fetch' }>,
-): Promise<Event> {
+  dispatch: (event: Event) => void,
+): Promise<void> {
   const get = (path: string): Promise<unknown> => http.getJson(addr, path, fetchTimeoutMs, maxScheduleBytes);
   try {
     // A peer that does not serve schedules by hash may have the wanted one as its current schedule.
     const body = await get(`/v1/schedule/${hash}`).catch(() => get('/v1/schedule'));
-    return { kind: 'fetched', request, body };
+    dispatch({ kind: 'fetched', request, body });
   } catch (error) {
-    return { kind: 'fetch-failed', request, error: (error as Error).message };
+    dispatch({ kind: 'fetch-failed', request, error: (error as Error).message });
   }
 }
