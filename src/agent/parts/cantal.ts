@@ -109,6 +109,8 @@ export interface CantalPart {
   readonly connector: PeerConnector | undefined;
   receivers(): readonly SinkStatus[];
   readonly rules: RuleRunner;
+  /** Why the metrics are not current, or null if they are. */
+  notReady(): string | null;
   /** Reads the files of receivers and rules and the token file again. */
   reload(): void;
   /** Must be called last, when all routes are known. */
@@ -156,7 +158,7 @@ export async function startCantalPart(
   const cluster =
     options.cluster === null
       ? null
-      : await startNode(options.cluster, { host, port, id, hostname, name, keys }, { stops, warn });
+      : await joinCluster(options.cluster, { host, port, id, hostname, name, keys }, { stops, warn });
 
   const bulk = {
     program: threadProgram(new URL('./bulk-worker.cjs', import.meta.url)),
@@ -226,6 +228,17 @@ export async function startCantalPart(
   if (remote !== null) stops.push(() => remote.stop());
   if (cluster !== null) stops.push(cantal.onScan(() => cluster.scanned(cantal.scanMs())));
 
+  let isScanned = false;
+  stops.push(
+    cantal.onScan(() => {
+      isScanned = true;
+    }),
+  );
+  const notReady = (): string | null => {
+    if (!isScanned) return 'no scan has ended yet';
+    return cantal.healthy() ? null : 'scans have stopped';
+  };
+
   let rereadTokens = (): void => {};
   return {
     cantal,
@@ -235,6 +248,7 @@ export async function startCantalPart(
     connector: link.connector,
     receivers: () => sinks.status(),
     rules,
+    notReady,
     reload() {
       rules.reload();
       sinks.reload();
@@ -255,20 +269,14 @@ export async function startCantalPart(
         ...promqlRoutes(cantal, cost),
         ...(cluster === null ? noClusterRoutes() : clusterRoutes(cluster)),
       ];
-      let isScanned = false;
-      stops.push(
-        cantal.onScan(() => {
-          isScanned = true;
-        }),
-      );
       const ready: Route = {
         method: 'GET',
         path: '/ready',
         access: 'read',
         summary: '200 after the first scan while scans run',
         handle() {
-          if (!isScanned) return json({ ok: false, error: 'no scan has ended yet' }, 503);
-          return cantal.healthy() ? json({ ok: true }) : json({ ok: false, error: 'scans have stopped' }, 503);
+          const error = notReady();
+          return error === null ? json({ ok: true }) : json({ ok: false, error }, 503);
         },
       };
       // Added routes replace those of cantal. For example, verwalter has a stricter readiness check.
@@ -361,7 +369,7 @@ function withCounts(route: Route, front: () => Front, link: PeerLink, more: More
   };
 }
 
-async function startNode(
+async function joinCluster(
   { name: clusterName, datacenter, join: targets, network, storageDir, allowMinority, election }: ClusterPartOptions,
   own: Pick<Identity, 'id' | 'hostname' | 'name' | 'keys'> & { readonly host: string; readonly port: number },
   { stops, warn }: Pick<Stops, 'stops' | 'warn'>,

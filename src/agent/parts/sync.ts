@@ -1,20 +1,13 @@
 import { resolve } from 'node:path';
-import type { Cluster } from '../../cluster/shell.ts';
+import { syncMetrics, syncRoutes, syncStream } from '../../sync/routes.ts';
 import { Sync } from '../../sync/shell.ts';
-import type { Identity } from '../access/identity.ts';
 import { grantsKind } from '../access/people.ts';
 import type { Stops } from '../daemon.ts';
-import type { AgentOptions } from '../options/agent.ts';
-import type { RecordStore } from '../records/store.ts';
+import type { AgentNode } from './node.ts';
+import type { Served } from './served.ts';
 
 /** Starts the distribution of images. */
-export function startSync(
-  options: AgentOptions,
-  { hostname, keys }: Identity,
-  cluster: Cluster,
-  records: RecordStore,
-  { stops, warn }: Stops,
-): Sync {
+export function startSync({ options, hostname, keys, cluster, records }: AgentNode, { stops, warn }: Stops): Sync {
   const { host } = options;
   const addsLocalhost = options.bindLocalhost && !['0.0.0.0', '::', '127.0.0.1'].includes(host);
   const sync = new Sync({
@@ -38,4 +31,13 @@ export function startSync(
     records.onChange(() => sync.sendGrants()),
   );
   return sync;
+}
+
+export function serveSync(sync: Sync, clusterName: string): Served {
+  return {
+    routes: syncRoutes(sync, clusterName),
+    streams: [syncStream(sync)],
+    metrics: () => syncMetrics(sync.summary, Date.now()),
+    onChange: (listener) => sync.onChange(listener),
+  };
 }

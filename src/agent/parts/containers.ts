@@ -1,0 +1,29 @@
+import type { AuditLog } from '../../verwalter/log/audit-log.ts';
+import type { Apps } from '../apps/start.ts';
+import { restartRoutes } from '../containers/restart-routes.ts';
+import { execStreams } from '../exec/streams.ts';
+import { clusterLogs } from '../logs/cluster-logs.ts';
+import { ownLogs } from '../logs/own-logs.ts';
+import { containerLogRoutes, containerLogStream } from '../logs/routes.ts';
+import type { AgentNode } from './node.ts';
+import type { OverviewPart } from './overview.ts';
+import type { Served } from './served.ts';
+
+/** Logs, restarts and `exec` for the containers of all hosts. */
+export function serveContainers(
+  node: AgentNode,
+  { collect: overview }: OverviewPart,
+  apps: Apps,
+  auditLog: AuditLog,
+): Served {
+  const { cluster: peers, http, tree, keys, connector } = node;
+  const audit: AuditLog['note'] = (entry) => auditLog.note(entry);
+  const own = ownLogs(node.options.lithosMaster, tree.status, apps.settings);
+  const logs = clusterLogs({ peers, http, own });
+  const exec = execStreams({ peers, keys, connector, overview, tree, audit });
+  return {
+    routes: [...containerLogRoutes(logs, own), ...restartRoutes({ peers, overview, tree, http, audit })],
+    streams: [containerLogStream(logs), exec.stream],
+    peerStreams: [exec.peerStream],
+  };
+}

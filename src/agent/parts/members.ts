@@ -1,0 +1,28 @@
+import type { Verwalter } from '../../verwalter/verwalter.ts';
+import { peopleRoutes } from '../access/people.ts';
+import { invitationRoutes } from '../invitations/routes.ts';
+import { commonOptionsOf } from '../options/common.ts';
+import { drainRoutes } from '../peers/drain.ts';
+import { lastWorkOf } from '../removal/last-work.ts';
+import { removalRoutes } from '../removal/remove.ts';
+import type { AgentNode } from './node.ts';
+import type { OverviewPart } from './overview.ts';
+import type { Served } from './served.ts';
+
+/** The shared records, and the routes that admit and remove hosts and people. */
+export function serveMembers(node: AgentNode, verwalter: Verwalter, { lastAnswers }: OverviewPart): Served {
+  const { options, records, keys, cluster, http } = node;
+  const { configDir, lithosMaster } = options;
+  const nowMs = Date.now;
+  const lastWork = lastWorkOf({ lastAnswers, scheduleData: () => verwalter.schedule()?.data ?? null, lithosMaster });
+  return {
+    routes: [
+      records.route,
+      ...invitationRoutes({ records, keys, peers: cluster, http, options: commonOptionsOf(options), configDir, nowMs }),
+      ...peopleRoutes({ records, hasKey: keys.length > 0, nowMs }),
+      ...drainRoutes({ records, peers: cluster, nowMs }),
+      ...removalRoutes({ records, cluster, lastWork, nowMs }),
+    ],
+    onChange: (listener) => records.onChange(listener),
+  };
+}

@@ -1,0 +1,64 @@
+import { version } from '../../base/version.ts';
+import type { Verwalter } from '../../verwalter/verwalter.ts';
+import type { Stops } from '../daemon.ts';
+import type { NodeReport, Overview } from '../overview/api.ts';
+import { liveStream } from '../overview/live.ts';
+import { askReport, nodeReport, reportRoute } from '../overview/node-report.ts';
+import { collectOverview, type LastAnswer } from '../overview/overview.ts';
+import { agentRoutes } from '../overview/routes.ts';
+import type { ProblemWatch } from '../problems/watch.ts';
+import { removalOf } from '../removal/follow.ts';
+import { keepReports } from '../removal/last-work.ts';
+import type { AgentNode } from './node.ts';
+import type { Served } from './served.ts';
+
+/** The reports of all nodes. */
+export interface OverviewPart extends Served {
+  collect(): Promise<Overview>;
+  /** By the ids of the nodes. */
+  readonly lastAnswers: Map<string, LastAnswer>;
+}
+
+/** Half of the page's period: a node that answers later is shown as not reachable. */
+const reportTimeoutMs = 1_000;
+
+export function startOverview(
+  node: AgentNode,
+  verwalter: Verwalter,
+  problems: ProblemWatch,
+  { stops }: Stops,
+): OverviewPart {
+  const { id, hostname, cluster, remote } = node;
+  const ownReport = (): Promise<NodeReport> =>
+    nodeReport({
+      id,
+      hostname,
+      version,
+      cantal: node.monitoring.cantal,
+      verwalter,
+      treeStatus: node.tree.status,
+      problems,
+      removed: () => removalOf(node.records, cluster),
+    });
+  const lastAnswers = new Map<string, LastAnswer>();
+  const reportOf = (addr: string): Promise<NodeReport> => askReport(node.http, addr, reportTimeoutMs);
+  stops.push(keepReports({ peers: cluster, reportOf, lastAnswers }));
+  const collect = (): Promise<Overview> =>
+    collectOverview({
+      clusterName: node.options.clusterName,
+      version,
+      peers: cluster,
+      schedule: () => verwalter.schedule(),
+      ownReport,
+      lastAnswers,
+      problems: problems.ofAll,
+      reportOf,
+    });
+  const scheduleData = () => verwalter.schedule()?.data ?? null;
+  return {
+    collect,
+    lastAnswers,
+    routes: [reportRoute(ownReport), ...agentRoutes({ overview: collect, scheduleData, remote, nowMs: Date.now })],
+    streams: [liveStream(collect)],
+  };
+}
