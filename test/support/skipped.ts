@@ -22,6 +22,7 @@ const packages = {
   gpg: 'gnupg',
   gpgconf: 'gnupg',
   ip: 'iproute2',
+  'lua5.3': 'lua5.3',
   nft: 'nftables',
   nginx: 'nginx-light',
   nsenter: 'util-linux',

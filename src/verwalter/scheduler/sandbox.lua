@@ -192,9 +192,26 @@ function tostring(value)
   return raw_tostring(value)
 end
 local tostring = tostring
+--- Lua 5.4 refuses the modifiers that have no effect on a conversion. Lua 5.3 ignored them, so they are removed.
+local idle_flags = { c = '[+ #0]', s = '[+ #0]', d = '#', i = '#', u = '[+ #]', o = '[+ ]', x = '[+ ]', X = '[+ ]' }
+---@param flags string
+---@param width string
+---@param precision string With its dot.
+---@param conversion string
+---@return string? replacement Nil keeps the specification.
+local function without_idle_modifiers(flags, width, precision, conversion)
+  -- A width of three digits is an error in both versions.
+  if find(precision, '^%d') then return nil end
+  if conversion == 'q' then return '%q' end
+  local idle = idle_flags[conversion]
+  return idle and '%' .. gsub(flags, idle, '') .. width .. (conversion == 'c' and '' or precision) .. conversion
+end
 function string.format(pattern, ...)
   if raw_type(pattern) == 'string' and find(pattern, 'p', 1, true) and find(pattern, '%%[-+ #0-9.]*p') and find(gsub(pattern, '%%%%', ''), '%%[-+ #0-9.]*p') then
     raw_error("string.format: '%p' shows an address and is not available", 2)
+  end
+  if raw_type(pattern) == 'string' and find(pattern, '%%[-+ #0-9.]') then
+    pattern = gsub(pattern, '%%([-+ #0]*)(%d?%d?)(%.?%d?%d?)(.?)', without_idle_modifiers)
   end
   local n, args = raw_select('#', ...), { ... }
   for i = 1, n do
