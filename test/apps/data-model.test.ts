@@ -3,7 +3,8 @@ import { library } from '../../src/verwalter/scheduler/library.ts';
 import { type Defects, type Invariant, Violation } from './data-model/cluster.ts';
 import { playSequence } from './data-model/sequence.ts';
 
-const sequences = Number(process.env.STELLWERK_MODEL_SEEDS ?? 60);
+/** The first 20 sequences find each of the defects below. */
+const sequences = Number(process.env.STELLWERK_MODEL_SEEDS ?? 20);
 const batch = 20;
 
 function edited(module: string, text: string, replacement: string, more: Defects = {}): Defects {
@@ -20,10 +21,12 @@ describe('the data of apps under random edits, actions and faults', { timeout: 2
     },
   );
 
-  it.each<[Invariant, string, Defects]>([
+  // The number is a seed that finds the defect. It only saves time: if the model changes, the search continues from it.
+  it.each<[Invariant, string, number, Defects]>([
     [
       'one writer',
       'stop-first follows the process',
+      1,
       edited(
         'replace',
         'instances.holder(app, goal.program)',
@@ -31,31 +34,47 @@ describe('the data of apps under random edits, actions and faults', { timeout: 2
         edited('volumes', 'or {}).busy then', 'or {}).never then'),
       ),
     ],
-    ['no lost write', 'hosts start with any folder', { host: ['checks no identity'] }],
+    ['no lost write', 'hosts start with any folder', 0, { host: ['checks no identity'] }],
     [
       'no lost write',
       'move accepts any copy',
+      0,
       edited('move', 'doubt and not button.data then', 'doubt then doubt = nil elseif false then'),
     ],
-    ['no lost write', 'move ignores later use', edited('move', '>= original.used', '>= 0')],
-    ['a rename stops nothing', 'hosts render by name', { host: ['renders by name'] }],
-    ['a rename stops nothing', 'the scheduler goes by name', edited('round', 'renames.follow(state, hosts)', '')],
-    ['unused volumes are announced', 'a release is silent', edited('leftovers', 'not kept[name] and', 'false and')],
-    ['idle data is listed', 'hosts list no folders', { host: ['lists no copies'] }],
+    ['no lost write', 'move ignores later use', 14, edited('move', '>= original.used', '>= 0')],
+    ['a rename stops nothing', 'hosts render by name', 1, { host: ['renders by name'] }],
+    ['a rename stops nothing', 'the scheduler goes by name', 1, edited('round', 'renames.follow(state, hosts)', '')],
+    ['unused volumes are announced', 'a release is silent', 0, edited('leftovers', 'not kept[name] and', 'false and')],
+    ['idle data is listed', 'hosts list no folders', 0, { host: ['lists no copies'] }],
     [
       'status says why',
       'an instance is never released',
+      15,
       edited('instances', 'then instance.held = nil end', 'then end'),
     ],
-    ['its advice helps', 'move changes nothing', edited('move', 'volumes.assign(round, app, name, host, claim)', '')],
-  ])('finds a violation of "%s" if %s', async (invariant, _, defects) => {
+    [
+      'its advice helps',
+      'move changes nothing',
+      5,
+      edited('move', 'volumes.assign(round, app, name, host, claim)', ''),
+    ],
+  ])('finds a violation of "%s" if %s', async (invariant, _, first, defects) => {
     let found = false;
-    for (let seed = 0; seed < 100 && !found; seed++) {
+    for (let seed = first; seed < first + 100 && !found; seed++) {
       found = await playSequence(seed, defects).then(
         () => false,
         (error) => error instanceof Violation && error.invariant === invariant,
       );
     }
     expect(found).toBe(true);
+  });
+
+  it.each([
+    ['an unknown field', 'app.extra = 1', '/apps/shop/extra is unknown'],
+    ['a field of another type', 'app.wipe = false', '/apps/shop/wipe must be equal to one of the allowed values'],
+    ['a missing field', 'app.scaled = nil', "/apps/shop must have required property 'scaled'"],
+  ])('refuses a state with %s', async (_, statement, message) => {
+    const defects = edited('doors', 'app.doors = {}', `app.doors = {} ${statement}`);
+    await expect(playSequence(0, defects)).rejects.toThrow(message);
   });
 });

@@ -4,6 +4,7 @@ import type { Release, ReleaseProcess } from '../../src/apps/model/release.ts';
 import type { AppState } from '../../src/apps/model/state.ts';
 import { appView } from '../../src/apps/model/view.ts';
 import { ModelCluster, type ModelHost, processOf, releaseOf } from '../support/model-cluster.ts';
+import { validateAppsState } from './state-schema.ts';
 
 export const ready = { ready: true, port: 3000 } as const;
 export const web = (image: string, more: Partial<ReleaseProcess>) =>
@@ -44,6 +45,7 @@ export class Shop extends ModelCluster {
 
   override async round(...buttons: readonly object[]) {
     const answers = await super.round(...buttons);
+    validateAppsState(this.state);
     this.history.push(this.running());
     return answers;
   }

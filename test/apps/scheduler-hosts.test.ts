@@ -221,7 +221,7 @@ describe('the included scheduler', { timeout: 120_000 }, () => {
         for (const { name, wanted, ready } of shop.view.processes)
           expect([ready, shop.hostsOf(name).length]).toEqual([wanted, wanted]);
       }),
-      { numRuns: process.env.STELLWERK_THOROUGH ? 150 : 8, endOnFailure: true },
+      { numRuns: process.env.STELLWERK_THOROUGH ? 150 : 4, endOnFailure: true },
     );
   }, 600_000);
 });

@@ -1,4 +1,4 @@
-// What the Lua module stellwerk/apps stores in the schedule, as far as agents read it.
+// What the Lua module stellwerk/apps stores in the schedule, with all fields. The model tests validate each round against it.
 
 import { isObject, type JsonObject } from '../../base/json.ts';
 import type { VolumeIdentity } from '../../lithos/volumes/record.ts';
@@ -10,13 +10,8 @@ type Table<T> = Readonly<Record<string, T>>;
 
 export interface AppsState {
   readonly apps: Table<AppState>;
-  /** The hosts that are set up for apps. `router` is the HTTP port. */
-  readonly hosts: Table<{
-    readonly id?: string;
-    readonly address: string;
-    readonly router?: number;
-    readonly level?: number;
-  }>;
+  /** The hosts that are set up for apps. */
+  readonly hosts: Table<HostState>;
   readonly domain?: string;
   /** Increases when the scheduler needs to know that the hosts have applied a schedule. */
   readonly serial: number;
@@ -24,35 +19,68 @@ export interface AppsState {
   readonly wake?: number;
 }
 
+export interface HostState {
+  readonly id?: string;
+  readonly address: string;
+  /** The HTTP port of its router. */
+  readonly router?: number;
+  /** `level` of its facts. */
+  readonly level?: number;
+  /** It is drained, and the operator has stopped the instances that cannot leave it. */
+  readonly stopped?: true;
+}
+
+/** A schedule that the hosts must apply before the scheduler continues. They report the newest `serial` in effect. */
+export interface Mark {
+  readonly serial: number;
+  readonly since: number;
+}
+
 export interface AppState {
   readonly name: string;
   readonly revision: number;
+  /** The time of its last action. After a partition, the state with the later time wins. */
+  readonly changed: number;
+  /** The highest number that a release has had. */
+  readonly numbered: number;
+  /** Counts the containers of jobs, `prepare` and `run`, so that each gets a new index. */
+  readonly runs: number;
   readonly release?: number;
+  /** The release to which `rollback` returns. */
+  readonly previous?: number;
   readonly since?: number;
   readonly paused?: NonNullable<AppView['paused']>;
   readonly removing?: true;
   readonly wipe?: true;
+  /** Volumes of the app have been deleted, so a new release does not adopt the copies that hosts still have. */
+  readonly was_wiped?: true;
   readonly removed?: true;
   readonly releases: readonly KeptRelease[];
   /** The releases in use, by `rNUMBER`. */
   readonly specs: Table<Release>;
+  /** The static files of the previous release, for pages that are still open in a browser. */
+  readonly old_files?: Pick<Release, 'image' | 'static'> & { readonly expires: number };
   readonly updates: readonly UpdateState[];
   /** By the name of the lithos process. */
   readonly instances: Table<InstanceState>;
   readonly processes: Table<ProcessState>;
   readonly jobs: Table<JobState>;
   readonly doors: Table<number>;
-  readonly scaled: Table<{ readonly by: string; readonly manifest?: number }>;
+  readonly scaled: Table<{ readonly count: number; readonly by: string; readonly manifest?: number }>;
   /** The host of each volume. */
   readonly volumes: Table<string>;
   /** By the name of the volume. Absent until a leader newer than version 0.2.0 has run a round. */
   readonly identities?: Table<VolumeState>;
+  /** The next `move` waits until the hosts have read their volumes for this mark. */
+  readonly survey?: Mark;
 }
 
 /** `Identity` in apps/volumes.lua describes the fields. */
 export interface VolumeState extends VolumeIdentity {
+  readonly since: number;
   readonly host: string;
   readonly host_id?: string;
+  readonly used?: number;
   readonly claim?: 'create' | 'adopt' | 'keep' | 'empty';
   readonly lost?: 'missing' | 'copy' | 'outdated' | 'other' | 'newer';
   readonly rival?: string;
@@ -68,16 +96,30 @@ export interface KeptRelease {
   readonly note?: string;
   /** IDs, separated by spaces. */
   readonly images: string;
+  readonly prepare?: true;
   readonly served?: true;
+  /** The release that served before it. */
+  readonly follows?: number;
   readonly outcome?: UpdateView['outcome'];
 }
 
-export interface UpdateState
-  extends Omit<UpdateView, 'failure' | 'successor'>,
-    Partial<Pick<UpdateView, 'failure' | 'successor'>> {
+export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor'> {
+  /** The release that served when the update began. */
+  readonly from?: number;
+  /** It runs `prepare` and watches one instance first. */
+  readonly careful: boolean;
+  readonly since: number;
+  readonly failure?: NonNullable<UpdateView['failure']>;
+  readonly successor?: NonNullable<UpdateView['successor']>;
   readonly phase?: 'backing' | 'prepare' | 'first' | 'switch' | 'watch' | 'rest' | 'serve' | 'back';
   /** When the phase began. */
   readonly entered: number;
+  /** The instance that runs `prepare`. */
+  readonly job?: string;
+  /** The schedule in which the new release began to serve. */
+  readonly mark?: Mark;
+  /** Since when each watched instance has not been ready. */
+  readonly unready?: Table<number>;
 }
 
 export interface InstanceState {
@@ -96,10 +138,20 @@ export interface InstanceState {
   /** Since when it fails its check while others pass. */
   readonly shut?: number;
   readonly lost?: number;
-  readonly leaving?: { readonly part: 'doors' | 'routes'; readonly since: number };
-  readonly stopping?: object;
+  /** It is to be replaced, although its release has not changed. */
+  readonly replace?: true;
+  readonly leaving?: Mark & { readonly part: 'doors' | 'routes' };
+  readonly stopping?: Mark;
   /** It starts when its host has confirmed its volumes. */
   readonly held?: true;
+  /** A job or `prepare` starts only when all hosts know it, so that a new leader does not start it again. */
+  readonly pending?: Mark;
+  /** It was placed on the leader, which may have started it before the other hosts knew. */
+  readonly on_leader?: true;
+  /** When the container of `stellwerk run` ends, unless `keep-run` arrives. */
+  readonly expires?: number;
+  /** Of a job or `prepare` that has ended. */
+  readonly result?: { readonly ok: boolean; readonly text: string };
 }
 
 export interface ProcessState {
@@ -108,6 +160,10 @@ export interface ProcessState {
   readonly unplaced?: Table<string>;
   readonly lacks_image?: true;
   readonly busy?: true;
+  /** Some of its instances on living hosts are still to be replaced. */
+  readonly outdated?: true;
+  /** The process that has taken its volume. */
+  readonly successor?: string;
 }
 
 export interface JobState {

@@ -7,6 +7,7 @@ import type { JsonObject } from '../../../src/base/json.ts';
 import { type Random, seeded } from '../../../src/base/random.ts';
 import { runScheduler } from '../../../src/verwalter/scheduler/engine.ts';
 import { includedScheduler } from '../../../src/verwalter/scheduler/library.ts';
+import { validateAppsState } from '../state-schema.ts';
 import { type Folder, Machine, type Mounted, type Surroundings } from './machine.ts';
 
 export type Invariant =
@@ -141,6 +142,7 @@ export class DataCluster implements Surroundings {
     const run = await runScheduler({ sources: this.#sources, input: this.#input(button), seed: this.#count });
     if (!run.ok) throw new Error(`${run.message}\n${run.traceback}`);
     this.schedule = JSON.parse(run.text ?? '{}');
+    validateAppsState(appsStateOf(this.schedule));
     const answer = (run.answers[1] ?? {}) as Answer;
     if (answer.note) this.#hear(answer.note);
     for (const change of (this.schedule.changes ?? []) as string[]) this.story.push(`    ${change}`);

@@ -17,7 +17,7 @@ local volumes = {}
 ---@field rival? string The host with a newer generation than the state knows.
 ---@field away? true The host is lost.
 
---- `VolumeCopy` of src/lithos/volume-record.ts.
+--- `VolumeCopy` of src/lithos/volumes/record.ts.
 ---@class Copy
 ---@field state 'original'|'restored'|'copy'|'unmarked'|'empty'|'missing'
 ---@field id? string

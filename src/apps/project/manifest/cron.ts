@@ -6,26 +6,28 @@ interface CronField {
   readonly names?: readonly string[];
 }
 
-const fields: readonly CronField[] = [
+export const cronFields: readonly CronField[] = [
   { what: 'minute', min: 0, max: 59 },
   { what: 'hour', min: 0, max: 23 },
   { what: 'day of the month', min: 1, max: 31 },
   { what: 'month', min: 1, max: 12, names: 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ') },
   { what: 'day of the week', min: 0, max: 7, names: 'sun mon tue wed thu fri sat'.split(' ') },
 ];
-const shortcuts = ['@hourly', '@daily', '@weekly', '@monthly', '@yearly'];
+export const cronShortcuts = ['@hourly', '@daily', '@weekly', '@monthly', '@yearly'];
 const monthDays = [31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 
 /** Validates the times of a job. The value is in lower case with single spaces, as the scheduler expects it. */
 export function checkCron(text: string): { readonly value: string } | { readonly problem: string } {
   const words = text.trim().toLowerCase().split(/\s+/);
   const value = words.join(' ');
-  if (shortcuts.includes(value)) return { value };
-  if (words.length !== fields.length) {
-    return { problem: `"${text}"; expected five fields (minute hour day month weekday) or ${shortcuts.join(', ')}` };
+  if (cronShortcuts.includes(value)) return { value };
+  if (words.length !== cronFields.length) {
+    return {
+      problem: `"${text}"; expected five fields (minute hour day month weekday) or ${cronShortcuts.join(', ')}`,
+    };
   }
   const sets: (readonly number[])[] = [];
-  for (const [index, field] of fields.entries()) {
+  for (const [index, field] of cronFields.entries()) {
     const parts = (words[index] ?? '').split(',').map((part) => valuesOf(part, field));
     if (parts.some(({ length }) => length === 0)) {
       const names = field.names === undefined ? '' : ` or ${field.names[0]} to ${field.names.at(-1)}`;

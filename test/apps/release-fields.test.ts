@@ -1,0 +1,138 @@
+// The Lua policy lists the fields of a release by hand, in shape.lua and in `identity` of releases.lua. A new field does
+// not compile here until it has a sample and a decision, and the tests then fail until Lua agrees.
+import { describe, expect, it } from 'vitest';
+import type { Program, Release, ReleaseProcess } from '../../src/apps/model/release.ts';
+import { valueIn } from './policy-value.ts';
+
+type Complete<T> = T extends object ? { readonly [Name in keyof T]-?: Complete<T[Name]> } : T;
+
+const program: Complete<Program> = {
+  image: 'a1',
+  config: '/config/web.yaml',
+  memory: 2 ** 29,
+  cpu: 0.1,
+  reaches: ['billing/api'],
+  labels: { disk: 'ssd' },
+  stopWithinMs: 30_000,
+  ownAddresses: ['DB_HOST'],
+};
+
+const web: Complete<ReleaseProcess> = {
+  ...program,
+  instances: 2,
+  port: 3000,
+  check: '/',
+  volumes: ['data'],
+  update: { watchMs: 10_000, readyWithinMs: 60_000, drainMs: 30_000, order: 'stop-first' },
+};
+
+const release: Complete<Release> = {
+  format: 1,
+  app: 'shop',
+  by: 'anna',
+  commit: 'c0ffee',
+  note: 'Add a cart',
+  image: 'a1',
+  processes: { web },
+  prepare: program,
+  jobs: { clean: { ...program, at: '@daily' } },
+  shell: program,
+  secrets: { API_KEY: 'sealed' },
+  routes: [{ domain: 'shop.test', path: '/', process: 'web' }],
+  redirects: ['www.shop.test'],
+  static: { '/assets': '/work/public' },
+  limits: { bodyBytes: 2 ** 20, timeMs: 60_000 },
+  tls: 'auto',
+};
+
+/**
+ * What a change of only this field does to a running instance. `through the image` means that the value is also in the
+ * container config: `identity` need not list it, because the image changes with it.
+ */
+type Effect = 'replaces' | 'through the image' | 'keeps';
+
+const processEffects: Readonly<Record<keyof ReleaseProcess, Effect>> = {
+  image: 'replaces',
+  config: 'replaces',
+  memory: 'through the image',
+  cpu: 'through the image',
+  reaches: 'replaces',
+  labels: 'replaces',
+  stopWithinMs: 'through the image',
+  ownAddresses: 'replaces',
+  instances: 'keeps',
+  port: 'replaces',
+  check: 'replaces',
+  volumes: 'through the image',
+  update: 'keeps',
+};
+
+const releaseEffects: Readonly<Record<Exclude<keyof Release, 'processes'>, Effect>> = {
+  format: 'keeps',
+  app: 'keeps',
+  by: 'keeps',
+  commit: 'keeps',
+  note: 'keeps',
+  image: 'keeps',
+  prepare: 'keeps',
+  jobs: 'keeps',
+  shell: 'keeps',
+  secrets: 'replaces',
+  routes: 'keeps',
+  redirects: 'keeps',
+  static: 'keeps',
+  limits: 'keeps',
+  tls: 'keeps',
+};
+
+/** The policy takes the name of the app from the action and never reads this field. */
+const unchecked = ['app'];
+
+type Path = readonly string[];
+
+/** The paths of all values below this one, including lists and mappings. */
+function pathsIn(value: unknown): readonly Path[] {
+  if (typeof value !== 'object' || value === null) return [];
+  return Object.entries(value).flatMap(([name, each]) => [[name], ...pathsIn(each).map((path) => [name, ...path])]);
+}
+
+function changed(value: unknown, [name, ...rest]: Path, change: (old: unknown) => unknown): unknown {
+  if (name === undefined) return change(value);
+  const copy = structuredClone(value) as Record<string, unknown>;
+  return Object.assign(copy, { [name]: changed(copy[name], rest, change) });
+}
+
+describe('each field of a release', () => {
+  it('is validated by shape.lua', async () => {
+    const paths = pathsIn(release).filter((path) => !unchecked.includes(path.join('.')));
+    const ofWrongType = (old: unknown): unknown => (typeof old === 'boolean' ? 'text' : true);
+    const [complete, ...problems] = await valueIn<string[]>(
+      'apps/shape',
+      `require('func').map(given, function(spec) return shape.problem(spec) or 'accepted' end)`,
+      [release, ...paths.map((path) => changed(release, path, ofWrongType))],
+    );
+    expect(complete).toBe('accepted');
+    // Lua counts from 1.
+    expect(problems).toEqual(paths.map((path) => path.map((name) => (name === '0' ? 1 : name)).join('.')));
+  });
+
+  it('replaces running instances only as decided', async () => {
+    const decisions = [
+      ...Object.entries(processEffects).map(([name, effect]) => [['processes', 'web', name], effect] as const),
+      ...Object.entries(releaseEffects).map(([name, effect]) => [[name], effect] as const),
+    ];
+    const other = (old: unknown): unknown =>
+      typeof old === 'object' && old !== null
+        ? Object.assign(structuredClone(old), ...Object.entries(old).map(([name, each]) => ({ [name]: other(each) })))
+        : `${old}x`;
+    const replaced = await valueIn<boolean[]>(
+      'apps/releases',
+      `func.map(given.others, function(spec) return not releases.alike(given.release, spec, 'web') end)`,
+      { release, others: decisions.map(([path]) => changed(release, path, other)) },
+    );
+    const names = decisions.map(([path]) => path.join('.'));
+    expect(names.filter((_, index) => replaced[index])).toEqual(
+      names.filter((_, index) => decisions[index]?.[1] === 'replaces'),
+    );
+  });
+});

@@ -1,0 +1,223 @@
+// The state that the Lua policy writes. A field that Lua gains fails the model tests until it is declared here, and
+// the type checker then requires it in src/apps/model/state.ts.
+import type { UpdateStep } from '../../src/apps/model/api.ts';
+import type { Program, Release, ReleaseProcess, ReleaseRoute } from '../../src/apps/model/release.ts';
+import type {
+  AppState,
+  AppsState,
+  HostState,
+  InstanceState,
+  JobState,
+  KeptRelease,
+  Mark,
+  ProcessState,
+  UpdateState,
+  VolumeState,
+} from '../../src/apps/model/state.ts';
+import {
+  boolean,
+  either,
+  type Fields,
+  list,
+  number,
+  oneOf,
+  optional,
+  record,
+  table,
+  text,
+  validator,
+} from './strict-schema.ts';
+
+/** The type of a field, and that of the values of a table. */
+type At<T, Name extends keyof T> = NonNullable<T[Name]>;
+type Each<T> = T[keyof T];
+
+const flag = optional(oneOf(true));
+
+const programFields: Fields<Program> = {
+  image: text,
+  config: text,
+  memory: number,
+  cpu: number,
+  reaches: list(text),
+  labels: table(text),
+  stopWithinMs: optional(number),
+  ownAddresses: optional(list(text)),
+};
+
+const releaseProcess = record<ReleaseProcess>({
+  ...programFields,
+  instances: optional(number),
+  port: either(number, oneOf('find', 'none')),
+  check: text,
+  volumes: list(text),
+  update: record({
+    watchMs: number,
+    readyWithinMs: number,
+    drainMs: number,
+    order: oneOf('start-first', 'stop-first'),
+  }),
+});
+
+const release = record<Release>({
+  format: oneOf(1),
+  app: text,
+  by: text,
+  commit: optional(text),
+  note: optional(text),
+  image: text,
+  processes: table(releaseProcess),
+  prepare: optional(record<Program>(programFields)),
+  jobs: table(record<Each<Release['jobs']>>({ ...programFields, at: text })),
+  shell: optional(record<Program>(programFields)),
+  secrets: table(text),
+  routes: list(record<ReleaseRoute>({ domain: optional(text), path: text, process: optional(text) })),
+  redirects: list(text),
+  static: table(text),
+  limits: record({ bodyBytes: number, timeMs: number }),
+  tls: oneOf('auto', 'own', 'off'),
+});
+
+const markFields: Fields<Mark> = { serial: number, since: number };
+const mark = record<Mark>(markFields);
+const outcome = oneOf('running', 'done', 'failed', 'superseded');
+
+const keptRelease = record<KeptRelease>({
+  number,
+  id: text,
+  by: text,
+  at: number,
+  commit: optional(text),
+  note: optional(text),
+  images: text,
+  prepare: flag,
+  served: flag,
+  follows: optional(number),
+  outcome: optional(outcome),
+});
+
+const step = record<UpdateStep>({
+  name: oneOf('prepare', 'start', 'watch', 'serve', 'back'),
+  text,
+  from: number,
+  to: optional(number),
+});
+
+const update = record<UpdateState>({
+  id: number,
+  release: number,
+  from: optional(number),
+  careful: boolean,
+  since: number,
+  outcome,
+  steps: list(step),
+  failure: optional(record<At<UpdateState, 'failure'>>({ text, container: optional(text), host: optional(text) })),
+  successor: optional(record<At<UpdateState, 'successor'>>({ release: number, by: text })),
+  phase: optional(oneOf('backing', 'prepare', 'first', 'switch', 'watch', 'rest', 'serve', 'back')),
+  entered: number,
+  job: optional(text),
+  mark: optional(mark),
+  unready: optional(table(number)),
+});
+
+const instance = record<InstanceState>({
+  kind: optional(oneOf('job', 'prepare', 'run')),
+  process: text,
+  release: number,
+  index: number,
+  host: text,
+  since: number,
+  reason: text,
+  ready: flag,
+  was_ready: flag,
+  port: optional(number),
+  detail: optional(text),
+  failing: optional(number),
+  shut: optional(number),
+  lost: optional(number),
+  replace: flag,
+  leaving: optional(record<At<InstanceState, 'leaving'>>({ ...markFields, part: oneOf('doors', 'routes') })),
+  stopping: optional(mark),
+  held: flag,
+  pending: optional(mark),
+  on_leader: flag,
+  expires: optional(number),
+  result: optional(record<At<InstanceState, 'result'>>({ ok: boolean, text })),
+});
+
+const process = record<ProcessState>({
+  release: number,
+  wanted: number,
+  unplaced: optional(table(text)),
+  lacks_image: flag,
+  busy: flag,
+  outdated: flag,
+  successor: optional(text),
+});
+
+const job = record<JobState>({
+  timer: record({ at: text, next: optional(number) }),
+  last: optional(record<At<JobState, 'last'>>({ start: number, end: number, ok: boolean, text })),
+  failures: optional(number),
+  unplaced: optional(table(text)),
+});
+
+const volume = record<VolumeState>({
+  id: text,
+  generation: number,
+  since: number,
+  host: text,
+  host_id: optional(text),
+  used: optional(number),
+  claim: optional(oneOf('create', 'adopt', 'keep', 'empty')),
+  lost: optional(oneOf('missing', 'copy', 'outdated', 'other', 'newer')),
+  rival: optional(text),
+  away: flag,
+});
+
+const app = record<AppState>({
+  name: text,
+  revision: number,
+  changed: number,
+  numbered: number,
+  runs: number,
+  release: optional(number),
+  previous: optional(number),
+  since: optional(number),
+  paused: optional(record<At<AppState, 'paused'>>({ message: text, since: number })),
+  removing: flag,
+  wipe: flag,
+  was_wiped: flag,
+  removed: flag,
+  releases: list(keptRelease),
+  specs: table(release),
+  old_files: optional(record<At<AppState, 'old_files'>>({ image: text, static: table(text), expires: number })),
+  updates: list(update),
+  instances: table(instance),
+  processes: table(process),
+  jobs: table(job),
+  doors: table(number),
+  scaled: table(record<Each<AppState['scaled']>>({ count: number, by: text, manifest: optional(number) })),
+  volumes: table(text),
+  identities: optional(table(volume)),
+  survey: optional(mark),
+});
+
+const host = record<HostState>({
+  id: optional(text),
+  address: text,
+  router: optional(number),
+  level: optional(number),
+  stopped: flag,
+});
+
+export const validateAppsState = validator(
+  'AppsState',
+  record<AppsState>({
+    apps: table(app),
+    hosts: table(host),
+    domain: optional(text),
+    serial: number,
+    wake: optional(number),
+  }),
+);
