@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -27,3 +27,29 @@ it('loads the scheduler again if it has exceeded its time limit on a busy host',
   await until(() => configuration.sources() !== null);
   expect(errors).toEqual([expect.stringContaining('time limit'), null]);
 }, 90_000);
+
+it('tries a changed scheduler again if its dry run has exceeded the time limit', async () => {
+  const configDir = mkdtempSync(join(tmpdir(), 'configuration-'));
+  const write = (comment: string) =>
+    writeFileSync(join(configDir, 'scheduler/v1/main.lua'), `return { scheduler = function() end } -- ${comment}`);
+  mkdirSync(join(configDir, 'scheduler/v1'), { recursive: true });
+  write('first');
+  const refusals = ['scheduler/v1: time limit of 5000 ms exceeded (in a dry run over the recorded round 1)'];
+  const configuration = openConfiguration({
+    configDir,
+    runner: { run: (request) => runScheduler(request, defaultLimits) },
+    strictScheduler: false,
+    tryOut: async () => refusals.shift() ?? null,
+    setError() {},
+    onChange() {},
+    onFiles() {},
+  });
+  onTestFinished(() => {
+    configuration.stop();
+    rmSync(configDir, { recursive: true });
+  });
+  const first = await until(() => configuration.sources());
+  write('second');
+  await until(() => configuration.sources() !== first);
+  expect(refusals).toEqual([]);
+});

@@ -29,6 +29,8 @@ export interface ConfigurationOptions {
 
 /** On a busy host, even a correct scheduler can exceed its time limit. */
 const retryMs = 10_000;
+/** Matches the error of a load and that of a dry run. */
+const timeLimitText = /\btime limit of \d+ ms exceeded/;
 
 /** Reads the folder now and after every change. An invalid file keeps its previous value. */
 export function openConfiguration(options: ConfigurationOptions): Configuration {
@@ -54,7 +56,7 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
       if (stopped || triedSources !== read.hash) return;
       if (refusal !== null) {
         setError('scheduler_load', refusal);
-        if (!run.ok && run.kind === 'time') retryAtMs = performance.now() + retryMs;
+        if (timeLimitText.test(refusal)) retryAtMs = performance.now() + retryMs;
       } else {
         sources = read;
         setError('scheduler_load', null);
