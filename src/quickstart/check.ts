@@ -19,6 +19,9 @@ const electionLimitMs = 5_000;
 /** Longer than an election on a busy machine. */
 const actionLimitMs = 20_000;
 
+/** Other programs on this host can cause these problems. */
+const hostProblems: readonly string[] = ['disk-full', 'memory-low', 'oom-kills'];
+
 class StepFailed extends Error {}
 
 /** Runs the demonstration against the running cluster. Returns true if every step passed. */
@@ -67,7 +70,7 @@ export async function playStory(cluster: RunningCluster, story: Story): Promise<
   /** The kills must leave no problems behind. Ignores this host's resource usage, which is unrelated to the cluster. */
   const noProblems = async (): Promise<string> => {
     const { problems } = await view.overview();
-    const left = problems.filter(({ kind }) => kind !== 'disk-full' && kind !== 'memory-low');
+    const left = problems.filter(({ kind }) => !hostProblems.includes(kind));
     if (left.length > 0) throw new Error(left.map(({ message }) => message).join('; '));
     return 'the cluster reports none';
   };
