@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
+import { LongestFirst } from './test/support/longest-first.ts';
 
 // As esbuild's text loader: a Lua file is its text.
 const luaText = {
@@ -18,13 +19,19 @@ const maxWorkers = Math.max(2, availableParallelism());
 // Each file boots up to four hosts, which mostly wait for each other.
 const packageWorkers = Math.min(8, 2 * maxWorkers);
 
+// A file needs about 0.4 cores on average. With more workers, daemons miss their own time limits.
+const systemWorkers = Math.min(12, 2 * maxWorkers + 1);
+
+/** The programs that these files run judge a cluster by time limits, or the files themselves saturate the machine. */
+const timed = ['quickstart', 'soak', 'readers'].map((name) => `test/system/${name}.test.ts`);
+
 /**
- * The projects run in the order of `groupOrder`. Files of `unit` and `vagga` have their own folders, users and ports and
- * no narrow time limits, so they run in parallel. Files of `system` and `packages` run one at a time: they change the
- * machine (network interfaces, control groups, services) or measure times.
+ * The projects run in the order of `groupOrder`. Files have their own folders, users, ports, networks and cgroups, so they
+ * run in parallel. Only those of `system-timed` and `examples` run one at a time.
  */
 export default defineConfig({
   test: {
+    sequence: { sequencer: LongestFirst },
     projects: [
       {
         plugins: [luaText],
@@ -54,9 +61,20 @@ export default defineConfig({
         test: {
           name: 'system',
           include: ['test/system/**/*.test.ts'],
-          exclude: ['test/system/vagga-*.test.ts'],
-          fileParallelism: false,
+          exclude: ['test/system/vagga-*.test.ts', ...timed],
+          maxWorkers: systemWorkers,
           sequence: { groupOrder: 1 },
+          testTimeout: 240_000,
+          hookTimeout: 240_000,
+        },
+      },
+      {
+        plugins: [luaText],
+        test: {
+          name: 'system-timed',
+          include: timed,
+          fileParallelism: false,
+          sequence: { groupOrder: 2 },
           testTimeout: 240_000,
           hookTimeout: 120_000,
         },
@@ -67,7 +85,7 @@ export default defineConfig({
           include: ['test/packages/**/*.test.ts'],
           globalSetup: 'test/packages/build-packages.ts',
           maxWorkers: packageWorkers,
-          sequence: { groupOrder: 2 },
+          sequence: { groupOrder: 3 },
           testTimeout: 120_000,
           hookTimeout: 120_000,
         },
@@ -77,7 +95,7 @@ export default defineConfig({
           name: 'examples',
           include: ['test/examples/**/*.test.ts'],
           fileParallelism: false,
-          sequence: { groupOrder: 3 },
+          sequence: { groupOrder: 4 },
           hookTimeout: 120_000,
         },
       },

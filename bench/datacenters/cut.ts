@@ -1,7 +1,6 @@
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Site, timeUntil } from '../../test/system/datacenters/site.ts';
-import { filter } from '../../test/system/datacenters/wide-network.ts';
+import { type Site, timeUntil } from '../../test/support/cluster/sites/site.ts';
+import { filter } from '../../test/support/cluster/sites/wide-network.ts';
 import { itself, Peers } from '../peers.ts';
 import { need } from '../programs.ts';
 import { type BenchRow, benchRow } from '../row.ts';
@@ -17,20 +16,15 @@ async function etcdWrites(site: Site): Promise<boolean> {
 
 /** One member in fra, two in ams. */
 async function startEtcd(fra: Site, ams: Site): Promise<void> {
-  const members = (
-    [
-      [fra, 1],
-      [ams, 1],
-      [ams, 2],
-    ] as const
-  ).map(([{ nodes }, number]) => ({
-    ...{ nodes, number, name: nodes.name(number) },
-    url: `http://${nodes.address(number)}:2380`,
+  const members = [fra.host(1), ams.host(1), ams.host(2)].map((host) => ({
+    host,
+    name: host.name,
+    url: `http://${host.ip}:2380`,
   }));
   const all = members.map(({ name, url }) => `${name}=${url}`).join(',');
-  for (const { nodes, number, name, url } of members) {
-    nodes.run(number, [
-      ...[need('etcd'), '--name', name, '--data-dir', join(nodes.dir, name, 'etcd'), '--initial-cluster', all],
+  for (const { host, name, url } of members) {
+    host.spawn('etcd', [
+      ...[need('etcd'), '--name', name, '--data-dir', host.path('etcd'), '--initial-cluster', all],
       ...['--listen-peer-urls', url, '--initial-advertise-peer-urls', url],
       ...['--heartbeat-interval', '600', '--election-timeout', '6000'],
     ]);
@@ -42,7 +36,7 @@ async function startEtcd(fra: Site, ams: Site): Promise<void> {
 async function roundTimes(site: Site): Promise<readonly number[]> {
   const [times, leader] = [new Set<number>(), await site.leader()];
   for (const endMs = performance.now() + cutMs; performance.now() < endMs; await sleep(1_000))
-    times.add(((await site.nodes.get(leader, '/v1/scheduler_input')).body as { now: number }).now);
+    times.add(((await leader.api.get('/v1/scheduler_input')).value as { now: number }).now);
   if ([...times].some((atMs) => typeof atMs !== 'number')) throw new Error('the leader has changed');
   return [...times];
 }
@@ -61,14 +55,14 @@ export function cutRows(): Promise<readonly BenchRow[]> {
       peers.attempt('serf', () => startSerf(fra, ams)),
       peers.attempt('etcd', () => startEtcd(fra, ams)),
     ]);
-    filter(fra.nodes, 'oifname wan drop\niifname wan drop');
+    filter(fra, 'oifname wan drop\niifname wan drop');
     const [silentMs, times] = await Promise.all([
       timeUntil(async () => (await fra.sees(ams))?.state === 'silent'),
       roundTimes(fra),
       peers.measure('serf', () => timeUntil(async () => (await serfMembers(fra, 'failed')) > 0, 300_000)),
       peers.measure('etcd', () => refusedShare(fra)),
     ]);
-    filter(fra.nodes);
+    filter(fra);
     const backMs = await timeUntil(async () => (await fra.sees(ams))?.state === 'reachable');
     const pauses = times.slice(1).map((atMs, index) => atMs - (times[index] ?? 0));
     const missed = (100 * pauses.filter((ms) => ms > 6_000).length) / pauses.length;

@@ -1,4 +1,4 @@
-import { sitesObstacle } from '../../test/system/datacenters/wide-network.ts';
+import { sitesObstacle } from '../../test/support/cluster/sites/wide-network.ts';
 import { messageOf } from '../programs.ts';
 import { type BenchRow, failedRow } from '../row.ts';
 import { cutRows } from './cut.ts';

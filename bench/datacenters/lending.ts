@@ -1,4 +1,4 @@
-import { type Site, settle, timeUntil } from '../../test/system/datacenters/site.ts';
+import { type Site, settle, timeUntil } from '../../test/support/cluster/sites/site.ts';
 import { type BenchRow, benchRow } from '../row.ts';
 import { bench, onTwoSites, roundTripS } from './two-sites.ts';
 
@@ -8,22 +8,20 @@ interface State {
 }
 
 /** The state of the first schedule that fulfils the condition. */
-async function stateWhen({ nodes }: Site, holds: (state: State) => boolean): Promise<State> {
+async function stateWhen(site: Site, holds: (state: State) => boolean): Promise<State> {
   let state: State | undefined;
   await timeUntil(async () => {
-    state = ((await nodes.overview(1)).schedule?.data as { state: State } | undefined)?.state;
+    state = ((await site.entry.overview()).schedule?.data as { state: State } | undefined)?.state;
     return state !== undefined && holds(state);
   });
   return state as State;
 }
 
 /** Seconds from a round to the start of the first instance after it. All nodes have the same clock. */
-async function firstStart({ nodes, numbers }: Site, roundMs: number): Promise<number> {
+async function firstStart({ hosts }: Site, roundMs: number): Promise<number> {
   let starts: readonly number[] = [];
   await timeUntil(async () => {
-    const containers = (await Promise.all(numbers.map((number) => nodes.tree(number)))).flatMap(
-      (tree) => tree.containers,
-    );
+    const containers = (await Promise.all(hosts.map(({ tree }) => tree.status()))).flatMap((tree) => tree.containers);
     starts = containers.flatMap(({ sandbox, startedAtMs }) =>
       sandbox === 'web' && (startedAtMs ?? 0) > roundMs ? (startedAtMs ?? []) : [],
     );
@@ -53,7 +51,7 @@ export async function lendingRows(): Promise<readonly BenchRow[]> {
   });
   return onTwoSites(3, async (fra, ams) => {
     await settle(fra, ams);
-    await ams.cutPower();
+    await ams.switchOff();
     const firstMs = await timeUntil(async () => (await fra.running()).length > 6, 180_000);
     const allMs = firstMs + (await timeUntil(async () => (await fra.running()).length === 12, 180_000));
     const limit = { bench, unit: 's', peer: 'the silence before a verdict', peerValue: 60 };

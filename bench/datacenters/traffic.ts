@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { countedBytes, filter } from '../../test/system/datacenters/wide-network.ts';
+import { countedBytes, filter } from '../../test/support/cluster/sites/wide-network.ts';
 import { itself, Peers } from '../peers.ts';
 import { type BenchRow, benchRow } from '../row.ts';
 import { bench, onTwoSites, startSerf } from './two-sites.ts';
@@ -17,9 +17,9 @@ function atRest(nodes: number): Promise<{ readonly own: number; readonly peers: 
       `oifname wan th sport ${port} counter accept`,
       `oifname wan th dport ${port} counter accept`,
     ]);
-    for (const site of [fra, ams]) filter(site.nodes, counters.join('\n'));
+    for (const site of [fra, ams]) filter(site, counters.join('\n'));
     await sleep(seconds * 1000);
-    const counted = [fra, ams].map((site) => countedBytes(site.nodes));
+    const counted = [fra, ams].map((site) => countedBytes(site));
     const rate = (at: number): number =>
       Math.max(...counted.map((bytes) => (bytes[at] ?? 0) + (bytes[at + 1] ?? 0))) / seconds;
     await peers.measure('serf', () => rate(2));

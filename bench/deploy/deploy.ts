@@ -1,4 +1,4 @@
-import { clusterObstacle, DeployCluster } from '../../test/support/cluster/cluster.ts';
+import { clusterObstacle, DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
 import { messageOf } from '../programs.ts';
 import { type BenchRow, failedRow } from '../row.ts';
 import { overhead, shutting } from './doors.ts';

@@ -1,9 +1,8 @@
 // What a door and the router's configuration cost, and how soon a door is shut.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
-import type { DeployCluster } from '../../test/support/cluster/cluster.ts';
+import type { DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
 import type { Host } from '../../test/support/cluster/host.ts';
-import { waitFor } from '../../test/support/cluster/wait.ts';
 import { succeed } from '../../test/support/running.ts';
 import { need } from '../programs.ts';
 import { type BenchRow, benchRow, median } from '../row.ts';
@@ -93,10 +92,10 @@ export async function shutting(cluster: DeployCluster): Promise<readonly BenchRo
     const { host: name, container } = await readyInstance(cluster, round);
     const host = cluster.host(name);
     const isOpen = async (): Promise<boolean> => (await statusOf(host, container))?.network?.door === 'open';
-    await waitFor('an open door', isOpen);
+    await cluster.until('an open door', isOpen);
     process.kill(await host.pidOf(container), 'SIGKILL');
     const startMs = performance.now();
-    await waitFor('a shut door', async () => !(await isOpen()), 1);
+    await cluster.until('a shut door', async () => !(await isOpen()), { intervalMs: 1 });
     values.push(performance.now() - startMs);
   }
   const figure = 'instance killed, until the tree reports its door shut';

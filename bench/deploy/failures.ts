@@ -1,9 +1,8 @@
 // Requests that fail or wait while instances are replaced, moved or lost.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { groupBy } from '../../src/base/group-by.ts';
-import type { DeployCluster } from '../../test/support/cluster/cluster.ts';
+import type { DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
 import type { LoadReport, Outcome } from '../../test/support/cluster/load.ts';
-import { waitFor } from '../../test/support/cluster/wait.ts';
 import { Peers } from '../peers.ts';
 import { type BenchRow, benchRow } from '../row.ts';
 import { startKamalProxy, startNginx } from './proxies.ts';
@@ -33,7 +32,10 @@ export function deployments(cluster: DeployCluster): Promise<readonly BenchRow[]
     async step(service, round) {
       const version = `v${round + 1}`;
       await service.deploy(version);
-      await waitFor(`an answer of ${version}`, async () => (await cluster.entry.http(service.url)).body === version);
+      await cluster.until(
+        `an answer of ${version}`,
+        async () => (await cluster.entry.http(service.url)).body === version,
+      );
     },
   });
 }
@@ -100,7 +102,7 @@ async function disturb(
     await sleep(1000);
     for (let round = 0; round < rounds; round++) await Promise.all([step(service, round), sleep(periodMs)]);
     // The last of the old instances must also end under load.
-    await waitFor('the end of the old instances', async () =>
+    await cluster.until('the end of the old instances', async () =>
       (await cluster.app('shop')).processes.every(({ instances }) => instances.every(({ state }) => state === 'ready')),
     );
   } finally {

@@ -3,8 +3,8 @@ import { existsSync, mkdtempSync } from 'node:fs';
 import { ensureText } from '../../src/apps/setup/files.ts';
 import type { Host } from '../../test/support/cluster/host.ts';
 import { childrenOf, endProgram } from '../../test/support/cluster/machine.ts';
-import { waitFor } from '../../test/support/cluster/wait.ts';
 import { succeed } from '../../test/support/running.ts';
+import { until } from '../../test/support/until.ts';
 import { need } from '../programs.ts';
 
 export interface PeerProxy {
@@ -25,7 +25,11 @@ export async function startKamalProxy(host: Host, targets: readonly string[]): P
   async function switchTo(next: readonly string[]): Promise<void> {
     await succeed(host.exec([...program, 'deploy', 'shop', ...next.flatMap((target) => ['--target', target])]));
   }
-  await waitFor('kamal-proxy', () => succeed(host.exec([...program, 'list'])));
+  await until(() => succeed(host.exec([...program, 'list'])), {
+    what: 'kamal-proxy',
+    retryErrors: true,
+    intervalMs: 100,
+  });
   await switchTo(targets);
   return { switchTo, stop: () => endProgram(daemon, 'SIGKILL') };
 }
@@ -50,14 +54,18 @@ http {
   }
   configure(targets);
   const daemon = host.spawn('nginx', [need('nginx'), '-e', 'stderr', '-p', home, '-c', 'nginx.conf']);
-  await waitFor('nginx', () => host.http(peerUrl));
+  await until(() => host.http(peerUrl), { what: 'nginx', retryErrors: true, intervalMs: 100 });
   const master = childrenOf(daemon.pid)[0]!;
   return {
     async switchTo(next) {
       const workers = childrenOf(master);
       configure(next);
       process.kill(master, 'SIGHUP');
-      await waitFor('the end of the old workers', async () => !workers.some((pid) => existsSync(`/proc/${pid}`)), 10);
+      await until(async () => !workers.some((pid) => existsSync(`/proc/${pid}`)), {
+        what: 'the end of the old workers',
+        retryErrors: true,
+        intervalMs: 10,
+      });
     },
     stop: () => endProgram(daemon, 'SIGTERM'),
   };

@@ -1,12 +1,12 @@
 // The same operations on the sample server, by Stellwerk and by a script around another proxy.
 import type { ChildProcess } from 'node:child_process';
 import type { InstanceView } from '../../src/apps/model/api.ts';
-import type { DeployCluster } from '../../test/support/cluster/cluster.ts';
+import type { DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
 import type { Host } from '../../test/support/cluster/host.ts';
 import { endProgram } from '../../test/support/cluster/machine.ts';
-import { waitFor } from '../../test/support/cluster/wait.ts';
 import { succeed } from '../../test/support/running.ts';
 import { sampleServer } from '../../test/support/sample.ts';
+import { until } from '../../test/support/until.ts';
 import { peerUrl, type StartProxy } from './proxies.ts';
 
 /** Three instances behind a proxy on each host. `turn` selects one of the instances. */
@@ -29,10 +29,13 @@ export function manifestOf(instances: number): string {
 }
 
 export async function readyInstance(cluster: DeployCluster, turn: number): Promise<InstanceView> {
-  return waitFor('a ready instance', async () => {
-    const ready = (await cluster.app('shop')).processes[0]?.instances.filter(({ state }) => state === 'ready');
-    return ready?.[turn % ready.length];
-  });
+  return until(
+    async () => {
+      const ready = (await cluster.app('shop')).processes[0]?.instances.filter(({ state }) => state === 'ready');
+      return ready?.[turn % ready.length];
+    },
+    { what: 'a ready instance', retryErrors: true, intervalMs: 100 },
+  );
 }
 
 export async function startApp(cluster: DeployCluster, instances = 3): Promise<Service> {
@@ -50,9 +53,17 @@ export async function startApp(cluster: DeployCluster, instances = 3): Promise<S
     },
     async kill(turn) {
       const { host, container } = await readyInstance(cluster, turn);
-      const pid = await waitFor(container, () => cluster.host(host).pidOf(container));
+      const pid = await until(() => cluster.host(host).pidOf(container), {
+        what: container,
+        retryErrors: true,
+        intervalMs: 100,
+      });
       process.kill(pid, 'SIGKILL');
-      await waitFor(`the restart of ${container}`, async () => (await cluster.host(host).pidOf(container)) !== pid);
+      await until(async () => (await cluster.host(host).pidOf(container)) !== pid, {
+        what: `the restart of ${container}`,
+        retryErrors: true,
+        intervalMs: 100,
+      });
     },
     // It ends with the cluster.
     async stop() {},
@@ -70,7 +81,11 @@ let nextPort = 9000;
 
 export async function startBackend(host: Host, words: readonly string[], port = nextPort++): Promise<Backend> {
   const child = host.spawn('backend', ['env', `PORT=${port}`, ...words]);
-  await waitFor('the sample server', () => host.http(`http://backend:${port}/`), 10);
+  await until(() => host.http(`http://backend:${port}/`), {
+    what: 'the sample server',
+    retryErrors: true,
+    intervalMs: 10,
+  });
   return { host, port, target: `${host.ip}:${port}`, child };
 }
 

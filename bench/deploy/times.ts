@@ -3,9 +3,9 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { DeployCluster } from '../../test/support/cluster/cluster.ts';
-import { waitFor } from '../../test/support/cluster/wait.ts';
+import type { DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
 import { succeed } from '../../test/support/running.ts';
+import { until } from '../../test/support/until.ts';
 import { itself, Peers } from '../peers.ts';
 import { need } from '../programs.ts';
 import { type BenchRow, median } from '../row.ts';
@@ -80,6 +80,9 @@ async function secondsUntil(
   // The router keeps its connections to old instances for GET requests, but not for POST requests.
   const answers = async () =>
     (await hosts[turn++ % hosts.length]?.http(url, { method: 'POST' }))?.body === version && performance.now();
-  const [, endMs] = await Promise.all([deploy(), waitFor(`an answer of ${version}`, answers, 20)]);
+  const [, endMs] = await Promise.all([
+    deploy(),
+    until(answers, { what: `an answer of ${version}`, retryErrors: true, intervalMs: 20 }),
+  ]);
   return (endMs - startMs) / 1000;
 }

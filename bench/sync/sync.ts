@@ -67,7 +67,7 @@ async function inLab(
       execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=75%,mode=755', 'tmpfs', dir]);
       undo.push(() => execFileSync('umount', ['-l', dir]));
     }
-    const network = new Network(count, rate);
+    const network = new Network(count, { mbit: rate });
     undo.push(() => network.remove());
     const cluster = new SyncCluster({ dir, nodes: count, port: 8379, network });
     undo.push(() => cluster.stop());

@@ -5,9 +5,9 @@ import { surveyJson } from '../../src/lithos/ps/json.ts';
 import { openProc } from '../../src/lithos/ps/proc.ts';
 import { survey } from '../../src/lithos/ps/survey.ts';
 import { packageRoot } from '../../src/native/load.ts';
+import { type LithosHost, lithosHost } from '../support/lithos-host.ts';
 import { skipped } from '../support/skipped.ts';
 import { until } from '../support/until.ts';
-import { type LithosHost, lithosHost } from '../system/lithos-host.ts';
 
 const isBuilt = existsSync(join(packageRoot(), 'dist', 'main.js'));
 const isRoot = process.getuid?.() === 0;

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 export interface Ended {
   readonly code: number | null;
   readonly stdout: string;
+  readonly stderr: string;
   /** Standard output and standard error. */
   readonly output: string;
 }
@@ -16,18 +17,19 @@ export type Running = Promise<Ended> & {
 
 /** Collects the output of a process. If `input` is null, its standard input stays open. */
 export function follow(child: ChildProcess, input: string | null = ''): Running {
-  let [stdout, output] = ['', ''];
+  let [stdout, stderr, output] = ['', '', ''];
   child.stdout?.setEncoding('utf8').on('data', (text: string) => {
     stdout += text;
     output += text;
   });
   child.stderr?.setEncoding('utf8').on('data', (text: string) => {
+    stderr += text;
     output += text;
   });
   // A program may exit without reading.
   child.stdin?.on('error', () => {});
   if (input !== null) child.stdin?.end(input);
-  const ended = once(child, 'close').then(([code]) => ({ code, stdout, output }));
+  const ended = once(child, 'close').then(([code]) => ({ code, stdout, stderr, output }));
   return Object.assign(ended, { child, output: () => output });
 }
 

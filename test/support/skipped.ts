@@ -15,6 +15,8 @@ export function skipped(possible: boolean, what: string, reason: string): boolea
 
 /** Programs that neither a build nor Debian's essential packages bring, and their packages. */
 const packages = {
+  '/usr/bin/python3': 'python3',
+  busybox: 'busybox-static',
   curl: 'curl',
   debootstrap: 'debootstrap',
   'docker-registry': 'docker-registry',
@@ -43,8 +45,10 @@ const packages = {
   wirefilter: 'vde-wirefilter',
 } as const;
 
+export type Program = keyof typeof packages;
+
 /** Which of the programs are missing, and how to install them; null: none. */
-export function missingPrograms(...programs: readonly (keyof typeof packages)[]): string | null {
+export function missingPrograms(...programs: readonly Program[]): string | null {
   const missing = programs.filter((program) => spawnSync('sh', ['-c', `command -v ${program}`]).status !== 0);
   if (missing.length === 0) return null;
   const wanted = new Set(missing.map((program) => packages[program]));

@@ -7,12 +7,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { freePorts } from '../support/free-port.ts';
+import { isThorough } from '../support/thorough.ts';
+import { until } from '../support/until.ts';
 
 const ports = await freePorts(3);
 const portOf = (number: number): number => ports[number - 1] ?? 0;
 const intervalMs = 500;
-/** These tests wait for minutes and run only on request. */
-const long = Boolean(process.env.STELLWERK_LONG);
 const idOf = (number: number): string => String(number).repeat(32);
 const [own, other, third] = [idOf(1), idOf(2), idOf(3)];
 
@@ -28,7 +28,7 @@ function start(number: number): void {
   const words = [
     ...[join(packageRoot(), 'bin/stellwerk.js'), 'agent', '--port', String(portOf(number))],
     ...['--hostname', `h${number}`, '--machine-id', idOf(number), '--interval', String(intervalMs)],
-    ...['--cluster-key-file', join(dir, 'key'), '--join', `127.0.0.1:${portOf(1)}`],
+    ...['--cluster-key-file', join(dir, 'key'), '--no-process-metrics', '--join', `127.0.0.1:${portOf(1)}`],
     ...['--label', `role=${number === 3 ? 'db' : 'web'}`, '--config-dir', folder('config')],
     ...[
       '--carbon-dir',
@@ -81,20 +81,14 @@ const memory = {
 const ask = async (deadlineMs = 2_000): Promise<ByHost> =>
   JSON.parse(await post(1, `/v1/query_by_host?deadline_ms=${deadlineMs}`, { rules: memory }));
 
-async function until<T>(what: string, limitMs: number, find: () => Promise<T | null>): Promise<T> {
-  for (const end = Date.now() + limitMs; ; ) {
-    const found = await find().catch(() => null);
-    if (found !== null) return found;
-    if (Date.now() > end) throw new Error(`not within ${limitMs} ms: ${what}`);
-    await sleep(100);
-  }
-}
-
-const untilFrom = (id: string, from: string, limitMs = 30_000): Promise<ByHost> =>
-  until(`${id[0]} is from ${from}`, limitMs, async () => {
-    const answer = await ask();
-    return answer.sources[id]?.from === from ? answer : null;
-  });
+const untilFrom = (id: string, from: string): Promise<ByHost> =>
+  until(
+    async () => {
+      const answer = await ask();
+      return answer.sources[id]?.from === from ? answer : null;
+    },
+    { what: `${id[0]} is from ${from}`, retryErrors: true },
+  );
 
 const valuesOf = (answer: ByHost, id: string): (number | null)[] => answer.by_host[id].free[2][1];
 
@@ -104,10 +98,15 @@ describe('three agents', () => {
     writeFileSync(join(dir, 'key'), randomBytes(32).toString('hex'), { mode: 0o600 });
     for (const number of [1, 2, 3]) start(number);
     // Gossip starts before HTTP, so a known host may not answer queries yet.
-    await until('they know each other and answer', 60_000, async () => {
-      const known = await Promise.all([1, 2, 3].map(async (number) => (await get(number, '/all_peers')).peers.length));
-      return known.every((count) => count === 2) ? true : null;
-    });
+    await until(
+      async () => {
+        const known = await Promise.all(
+          [1, 2, 3].map(async (number) => (await get(number, '/all_peers')).peers.length),
+        );
+        return known.every((count) => count === 2) ? true : null;
+      },
+      { what: 'they know each other and answer', retryErrors: true },
+    );
   });
   afterAll(async () => {
     for (const [number, agent] of agents) {
@@ -121,16 +120,22 @@ describe('three agents', () => {
     const first = await ask(10_000);
     expect(Object.keys(first.by_host).sort()).toEqual([own, other, third]);
     expect(first.sources[other]?.from).toBe('asked');
-    const answer = await until('both are from streams', 60_000, async () => {
-      const told = await ask();
-      return [other, third].every((id) => told.sources[id]?.from === 'stream') ? told : null;
-    });
+    const answer = await until(
+      async () => {
+        const told = await ask();
+        return [other, third].every((id) => told.sources[id]?.from === 'stream') ? told : null;
+      },
+      { what: 'both are from streams', retryErrors: true },
+    );
     expect(answer.missing).toEqual([]);
     for (const id of [other, third]) expect(answer.sources[id]?.age_ms).toBeGreaterThanOrEqual(0);
-    const { peers } = await until('gossip', 20_000, async () => {
-      const told = await get(2, '/peers_with_remote');
-      return told.peers.length > 0 ? told : null;
-    });
+    const { peers } = await until(
+      async () => {
+        const told = await get(2, '/peers_with_remote');
+        return told.peers.length > 0 ? told : null;
+      },
+      { what: 'gossip', retryErrors: true },
+    );
     expect(peers).toMatchObject([{ id: own, report: [expect.any(Number), { has_remote: true }] }]);
     expect((await get(1, '/remote_stats')).peers).toMatchObject([
       { connected: true, last_beacon: { interval: intervalMs } },
@@ -144,10 +149,13 @@ describe('three agents', () => {
       return peers.find(({ id }: { id: string }) => id === other).received;
     };
     const before = await received();
-    const after = await until('some scans', 30_000, async () => {
-      const now = await received();
-      return now.messages - before.messages >= 8 ? now : null;
-    });
+    const after = await until(
+      async () => {
+        const now = await received();
+        return now.messages - before.messages >= 8 ? now : null;
+      },
+      { what: 'some scans', retryErrors: true },
+    );
     const bytes = (after.bytes - before.bytes) / (after.messages - before.messages);
     process.stdout.write(`${Math.round(bytes)} bytes a message\n`);
     expect(bytes).toBeLessThan(600);
@@ -162,10 +170,13 @@ describe('three agents', () => {
       },
     };
     const query = { rules, fold: { step: 1000 }, hosts: { role: 'web' } };
-    const answer = await until('both hosts answer', 60_000, async () => {
-      const told = JSON.parse(await post(2, '/v1/query_cluster?deadline_ms=10000', query));
-      return told.missing.length === 0 ? told : null;
-    });
+    const answer = await until(
+      async () => {
+        const told = JSON.parse(await post(2, '/v1/query_cluster?deadline_ms=10000', query));
+        return told.missing.length === 0 ? told : null;
+      },
+      { what: 'both hosts answer', retryErrors: true },
+    );
     expect(Object.keys(answer.sources).sort()).toEqual([own, other]);
     expect(answer.left_out).toBe(1);
     const [, , [, values]] = answer.values.cpu;
@@ -176,44 +187,57 @@ describe('three agents', () => {
   it('report a killed agent as missing until it runs again', async () => {
     await end(3, 'SIGKILL');
     // It is listed as missing until gossip declares it dead. Its last known data may be shown in the meantime.
-    await until('it is missed', 30_000, async () => {
-      const { sources } = await ask();
-      return ['stream', 'asked'].includes(sources[third]?.from ?? '') ? null : true;
-    });
+    await until(
+      async () => {
+        const { sources } = await ask();
+        return ['stream', 'asked'].includes(sources[third]?.from ?? '') ? null : true;
+      },
+      { what: 'it is missed', retryErrors: true },
+    );
     start(3);
-    await untilFrom(third, 'stream', 60_000);
+    await untilFrom(third, 'stream');
   });
 
-  it.runIf(long)('reconnect to one that is silent for 15 s, and show nulls for that time', async () => {
+  it.runIf(isThorough)('reconnect to one that is silent for 15 s, and show nulls for that time', async () => {
     await untilFrom(other, 'stream');
     agents.get(2)?.kill('SIGSTOP');
-    const silent = await untilFrom(other, 'mirror', 20_000);
+    const silent = await untilFrom(other, 'mirror');
     expect(valuesOf(silent, other)[0]).toBe(null);
-    const reason = await until('the connection is given up', 30_000, async () => {
-      const { peers } = await get(1, '/remote_stats');
-      const attempt = peers.find(({ id }: { id: string }) => id === other)?.last_attempt;
-      return attempt?.[1]?.startsWith('silent') ? attempt[1] : null;
-    });
+    const reason = await until(
+      async () => {
+        const { peers } = await get(1, '/remote_stats');
+        const attempt = peers.find(({ id }: { id: string }) => id === other)?.last_attempt;
+        return attempt?.[1]?.startsWith('silent') ? attempt[1] : null;
+      },
+      { what: 'the connection is given up', retryErrors: true },
+    );
     expect(reason).toBe('silent for 15 s');
     agents.get(2)?.kill('SIGCONT');
-    const back = await untilFrom(other, 'stream', 60_000);
+    const back = await untilFrom(other, 'stream');
     const values = valuesOf(back, other);
     process.stdout.write(`after the silence: ${values.map((value) => (value === null ? '-' : '#')).join('')}\n`);
     expect(values[0]).not.toBe(null);
     expect(values).toContain(null);
   });
 
-  it.runIf(long)('close all connections 3 min after the last query, and say so', { timeout: 400_000 }, async () => {
-    await ask();
-    const asked = Date.now();
-    await until('nobody holds connections', 300_000, async () => {
-      await sleep(2_000);
-      const { peers } = await get(2, '/peers_with_remote');
-      return peers.length === 0 ? true : null;
-    });
-    process.stdout.write(`has_remote was false ${Math.round((Date.now() - asked) / 1000)} s after the last query\n`);
-    expect(Date.now() - asked).toBeGreaterThan(179_000);
-    expect(await get(1, '/remote/mem_info')).toBe(null);
-    for (const number of [2, 3]) expect((await get(number, '/remote_stats')).clients).toBe(0);
-  });
+  it.runIf(isThorough)(
+    'close all connections 3 min after the last query, and say so',
+    { timeout: 400_000 },
+    async () => {
+      await ask();
+      const asked = Date.now();
+      await until(
+        async () => {
+          await sleep(2_000);
+          const { peers } = await get(2, '/peers_with_remote');
+          return peers.length === 0 ? true : null;
+        },
+        { what: 'nobody holds connections', retryErrors: true, limitMs: 300_000 },
+      );
+      process.stdout.write(`has_remote was false ${Math.round((Date.now() - asked) / 1000)} s after the last query\n`);
+      expect(Date.now() - asked).toBeGreaterThan(179_000);
+      expect(await get(1, '/remote/mem_info')).toBe(null);
+      for (const number of [2, 3]) expect((await get(number, '/remote_stats')).clients).toBe(0);
+    },
+  );
 });

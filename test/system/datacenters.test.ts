@@ -4,9 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
+import { quickAgent } from '../support/cluster/sandboxes.ts';
+import { linkSites, Site, settle, timeUntil } from '../support/cluster/sites/site.ts';
+import { filter, sitesObstacle, Wire } from '../support/cluster/sites/wide-network.ts';
 import { skipped } from '../support/skipped.ts';
-import { linkSites, Site, settle, timeUntil } from './datacenters/site.ts';
-import { filter, sitesObstacle, Wire } from './datacenters/wide-network.ts';
 
 const run = promisify(execFile);
 const obstacle = sitesObstacle();
@@ -19,7 +20,7 @@ const quick = {
   back_after_ms: 8_000,
   back_per_minute: 6,
 };
-const options = isTrue ? {} : { policy: quick, agentOptions: ['--interval', '1000', '--round-interval', '1 s'] };
+const options = isTrue ? {} : { policy: quick, agentOptions: quickAgent };
 const patienceMs = isTrue ? 1_200_000 : 150_000;
 
 function say(what: string, ms: number): void {
@@ -37,7 +38,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
     let nyc: Site | undefined;
     const wires: Wire[] = [];
 
-    const status = async (site: Site) => site.nodes.command(site.any, ['status']);
+    const status = (site: Site) => site.entry.run(['status']);
     const until = (holds: () => unknown) =>
       timeUntil(holds, patienceMs, async () => `${(await status(fra)).output}\n${(await status(ams)).output}`);
     const runs = async (site: Site, count: number, role = 'web') => (await site.running(role)).length === count;
@@ -45,59 +46,61 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
     const areLinked = async () => (await calls(fra, ams, 'reachable')) && calls(ams, fra, 'reachable');
     const granted = async (site: Site) => (await site.view()).deals.reduce((sum, deal) => sum + deal.granted, 0);
 
-    /** Clients of fra, until the returned function is called. It resolves to their answers by text. */
+    /** Clients of fra, which count their answers by text until they are stopped. */
     function clients() {
       const answers: Record<string, number> = {};
       let isOver = false;
-      const curl = ['curl', '-sS', '-m', '20', 'http://127.0.0.1:8080/[1-10]'];
+      const ask = () =>
+        fra
+          .host(1)
+          .http('http://web:8080/')
+          .then(({ body }) => body.trim(), String);
       const done = (async () => {
-        for (; !isOver; await sleep(100)) {
-          const { stdout, stderr } = await run('ip', ['netns', 'exec', fra.nodes.namespace(1), ...curl]).catch(
-            (error) => error,
-          );
-          for (const line of `${stdout}${stderr}`.trim().split('\n')) answers[line] = (answers[line] ?? 0) + 1;
+        for (; !isOver; await sleep(20)) {
+          const text = await ask();
+          answers[text] = (answers[text] ?? 0) + 1;
         }
       })();
-      return async () => {
+      const stop = async () => {
         isOver = true;
         await done;
         return answers;
       };
+      return { answers, stop };
     }
 
     /** Other sites reach only these ports of fra. ams is behind NAT, except for the port of web. */
     function firewalls(more = '') {
       const closed = (ports: string) =>
         `ct state established accept\niifname wan tcp dport { ${ports} } accept\niifname wan drop`;
-      filter(fra.nodes, `${more}\n${closed('8383, 8000')}`);
-      filter(ams.nodes, closed('8000'), 'oifname wan masquerade');
+      filter(fra, `${more}\n${closed('8383, 8000')}`);
+      filter(ams, closed('8000'), 'oifname wan masquerade');
     }
 
     beforeAll(async () => {
-      [fra, ams] = [new Site('fra', options), new Site('ams', options)];
-      wire = new Wire('wan', 1, [fra.nodes, ams.nodes], 300);
+      [fra, ams] = Site.pair(options);
+      wire = new Wire('wan', 1, [fra, ams], 300);
       wires.push(wire);
       await wire.up();
       firewalls();
-      await Promise.all([fra.boot(), ams.boot()]);
+      await Promise.all([fra.switchOn(), ams.switchOn()]);
     });
 
     afterAll(async () => {
       for (const each of wires) each.stop();
-      for (const site of [fra, ams, nyc]) await site?.nodes.stop();
-      expect([fra, ams, nyc].flatMap((site) => site?.nodes.leftovers() ?? [])).toEqual([]);
+      for (const site of [fra, ams, nyc]) await site?.stop();
     });
 
     test('1, 2: one command in each links them, through a firewall and from behind NAT', async () => {
-      await until(async () => (await fra.leader()) && ams.leader());
+      await Promise.all([fra.leader(), ams.leader()]);
       const startMs = performance.now();
       const said = await linkSites(fra, ams);
       await until(areLinked);
       say('both commands, until both sites are reachable', performance.now() - startMs);
       expect(said).toMatch(/^fra +reachable \d{3,} ms +3 of 3 nodes +fra\d leads/m);
       await settle(fra, ams);
-      for (const number of ams.numbers) {
-        const { output } = await ams.nodes.command(number, ['status']);
+      for (const host of ams.hosts) {
+        const { output } = await host.run(['status']);
         expect(output).toMatch(/^ams +here .*\nfra +reachable .* batch 6; web \d+/m);
       }
     });
@@ -114,21 +117,19 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       await until(async () => (await fra.view()).deals[0]?.asked === 6);
       say('from the request until all lent instances run', await until(() => runs(ams, 12)));
       await until(() => /weight=10; +# ams.*127.0.0.1:8000 weight=270;/s.test(fra.upstreams()));
-      await sleep(1_000);
-      const stop = clients();
-      await sleep(4_000);
-      const answers = await stop();
+      const { answers, stop } = clients();
+      await until(() => (answers.ams ?? 0) >= 5).finally(stop);
       expect(Object.keys(answers).sort()).toEqual(['ams', 'fra']);
       expect(await fra.running('batch')).toEqual([]);
       const { output } = await status(fra);
       expect(output).toContain('ams runs 6 web for fra');
-      expect((await ams.nodes.command(1, ['verwalter', 'explain', 'web'])).output).toContain('6 lent to fra');
+      expect((await ams.host(1).run(['verwalter', 'explain', 'web'])).output).toContain('6 lent to fra');
     });
 
     test('15: a change of leader in fra stops no lent instance and asks for none twice', async () => {
       const [before, leader] = [await ams.running(), await fra.leader()];
-      await fra.killAgent(leader);
-      fra.startAgent(leader);
+      await leader.kill('agent');
+      await leader.start('agent');
       const asked = new Set<number | undefined>();
       for (const endMs = performance.now() + (isTrue ? 45_000 : 14_000); performance.now() < endMs; await sleep(300))
         asked.add((await ams.view()).deals[0]?.asked);
@@ -139,7 +140,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
 
     test('7: ams takes its room back: the grant falls first, and no request fails', async () => {
       await until(async () => (await granted(fra)) === 6);
-      const stop = clients();
+      const { stop } = clients();
       ams.want(17);
       await until(async () => (await granted(fra)) === 0);
       expect((await ams.sees(ams))?.figures?.roles.web?.lent).toBeGreaterThan(0);
@@ -155,7 +156,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
     test('8, 11: a link that works one way is silent on both sides, and what is in use stays lent', async () => {
       ams.want(6);
       await until(async () => (await granted(fra)) === 6 && (await runs(ams, 12)) && fra.upstreams().includes('# ams'));
-      const stop = clients();
+      const { stop } = clients();
       firewalls('oifname wan tcp sport 8383 drop');
       const deafMs = await until(() => calls(ams, fra, 'silent'));
       expect.soft((await ams.sees(ams))?.figures?.roles.web?.lent).toBe(6);
@@ -172,7 +173,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
 
     test('9, 20: fra takes over when ams loses power, and shows its last figures', async () => {
       await until(async () => (await fra.sees(ams))?.figures?.roles.web?.running === 6);
-      await ams.cutPower();
+      await ams.switchOff();
       const firstMs = await until(async () => (await fra.running()).length > 6);
       say('first replacement', firstMs);
       say('all replacements', firstMs + (await until(() => runs(fra, 12))));
@@ -186,19 +187,19 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
     });
 
     test('23: the recorded takeover replays byte for byte, and comes later with more patience', async () => {
-      const recordings = join(fra.nodes.storageDir(await fra.leader()), 'recordings');
+      const recordings = (await fra.leader()).path('storage/recordings');
       const replay = (...words: string[]) =>
         run(process.execPath, [join(packageRoot(), 'bin/stellwerk.js'), 'verwalter', 'replay', recordings, ...words]);
       await replay('--verify');
-      const patient = join(fra.nodes.dir, 'patient');
-      await run('cp', ['-r', join(fra.nodes.configDir, 'scheduler/v1'), patient]);
+      const patient = join(fra.dir, 'patient');
+      await run('cp', ['-r', join(fra.configDir, 'scheduler/v1'), patient]);
       const doubled = 's/  local plan = /  options.lost_after_ms = 2 * (options.lost_after_ms or 60000)\\n&/';
       await run('sed', ['-i', doubled, join(patient, 'main.lua')]);
       expect((await replay('--scheduler', patient, '--diff')).stdout).toMatch(/web.* 4 → [23]/);
     });
 
     test('10: the work goes back step by step, and never fewer than 12 run', async () => {
-      await ams.boot();
+      await ams.switchOn();
       const counts: number[] = [];
       let firstStopMs = 0;
       const startMs = performance.now();
@@ -216,13 +217,13 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
 
     test('13: a site without a majority of agents is leaderless, and nothing is taken over', async () => {
       const before = await fra.running();
-      for (const number of ams.numbers) await ams.killAgent(number);
-      ams.startAgent(2);
+      for (const host of ams.hosts) await host.kill('agent');
+      await ams.host(2).start('agent');
       await until(() => calls(fra, ams, 'leaderless'));
       if (isTrue) await sleep(90_000);
       expect(await fra.running()).toEqual(before);
       expect(await runs(ams, 6)).toBe(true);
-      for (const number of [1, 3]) ams.startAgent(number);
+      await Promise.all([1, 3].map((number) => ams.host(number).start('agent')));
       await until(areLinked);
     });
 
@@ -241,15 +242,12 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
     test.runIf(isTrue)('14: with a third site as witness, a cut link causes no takeover', async () => {
       const third = new Site('nyc', { ...options, nodes: 1 });
       nyc = third;
-      wires.push(
-        new Wire('fra-nyc', 2, [fra.nodes, third.nodes], 300),
-        new Wire('ams-nyc', 3, [ams.nodes, third.nodes], 300),
-      );
+      wires.push(new Wire('fra-nyc', 2, [fra, third], 300), new Wire('ams-nyc', 3, [ams, third], 300));
       for (const each of wires.slice(1)) await each.up();
-      await third.boot();
-      await until(() => third.leader());
-      const { output: key } = await fra.nodes.command(1, ['link', '--print-key']);
-      await third.nodes.command(1, ['link', 'nyc', '--join', fra.nodes.address(1), ams.nodes.address(1)], key);
+      await third.switchOn();
+      await third.leader();
+      const { output: key } = await fra.host(1).run(['link', '--print-key']);
+      await third.host(1).run(['link', 'nyc', '--join', fra.host(1).ip, ams.host(1).ip], key);
       await until(async () => (await calls(third, fra, 'reachable')) && calls(third, ams, 'reachable'));
       firewalls('oifname wan drop');
       await sleep(150_000);

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { LogLine } from '../../src/agent/logs/api.ts';
 import type { ProcessView } from '../../src/apps/model/api.ts';
 import type { AuditEntry } from '../../src/http/access/audit.ts';
-import { clusterObstacle, DeployCluster, type RunOptions } from '../support/cluster/cluster.ts';
+import { clusterObstacle, DeployCluster, type RunOptions } from '../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../support/cluster/host.ts';
 import type { Running } from '../support/running.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';

@@ -14,9 +14,8 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { writeArchive } from '../apps/project/oci-archive.ts';
-import { clusterObstacle, DeployCluster } from '../support/cluster/cluster.ts';
+import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../support/cluster/host.ts';
-import { waitFor } from '../support/cluster/wait.ts';
 import { follow, type Running, succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
 import { missingForRootless } from './vagga/host.ts';
@@ -62,9 +61,9 @@ async function copy(app: string, ...containers: readonly string[]): Promise<void
   if (containers.length === 0) return;
   mkdirSync(join(cluster.dir, 'cache'), { recursive: true });
   const env = { VAGGA_SETTINGS: `cache-dir: ${join(cluster.dir, 'cache')}`, ...process.env };
-  const words = [...stellwerk.slice(1), 'vagga', '_build', ...containers];
-  // One at a time, so that all share the layer of Debian.
-  builds = builds.then(() => succeed(follow(spawn(process.execPath, words, { cwd: path(app), env }))));
+  const words = [...stellwerk, 'vagga', '_build', ...containers];
+  // One at a time, so that all share the layer of Debian. The daemons must answer in time meanwhile.
+  builds = builds.then(() => succeed(follow(spawn('nice', words, { cwd: path(app), env }))));
   await builds;
 }
 
@@ -80,7 +79,7 @@ async function expectGreeting(app: string, word: string): Promise<void> {
   // Until they have ended, old instances answer on open connections, and old workers take tasks.
   const isAlone = async (): Promise<boolean> =>
     (await cluster.app(app)).processes.every(({ instances, wanted }) => instances.length === wanted);
-  await waitFor(`the end of the old instances of ${app}`, isAlone, 250);
+  await cluster.until(`the end of the old instances of ${app}`, isAlone, { intervalMs: 250 });
   if (app !== 'worker') return expectPage(app, `${word} from`);
   const task = `task-${Date.now()}`;
   await output(app, 'run', app, 'sh', 'enqueue.sh', task);
@@ -92,7 +91,7 @@ function workerLog(task: string): Promise<string> {
     const text = JSON.stringify(await cluster.entry.get('/v1/logs/app@worker?lines=1000'));
     return text.includes(`${task} is done`) && text;
   };
-  return waitFor(task, look, 500);
+  return cluster.until(task, look, { intervalMs: 500 });
 }
 
 async function containersOf(app: string, process: string): Promise<readonly string[]> {
@@ -214,7 +213,7 @@ describe.skipIf(noCluster)('on three hosts', () => {
       expect(texts.join()).toMatch(/KEY +\d{4}-.*\/bin\/server/s);
       expect(texts.filter((text) => text.includes(password))).toEqual([]);
       expect(spawnSync('grep', ['-rlF', password, cluster.dir], { encoding: 'utf8' }).stdout).toBe('');
-      await waitFor('the end of r1', async () => !(await containersOf('shop', 'web')).join().includes('-r1-'));
+      await cluster.until('the end of r1', async () => !(await containersOf('shop', 'web')).join().includes('-r1-'));
       await expectPage('shop', `KEY=${password}\n`, '/environ');
     });
 
@@ -226,7 +225,7 @@ describe.skipIf(noCluster)('on three hosts', () => {
 
     it('returns to a kept release without waiting', async () => {
       expect(await output('shop', 'deploy', '--release', 'r1', '--no-wait')).toContain('r1 is being deployed');
-      await waitFor('r1', async () => (await cluster.app('shop')).release === 1);
+      await cluster.until('r1', async () => (await cluster.app('shop')).release === 1);
     });
   });
 

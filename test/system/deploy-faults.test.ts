@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { InstanceView } from '../../src/apps/model/api.ts';
-import { clusterObstacle } from '../support/cluster/cluster.ts';
+import { clusterObstacle } from '../support/cluster/deploy-cluster.ts';
 import { skipped } from '../support/skipped.ts';
 import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
 

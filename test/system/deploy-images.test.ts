@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Problem } from '../../src/agent/problems/problem.ts';
 import { writeArchive } from '../apps/project/oci-archive.ts';
 import { postgresVersion, writeImage } from '../soak/apps/project.ts';
-import { clusterObstacle, DeployCluster } from '../support/cluster/cluster.ts';
+import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import { succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
 import { patiently } from './deployed-shop.ts';

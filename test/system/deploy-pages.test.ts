@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { UsageView } from '../../src/apps/model/api.ts';
-import { clusterObstacle, DeployCluster } from '../support/cluster/cluster.ts';
+import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import type { SampleOptions } from '../support/sample.ts';
 import { skipped } from '../support/skipped.ts';
 import { checkLayout, launch, noBrowser, openPage, results, type Watched } from '../web/browser.ts';

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../src/agent/problems/problem.ts';
 import type { CertificateView, SecretsView } from '../../src/apps/model/api.ts';
 import { selfSigned } from '../apps/self-signed.ts';
-import { clusterObstacle } from '../support/cluster/cluster.ts';
+import { clusterObstacle } from '../support/cluster/deploy-cluster.ts';
 import type { Host } from '../support/cluster/host.ts';
 import { succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';

@@ -4,15 +4,14 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { CertificateView, UsageView } from '../../src/apps/model/api.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { selfSigned } from '../apps/self-signed.ts';
-import { clusterObstacle, DeployCluster } from '../support/cluster/cluster.ts';
+import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import type { Host } from '../support/cluster/host.ts';
 import { childrenOf } from '../support/cluster/machine.ts';
-import { waitFor } from '../support/cluster/wait.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { isThorough } from '../support/thorough.ts';
 import { type Pebble, startPebble } from './router/pebble.ts';
 
 const obstacle = clusterObstacle() ?? missingPrograms('openssl', 'pebble');
-const isThorough = process.env.STELLWERK_THOROUGH === '1';
 const nginx = 'stellwerk-router/nginx.0';
 /** It never gets a certificate, because DNS points to another server. */
 const plain = 'http://elsewhere.test/';
@@ -26,7 +25,7 @@ async function succeed(...words: string[]): Promise<void> {
 }
 
 async function onAllHosts(what: string, holds: (host: Host) => Promise<unknown>): Promise<void> {
-  for (const host of cluster.hosts) await waitFor(`${what} on ${host.name}`, () => holds(host));
+  for (const host of cluster.hosts) await cluster.until(`${what} on ${host.name}`, () => holds(host));
 }
 
 async function certificateOf(host: Host, name: string): Promise<CertificateView | undefined> {
@@ -70,7 +69,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
   });
 
   it('orders nothing for a name that leads elsewhere, and names both addresses', async () => {
-    const text = await waitFor(
+    const text = await cluster.until(
       'the reason',
       async () => (await certificateOf(cluster.entry, 'elsewhere.test'))?.problem,
     );
@@ -86,7 +85,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     await onAllHosts('the page', async (host) => (await host.http(plain)).body.includes('Back soon'));
     await succeed('resume', 'shop');
     await onAllHosts('the app', async (host) => (await host.http(plain)).status === 200);
-    const usage = await waitFor('metrics', async () => {
+    const usage = await cluster.until('metrics', async () => {
       const { web } = (await cluster.entry.get<UsageView>('/v1/apps/shop/usage?seconds=60&points=1')).processes;
       return Boolean(web?.requestsPerSecond[0]) && web;
     });
@@ -111,7 +110,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
   it.runIf(isThorough)('renews a certificate of two minutes while the app is paused', async () => {
     await succeed('pause', 'shop');
     const end = (await certificateOf(cluster.entry, 'shop.test'))?.notAfter ?? Number.NaN;
-    await waitFor('the end of the certificate', async () => Date.now() > end + 1_000);
+    await cluster.until('the end of the certificate', async () => Date.now() > end + 1_000);
     await onAllHosts('https', (host) => host.http('https://shop.test/', { ca: pebble.root }));
     await succeed('resume', 'shop');
     await onAllHosts('the app', async (host) => (await host.http(plain)).status === 200);
@@ -122,12 +121,14 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     const folder = 'templates/stellwerk/router';
     cpSync(join(packageRoot(), folder), host.path('config', folder), { recursive: true });
     appendFileSync(host.path('config', folder, 'nginx.conf.hbs'), 'nonsense on;\n');
-    await waitFor('the error', async () => (await cluster.run(['status'])).output.includes('"nonsense"'), 1_000);
+    await cluster.until('the error', async () => (await cluster.run(['status'])).output.includes('"nonsense"'), {
+      intervalMs: 1_000,
+    });
     const load = cluster.load(plain, 100, [host]);
-    await waitFor('load', async () => load.report.sent > 20);
+    await cluster.until('load', async () => load.report.sent > 20);
     const pid = await host.pidOf(nginx);
     process.kill(pid, 'SIGKILL');
-    await waitFor('another nginx', async () => (await host.pidOf(nginx)) !== pid);
+    await cluster.until('another nginx', async () => (await host.pidOf(nginx)) !== pid);
     expect((await host.http(plain)).status).toBe(200);
     // Only the connections that the killed process had are lost.
     expect((await load.stop()).failures.filter(({ result }) => !/^(ECONNRESET|EPIPE)$/.test(`${result}`))).toEqual([]);

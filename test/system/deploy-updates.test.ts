@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { clusterObstacle } from '../support/cluster/cluster.ts';
+import { clusterObstacle } from '../support/cluster/deploy-cluster.ts';
 import { skipped } from '../support/skipped.ts';
 import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
 

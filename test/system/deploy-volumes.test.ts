@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterObstacle, DeployCluster } from '../support/cluster/cluster.ts';
+import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import { type Host, stellwerk } from '../support/cluster/host.ts';
 import { skipped } from '../support/skipped.ts';
 import { patiently } from './deployed-shop.ts';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect } from 'vitest';
-import { DeployCluster, type StartOptions } from '../support/cluster/cluster.ts';
+import { DeployCluster, type StartOptions } from '../support/cluster/deploy-cluster.ts';
 import type { SampleOptions } from '../support/sample.ts';
 
 export const url = 'http://shop.apps.test/';

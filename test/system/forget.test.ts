@@ -1,19 +1,19 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
+import { freePort } from '../support/free-port.ts';
+import { until } from '../support/until.ts';
 
 /** Four real agents on loopback addresses. Nodes are removed and taken back by the command line. */
 
 const program = join(packageRoot(), 'bin', 'stellwerk.js');
 const secret = 'a-token-of-this-test';
 const numbers = [1, 2, 3, 4];
-const patienceMs = 120_000;
 const agents = new Map<number, ChildProcess>();
 let dir = '';
 let port = 0;
@@ -42,12 +42,7 @@ async function get<T>(number: number, path: string): Promise<T> {
 
 const election = (number: number): Promise<Election> => get(number, '/v1/election');
 
-async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  for (const end = performance.now() + patienceMs; ; await sleep(200)) {
-    if (await holds().catch(() => false)) return;
-    if (performance.now() > end) throw new Error(`never: ${what}\n${numbers.map(logOf).join('\n--\n')}`);
-  }
-}
+const waiting = { retryErrors: true, intervalMs: 200, tell: () => numbers.map(logOf).join('\n--\n') };
 
 function start(number: number): void {
   const own = (name: string): string => join(dir, String(number), name);
@@ -55,7 +50,7 @@ function start(number: number): void {
     ...[program, 'agent', '--host', hostOf(number), '--port', String(port), '--hostname', `node${number}`],
     ...['--machine-id', idOf(number), '--cluster-key-file', join(dir, 'key'), '--token-file', join(dir, 'tokens')],
     ...['--config-dir', join(dir, 'config'), '--carbon-dir', own('carbon'), '--storage-dir', own('storage')],
-    ...['--log-dir', own('log'), '--lithos-master', own('master.yaml')],
+    ...['--log-dir', own('log'), '--lithos-master', own('master.yaml'), '--no-process-metrics'],
     ...numbers.flatMap((other) => ['--join', `${hostOf(other)}:${port}`]),
   ];
   const child = spawn(process.execPath, words, { stdio: ['ignore', 'ignore', 'pipe'] });
@@ -100,13 +95,10 @@ beforeAll(async () => {
   writeFileSync(join(dir, 'key'), `${'5a'.repeat(32)}\n`, { mode: 0o600 });
   writeFileSync(join(dir, 'tokens'), `admin admin ${secret}\n`, { mode: 0o600 });
   for (const number of numbers) writeFileSync(join(dir, `${number}.log`), '');
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  ({ port } = server.address() as { port: number });
-  server.close();
+  port = await freePort();
   for (const number of numbers) start(number);
-  await until('four nodes have a leader', together(numbers));
-}, patienceMs);
+  await until(together(numbers), { what: 'four nodes have a leader', ...waiting });
+});
 afterAll(async () => {
   await Promise.all(numbers.map(kill));
   rmSync(dir, { recursive: true, force: true });
@@ -127,35 +119,40 @@ describe('stellwerk forget', () => {
     const removed = await forget(1, 'node4');
     expect(removed).toMatchObject({ code: 0, err: '' });
     expect(removed.out).toMatch(/^node4 is removed. The cluster has 3 nodes; a leader needs 2\./);
-    await until('the others have a leader', together([1, 2, 3]));
+    await until(together([1, 2, 3]), { what: 'the others have a leader', ...waiting });
     const { nodes } = await get<{ nodes: { hostname: string }[] }>(2, '/v1/overview');
     expect(nodes.map(({ hostname }) => hostname)).toEqual(['node1', 'node2', 'node3']);
 
     start(4);
-    await until('it knows of its removal', async () => (await election(4)).forgotten);
+    await until(async () => (await election(4)).forgotten, { what: 'it knows of its removal', ...waiting });
     expect(logOf(4)).toMatch(/this node was removed from the cluster on .*stellwerk forget --undo node4/);
     await sleep(5_000);
     expect(await election(4)).toMatchObject({ is_leader: false, leader: null });
     expect(await together([1, 2, 3])()).toBe(true);
 
-    // On a busy machine a node may answer too late to be counted.
-    await until('it is taken back', async () => (await forget(2, '--undo', 'node4')).code === 0);
-    await until('it belongs to the cluster again', together(numbers));
+    expect(await forget(2, '--undo', 'node4')).toMatchObject({ code: 0, err: '' });
+    await until(together(numbers), { what: 'it belongs to the cluster again', ...waiting });
   });
 
   test('after the loss of two of four nodes, gives the others a leader again, if that is confirmed', async () => {
     await Promise.all([kill(3), kill(4)]);
-    await until('nobody leads', async () => (await election(1)).leader === null && (await election(2)).leader === null);
+    await until(async () => (await election(1)).leader === null && (await election(2)).leader === null, {
+      what: 'nobody leads',
+      ...waiting,
+    });
     const refused = await forget(1, 'node4');
     expect(refused).toMatchObject({ code: 1, out: '' });
     expect(refused.err).toMatch(/only 2 of 4 nodes can be told .* 3 are needed.*two leaders.*--without-majority/s);
     expect(await forget(1, '--without-majority', 'node4')).toMatchObject({ code: 0, err: '' });
-    await until('one of them leads', async () => {
-      const views = await Promise.all([1, 2].map(election));
-      return views.some(({ is_leader }) => is_leader) && views.every(({ needed }) => needed === 2);
-    });
+    await until(
+      async () => {
+        const views = await Promise.all([1, 2].map(election));
+        return views.some(({ is_leader }) => is_leader) && views.every(({ needed }) => needed === 2);
+      },
+      { what: 'one of them leads', ...waiting },
+    );
     expect(await forget(1, 'node3')).toMatchObject({ code: 0, err: '' });
-    await until('two nodes remain', together([1, 2]));
+    await until(together([1, 2]), { what: 'two nodes remain', ...waiting });
   });
 
   test('with --force removes a running node, which stops leading and says so', async () => {
@@ -163,10 +160,13 @@ describe('stellwerk forget', () => {
     const other = 3 - leading;
     const removed = await forget(other, '--force', `node${leading}`);
     expect(removed).toMatchObject({ code: 0, err: '' });
-    await until('it no longer leads', async () => {
-      const { forgotten, is_leader: leads } = await election(leading);
-      return forgotten && !leads;
-    });
-    await until('the last one leads alone', async () => (await election(other)).is_leader);
+    await until(
+      async () => {
+        const { forgotten, is_leader: leads } = await election(leading);
+        return forgotten && !leads;
+      },
+      { what: 'it no longer leads', ...waiting },
+    );
+    await until(async () => (await election(other)).is_leader, { what: 'the last one leads alone', ...waiting });
   });
 });

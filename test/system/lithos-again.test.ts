@@ -6,8 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { seeded } from '../../src/base/random.ts';
 import { packageRoot } from '../../src/native/load.ts';
+import { childrenOf } from '../support/cluster/machine.ts';
+import { identityOf, type LithosHost, lithosHost, lives } from '../support/lithos-host.ts';
 import { skipped } from '../support/skipped.ts';
-import { identityOf, type LithosHost, lithosHost, lives } from './lithos-host.ts';
+import { isThorough } from '../support/thorough.ts';
+import { until } from '../support/until.ts';
 
 const isRoot = process.getuid?.() === 0;
 const self = process.getuid?.() ?? 0;
@@ -60,8 +63,7 @@ describe('a tree re-executes itself', () => {
       expect(await identities()).toEqual(before);
       for (const each of (await host.running()).values()) expect(each).toMatchObject({ adopted: true, restarts: 0 });
       expect(await host.endTree('SIGTERM')).toBe(0);
-      for (let wait = 0; wait < 50 && host.leftovers().length > 0; wait++) await sleep(20);
-      expect(host.leftovers()).toEqual([]);
+      await host.gone();
     },
   );
 
@@ -125,9 +127,9 @@ describe('a tree re-executes itself', () => {
   });
 });
 
-describe('two hundred kills of the tree at random moments', () => {
+describe('kills of the tree at random moments', () => {
   const seed = Number(process.env.KILL_SEED ?? 200);
-  const kills = Number(process.env.KILLS ?? 200);
+  const kills = Number(process.env.KILLS ?? (isThorough ? 200 : 20));
 
   it('under a changing config lose no container, start none twice and leave no orphan', async () => {
     const random = seeded(seed);
@@ -140,7 +142,8 @@ describe('two hundred kills of the tree at random moments', () => {
     const steady = await identities();
     let others = 0;
     let logged = 0;
-    for (let kill = 0; kill < kills; kill++) {
+    // The test is only meaningful if it has hit different moments. Each tenth kill ends with a running tree.
+    for (let kill = 0; kill < kills || moments.size < 3 || kill % 10 > 0; kill++) {
       const told = random() < 0.4;
       if (told) await host.until('an answer', () => true);
       if (told || random() < 0.4) {
@@ -174,10 +177,7 @@ describe('two hundred kills of the tree at random moments', () => {
       `seed ${seed}: killed ${[...moments].map(([moment, count]) => `${count} × ${moment}`).join(', ')}\n`,
     );
     expect(await host.endTree('SIGTERM')).toBe(0);
-    for (let wait = 0; wait < 100 && host.leftovers().length > 0; wait++) await sleep(20);
-    expect(host.leftovers()).toEqual([]);
-    // The test is only meaningful if it has hit different moments.
-    expect(moments.size).toBeGreaterThanOrEqual(3);
+    await host.gone();
   }, 400_000);
 
   /** What the tree was doing, according to its log and its files. */
@@ -260,9 +260,11 @@ describe.skipIf(skipped(isRoot, 'the tree as process 1 of a pid namespace', 'nee
     expect(readFileSync(`/proc/${outer}/status`, 'utf8')).toMatch(/^NSpid:\s+\d+\s+1$/m);
     const script = 'i=0; while [ $i -lt 3000 ]; do i=$((i+1)); (true &) ; done; (sleep 0.3; exit 3) &';
     expect(spawnSync('nsenter', ['-t', `${outer}`, '-p', '-m', 'sh', '-c', script]).status).toBe(0);
-    await sleep(1_500);
-    const zombies = childrenOf(outer).filter((pid) => /^State:\s+Z/m.test(readSafe(`/proc/${pid}/status`)));
-    expect(zombies).toEqual([]);
+    // Only the knots remain, so the tree has reaped all orphans.
+    await until(
+      () => childrenOf(outer).length === 2,
+      () => childrenOf(outer),
+    );
     const after = await host.running();
     for (const [name, each] of before) expect(after.get(name)?.pid).toBe(each.pid);
     // Containers that end are restarted as usual.
@@ -271,12 +273,8 @@ describe.skipIf(skipped(isRoot, 'the tree as process 1 of a pid namespace', 'nee
     await host.until('a restart', ({ containers }) => containers.some(({ restarts }) => restarts > 0));
     await allRunning(2);
     process.kill(outer, 'SIGTERM');
-    for (let wait = 0; wait < 100 && host.leftovers().length > 0; wait++) await sleep(20);
-    expect(host.leftovers()).toEqual([]);
+    await host.gone();
   });
-
-  const childrenOf = (pid: number): readonly number[] =>
-    readSafe(`/proc/${pid}/task/${pid}/children`).trim().split(' ').filter(Boolean).map(Number);
 });
 
 describe('a clean start', () => {

@@ -3,8 +3,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { type LithosHost, lithosHost } from '../support/lithos-host.ts';
 import { skipped } from '../support/skipped.ts';
-import { type LithosHost, lithosHost } from './lithos-host.ts';
+import { until } from '../support/until.ts';
 
 const isRoot = process.getuid?.() === 0;
 const hasIp = spawnSync('ip', ['-V']).error === undefined;
@@ -19,10 +20,7 @@ const interfaces = (): readonly string[] =>
     .flatMap((line) => /^\s*(li_[^:]+):/.exec(line)?.[1] ?? []);
 
 /** The kernel removes interfaces some time after the last process of their network has ended. */
-async function interfacesLeft(): Promise<readonly string[]> {
-  for (let wait = 0; wait < 150 && interfaces().length > 0; wait++) await sleep(20);
-  return interfaces();
-}
+const interfacesGone = () => until(() => interfaces().length === 0, interfaces);
 
 const net = (more = ''): string =>
   `bridged-network: { bridge: ${bridge}, network: 10.77.0.0/24, default-gateway: 10.77.0.1${more} }\n`;
@@ -63,14 +61,7 @@ const connectFrom = (pid: number, to: string): string =>
     { encoding: 'utf8' },
   ).stdout.trim();
 
-async function connectSoon(pid: number, to: string): Promise<string> {
-  for (let wait = 0; wait < 50; wait++) {
-    const told = connectFrom(pid, to);
-    if (told !== '') return told;
-    await sleep(50);
-  }
-  return '';
-}
+const connectSoon = (pid: number, to: string): Promise<string> => until(() => connectFrom(pid, to));
 
 const pidsOf = async (): Promise<readonly number[]> =>
   [...(await host.running()).values()].flatMap(({ pid }) => (pid === null ? [] : [pid]));
@@ -111,7 +102,7 @@ describe.skipIf(skipped(isUsable, 'bridged networks', 'needs root and ip (apt-ge
       // From the host through the bridge.
       expect(await connectSoon(process.pid, '10.77.0.2')).toBe('10.77.0.1');
       await host.endTree('SIGTERM');
-      expect(await interfacesLeft()).toEqual([]);
+      await interfacesGone();
     });
 
     it('keeps isolated containers from each other, and lets them reach the gateway', async () => {
@@ -178,7 +169,7 @@ describe.skipIf(skipped(isUsable, 'bridged networks', 'needs root and ip (apt-ge
       expect(end.failure?.message).toContain('after-setup-command: /usr/bin/false ended with exit code 1');
       await sleep(100);
       await host.endTree('SIGTERM');
-      expect(await interfacesLeft()).toEqual([]);
+      await interfacesGone();
     });
 
     it('names its bridge if that is missing', async () => {
@@ -187,7 +178,7 @@ describe.skipIf(skipped(isUsable, 'bridged networks', 'needs root and ip (apt-ge
       await host.start();
       const end = await host.until('an end', ({ containers: [each] }) => each?.lastEnd);
       expect(end.failure?.message).toContain('nobridge');
-      expect(await interfacesLeft()).toEqual([]);
+      await interfacesGone();
     });
 
     it('opens external ports on the host, others only inside', async () => {

@@ -6,7 +6,7 @@ import { skipped } from '../support/skipped.ts';
 const isRoot = process.getuid?.() === 0;
 const hasKernel = spawnSync('linux.uml', ['--version']).error === undefined;
 const isGuest = process.env.STELLWERK_ROOT !== undefined;
-const mostMs = 200_000;
+const mostMs = 600_000;
 
 /** Not every host has cgroup v2 with controllers, so this boots a User Mode Linux kernel that has it. */
 describe.skipIf(
@@ -20,8 +20,10 @@ describe.skipIf(
     'enforces the same limits as v1, in a separate kernel',
     async (context) => {
       const guest = spawn(
-        'linux.uml',
+        // The daemons of other tests must answer in time meanwhile.
+        'nice',
         [
+          'linux.uml',
           ...[
             'mem=1200M',
             'root=/dev/root',

@@ -10,10 +10,10 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
+import { type LithosHost, lithosHost } from '../support/lithos-host.ts';
 import { skipped } from '../support/skipped.ts';
-import { type LithosHost, lithosHost } from './lithos-host.ts';
+import { until } from '../support/until.ts';
 
 const isRoot = process.getuid?.() === 0;
 const self = process.getuid?.() ?? 0;
@@ -83,13 +83,13 @@ describe('lithos cmd', () => {
   });
 
   it('runs alongside a tree, which ignores it', async () => {
-    withCommand('sleep 2; echo done');
+    withCommand('echo begun; sleep 2; echo done');
     await host.start();
     const run = spawn(process.execPath, ['bin/stellwerk.js', 'lithos', 'cmd', '--master', host.master, 'box', 'job']);
     let written = '';
     run.stdout.on('data', (chunk: Buffer) => (written += chunk));
     const later = new Promise<string>((resolve) => run.on('close', () => resolve(written)));
-    await sleep(500);
+    await until(() => written.includes('begun'));
     await host.endTree('SIGKILL');
     await host.start();
     expect(await later).toContain('done\n');
@@ -189,11 +189,10 @@ describe.skipIf(skipped(hasKeygen, 'secrets', 'ssh-keygen is missing (apt-get in
       writeFileSync(sandbox, readFileSync(sandbox, 'utf8').replace(/^secrets-.*\n/gm, ''));
       expect(refusal()).toContain('secrets, but the sandbox has no secrets-private-key');
       await host.start();
-      await sleep(200);
-      expect((await host.status()).containers).toEqual([]);
-      expect((await host.status()).problems.some(({ message }) => message.includes('no secrets-private-key'))).toBe(
-        true,
+      await host.until('the problem', ({ problems }) =>
+        problems.some(({ message }) => message.includes('no secrets-private-key')),
       );
+      expect((await host.status()).containers).toEqual([]);
     });
 
     it('are decrypted and matched to keys by lithos crypt', () => {
@@ -360,7 +359,7 @@ describe('logs of the tree', () => {
         `import socket\ns = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)\ns.bind("/dev/log")\nf = open(${JSON.stringify(heard)}, "ab", 0)\nwhile True: f.write(s.recv(9999) + b"\\n")`,
       ]);
       try {
-        for (let wait = 0; wait < 100 && !existsSync('/dev/log'); wait++) await sleep(20);
+        await until(() => existsSync('/dev/log'));
         host.want({ sleeper: 1 });
         await host.start();
         await host.until('a message', () => existsSync(heard) && readFileSync(heard, 'utf8').includes('supervises'));

@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { appSandboxText } from '../../src/apps/model/app-sandbox.ts';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
+import { type LithosHost, lithosHost } from '../support/lithos-host.ts';
+import { Network } from '../support/network.ts';
 import { until } from '../support/until.ts';
-import { type LithosHost, lithosHost } from './lithos-host.ts';
 
 const peer = fileURLToPath(new URL('lithos-door-peer.py', import.meta.url));
 const python = ['/usr/bin/python3', '-S'];
@@ -50,6 +51,8 @@ export function ask(from: Place, ...addresses: readonly string[]): readonly stri
 
 /** Network namespaces that are connected only to each other. `world` is the gateway and has all foreign addresses. */
 export async function doorHosts() {
+  // Doors treat private addresses differently.
+  const network = new Network(3, { fixedPrefix: '10.9.0', hasGateway: true });
   const children: ChildProcess[] = [];
   const hosts: DoorHost[] = [];
 
@@ -70,14 +73,9 @@ export async function doorHosts() {
     };
   }
 
-  async function namespace(): Promise<Place> {
-    const holder = launch(
-      'unshare',
-      '-n',
-      'sh',
-      '-ec',
-      'ip link set lo up; echo 0 >/proc/sys/net/ipv4/ip_forward; echo up; exec cat',
-    );
+  async function placeOf(number: number): Promise<Place> {
+    const [program = '', ...within] = network.within(number);
+    const holder = launch(program, ...within, 'sh', '-ec', 'echo 0 >/proc/sys/net/ipv4/ip_forward; echo up; exec cat');
     await holder.prints('up');
     return { pid: holder.child.pid ?? null };
   }
@@ -86,26 +84,23 @@ export async function doorHosts() {
     inside(place, 'sh', '-ec', commands.map((each) => `ip ${each}`).join(';'));
   }
 
-  const world = await namespace();
-  const foreign = ['10.9.0.100/24', '10.0.3.7', '169.254.77.1', '203.0.113.9'];
-  ip(
-    world,
-    'link add lan address 02:00:00:00:00:64 up type bridge',
-    ...foreign.map((each) => `addr add ${each} dev lan`),
-  );
+  const world = await placeOf(0);
+  ip(world, ...['10.0.3.7', '169.254.77.1', '203.0.113.9'].map((each) => `addr add ${each} dev eth0`));
 
   return {
     world,
     ip,
-    namespace,
+    network,
+    /** A host without an interface. */
+    async namespace(): Promise<Place> {
+      network.ip(3, 'link delete eth0');
+      return placeOf(3);
+    },
     background: (at: Place, ...words: readonly string[]) =>
       launch('nsenter', '-t', `${at.pid}`, '-n', ...python, peer, ...words),
     async add(): Promise<DoorHost> {
-      const place = await namespace();
       const number = hosts.length + 1;
-      ip(world, `link add h${number} type veth peer eth0 netns ${place.pid}`, `link set h${number} master lan up`);
-      ip(place, `addr add 10.9.0.${number}/24 dev eth0`, 'link set eth0 up', 'route add default via 10.9.0.100');
-      const host = doorHost(place, `10.9.0.${number}`);
+      const host = doorHost(await placeOf(number), network.ipOf(number));
       hosts.push(host);
       await host.start();
       return host;
@@ -113,6 +108,7 @@ export async function doorHosts() {
     async remove(): Promise<void> {
       for (const child of children) child.kill('SIGKILL');
       for (const host of hosts) await host.remove();
+      network.remove();
     },
   };
 }

@@ -65,7 +65,7 @@ def repeat(place, count, closer):
     for _ in range(int(count)):
         who = greeting(place, closer).split(' ')[0]
         answers[who] = answers.get(who, 0) + 1
-        time.sleep(0.001)
+        time.sleep(0.004)
     print(json.dumps(answers))
 
 

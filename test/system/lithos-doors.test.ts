@@ -5,10 +5,10 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type DoorTable, repeatableSource } from '../../src/lithos/doors/api.ts';
 import { sealSecret } from '../../src/lithos/secrets/secret.ts';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
+import { lives } from '../support/lithos-host.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { until } from '../support/until.ts';
 import { ask, type Background, client, type DoorHost, doorHosts, inside } from './lithos-door-hosts.ts';
-import { lives } from './lithos-host.ts';
 
 const obstacle =
   process.getuid?.() === 0 ? missingPrograms('ip', 'nft', 'nsenter', 'unshare', 'ssh-keygen') : 'needs root';
@@ -102,11 +102,15 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
     await putDoors(b, 1);
     for (const from of [a, b, a1]) expect(ask(from, shop, shop, shop).toSorted()).toEqual(['a1', 'b1', 'b2']);
     expect(ask(a, '10.82.0.2:20011', '10.82.0.3:20011').join()).toMatch(/^a1,b\d$/);
-    expect(ask(b, '10.9.0.1:20011', '10.9.0.1:20011')).toEqual(['a1', 'a1']);
-    net.ip(net.world, 'route add 10.82.0.0/16 via 10.9.0.1');
-    expect(ask(net.world, '10.9.0.1:20011', shop, `${a1.network?.address}:3000`)).toEqual([refused, refused, refused]);
+    expect(ask(b, '10.9.0.101:20011', '10.9.0.101:20011')).toEqual(['a1', 'a1']);
+    net.ip(net.world, 'route add 10.82.0.0/16 via 10.9.0.101');
+    expect(ask(net.world, '10.9.0.101:20011', shop, `${a1.network?.address}:3000`)).toEqual([
+      refused,
+      refused,
+      refused,
+    ]);
     // A program of the host listens on the port of this shut door.
-    expect(ask(b, '10.82.0.1:20012', '10.9.0.1:20012')).toEqual([refused, refused]);
+    expect(ask(b, '10.82.0.1:20012', '10.9.0.101:20012')).toEqual([refused, refused]);
   });
 
   it('opens more connections than there are ports, whichever side closes first', async () => {
@@ -114,9 +118,9 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
     await b.app('shop', { b1: { door } });
     await Promise.all([a.instance('shop/a1'), b.instance('shop/b1'), putDoors(a, 1)]);
     const ports = (range: string) => inside(a, 'sh', '-c', `echo ${range} >/proc/sys/net/ipv4/ip_local_port_range`);
-    ports('40000 41999');
+    ports('40000 40499');
     for (const closer of ['server', 'client']) {
-      const answers = JSON.parse(client(a, 'repeat', shop, '2400', closer));
+      const answers = JSON.parse(client(a, 'repeat', shop, '600', closer));
       expect(Object.keys(answers).sort()).toEqual(['a1', 'b1']);
     }
     ports('32768 60999');
@@ -126,10 +130,10 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
     await a.app('shop', { web: { door } });
     await a.app('blog', { api: { door: { port: 20_012 } } });
     const [web, api] = await Promise.all([a.instance('shop/web'), a.instance('blog/api')]);
-    expect(client(web, 'glance', '203.0.113.9:5432')).toBe('host 10.9.0.1');
-    expect(ask(web, '10.9.0.1:80', '10.9.0.2:80', '127.0.0.1:8379')).toEqual(['host', 'host', refused]);
-    const opened = ['10.0.3.7:5432', '10.82.0.1:20012', '10.9.0.1:8379', '10.9.0.2:8379'];
-    const never = ['169.254.77.1:5432', '10.82.0.1:8379', '10.9.0.2:20012', `${api.network?.address}:3000`];
+    expect(client(web, 'glance', '203.0.113.9:5432')).toBe('host 10.9.0.101');
+    expect(ask(web, '10.9.0.101:80', '10.9.0.102:80', '127.0.0.1:8379')).toEqual(['host', 'host', refused]);
+    const opened = ['10.0.3.7:5432', '10.82.0.1:20012', '10.9.0.101:8379', '10.9.0.102:8379'];
+    const never = ['169.254.77.1:5432', '10.82.0.1:8379', '10.9.0.102:20012', `${api.network?.address}:3000`];
     const all = [...opened, ...never];
     expect(new Set(ask(web, ...all, ...all))).toEqual(new Set([refused]));
     const counted = await a.instance('shop/web', ({ network }) => all.every((each) => network?.refused[each] === 2));
@@ -151,7 +155,7 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
       'link set eth1 up',
     );
     net.ip(behind, 'addr add 10.8.0.2/24 dev eth0', 'link set eth0 up', 'route add default via 10.8.0.1');
-    net.ip(net.world, 'route add 10.8.0.0/24 via 10.9.0.2');
+    net.ip(net.world, 'route add 10.8.0.0/24 via 10.9.0.102');
     await until(() => inside(b, 'cat', '/proc/sys/net/ipv4/conf/eth1/forwarding') === '1');
     expect(client(behind, 'glance', '10.9.0.100:5432')).toBe('timeout');
     inside(b, 'sh', '-c', 'echo 1 >/proc/sys/net/ipv4/ip_forward');
@@ -231,12 +235,12 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
       await hold(a, 'web', repeatableSource),
       await hold(a, 'web', repeatableSource),
     ];
-    net.ip(net.world, 'link set h2 nomaster');
+    net.network.connect(2, false);
     try {
       for (const each of [other, repeatable]) each.child.stdin?.write('request');
       await repeatable.prints('ECONNABORTED');
     } finally {
-      net.ip(net.world, 'link set h2 master lan');
+      net.network.connect(2, true);
     }
     await other.prints('request');
     await echoes(idle, 'later');

@@ -13,8 +13,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { type LithosHost, lithosHost } from '../support/lithos-host.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { type LithosHost, lithosHost } from './lithos-host.ts';
 
 const isRoot = process.getuid?.() === 0;
 const hasCompiler = spawnSync('cc', ['--version']).error === undefined;

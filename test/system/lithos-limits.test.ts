@@ -3,8 +3,8 @@ import { existsSync, mkdtempSync, readFileSync, rmdirSync, writeFileSync } from 
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { parseMeta, readValues } from '../../src/cantal/values-file.ts';
+import { type LithosHost, lithosHost } from '../support/lithos-host.ts';
 import { skipped } from '../support/skipped.ts';
-import { type LithosHost, lithosHost } from './lithos-host.ts';
 
 // Uses the hierarchies of this host: v1, or v2 if it has controllers (lithos-cgroup2.test.ts boots a kernel with v2).
 const isRoot = process.getuid?.() === 0;

@@ -13,7 +13,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { knotProgram } from '../../src/lithos/instance/knots.ts';
-import { identityOf, type LithosHost, lithosHost } from './lithos-host.ts';
+import { identityOf, type LithosHost, lithosHost, lives } from '../support/lithos-host.ts';
+import { until } from '../support/until.ts';
 
 let host: LithosHost;
 afterEach(() => host.remove());
@@ -28,10 +29,6 @@ const sizes = (folder: string): number[] =>
   readdirSync(folder, { withFileTypes: true }).flatMap((each) =>
     each.isFile() ? [statSync(join(folder, each.name)).size] : [],
   );
-const until = async (what: string, look: () => boolean): Promise<void> => {
-  for (const end = Date.now() + 60_000; !look(); await sleep(50))
-    if (Date.now() > end) throw new Error(`never: ${what}`);
-};
 
 describe('the output of containers', () => {
   it('goes to each instance log with timestamps, and unchanged to the sandbox log', async () => {
@@ -39,10 +36,10 @@ describe('the output of containers', () => {
     host.container('speaker', "executable: /usr/bin/sh\narguments: [-c, 'echo hello; echo; exec sleep 1000']\n");
     host.want({ speaker: 2 });
     await host.start();
-    await until('both', () => host.output().split('hello\n').length === 3);
+    await until(() => host.output().split('hello\n').length === 3, { what: 'both' });
     expect(host.output()).toMatch(/^\S+Z: ----- Starting box\/speaker\.\d -----$/m);
     for (const number of [0, 1]) {
-      await until('its line', () => read(`box/speaker.${number}.log`).includes('hello\n'));
+      await until(() => read(`box/speaker.${number}.log`).includes('hello\n'), { what: 'its line' });
       const lines = read(`box/speaker.${number}.log`).split('\n');
       for (const line of lines.slice(0, -1)) expect(line).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z /);
       expect(lines.map((line) => line.slice(25))).toEqual([
@@ -63,7 +60,9 @@ describe('the output of containers', () => {
     host.want({ counter: 2 });
     await host.start();
     const own = join(files(), 'box');
-    await until('the oldest', () => existsSync(join(own, 'counter.0.log.3')) && existsSync(join(files(), 'box.log.3')));
+    await until(() => existsSync(join(own, 'counter.0.log.3')) && existsSync(join(files(), 'box.log.3')), {
+      what: 'the oldest',
+    });
     await sleep(500);
     await host.endTree('SIGTERM');
     // A read of the pipe has at most 8 KiB.
@@ -90,11 +89,10 @@ environ: { PATH: /usr/bin }
     );
     host.want({ loud: 1 });
     await host.start();
-    await until('an old file', () => existsSync(join(files(), 'box/loud.0.log.1')));
-    await until(
-      'a new one',
-      () => existsSync(join(files(), 'box/loud.0.log')) && / more$/m.test(read('box/loud.0.log')),
-    );
+    await until(() => existsSync(join(files(), 'box/loud.0.log.1')), { what: 'an old file' });
+    await until(() => existsSync(join(files(), 'box/loud.0.log')) && / more$/m.test(read('box/loud.0.log')), {
+      what: 'a new one',
+    });
     expect(existsSync(join(files(), 'box.log.1'))).toBe(false);
     expect(statSync(join(files(), 'box.log')).size).toBeGreaterThan(11_000_000);
   });
@@ -106,7 +104,7 @@ environ: { PATH: /usr/bin }
     host.container('speaker', "executable: /usr/bin/sh\narguments: [-c, 'echo hello; exec sleep 1000']\n");
     host.want({ speaker: 1 });
     await host.start();
-    await until('its line', () => host.output().includes('hello\n'));
+    await until(() => host.output().includes('hello\n'), { what: 'its line' });
     expect(host.log()).toMatch(/box\/speaker\.0: open instance log: .*box\/speaker\.0\.log/);
   });
 
@@ -119,8 +117,9 @@ environ: { PATH: /usr/bin }
     await host.until('running', ({ containers }) => containers[0]?.phase === 'running');
     const before = await host.running();
     await host.endTree('SIGUSR2');
-    process.kill(before.get('box/counter.0')?.knotPid ?? -1, 'SIGKILL');
-    await sleep(300);
+    const counting = before.get('box/counter.0')!;
+    process.kill(counting.knotPid!, 'SIGKILL');
+    await until(() => !lives(counting));
     // As that version writes it: without a log of the instance and without a limit.
     const state = join(host.dir, 'run/state/box/counter.0');
     const words = readFileSync(join(state, 'plan'), 'utf8').split('\0');
@@ -133,7 +132,9 @@ environ: { PATH: /usr/bin }
     const log = openSync(join(host.dir, 'log/box.log'), 'a');
     const knot = spawn(knotProgram(), ['--plan', join(state, 'plan')], { stdio: ['ignore', log, log], detached: true });
     knot.unref();
-    await until('its status', () => existsSync(join(state, 'status')) && host.output().includes('counter.0 5'));
+    await until(() => existsSync(join(state, 'status')) && host.output().includes('counter.0 5'), {
+      what: 'its status',
+    });
     writeFileSync(
       host.master,
       readFileSync(host.master, 'utf8').replace('log-files: 1', 'log-files: 1\nstdio-log-size: 30000'),
@@ -144,8 +145,10 @@ environ: { PATH: /usr/bin }
       ({ containers }) => containers[0]?.phase === 'running' && containers[0],
     );
     expect(adopted).toMatchObject({ adopted: true, knotPid: knot.pid });
-    await until('a new file', () => existsSync(join(files(), 'box.log.1')));
-    await until('lines in it', () => existsSync(join(files(), 'box.log')) && host.output().includes('box/counter.0'));
+    await until(() => existsSync(join(files(), 'box.log.1')), { what: 'a new file' });
+    await until(() => existsSync(join(files(), 'box.log')) && host.output().includes('box/counter.0'), {
+      what: 'lines in it',
+    });
     expect(identityOf((await host.running()).get('box/counter.0') ?? adopted)).toBe(identityOf(adopted));
   });
 });

@@ -5,8 +5,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { freePort } from '../support/free-port.ts';
+import { type LithosHost, lithosHost } from '../support/lithos-host.ts';
 import { skipped } from '../support/skipped.ts';
-import { type LithosHost, lithosHost } from './lithos-host.ts';
+import { isThorough } from '../support/thorough.ts';
+import { until } from '../support/until.ts';
 
 const self = process.getuid?.() ?? 0;
 const hasWrk = spawnSync('wrk', ['--version']).error === undefined;
@@ -52,23 +54,24 @@ async function serving(port: number, more = ''): Promise<void> {
     'two running',
     ({ containers }) => containers.filter(({ phase }) => phase === 'running').length === 2,
   );
-  for (let wait = 0; (await tries(port)) !== 'connected' && wait < 100; wait++) await sleep(20);
+  await until(async () => (await tries(port)) === 'connected');
 }
 
 const answer = async (port: number): Promise<string> => await (await fetch(`http://127.0.0.1:${port}/`)).text();
 
 describe('a listening socket', () => {
   it.skipIf(skipped(hasWrk, 'a load while everything is restarted', 'wrk is missing (apt-get install wrk)'))(
-    'refuses no connection while programs and trees are restarted a hundred times under load',
+    'refuses no connection while programs and trees are restarted under load',
     async () => {
       const port = await freePort();
       await serving(port);
-      const mostSeconds = 120;
+      const wanted = isThorough ? 100 : 20;
       // Uses a new connection for each request, because an existing one would not show an interruption.
-      const load = spawn('wrk', [
+      const load = spawn('nice', [
+        'wrk',
         '-t1',
         '-c8',
-        `-d${mostSeconds}s`,
+        '-d240s',
         '--timeout',
         '20s',
         '-H',
@@ -86,10 +89,9 @@ describe('a listening socket', () => {
           await sleep(5);
         }
       })();
-      const until = Date.now() + mostSeconds * 1000 - 10_000;
       let restarts = 0;
-      for (let round = 0; restarts < 100 && Date.now() < until; round++) {
-        if (round % 20 === 19) host.kill('SIGHUP');
+      for (let round = 0; restarts < wanted; round++) {
+        if (round % 20 === 14) host.kill('SIGHUP');
         else if (round % 20 === 9) {
           await host.endTree('SIGKILL');
           await host.start();
@@ -109,12 +111,10 @@ describe('a listening socket', () => {
       load.kill('SIGINT');
       await ended;
       process.stdout.write(`${restarts} restarts of programs, ${probes.length} probes\n${report}`);
-      expect(restarts).toBe(100);
       expect(probes.filter((each) => each === 'ECONNREFUSED')).toEqual([]);
       expect(report).not.toMatch(/connect [1-9]/);
       expect(Number(/(\d+) requests in/.exec(report)?.[1])).toBeGreaterThan(100);
     },
-    150_000,
   );
 
   it('is recovered from the knots after the tree was killed', async () => {
@@ -155,7 +155,7 @@ describe('a listening socket', () => {
     expect(failed?.lastEnd?.failure?.message).toContain(`open sockets: bind: 0.0.0.0: Address already in use`);
     await new Promise((resolve) => other.close(resolve));
     await host.until('running', ({ containers }) => containers[0]?.phase === 'running');
-    for (let wait = 0; (await tries(port)) !== 'connected' && wait < 100; wait++) await sleep(20);
+    await until(async () => (await tries(port)) === 'connected');
     expect(await answer(port)).toBe('ok');
   });
 

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { lithosHost } from './lithos-host.ts';
+import { lithosHost } from '../support/lithos-host.ts';
 
 it('a tree listens before it acts on its configs, so that a switch during its start is not lost', async () => {
   const host = lithosHost(process.getuid?.() ?? 0);

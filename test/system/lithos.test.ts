@@ -3,8 +3,8 @@ import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, writeFil
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { identityOf, type LithosHost, lithosHost, lives } from '../support/lithos-host.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { identityOf, type LithosHost, lithosHost, lives } from './lithos-host.ts';
 
 const isRoot = process.getuid?.() === 0;
 const self = process.getuid?.() ?? 0;
@@ -56,13 +56,7 @@ async function story(user: number): Promise<void> {
   expect(next.lastEnd?.atMs).toBeGreaterThanOrEqual(killedAt - 50);
 
   expect(await host.endTree('SIGTERM')).toBe(0);
-  expect([...(await waitGone())]).toEqual([]);
-}
-
-/** The kernel needs a moment to remove ended processes. */
-async function waitGone(): Promise<string[]> {
-  for (let wait = 0; wait < 50 && host.leftovers().length > 0; wait++) await sleep(20);
-  return host.leftovers();
+  await host.gone();
 }
 
 describe('a tree and its containers', () => {
@@ -168,11 +162,11 @@ describe('a tree and its containers', () => {
   it('that ignore SIGTERM are killed at their kill-timeout', async () => {
     await startWith({ deaf: 1 });
     await allRunning(1);
-    await sleep(200);
+    await host.until('the trap', () => host.output().includes('\ndeaf\n'));
     const since = Date.now();
     expect(await host.endTree('SIGTERM')).toBe(0);
     expect(Date.now() - since).toBeGreaterThan(400);
-    expect(await waitGone()).toEqual([]);
+    await host.gone();
   });
 
   it('keep running after SIGUSR2, for an upgrade', async () => {
@@ -184,7 +178,7 @@ describe('a tree and its containers', () => {
     await host.start();
     await host.client().shutdown();
     expect(await host.endTree('SIGTERM')).toBe(0);
-    expect(await waitGone()).toEqual([]);
+    await host.gone();
   });
 
   it('do not get more memory than their limit', async (context) => {
@@ -220,7 +214,7 @@ describe('a tree', () => {
       const deadline = Date.now() + 5000;
       while (!places.some((place) => existsSync(place)) && Date.now() < deadline);
       await host.endTree('SIGTERM');
-      expect(await waitGone()).toEqual([]);
+      await host.gone();
     }
     vi.unstubAllEnvs();
   });

@@ -1,25 +1,185 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Overview } from '../../src/agent/overview/api.ts';
 import { packageRoot } from '../../src/native/load.ts';
+import type { Installation } from '../support/cluster/app-host.ts';
+import { Cluster } from '../support/cluster/cluster.ts';
+import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
+import type { Host } from '../support/cluster/host.ts';
+import { installSandboxes, putFile, quickAgent } from '../support/cluster/sandboxes.ts';
+import { succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
-import { type WholeNodes, wholeNodes } from './whole-nodes.ts';
+import { buildReleased, releasedObstacle } from './released.ts';
 
-/**
- * A built checkout of the previous version: STELLWERK_OTHER_BUILD=/path npx vitest run --project system mixed-versions
- */
-const other = process.env.STELLWERK_OTHER_BUILD ?? '';
-const otherProgram = join(other, 'bin', 'stellwerk.js');
-const isPossible = process.getuid?.() === 0 && other !== '' && existsSync(otherProgram);
-const patience = 90_000;
+const obstacle = clusterObstacle() ?? releasedObstacle();
+const current = packageRoot();
+let released: string;
 
-const sleeper = 'executable: /usr/bin/sleep\narguments: ["100000"]\nvolumes:\n  /usr: !Readonly /usr\n';
-const processes = `sleep: { image: app, config: /config/sleep.yaml, instances: {{#if removed}}0{{else}}{{instances}}{{/if}} }\n`;
-const render =
-  'templates: { processes: processes.yaml.hbs }\ncommands:\n- !Lithos { sandbox: app, src: "{{ files.processes }}" }\n';
-const scheduler = (instances: number): string => `local nodes = require 'stellwerk/nodes'
+/** Restarts agents so that only this host may lead, and waits until it does. */
+async function letLead(cluster: Cluster, leader: Host): Promise<void> {
+  await Promise.all(
+    cluster.hosts.map(async (host) => {
+      const usual = host.agentOptions.filter((word) => word !== '--never-leader');
+      const wanted = host === leader ? usual : [...usual, '--never-leader'];
+      const differs = wanted.length !== host.agentOptions.length;
+      host.agentOptions = wanted;
+      if (differs) await host.restartAgent();
+    }),
+  );
+  expect((await cluster.leader()).name).toBe(leader.name);
+}
+
+/** For each host, whether its agent and its tree run the released version. */
+async function expectReleased(cluster: Cluster, ...expected: readonly boolean[]): Promise<void> {
+  const versionOf = (checkout: string): string =>
+    JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).version;
+  for (const [index, host] of cluster.hosts.entries()) {
+    const version = versionOf(expected[index] ? released : current);
+    expect([await host.get('/v1/status'), await host.tree.status()], host.name).toMatchObject([
+      { version },
+      { version },
+    ]);
+  }
+}
+
+describe.skipIf(skipped(obstacle === null, 'mixed versions', obstacle ?? ''))('hosts of two versions', () => {
+  beforeAll(async () => {
+    released = await buildReleased();
+  }, 1_200_000);
+
+  // Each test continues where the one before has ended.
+  describe('with an app that the released version has deployed', () => {
+    const url = 'http://shop.apps.test/';
+    const manifest = `tls: off
+secrets: [KEY]
+processes:
+  web: { instances: 3, memory: 32Mi, check: /health, environ: { NEEDS: DB }, update: { watch: 0s, drain: 2s } }
+  db: { run: [/bin/server], memory: 32Mi, volumes: { /data: data }, update: { watch: 0s } }
+`;
+    let cluster: DeployCluster;
+    /** The lines that the volume must have. */
+    const written: string[] = [];
+
+    /** Runs the command of a version in the folder of the project. */
+    async function run(checkout: string, host: number, [verb = '', ...words]: readonly string[], input = '') {
+      const program = [process.execPath, join(checkout, 'bin/stellwerk.js'), verb, '--to', cluster.host(host).addr];
+      return (await succeed(cluster.exec([...program, ...words], { cwd: join(cluster.home, 'shop'), input }))).stdout;
+    }
+
+    async function expectServed(version: string): Promise<void> {
+      for (const host of cluster.hosts) {
+        // A POST never uses a kept connection, which might still lead to an old instance.
+        expect(await host.http(url, { method: 'POST' })).toMatchObject({ status: 200, body: version });
+        expect((await host.http(`${url}environ`, { method: 'POST' })).body).toContain('KEY=sealed by the release\n');
+      }
+    }
+
+    /** Adds a line to the volume, and expects all earlier lines. */
+    async function expectData(checkout: string, host: number): Promise<void> {
+      written.push(`line ${written.length}\n`);
+      const append = ['exec', 'shop/db', 'sh', '-c', 'cat >> /data/log; cat /data/log'];
+      expect(await run(checkout, host, append, written.at(-1))).toBe(written.join(''));
+    }
+
+    function settled(): Promise<unknown> {
+      return cluster.until('the end of the old instances', async () => {
+        const { processes } = await cluster.app('shop');
+        const running = await Promise.all(cluster.hosts.map((host) => host.tree.status()));
+        // Three web, one db and three nginx.
+        const count = running.flatMap(({ containers }) => containers).length;
+        return count === 7 && processes.every(({ ready, wanted }) => ready === wanted);
+      });
+    }
+
+    /** Expects that meanwhile no container restarts and no request fails. */
+    async function undisturbed(work: () => Promise<void>): Promise<void> {
+      const containers = () => Promise.all(cluster.hosts.map((host) => host.running()));
+      await settled();
+      const before = await containers();
+      const load = cluster.load(url, 30);
+      try {
+        await work();
+        await cluster.untilPasses('a new schedule on all hosts', rendered(Date.now()));
+      } finally {
+        await load.stop();
+      }
+      expect(await containers()).toEqual(before);
+      expect(load.report.sent).toBeGreaterThan(0);
+      expect(load.report.failures).toEqual([]);
+    }
+
+    const rendered = (afterMs: number) => async () => {
+      const { schedule, nodes } = await (await cluster.leader()).overview();
+      expect(schedule?.timestamp).toBeGreaterThan(afterMs);
+      expect(nodes.map(({ renderedHash }) => renderedHash)).toEqual(cluster.hosts.map(() => schedule?.hash));
+    };
+
+    async function deployAndRollBack(checkout: string, host: number, version: string): Promise<void> {
+      cluster.sample('shop', { version });
+      await run(checkout, host, ['deploy']);
+      await expectServed(version);
+      await run(checkout, host, ['rollback', 'shop', 'r1']);
+      await expectServed('v1');
+      await expectData(checkout, host);
+    }
+
+    beforeAll(async () => {
+      // The files of the hosts come from the released version too.
+      const file = ['apps', 'deploy']
+        .map((part) => join(released, 'src', part, 'setup/host-files.ts'))
+        .find(existsSync);
+      const { writeHostFiles }: Pick<Installation, 'writeHostFiles'> = await import(file ?? 'host-files.ts');
+      cluster = new DeployCluster(3);
+      for (const host of cluster.hosts) await host.installVersion(released);
+      for (const number of [1, 2]) cluster.host(number).agentOptions = ['--never-leader'];
+      // Instances move away from an agent that is down for 6 s, which a restart can take on a busy machine. This allows 18 s.
+      await cluster.start({ writeHostFiles, agent: { network: 'wan' } });
+      cluster.sample('shop', { manifest });
+      await run(released, 1, ['secret', 'KEY'], 'sealed by the release');
+      await run(released, 1, ['deploy']);
+      await expectReleased(cluster, true, true, true);
+      await expectServed('v1');
+      await expectData(released, 1);
+    }, 400_000);
+    afterAll(() => cluster?.stop());
+
+    it('restart no container and lose no request when the first is upgraded', async () => {
+      await undisturbed(() => cluster.host(1).installVersion(current));
+      await expectReleased(cluster, false, true, true);
+    });
+
+    it('deploy and roll back with the new command under a leader of the released version', async () => {
+      await deployAndRollBack(current, 1, 'v2');
+    });
+
+    it('restart no container and lose no request when the second is upgraded and takes the lead', async () => {
+      await undisturbed(async () => {
+        await cluster.host(2).installVersion(current);
+        await letLead(cluster, cluster.host(2));
+      });
+      await expectReleased(cluster, false, false, true);
+    });
+
+    it('deploy and roll back with the released command and host under a new leader', async () => {
+      await deployAndRollBack(released, 3, 'v3');
+    });
+
+    it('restart no container and lose no request when the last is upgraded', async () => {
+      await undisturbed(() => cluster.host(3).installVersion(current));
+      await expectReleased(cluster, false, false, false);
+    });
+
+    it('deploy after the upgrade, and roll back to the first release with its secret and its data', async () => {
+      await deployAndRollBack(current, 3, 'v4');
+    });
+  });
+
+  describe('with their own scheduler and template', () => {
+    const sleeper = 'executable: /usr/bin/sleep\narguments: ["100000"]\nvolumes:\n  /usr: !Readonly /usr\n';
+    const processes = `sleep: { image: app, config: /config/sleep.yaml, instances: {{#if removed}}0{{else}}{{instances}}{{/if}} }\n`;
+    const render =
+      'templates: { processes: processes.yaml.hbs }\ncommands:\n- !Lithos { sandbox: app, src: "{{ files.processes }}" }\n';
+    const scheduler = (instances: number): string => `local nodes = require 'stellwerk/nodes'
 return { strict = true, scheduler = function(input)
   local schedule = { roles = { app = { template = 'app' } }, nodes = {} }
   for _, host in ipairs(nodes.hosts(nodes.alive(input))) do
@@ -28,97 +188,48 @@ return { strict = true, scheduler = function(input)
   return { schedule = schedule }
 end }
 `;
+    let cluster: Cluster;
 
-describe.skipIf(skipped(isPossible, 'mixed versions', 'needs root, and another build in STELLWERK_OTHER_BUILD')).each([
-  ['one node of the other version', [3]],
-  ['two nodes of the other version', [2, 3]],
-] as const)('three nodes, %s', (_, old) => {
-  let nodes: WholeNodes;
-  const numbers = [1, 2, 3];
-
-  beforeAll(async () => {
-    nodes = wholeNodes({
-      count: 3,
-      prefix: `mix${old.length}`,
-      sandboxes: ['app'],
-      agentOptions: ['--interval', '1000', '--round-interval', '1 s'],
-      image: (root) => writeFileSync(join(root, 'config', 'sleep.yaml'), sleeper),
-      programOf: (number) =>
-        join((old as readonly number[]).includes(number) ? other : packageRoot(), 'bin', 'stellwerk.js'),
-    });
-    const { configDir } = nodes;
-    for (const folder of ['scheduler/v1', 'templates/app']) mkdirSync(join(configDir, folder), { recursive: true });
-    writeFileSync(join(configDir, 'scheduler/v1/main.lua'), scheduler(1));
-    writeFileSync(join(configDir, 'templates/app/processes.yaml.hbs'), processes);
-    writeFileSync(join(configDir, 'templates/app/app.render.yaml'), render);
-    await Promise.all(numbers.map((number) => nodes.boot(number)));
-  }, patience);
-  afterAll(async () => {
-    await nodes?.stop();
-  }, patience);
-
-  const until = async <T>(what: string, probe: () => Promise<T>): Promise<T> => {
-    for (const end = Date.now() + patience; ; await sleep(250)) {
-      try {
-        return await probe();
-      } catch (error) {
-        if (Date.now() > end) {
-          const logs = numbers.map((number) => nodes.agentLog(number).split('\n').slice(-8).join('\n'));
-          throw new Error(`${what}: ${(error as Error).message}\n${logs.join('\n--\n')}`);
-        }
-      }
-    }
-  };
-  /** Waits until every node sees all others, one leader, and `instances` running on each node. */
-  const agreed = (instances: number, among: readonly number[] = numbers): Promise<number> =>
-    until(`${instances} on each`, async () => {
-      const views: Overview[] = [];
-      for (const number of among) views.push(await nodes.overview(number));
-      const leaders = new Set(views.map(({ leaderId }) => leaderId));
-      if (leaders.size !== 1 || leaders.has(null)) throw new Error(`leaders: ${[...leaders]}`);
-      for (const { nodes: seen } of views) {
-        const running = seen
-          .filter(({ hostname }) => among.includes(Number(hostname.slice(1))))
-          .map(({ hostname, reachable, containers }) => [
+    /** Waits until each host reports this many running instances for every host. */
+    async function runOnEach(instances: number): Promise<void> {
+      putFile(join(cluster.configDir, 'scheduler/v1/main.lua'), scheduler(instances));
+      await cluster.untilPasses(`${instances} on each`, async () => {
+        for (const host of cluster.hosts) {
+          const running = (await host.overview()).nodes.map(({ hostname, reachable, containers }) => [
             hostname,
             reachable,
             containers.filter(({ phase }) => phase === 'running').length,
           ]);
-        expect(running.sort()).toEqual(among.map((number) => [nodes.name(number), true, instances]));
-      }
-      return Number(BigInt(`0x${[...leaders][0]}`));
+          expect(running.sort()).toEqual(cluster.hosts.map(({ name }) => [name, true, instances]));
+        }
+      });
+    }
+
+    beforeAll(async () => {
+      cluster = new Cluster(3);
+      const agentOptions = [...quickAgent, '--never-leader'];
+      installSandboxes(cluster, { sandboxes: ['app'], agentOptions, image: { 'config/sleep.yaml': sleeper } });
+      cluster.host(1).agentOptions = quickAgent;
+      putFile(join(cluster.configDir, 'scheduler/v1/main.lua'), scheduler(1));
+      putFile(join(cluster.configDir, 'templates/app/processes.yaml.hbs'), processes);
+      putFile(join(cluster.configDir, 'templates/app/app.render.yaml'), render);
+      for (const host of cluster.hosts) await host.installVersion(host.number === 1 ? current : released);
+      await cluster.switchOn();
+    });
+    afterAll(() => cluster?.stop());
+
+    // With the tests above, each version leads both as the majority and as the minority.
+    it('run one schedule and answer for each other under the only new host', async () => {
+      await expectReleased(cluster, false, true, true);
+      await runOnEach(1);
+      expect((await cluster.leader()).number).toBe(1);
     });
 
-  it(
-    'elect a leader, run one schedule, answer for each other, and go on under a leader of the other version',
-    async () => {
-      const first = await agreed(1);
-      // Each node answers a query for all nodes.
-      for (const number of numbers) {
-        await until(`query of n${number}`, async () => {
-          const { status, body } = await nodes.get(number, '/all_peers');
-          expect(status).toBe(200);
-          expect(JSON.stringify(body)).toContain(nodes.name((number % 3) + 1));
-        });
-      }
-      writeFileSync(join(nodes.configDir, 'scheduler/v1/main.lua'), scheduler(2));
-      await agreed(2);
-      const isOld = (number: number): boolean => (old as readonly number[]).includes(number);
-      process.stdout.write(`n${first} leads, of the ${isOld(first) ? 'other' : 'new'} version\n`);
-      // Replaces the leader until both versions have led.
-      const led = new Set([isOld(first)]);
-      for (let leader = first, tries = 0; led.size < 2 && tries < 8; tries++) {
-        await nodes.killAgent(leader);
-        const rest = numbers.filter((number) => number !== leader);
-        const next = await agreed(2, rest);
-        nodes.startAgent(leader);
-        await agreed(2);
-        led.add(isOld(next));
-        leader = next;
-      }
-      process.stdout.write(`versions that have led: ${led.size}\n`);
-      expect(led.size).toBe(2);
-    },
-    4 * patience,
-  );
+    it('go on under the only host of the released version', async () => {
+      await cluster.host(2).installVersion(current);
+      await letLead(cluster, cluster.host(3));
+      await expectReleased(cluster, false, false, true);
+      await runOnEach(2);
+    });
+  });
 });

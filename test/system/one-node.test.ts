@@ -2,10 +2,10 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { freePort } from '../support/free-port.ts';
+import { until } from '../support/until.ts';
 
 const program = join(packageRoot(), 'bin', 'stellwerk.js');
 let dir = '';
@@ -24,15 +24,7 @@ const get = async (path: string): Promise<unknown> => {
   return reply.ok ? reply.json() : Promise.reject(new Error(`${path}: ${reply.status}`));
 };
 
-const until = async <T>(what: string, probe: () => Promise<T | null>): Promise<T> => {
-  const end = performance.now() + 60_000;
-  for (;;) {
-    const found = await probe().catch(() => null);
-    if (found !== null) return found;
-    if (performance.now() > end) throw new Error(`never: ${what}\n${said}`);
-    await sleep(50);
-  }
-};
+const waiting = { retryErrors: true, tell: () => said };
 
 beforeAll(async () => {
   dir = mkdtempSync(join(tmpdir(), 'one-node-'));
@@ -71,20 +63,29 @@ describe('one node', () => {
     agent.stderr?.on('data', (chunk) => {
       said += chunk;
     });
-    await until('it answers', () => get('/v1/status'));
+    await until(() => get('/v1/status'), { what: 'it answers', ...waiting });
     const answersMs = performance.now() - startedMs;
-    await until('it leads', async () => {
-      const { leadership } = (await get('/v1/status')) as { leadership: { role: string } };
-      return leadership.role === 'leader' ? true : null;
-    });
+    await until(
+      async () => {
+        const { leadership } = (await get('/v1/status')) as { leadership: { role: string } };
+        return leadership.role === 'leader' ? true : null;
+      },
+      { what: 'it leads', ...waiting },
+    );
     const leadsMs = performance.now() - startedMs;
-    const schedule = await until('it has a schedule', () => get('/v1/schedule') as Promise<{ data: unknown }>);
+    const schedule = await until(() => get('/v1/schedule') as Promise<{ data: unknown }>, {
+      what: 'it has a schedule',
+      ...waiting,
+    });
     expect(schedule.data).toEqual({});
     const scheduleMs = performance.now() - startedMs;
-    const status = await until('it is ready', async () => {
-      const now = (await get('/v1/status')) as { schedule_status: string; schedule_id: string; rendered_id: string };
-      return now.schedule_status === 'ok' && now.schedule_id === now.rendered_id ? now : null;
-    });
+    const status = await until(
+      async () => {
+        const now = (await get('/v1/status')) as { schedule_status: string; schedule_id: string; rendered_id: string };
+        return now.schedule_status === 'ok' && now.schedule_id === now.rendered_id ? now : null;
+      },
+      { what: 'it is ready', ...waiting },
+    );
     expect(status).toMatchObject({ errors: {}, failed_roles: [], num_errors: 0 });
     // Other nodes could exist, so it waits for its start timeout and an election interval.
     expect(leadsMs).toBeGreaterThan(6_600);
@@ -106,10 +107,10 @@ describe('one node', () => {
       const [kind, , value] = ((await reply.json()) as { values: { x: [string, unknown, [string, number]] } }).values.x;
       return kind === 'SingleTip' ? value[1] : null;
     };
-    await until(
-      'rounds are counted',
-      async () => ((await newest('scheduler', 'scheduler_succeeded')) ?? 0) >= 1 || null,
-    );
+    await until(async () => ((await newest('scheduler', 'scheduler_succeeded')) ?? 0) >= 1 || null, {
+      what: 'rounds are counted',
+      ...waiting,
+    });
     expect(await newest('election', 'won_no')).toBe(1);
     expect(await newest('election', 'won_tm')).toBeGreaterThan(Date.now() - 600_000);
     expect(await newest('peers', 'known')).toBe(0);

@@ -1,103 +1,61 @@
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
-import { packageRoot } from '../../src/native/load.ts';
-import { missingPrograms, skipped } from '../support/skipped.ts';
-import { type WholeNodes, wholeNodes } from './whole-nodes.ts';
+import { Cluster, hostsObstacle } from '../support/cluster/cluster.ts';
+import { installSandboxes } from '../support/cluster/sandboxes.ts';
+import type { Running } from '../support/running.ts';
+import { skipped } from '../support/skipped.ts';
 
-const reason = process.getuid?.() === 0 ? missingPrograms('ip', 'nsenter', 'curl') : 'network namespaces need root';
-const prefix = `op${process.pid % 100_000}`;
-const program = join(packageRoot(), 'bin', 'stellwerk.js');
-
-interface Ended {
-  readonly code: number | null;
-  readonly out: string;
-  readonly err: string;
-}
+const reason = hostsObstacle();
+const container = (text: string): string =>
+  `${text}restart-timeout: 0.2\nvolumes: { /usr: !Readonly /usr, /node: !Readonly /node, /tmp: !Tmpfs { size: 1Mi } }\n`;
+const image = {
+  'config/sleeper.yaml': container('executable: /usr/bin/sleep\narguments: ["100000"]\n'),
+  'config/picky.yaml': container(
+    'executable: /usr/bin/sh\narguments: [-c, "test ! -e /node/broken && exec sleep 100000; exit 3"]\n',
+  ),
+};
 
 describe.skipIf(skipped(reason === null, 'commands for the containers of two hosts', reason ?? ''))(
   'commands for the containers of two hosts',
   () => {
-    let nodes: WholeNodes;
+    let cluster: Cluster;
 
-    const stellwerk = (on: number, ...words: readonly string[]): ChildProcessWithoutNullStreams =>
-      spawn('nsenter', [
-        `--net=/run/netns/${prefix}-${on}`,
-        ...[
-          process.execPath,
-          program,
-          ...words.slice(0, 1),
-          '--token-file',
-          join(nodes.dir, 'token'),
-          ...words.slice(1),
-        ],
-      ]);
-
-    const ended = (child: ChildProcessWithoutNullStreams): Promise<Ended> =>
-      new Promise((resolve) => {
-        let [out, err] = ['', ''];
-        child.stdout.on('data', (chunk: Buffer) => {
-          out += chunk.toString();
-        });
-        child.stderr.on('data', (chunk: Buffer) => {
-          err += chunk.toString();
-        });
-        child.on('close', (code) => resolve({ code, out, err }));
-      });
-
-    const containers = async (on: number): Promise<ReadonlyMap<string, ContainerStatus>> =>
-      new Map((await nodes.tree(on)).containers.map((each) => [each.name, each]));
-
-    const until = async (what: string, look: () => Promise<boolean>): Promise<void> => {
-      for (const end = Date.now() + 60_000; !(await look().catch(() => false)); await sleep(100)) {
-        if (Date.now() > end) throw new Error(`never: ${what}`);
-      }
+    const stellwerk = (on: number, ...words: readonly string[]) => cluster.host(on).run(words, null);
+    const ended = async (running: Running) => {
+      const { code, stdout, stderr } = await running;
+      return { code, out: stdout, err: stderr };
     };
 
+    const containers = async (on: number): Promise<ReadonlyMap<string, ContainerStatus>> =>
+      new Map((await cluster.host(on).tree.status()).containers.map((each) => [each.name, each]));
+
     const allRun = async (): Promise<boolean> => {
-      const { nodes: seen } = await nodes.overview(1);
+      const { nodes: seen } = await cluster.host(1).overview();
       const all = seen.flatMap((each) => (each.reachable ? each.containers : []));
       return all.length === 5 && all.every(({ phase }) => phase === 'running');
     };
 
     beforeAll(async () => {
-      nodes = wholeNodes({
-        count: 2,
-        prefix,
-        sandboxes: ['box'],
-        agentOptions: [],
-        image(root) {
-          const container = (name: string, text: string): void =>
-            writeFileSync(
-              join(root, 'config', `${name}.yaml`),
-              `${text}volumes: { /usr: !Readonly /usr, /node: !Readonly /node, /tmp: !Tmpfs { size: 1Mi } }\n`,
-            );
-          container('sleeper', 'executable: /usr/bin/sleep\narguments: ["100000"]\nrestart-timeout: 0.2\n');
-          container(
-            'picky',
-            'executable: /usr/bin/sh\narguments: [-c, "test ! -e /node/broken && exec sleep 100000; exit 3"]\nrestart-timeout: 0.2\n',
-          );
-        },
-      });
-      mkdirSync(join(nodes.configDir, 'scheduler', 'v1'), { recursive: true });
+      cluster = new Cluster(2);
+      installSandboxes(cluster, { sandboxes: ['box'], image });
+      mkdirSync(join(cluster.configDir, 'scheduler', 'v1'), { recursive: true });
       writeFileSync(
-        join(nodes.configDir, 'scheduler', 'v1', 'main.lua'),
+        join(cluster.configDir, 'scheduler', 'v1', 'main.lua'),
         'return { scheduler = function() return "{}", "" end }\n',
       );
       const entry = (name: string, count: number): string =>
         `${name}: { image: app, config: /config/${name}.yaml, instances: ${count} }\n`;
-      const processes = (number: number): string => join(nodes.dir, nodes.name(number), 'lithos/processes/box.yaml');
+      const processes = (number: number): string => cluster.host(number).path('lithos/processes/box.yaml');
       writeFileSync(processes(1), entry('sleeper', 1));
       writeFileSync(processes(2), entry('sleeper', 2) + entry('picky', 2));
-      appendFileSync(join(nodes.dir, nodes.name(2), 'lithos/sandboxes/box.yaml'), 'allow-exec: true\n');
-      await Promise.all([nodes.boot(1), nodes.boot(2)]);
-      await until('all run', allRun);
+      appendFileSync(cluster.host(2).path('lithos/sandboxes/box.yaml'), 'allow-exec: true\n');
+      await cluster.switchOn();
+      await cluster.until('all run', allRun);
     });
-    afterAll(() => nodes?.stop());
+    afterAll(() => cluster?.stop());
 
     it('restart all instances, one after the other', async () => {
       const before = [await containers(1), await containers(2)];
@@ -116,10 +74,10 @@ describe.skipIf(skipped(reason === null, 'commands for the containers of two hos
       }
       // Both agents log the user: the one that received the request and the one that executed it.
       for (const number of [1, 2]) {
-        const { body } = await nodes.get(number, '/v1/audit');
+        const { value: body } = await cluster.host(number).api.get('/v1/audit');
         const { entries } = body as { entries: readonly { path: string; principal: string; status: number }[] };
         expect(entries).toContainEqual(
-          expect.objectContaining({ path: '/v1/restart/box/sleeper.0', principal: 'token', status: 200 }),
+          expect.objectContaining({ path: '/v1/restart/box/sleeper.0', principal: 'root', status: 200 }),
         );
       }
     });
@@ -136,7 +94,7 @@ describe.skipIf(skipped(reason === null, 'commands for the containers of two hos
     });
 
     it('stop at the first that does not come back', async () => {
-      const flag = join(nodes.stateDir(2), 'broken');
+      const flag = cluster.host(2).path('state/broken');
       const before = await containers(2);
       writeFileSync(flag, '');
       const { code, out, err } = await ended(stellwerk(1, 'restart', 'box/picky'));
@@ -172,14 +130,14 @@ describe.skipIf(skipped(reason === null, 'commands for the containers of two hos
 
     it('pass input and output on unchanged, however much there is', async () => {
       const short = exec('cat');
-      short.stdin.end('hello');
+      short.child.stdin?.end('hello');
       expect(await ended(short)).toEqual({ code: 0, out: 'hello', err: '' });
       const bytes = randomBytes(1024 * 1024);
-      const child = exec('cat');
+      const long = exec('cat');
       const hash = createHash('sha256');
-      child.stdout.on('data', (chunk: Buffer) => hash.update(chunk));
-      child.stdin.end(bytes);
-      expect((await ended(child)).code).toBe(0);
+      long.child.stdout?.setEncoding('latin1').on('data', (text: string) => hash.update(text, 'latin1'));
+      long.child.stdin?.end(bytes);
+      expect((await long).code).toBe(0);
       expect(hash.digest('hex')).toBe(createHash('sha256').update(bytes).digest('hex'));
     });
 
@@ -198,13 +156,13 @@ describe.skipIf(skipped(reason === null, 'commands for the containers of two hos
 
     it('pass signals on, and end the program with the command', async () => {
       const interrupted = exec('sleep', '4321');
-      await until('it runs', async () => (await processes()).includes('sleep 4321'));
-      interrupted.kill('SIGINT');
+      await cluster.until('it runs', async () => (await processes()).includes('sleep 4321'));
+      interrupted.child.kill('SIGINT');
       expect(await ended(interrupted)).toMatchObject({ code: 130, err: '' });
       const killed = exec('sh', '-c', 'trap "" HUP; sleep 5432; true');
-      await until('it runs', async () => (await processes()).includes('sleep 5432'));
-      killed.kill('SIGKILL');
-      await until('it has ended', async () => !(await processes()).includes('sleep 5432'));
+      await cluster.until('it runs', async () => (await processes()).includes('sleep 5432'));
+      killed.child.kill('SIGKILL');
+      await cluster.until('it has ended', async () => !(await processes()).includes('sleep 5432'));
       expect((await containers(2)).get('box/sleeper.0')?.phase).toBe('running');
     });
 
@@ -221,10 +179,10 @@ describe.skipIf(skipped(reason === null, 'commands for the containers of two hos
       expect(ambiguous).toMatchObject({ code: 124, err: expect.stringContaining('runs on n1, n2: choose a host') });
       const any = await ended(stellwerk(1, 'exec', 'box/sleeper', '--host', 'n2', 'id', '-u'));
       expect(any).toMatchObject({ code: 0, out: '1000\n' });
-      const { body } = await nodes.get(2, '/v1/audit');
+      const { value: body } = await cluster.host(2).api.get('/v1/audit');
       const { entries } = body as { entries: readonly object[] };
       expect(entries).toContainEqual(
-        expect.objectContaining({ path: '/v1/exec/box/sleeper.0', principal: 'token', command: 'id -u' }),
+        expect.objectContaining({ path: '/v1/exec/box/sleeper.0', principal: 'root', command: 'id -u' }),
       );
     });
 
@@ -239,10 +197,10 @@ describe.skipIf(skipped(reason === null, 'commands for the containers of two hos
       ]);
       expect(await said('restart', 'box', '--host', 'n9')).toEqual([1, 'stellwerk restart: there is no host n9\n']);
       expect((await said('restart', 'box/../x'))[0]).toBe(2);
-      expect((await nodes.post(1, '/v1/restart/box/nobody.0', {})).status).toBe(404);
-      expect(await nodes.post(1, '/v1/restart/box/sleeper.0', {})).toMatchObject({
+      expect((await cluster.host(1).api.post('/v1/restart/box/nobody.0', {})).status).toBe(404);
+      expect(await cluster.host(1).api.post('/v1/restart/box/sleeper.0', {})).toMatchObject({
         status: 409,
-        body: { error: 'box/sleeper.0 is on n1, n2: choose one with ?host=' },
+        value: { error: 'box/sleeper.0 is on n1, n2: choose one with ?host=' },
       });
     });
   },

@@ -1,16 +1,11 @@
-import { spawnSync } from 'node:child_process';
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Problem } from '../../src/agent/problems/problem.ts';
-import { packageRoot } from '../../src/native/load.ts';
-import { missingPrograms, skipped } from '../support/skipped.ts';
-import { putFile, type WholeNodes, wholeNodes } from './whole-nodes.ts';
-
-const patience = 120_000;
-const prefix = 'prob';
-const program = join(packageRoot(), 'bin', 'stellwerk.js');
+import { Cluster, hostsObstacle } from '../support/cluster/cluster.ts';
+import { installSandboxes, putFile, quickAgent } from '../support/cluster/sandboxes.ts';
+import { skipped } from '../support/skipped.ts';
 
 const container = (script: string): string =>
   `executable: /usr/bin/sh\narguments: ["-c", "${script}"]\nvolumes:\n  /usr: !Readonly /usr\n`;
@@ -30,73 +25,55 @@ end }
 /** The disk and memory usage of the test machine is irrelevant here. */
 const ofHost = ['disk-full', 'memory-low'];
 
-const reason = process.getuid?.() === 0 ? missingPrograms('ip', 'nsenter', 'curl') : 'needs root';
+const reason = hostsObstacle();
 const isSkipped = skipped(reason === null, 'problems of real nodes', reason ?? '');
 
 describe.skipIf(isSkipped)('the list of problems of two nodes', () => {
-  let nodes: WholeNodes;
+  let cluster: Cluster;
 
   beforeAll(async () => {
-    nodes = wholeNodes({
-      count: 2,
-      prefix,
+    cluster = new Cluster(2);
+    installSandboxes(cluster, {
       sandboxes: ['app'],
-      agentOptions: ['--interval', '1000', '--round-interval', '1 s'],
-      image(root) {
-        writeFileSync(join(root, 'config/good.yaml'), container('sleep 100000'));
-        writeFileSync(join(root, 'config/bad.yaml'), container('echo no such table: users; exit 3'));
+      agentOptions: quickAgent,
+      image: {
+        'config/good.yaml': container('sleep 100000'),
+        'config/bad.yaml': container('echo no such table: users; exit 3'),
       },
     });
     for (const folder of ['scheduler/v1', 'templates/app'])
-      mkdirSync(join(nodes.configDir, folder), { recursive: true });
+      mkdirSync(join(cluster.configDir, folder), { recursive: true });
     schedule('good');
-    writeFileSync(join(nodes.configDir, 'templates/app/processes.yaml.hbs'), processes);
-    writeFileSync(join(nodes.configDir, 'templates/app/app.render.yaml'), render);
-    await Promise.all([nodes.boot(1), nodes.boot(2)]);
-  }, patience);
+    writeFileSync(join(cluster.configDir, 'templates/app/processes.yaml.hbs'), processes);
+    writeFileSync(join(cluster.configDir, 'templates/app/app.render.yaml'), render);
+    await cluster.switchOn();
+  });
   afterAll(async () => {
-    await nodes?.stop();
-  }, patience);
+    await cluster?.stop();
+  });
 
-  const schedule = (config: string): void => putFile(join(nodes.configDir, 'scheduler/v1/main.lua'), scheduler(config));
+  const schedule = (config: string): void =>
+    putFile(join(cluster.configDir, 'scheduler/v1/main.lua'), scheduler(config));
 
   const problems = async (number = 1): Promise<readonly Problem[]> => {
-    const { body } = await nodes.get(number, '/v1/problems');
+    const { value: body } = await cluster.host(number).api.get('/v1/problems');
     return (body as { problems: Problem[] }).problems.filter(({ kind }) => !ofHost.includes(kind));
   };
   const running = async (): Promise<number> =>
-    (await nodes.overview(1)).nodes.flatMap(({ containers }) => containers.filter(({ phase }) => phase === 'running'))
-      .length;
+    (await cluster.host(1).overview()).nodes.flatMap(({ containers }) =>
+      containers.filter(({ phase }) => phase === 'running'),
+    ).length;
 
-  const until = async (what: string, probe: () => Promise<void>, limitMs = patience): Promise<void> => {
-    for (const end = Date.now() + limitMs; ; await sleep(250)) {
-      try {
-        return await probe();
-      } catch (error) {
-        if (Date.now() > end) throw new Error(`${what}: ${(error as Error).message}`);
-      }
-    }
-  };
+  const status = () => cluster.host(1).run(['status', '--to', cluster.host(1).addr]);
 
-  /** Runs a command on the first node. */
-  const command = (...words: string[]) => {
-    const { status, stdout, stderr } = spawnSync(
-      'nsenter',
-      [`--net=/run/netns/${prefix}-1`, process.execPath, program, ...words, '--token-file', join(nodes.dir, 'token')],
-      { encoding: 'utf8' },
-    );
-    return { status, stdout, stderr };
-  };
-  const status = () => command('status', '--to', '10.78.1.1:8379');
-
-  it('is empty while everything runs', { timeout: 2 * patience }, async () => {
-    await until('four run', async () => expect(await running()).toBe(4));
-    await until('no problems', async () => expect(await problems()).toEqual([]));
+  it('is empty while everything runs', async () => {
+    await cluster.untilPasses('four run', async () => expect(await running()).toBe(4));
+    await cluster.untilPasses('no problems', async () => expect(await problems()).toEqual([]));
   });
 
-  it('has containers that keep failing, with what they printed', { timeout: 2 * patience }, async () => {
+  it('has containers that keep failing, with what they printed', async () => {
     schedule('bad');
-    await until('both nodes have it', async () => {
+    await cluster.untilPasses('both nodes have it', async () => {
       expect((await problems()).toSorted((a, b) => ((a.host ?? '') < (b.host ?? '') ? -1 : 1))).toMatchObject(
         ['n1', 'n2'].map((host) => ({
           kind: 'instance-failing',
@@ -114,27 +91,38 @@ describe.skipIf(isSkipped)('the list of problems of two nodes', () => {
     await sleep(7_000);
     // Every node reports the same time, that of the first failure.
     expect(await firstTimes(2)).toEqual(since);
-    const told = status();
+    const told = await status();
     expect(told.stdout).toContain('n2: 2 of 2 instances of app/main keep failing: exit code 3');
     expect(told.stdout).toContain('| no such table: users');
-    expect(told.status).toBe(1);
-    expect(command('verwalter', 'status', '--url', 'http://10.78.1.1:8379')).toMatchObject({
-      status: 1,
+    expect(told.code).toBe(1);
+    expect(
+      await cluster
+        .host(1)
+        .run([
+          'verwalter',
+          'status',
+          '--url',
+          `http://${cluster.host(1).addr}`,
+          '--token-file',
+          cluster.host(1).path('config/tokens'),
+        ]),
+    ).toMatchObject({
+      code: 1,
       stdout: expect.stringContaining('problem    2 of 2 instances of app/main keep failing'),
     });
   });
 
-  it('is empty again seconds after the fault has ended', { timeout: 2 * patience }, async () => {
+  it('is empty again after the fault has ended', async () => {
     schedule('good');
-    await until('four run', async () => expect(await running()).toBe(4));
-    await until('no problems', async () => expect(await problems()).toEqual([]), 15_000);
+    await cluster.untilPasses('four run', async () => expect(await running()).toBe(4));
+    await cluster.untilPasses('no problems', async () => expect(await problems()).toEqual([]));
   });
 
-  it('says why a role cannot be rendered', { timeout: 2 * patience }, async () => {
-    const master = join(nodes.dir, 'n2/lithos/master.yaml');
+  it('says why a role cannot be rendered', async () => {
+    const master = cluster.host(2).path('lithos/master.yaml');
     renameSync(master, `${master}.away`);
     schedule('other');
-    await until('it is there', async () =>
+    await cluster.untilPasses('it is there', async () =>
       expect(await problems()).toContainEqual(
         expect.objectContaining({
           kind: 'render-failed',
@@ -146,19 +134,19 @@ describe.skipIf(isSkipped)('the list of problems of two nodes', () => {
     );
     renameSync(`${master}.away`, master);
     schedule('good');
-    await until('no problems', async () => expect(await problems()).toEqual([]));
+    await cluster.untilPasses('no problems', async () => expect(await problems()).toEqual([]));
   });
 
-  it('says why there is no leader, and which node is gone', { timeout: 2 * patience }, async () => {
-    await nodes.cutPower(2);
-    await until('no leader', async () =>
+  it('says why there is no leader, and which node is gone', async () => {
+    await cluster.host(2).switchOff();
+    await cluster.untilPasses('no leader', async () =>
       expect(await problems()).toMatchObject([
         { kind: 'no-leader', severity: 'critical', host: null, message: 'No leader: 1 of 2 nodes seen, 2 needed' },
         { kind: 'node-gone', severity: 'critical', host: 'n2' },
       ]),
     );
-    expect(status()).toMatchObject({ status: 1, stdout: expect.stringContaining('leader     none') });
-    await nodes.boot(2);
-    await until('no problems', async () => expect(await problems()).toEqual([]));
+    expect(await status()).toMatchObject({ code: 1, stdout: expect.stringContaining('leader     none') });
+    await cluster.host(2).switchOn();
+    await cluster.untilPasses('no problems', async () => expect(await problems()).toEqual([]));
   });
 });

@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
+import { alone } from '../support/alone.ts';
 import { skipped } from '../support/skipped.ts';
+import { isThorough } from '../support/thorough.ts';
 
 const program = join(packageRoot(), 'dist', 'quickstart.js');
 const steps = [
@@ -25,17 +27,11 @@ const steps = [
 /** Could be any ordinary user; this one exists on all systems. */
 const nobody = 65_534;
 
-/**
- * Agents of root read the metrics of every process on the machine. The requests of another quickstart would count too, so
- * this one gets its own processes. The shell collects the processes whose parents have ended.
- */
-const alone = ['unshare', '--pid', '--fork', '--kill-child', '--mount-proc', 'sh', '-c', '"$0" "$@"; exit $?'];
-
 function play(user?: number): { status: number | null; lines: string[] } {
   const dir = mkdtempSync(join(tmpdir(), 'stellwerk-'));
   if (user !== undefined) chownSync(dir, user, user);
   const words = [process.execPath, program, '--check', '--dir', join(dir, 'cluster')];
-  const [first = '', ...rest] = user === undefined && process.getuid?.() === 0 ? [...alone, ...words] : words;
+  const [first = '', ...rest] = user === undefined ? [...alone(), ...words] : words;
   const { status, stdout, stderr } = spawnSync(first, rest, {
     encoding: 'utf8',
     cwd: dir,
@@ -71,7 +67,8 @@ describe('the quickstart cluster runs the whole demonstration', () => {
     expectWholeStory(play());
   });
 
-  it('as an ordinary user', (context) => {
+  // test/packages/quickstart.test.ts always runs it as an ordinary user.
+  it.runIf(isThorough)('as an ordinary user', (context) => {
     const isRoot = process.getuid?.() === 0;
     if (skipped(isRoot, 'the quickstart as another user', 'the tests run as an ordinary user already')) context.skip();
     const reason = `an ordinary user cannot enter ${packageRoot()}`;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AlertsAnswer } from '../../src/agent/alerts/api.ts';
 import { remoteCommands } from '../cli/remote-samples.ts';
-import { clusterObstacle, DeployCluster } from '../support/cluster/cluster.ts';
+import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../support/cluster/host.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { until } from '../support/until.ts';

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { freePort } from '../support/free-port.ts';
 import { skipped } from '../support/skipped.ts';
+import { isThorough } from '../support/thorough.ts';
 import { type RenderHost, renderHost } from '../verwalter/render-host.ts';
 
 const path = '/usr/sbin:/usr/bin:/bin';
@@ -14,7 +15,7 @@ const missing = skipped(
   'nginx reloaded under load',
   'nginx or wrk is missing (apt-get install nginx-light wrk)',
 );
-const reloads = 100;
+const reloads = isThorough ? 100 : 20;
 
 let host: RenderHost;
 beforeEach(() => {
@@ -23,7 +24,7 @@ beforeEach(() => {
 afterEach(() => host.remove());
 
 it.skipIf(missing)(
-  'a hundred renders that reload nginx lose no request of those who come meanwhile',
+  'renders that reload nginx lose no request of those who come meanwhile',
   async () => {
     const port = await freePort();
     const prefix = join(host.root, 'nginx');
@@ -56,9 +57,13 @@ http {
     const errorOf = (status: Awaited<ReturnType<RenderHost['render']>>) => status.roles[0]?.error ?? null;
     expect(errorOf(await host.render({ port, round: 0, extra: '' }))).toBeNull();
     execFileSync(nginx[0] ?? '', nginx.slice(1), { env: { PATH: path }, stdio: ['ignore', 'ignore', 'pipe'] });
-    const load = spawn('wrk', ['-t1', '-c4', '-d600s', '-H', 'Connection: close', `http://127.0.0.1:${port}/`], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    });
+    const load = spawn(
+      'nice',
+      ['wrk', '-t1', '-c4', '-d600s', '-H', 'Connection: close', `http://127.0.0.1:${port}/`],
+      {
+        stdio: ['ignore', 'pipe', 'inherit'],
+      },
+    );
     let said = '';
     load.stdout.on('data', (bytes: Buffer) => {
       said += bytes.toString();

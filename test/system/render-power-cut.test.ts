@@ -66,6 +66,8 @@ describe.skipIf(noDisk)('a file that is rendered', () => {
         await told.beyond(before + 1 + (cut % 3));
         process.kill(writer.pid ?? 0, 'SIGSTOP');
         const number = told.last();
+        // A new file, because another mount namespace may still hold the last copy with its loop device.
+        rmSync(copy, { force: true });
         copyFileSync(image, copy);
         process.kill(writer.pid ?? 0, 'SIGCONT');
         run('mount', '-o', 'loop', copy, after);

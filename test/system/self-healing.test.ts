@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,10 +7,10 @@ import { hashJson } from '../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { countInstances } from '../../src/verwalter/decide/guard.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
-import { missingPrograms, skipped } from '../support/skipped.ts';
-import { namespacesOf } from './netns-cluster.ts';
-import { numbersYaml, writeConfig, writeImage } from './self-healing/config.ts';
-import { putFile, type WholeNodes, wholeNodes } from './whole-nodes.ts';
+import { Cluster, hostsObstacle } from '../support/cluster/cluster.ts';
+import { installSandboxes, putFile } from '../support/cluster/sandboxes.ts';
+import { skipped } from '../support/skipped.ts';
+import { image, numbersYaml, writeConfig } from './self-healing/config.ts';
 
 /**
  * STELLWERK_TRUE_TIMES=1 uses the times of the example: a minute of errors, a pause of ten minutes, and a round every 5
@@ -24,33 +23,10 @@ const numbers = [1, 2, 3, 4, 5] as const;
 const wanted = 50;
 const perNode = wanted / numbers.length;
 /** Much longer than necessary, so that other load on the machine does not affect the result. */
-const patience = 60_000 + (isTrue ? 1_000 * (afterSeconds + pauseSeconds) : 0);
-const prefix = `swh${process.pid % 100_000}`;
+const patience = 120_000 + (isTrue ? 1_000 * (afterSeconds + pauseSeconds) : 0);
 const figures = (instances: number) => ({ instances, afterSeconds, pauseSeconds });
 
-const reason = ((): string | null => {
-  if (process.getuid?.() !== 0) return 'namespaces need root';
-  const missing = missingPrograms('ip', 'curl', 'nsenter', 'unshare');
-  if (missing !== null) return missing;
-  for (const [program, ...words] of [
-    ['unshare', '--mount', '--pid', '--fork', '--mount-proc', 'perl', '-e', '1'],
-    ['/usr/bin/python3', '-V'],
-  ] as const) {
-    try {
-      execFileSync(program, words, { stdio: 'ignore' });
-    } catch {
-      return `${program} cannot be used`;
-    }
-  }
-  try {
-    execFileSync('ip', ['netns', 'add', `${prefix}-probe`], { stdio: 'ignore' });
-    return null;
-  } catch {
-    return 'the kernel makes no network namespace';
-  } finally {
-    if (namespacesOf(prefix).length > 0) execFileSync('ip', ['netns', 'del', `${prefix}-probe`]);
-  }
-})();
+const reason = hostsObstacle('nft', '/usr/bin/python3');
 
 const placed = (schedule: Overview['schedule'] | Schedule, host: string): number => {
   const data = (schedule?.data ?? {}) as {
@@ -68,73 +44,42 @@ const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves', reason ?? ''))(
   'five whole nodes',
   () => {
-    let nodes: WholeNodes;
-    let made: WholeNodes | null = null;
+    let cluster: Cluster;
     let bootedMs = 0;
 
     beforeAll(async () => {
-      made = wholeNodes({
-        count: numbers.length,
-        prefix,
+      cluster = new Cluster(numbers.length);
+      installSandboxes(cluster, {
         sandboxes: ['django', 'notes'],
         agentOptions: ['--interval', '1000', '--round-interval', isTrue ? '5 s' : '1 s', '--per-cpu-metrics'],
-        image: writeImage,
+        image,
       });
-      nodes = made;
-      writeConfig(nodes, figures(wanted));
+      writeConfig(cluster, figures(wanted));
       bootedMs = performance.now();
-      await Promise.all(numbers.map((number) => nodes.boot(number)));
+      await cluster.switchOn();
     });
+    afterAll(() => cluster?.stop());
 
-    afterAll(async () => {
-      await made?.stop();
-      expect(made?.leftovers() ?? []).toEqual([]);
-    });
-
-    /** Repeats `probe` until it does not throw. After the time limit, reports its last error. */
-    const until = async <T>(what: string, probe: () => Promise<T>, limitMs = patience): Promise<T> => {
-      const end = performance.now() + limitMs;
-      for (;;) {
-        try {
-          return await probe();
-        } catch (error) {
-          if (performance.now() > end) {
-            const log = nodes.agentLog(1).split('\n').slice(-20).join('\n');
-            throw new Error(`${what}: never: ${(error as Error).message}\n${log}`);
-          }
-          await sleep(150);
-        }
-      }
-    };
-
-    const status = async (number: number): Promise<Record<string, unknown>> => {
-      const { status: code, body } = await nodes.get(number, '/v1/status');
-      if (code !== 200) throw new Error(`status of n${number}: ${code}`);
-      return body as Record<string, unknown>;
-    };
+    const until = <T>(what: string, check: () => Promise<T>) => cluster.untilPasses(what, check, { limitMs: patience });
+    const status = (number: number) => cluster.host(number).get<Record<string, unknown>>('/v1/status');
     const leaderOf = (seen: Overview): number => {
       const found = seen.nodes.find(({ leader }) => leader);
       if (found === undefined) throw new Error('nobody leads');
       return Number(found.hostname.slice(1));
     };
     // On a very busy machine, the leader may change.
-    const leader = (): Promise<number> => until('one leads', async () => leaderOf(await nodes.overview(1)));
+    const leader = (): Promise<number> => until('one leads', async () => leaderOf(await cluster.host(1).overview()));
     const hosts = (except: readonly number[] = []): readonly number[] =>
       numbers.filter((number) => !except.includes(number));
 
-    /** The containers of a node by name, each with the pid and start time that identify its process. */
-    const processesOf = async (number: number): Promise<ReadonlyMap<string, string>> => {
-      const { containers } = await nodes.tree(number);
-      const running = containers.filter(({ phase }) => phase === 'running');
-      return new Map(running.map(({ name, pid, startTime }) => [name, `${pid}@${startTime}`]));
-    };
+    const processesOf = (number: number) => cluster.host(number).running();
 
     /** Waits until this many instances run in total, and all nodes run, hold and have rendered the same schedule. */
     const settled =
       (total: number, except: readonly number[] = []) =>
       async (): Promise<Overview> => {
         const asked = hosts(except)[0] ?? 1;
-        const seen = await nodes.overview(asked);
+        const seen = await cluster.host(asked).overview();
         const those = hosts(except).map((number) => seen.nodes.find(({ hostname }) => hostname === `n${number}`));
         const text = those.map(
           (node) => `${node?.hostname} ${runningOn(node)}/${placed(seen.schedule, node?.hostname ?? '')}`,
@@ -150,18 +95,18 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       };
 
     const scheduleOf = async (number: number): Promise<Schedule> =>
-      (await nodes.get(number, '/v1/schedule')).body as Schedule;
+      (await cluster.host(number).api.get('/v1/schedule')).value as Schedule;
     const changesOf = ({ data }: Schedule): readonly string[] => data.changes as readonly string[];
-    const breakNode = (number: number): void => writeFileSync(join(nodes.stateDir(number), 'broken'), '');
-    const repair = (number: number): void => rmSync(join(nodes.stateDir(number), 'broken'), { force: true });
-    const runtime = (...path: string[]): string => join(nodes.configDir, 'runtime', ...path);
+    const breakNode = (number: number): void => writeFileSync(cluster.host(number).path('state/broken'), '');
+    const repair = (number: number): void => rmSync(cluster.host(number).path('state/broken'), { force: true });
+    const runtime = (...path: string[]): string => join(cluster.configDir, 'runtime', ...path);
 
     test('elect one leader, which all follow in one epoch, and run ten instances each', async () => {
       const seen = await until('all run', settled(wanted));
       say(`50 instances on 5 nodes after ${seconds(performance.now() - bootedMs)}`);
-      for (const number of numbers) expect(placed(seen.schedule, nodes.name(number))).toBe(perNode);
+      for (const number of numbers) expect(placed(seen.schedule, cluster.host(number).name)).toBe(perNode);
       await until('all follow one leader in one epoch', async () => {
-        const all = await Promise.all(numbers.map((number) => nodes.overview(number)));
+        const all = await Promise.all(numbers.map((number) => cluster.host(number).overview()));
         const leaderships = new Set(all.map((each) => `n${leaderOf(each)} in epoch ${each.epoch}`));
         if (leaderships.size > 1) throw new Error([...leaderships].join(', '));
       });
@@ -174,7 +119,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         return two;
       });
       const index = (number: number): string => {
-        const log = join(nodes.dir, nodes.name(number), 'log', 'verwalter', '.index');
+        const log = cluster.host(number).path('log', 'verwalter', '.index');
         return readdirSync(log)
           .filter((name) => name.endsWith('.json'))
           .map((name) => readFileSync(join(log, name), 'utf8'))
@@ -199,7 +144,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       let heldMs = 0;
       let renderedMs = 0;
       await until('all hold and have rendered it', async () => {
-        const seen = await nodes.overview(1);
+        const seen = await cluster.host(1).overview();
         const { schedule } = seen;
         if (schedule === null || schedule.hash === old) throw new Error('there is no new schedule');
         if (madeAtMs === 0) madeAtMs = schedule.timestamp;
@@ -223,7 +168,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       await until('the file is named, the other one read', async () => {
         const { errors } = (await status(await leader())) as { errors: Record<string, string> };
         if (!/numbers\.yaml:[23]: /.test(errors.runtime ?? '')) throw new Error(JSON.stringify(errors));
-        const input = (await nodes.get(await leader(), '/v1/scheduler_input')).body as {
+        const input = (await cluster.host(await leader()).api.get('/v1/scheduler_input')).value as {
           runtime: { django: { numbers: { instances: number } }; notes: JsonObject };
         };
         expect(input.runtime.notes).toMatchObject({ extra: { seen: 1 } });
@@ -240,7 +185,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
 
     test('exclude a node for the set time if five of ten instances run and 77 requests a second fail', async () => {
       const sick = hosts([await leader()])[1] ?? 2;
-      const host = nodes.name(sick);
+      const host = cluster.host(sick).name;
       const brokenAtMs = Date.now();
       breakNode(sick);
       const schedule = await until(`${host} is left out`, async () => {
@@ -267,7 +212,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       // The other nodes have taken over all of it in the same round.
       expect(
         hosts([sick])
-          .map((number) => placed(schedule, nodes.name(number)))
+          .map((number) => placed(schedule, cluster.host(number).name))
           .reduce((a, b) => a + b),
       ).toBe(wanted);
       await until('all 50 run elsewhere', settled(wanted, [sick]));
@@ -291,11 +236,14 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
 
     test('render a role that leaves a node once more: its instances end, its files go, the other node keeps both', async () => {
       const [first = 1, second = 2] = hosts([await leader()]);
-      const motd = (number: number): string => join(nodes.dir, nodes.name(number), 'notes', 'motd.txt');
+      const motd = (number: number): string => cluster.host(number).path('notes', 'motd.txt');
       const notesOf = async (number: number): Promise<number> =>
         [...(await processesOf(number)).keys()].filter((name) => name.startsWith('notes/')).length;
       const on = (...those: number[]): void =>
-        putFile(runtime('notes', 'on.yaml'), `nodes: [${those.map(nodes.name).join(', ')}]\ntext: welcome to\n`);
+        putFile(
+          runtime('notes', 'on.yaml'),
+          `nodes: [${those.map((number) => cluster.host(number).name).join(', ')}]\ntext: welcome to\n`,
+        );
       on(first, second);
       await until('the role is on both', async () => {
         for (const number of [first, second]) {
@@ -309,14 +257,14 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         const { roles } = (await status(first)) as { roles: { role: string }[] };
         if (roles.some(({ role }) => role === 'notes')) throw new Error('it is still known');
       });
-      const log = (await nodes.get(first, '/v1/render_log?role=notes')).body as string;
+      const log = (await cluster.host(first).api.get('/v1/render_log?role=notes')).value as string;
       expect(log.match(/rendering it as removed/g)).toHaveLength(1);
       expect(existsSync(motd(second))).toBe(true);
       expect(await notesOf(second)).toBe(1);
     });
 
     test('hold a schedule that would unexpectedly stop most instances until an operator decides', async () => {
-      const main = join(nodes.configDir, 'scheduler', 'v1', 'main.lua');
+      const main = join(cluster.configDir, 'scheduler', 'v1', 'main.lua');
       const good = readFileSync(main, 'utf8');
       putFile(
         main,
@@ -355,7 +303,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         cut = hosts([await leader()])[2] ?? 3;
         before = await processesOf(cut);
         expect(before.size).toBeGreaterThanOrEqual(perNode);
-        nodes.linkDown(cut);
+        cluster.network.partition(cut);
         const alone = await until('it says so', async () => {
           const now = await status(cut);
           if (now.schedule_status !== 'unstable') throw new Error(String(now.schedule_status));
@@ -363,15 +311,17 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         });
         expect(alone).toMatchObject({ fetch_state: 'unstable', leadership: { role: 'none' } });
         for (const path of ['/v1/action', '/v1/wait_action'])
-          expect(await nodes.post(cut, path, { ask: 1 })).toMatchObject({ status: 503 });
+          expect(await cluster.host(cut).api.post(path, { ask: 1 }, { timeoutMs: 70_000 })).toMatchObject({
+            status: 503,
+          });
         expect(await processesOf(cut)).toEqual(before);
         // The other nodes have a leader all the time.
-        expect(leaderOf(await nodes.overview(hosts([cut])[0] ?? 1))).not.toBe(cut);
+        expect(leaderOf(await cluster.host(hosts([cut])[0] ?? 1).overview())).not.toBe(cut);
       });
 
       test('does not render the stored schedule after a restart', async () => {
-        await nodes.killAgent(cut);
-        const file = join(nodes.storageDir(cut), 'schedule', 'schedule.json');
+        await cluster.host(cut).kill('agent');
+        const file = cluster.host(cut).path('storage/schedule/schedule.json');
         const stored = JSON.parse(readFileSync(file, 'utf8')) as Schedule;
         // Simulates a node that was away for long: its schedule is outdated and would stop running containers.
         const data = JSON.parse(
@@ -379,14 +329,14 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         ) as JsonObject;
         const old: Schedule = { ...stored, data, hash: hashJson(data) };
         writeFileSync(file, JSON.stringify(old));
-        nodes.startAgent(cut);
+        await cluster.host(cut).start('agent');
         await until('it knows the old schedule', async () => {
           const now = await status(cut);
           expect(now).toMatchObject({ schedule_id: old.hash, schedule_status: 'unstable', rendered_id: null });
         });
         // After its start timeout. If it considered itself the whole cluster, it would lead by now.
         await until('it asks for votes in vain', async () => {
-          const { counts } = (await nodes.get(cut, '/v1/election')).body as { counts: { asked: number } };
+          const { counts } = (await cluster.host(cut).api.get('/v1/election')).value as { counts: { asked: number } };
           if (counts.asked < 1) throw new Error(JSON.stringify(counts));
         });
         expect(await status(cut)).toMatchObject({ rendered_id: null, schedule_status: 'unstable' });
@@ -394,12 +344,12 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       });
 
       test('follows again when it is back, its containers untouched', async () => {
-        nodes.linkUp(cut);
+        cluster.network.partition();
         const backAtMs = Date.now();
         const seen = await until('all run as scheduled', settled(wanted));
         say(`n${cut} follows again and has rendered ${seconds(Date.now() - backAtMs)} after its link is up`);
         expect(await status(cut)).toMatchObject({ schedule_status: 'ok', rendered_id: seen.schedule?.hash });
-        expect(placed(seen.schedule, nodes.name(cut))).toBe(perNode);
+        expect(placed(seen.schedule, cluster.host(cut).name)).toBe(perNode);
         expect(await processesOf(cut)).toEqual(before);
       });
     });
@@ -408,17 +358,17 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       const old = await leader();
       const others = hosts([old]);
       const before = await Promise.all(numbers.map(processesOf));
-      const { epoch } = await nodes.overview(others[0] ?? 1);
-      const asked = nodes.post(others[0] ?? 1, '/v1/wait_action', { fail: true });
+      const { epoch } = await cluster.host(others[0] ?? 1).overview();
+      const asked = cluster.host(others[0] ?? 1).api.post('/v1/wait_action', { fail: true }, { timeoutMs: 70_000 });
       await until('the action waits on the leader', async () => {
-        const { body } = await nodes.get(old, '/v1/pending_actions');
+        const { value: body } = await cluster.host(old).api.get('/v1/pending_actions');
         if (Object.keys(body as object).length === 0) throw new Error('it does not');
       });
       const killedAtMs = Date.now();
-      await nodes.killAgent(old);
+      await cluster.host(old).kill('agent');
       expect(await asked).toMatchObject({ status: 503 });
       const next = await until('another leads', async () => {
-        const seen = await nodes.overview(others[0] ?? 1);
+        const seen = await cluster.host(others[0] ?? 1).overview();
         if (leaderOf(seen) === old || seen.epoch <= epoch) throw new Error('none yet');
         return seen;
       });
@@ -429,9 +379,9 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         return now;
       });
       say(`its first schedule ${seconds(fresh.timestamp - killedAtMs)} after the kill`);
-      const answer = await nodes.post(others[1] ?? 1, '/v1/wait_action', { ask: 7 });
-      expect(answer).toEqual({ status: 200, body: { asked: 7 } });
-      nodes.startAgent(old);
+      const answer = await cluster.host(others[1] ?? 1).api.post('/v1/wait_action', { ask: 7 }, { timeoutMs: 70_000 });
+      expect([answer.status, answer.value]).toEqual([200, { asked: 7 }]);
+      await cluster.host(old).start('agent');
       await until('all run as scheduled', settled(wanted));
       expect(await Promise.all(numbers.map(processesOf))).toEqual(before);
     });
@@ -441,14 +391,14 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       const lost = hosts([leads])[0] ?? 1;
       const rest = hosts([lost]);
       const lostAtMs = Date.now();
-      await nodes.cutPower(lost);
+      await cluster.host(lost).switchOff();
       const asked = rest[0] ?? 1;
       let deadMs = 0;
       const schedule = await until('it has nothing in the schedule', async () => {
-        const seen = await nodes.overview(asked);
-        const node = seen.nodes.find(({ hostname }) => hostname === nodes.name(lost));
+        const seen = await cluster.host(asked).overview();
+        const node = seen.nodes.find(({ hostname }) => hostname === cluster.host(lost).name);
         if (deadMs === 0 && node?.liveness === 'dead') deadMs = Date.now() - lostAtMs;
-        const sum = rest.reduce((all, number) => all + placed(seen.schedule, nodes.name(number)), 0);
+        const sum = rest.reduce((all, number) => all + placed(seen.schedule, cluster.host(number).name), 0);
         if (sum !== wanted) throw new Error(`${sum} on the others`);
         return seen.schedule;
       });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { postgresVersion } from '../soak/apps/project.ts';
-import { clusterObstacle } from '../support/cluster/cluster.ts';
+import { clusterObstacle } from '../support/cluster/deploy-cluster.ts';
 import { follow } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
 

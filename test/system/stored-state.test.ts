@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 
 /** The --storage-dir of an agent of that version after it was stopped. */
 const stored = join(import.meta.dirname, 'stored-state-0.1.0.tar.gz');
@@ -39,9 +39,10 @@ it.skipIf(skipped(reason === null, 'stored state', reason ?? ''))(
       return JSON.parse((await promisify(execFile)('nsenter', inside)).stdout);
     };
     try {
-      for (const end = Date.now() + 60_000; !log.includes(`on 127.0.0.1:${port}`); await sleep(50)) {
-        if (Date.now() > end || agent.exitCode !== null) throw new Error(`the agent does not start:\n${log}`);
-      }
+      await until(
+        () => log.includes(`on 127.0.0.1:${port}`),
+        () => log,
+      );
       expect(await get('/v1/status')).toMatchObject({
         schedule_id: scheduleHash,
         schedule: { data: { nodes: { node1: { roles: { quickstart: { daemons: { web: { instances: 4 } } } } } } } },

@@ -1,8 +1,8 @@
 import { existsSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { lithosHost } from '../support/lithos-host.ts';
 import { cannotSync, ends, eventually, Nodes } from '../sync/nodes.ts';
-import { lithosHost } from './lithos-host.ts';
 
 it.skipIf(cannotSync('containers from a share', true))(
   'two lines make the images of a sandbox a share, and no image in use is removed',

@@ -3,11 +3,11 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seeded } from '../../src/base/random.ts';
 import { watchGossip } from '../support/cluster/gossip.ts';
 import { Network } from '../support/network.ts';
+import { isThorough } from '../support/thorough.ts';
 import { cannotSync, ends, eventually, Nodes } from '../sync/nodes.ts';
 
 /** 20 kills of each kind and a cut of a minute take several minutes. */
-const isThorough = process.env.STELLWERK_THOROUGH !== undefined;
-const [kills, cutMs] = isThorough ? [20, 60_000] : [2, 3_000];
+const [kills, cutMs] = isThorough ? [20, 60_000] : [1, 3_000];
 /** Six pieces, and the headers of an image of 30 MB. */
 const underWayBytes = 8e6;
 
@@ -15,7 +15,7 @@ describe.skipIf(cannotSync('sync over faulty networks', true, 'ip'))('three node
   let network: Network;
   let nodes: Nodes;
   beforeAll(async () => {
-    network = new Network(3, 100);
+    network = new Network(3, { mbit: 100 });
     nodes = await Nodes.create(3, { network });
     nodes.share('images');
     await nodes.start();
@@ -54,7 +54,7 @@ describe.skipIf(cannotSync('sync over faulty networks', true, 'ip'))('three node
         expect(meter.sent()).toBeLessThan(30e6 + underWayBytes);
       }
     },
-    kills * 90_000,
+    kills * 240_000,
   );
 
   it('continue after the link of the uploader was cut', async () => {

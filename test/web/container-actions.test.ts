@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { shown } from '../../web/src/terminal/screen.ts';
-import { type LithosHost, lithosHost } from '../system/lithos-host.ts';
+import { type LithosHost, lithosHost } from '../support/lithos-host.ts';
 import { startAgents, type TestAgents, token } from './agents.ts';
 import { launch, noBrowser, openPage, pageTestMs, results } from './browser.ts';
 

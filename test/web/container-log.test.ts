@@ -2,7 +2,7 @@ import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type LithosHost, lithosHost } from '../system/lithos-host.ts';
+import { type LithosHost, lithosHost } from '../support/lithos-host.ts';
 import { startAgents, type TestAgents, token } from './agents.ts';
 import { launch, noBrowser, openPage, pageTestMs, results } from './browser.ts';
 

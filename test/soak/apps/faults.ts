@@ -1,10 +1,10 @@
 // Faults that end by themselves.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Host } from '../../support/cluster/host.ts';
+import type { AppHost } from '../../support/cluster/app-host.ts';
 import type { FaultKind } from './draw.ts';
 import type { Operator } from './operator.ts';
 
-export async function injectFault(operator: Operator, kind: FaultKind, host: Host, lastsMs: number): Promise<void> {
+export async function injectFault(operator: Operator, kind: FaultKind, host: AppHost, lastsMs: number): Promise<void> {
   switch (kind) {
     case 'kill agent':
     case 'kill tree': {
@@ -28,7 +28,7 @@ export async function injectFault(operator: Operator, kind: FaultKind, host: Hos
 }
 
 /** Cuts the power of the host, does the work, and switches the host on again. */
-export async function whileOff(operator: Operator, host: Host, work: () => unknown): Promise<void> {
+export async function whileOff(operator: Operator, host: AppHost, work: () => unknown): Promise<void> {
   operator.switchedOff.add(host);
   await host.switchOff();
   await work();

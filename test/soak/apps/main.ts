@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import { seeded } from '../../../src/base/random.ts';
 import { whole } from '../../../src/base/whole-option.ts';
-import { clusterObstacle, DeployCluster } from '../../support/cluster/cluster.ts';
+import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { drawSteps, type StepKind, stepKinds } from './draw.ts';
 import { judge, seconds } from './judge.ts';
 import { postgresVersion } from './project.ts';

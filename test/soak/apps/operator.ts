@@ -1,9 +1,8 @@
 // The person who runs commands in the soak, and who knows which hosts are broken on purpose.
 import { join } from 'node:path';
 import type { ProcessView } from '../../../src/apps/model/api.ts';
-import type { DeployCluster } from '../../support/cluster/cluster.ts';
-import type { Host } from '../../support/cluster/host.ts';
-import { waitFor } from '../../support/cluster/wait.ts';
+import type { AppHost } from '../../support/cluster/app-host.ts';
+import type { DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import type { Ended } from '../../support/running.ts';
 import { picked, type Step } from './draw.ts';
 import type { StatusOutput } from './judge.ts';
@@ -12,8 +11,8 @@ import { app, type Shape, volume, writeManifest } from './project.ts';
 export class Operator {
   readonly cluster: DeployCluster;
   readonly folder: string;
-  readonly switchedOff = new Set<Host>();
-  readonly isolated = new Set<Host>();
+  readonly switchedOff = new Set<AppHost>();
+  readonly isolated = new Set<AppHost>();
   /** Releases that leave the database's volume unused. A plain rollback avoids them. */
   readonly withoutVolume = new Set<number>();
   /** While a fault is injected, a command may fail. */
@@ -33,7 +32,7 @@ export class Operator {
     return ++this.#counter;
   }
 
-  reachable(): readonly Host[] {
+  reachable(): readonly AppHost[] {
     return this.cluster.hosts.filter((host) => !this.switchedOff.has(host) && !this.isolated.has(host));
   }
 
@@ -84,11 +83,11 @@ export class Operator {
     return found;
   }
 
-  async databaseHost(): Promise<Host> {
+  async databaseHost(): Promise<AppHost> {
     return this.cluster.host((await this.database()).volumes[0]?.host ?? '');
   }
 
-  async targetOf({ target, pick }: Step): Promise<Host> {
+  async targetOf({ target, pick }: Step): Promise<AppHost> {
     if (target === 'leader') return this.cluster.leader();
     const home = await this.databaseHost();
     const others = this.cluster.hosts.filter((host) => host !== home);
@@ -98,6 +97,6 @@ export class Operator {
   /** Waits until `status` lists a problem of this kind. */
   async awaitProblem(kind: string): Promise<void> {
     const look = async () => (await this.status())?.problems.some((problem) => problem.kind === kind);
-    await waitFor(`the problem ${kind}`, look, 1_000);
+    await this.cluster.until(`the problem ${kind}`, look, { intervalMs: 1_000 });
   }
 }

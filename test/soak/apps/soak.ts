@@ -1,7 +1,6 @@
 // Runs the steps of a soak against three hosts, and records what the client and `stellwerk status` see.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { DeployCluster } from '../../support/cluster/cluster.ts';
-import { waitFor } from '../../support/cluster/wait.ts';
+import type { DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { query, startClient } from './client.ts';
 import type { Step } from './draw.ts';
 import { type History, outageGapMs, type Read, reasonsIn, type Status, seconds, type Write } from './judge.ts';
@@ -77,7 +76,7 @@ export async function runSoak(options: SoakOptions): Promise<Outcome> {
       if (reasons.length > 0) throw new Error(reasons.join('; '));
       return (await cluster.app(app)).settled;
     };
-    await waitFor('the recovery of the app', isHealed, 500);
+    await cluster.until('the recovery of the app', isHealed, { intervalMs: 500 });
   }
 
   async function readAll(): Promise<void> {

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:f
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { recordPathOf } from '../../../src/lithos/volumes/record.ts';
-import type { Host } from '../../support/cluster/host.ts';
+import type { AppHost } from '../../support/cluster/app-host.ts';
 import { type FaultKind, picked, type Step, type StepKind } from './draw.ts';
 import { injectFault, whileOff } from './faults.ts';
 import type { Operator } from './operator.ts';
@@ -14,7 +14,7 @@ import { app, otherName, volume } from './project.ts';
 /** A person who must outlast every step. */
 export const person = 'bob';
 
-type Action = (operator: Operator, step: Step, host: Host) => Promise<unknown>;
+type Action = (operator: Operator, step: Step, host: AppHost) => Promise<unknown>;
 
 const fault =
   (kind: FaultKind): Action =>
@@ -44,7 +44,7 @@ const actions: Readonly<Record<StepKind, Action>> = {
   'change key': changeKey,
 };
 
-export async function perform(operator: Operator, step: Step, host: Host): Promise<void> {
+export async function perform(operator: Operator, step: Step, host: AppHost): Promise<void> {
   // These need a state that the step itself then changes, so no fault interrupts them.
   if (step.kind === 'rename process' || step.kind === 'pass volume') {
     const hasSpare = step.kind === 'pass volume';
@@ -86,7 +86,7 @@ async function leaveVolume(operator: Operator, { lastsMs }: Step, name: string |
   await operator.run(['rollback', app, `r${before}`]);
 }
 
-async function drain(operator: Operator, { pick, lastsMs }: Step, host: Host): Promise<void> {
+async function drain(operator: Operator, { pick, lastsMs }: Step, host: AppHost): Promise<void> {
   const stays = pick < 0.5 && host === (await operator.databaseHost());
   const { code, output } = await operator.attempt(['drain', host.name, ...(pick < 0.5 ? [] : ['--stop-rest'])]);
   if (code !== (stays ? 4 : 0)) throw new Error(`stellwerk drain ended with ${code}:\n${output}`);
@@ -94,7 +94,7 @@ async function drain(operator: Operator, { pick, lastsMs }: Step, host: Host): P
   await operator.run(['undrain', host.name]);
 }
 
-function volumeOn(host: Host): string {
+function volumeOn(host: AppHost): string {
   return host.path('data/volumes', app, volume);
 }
 
@@ -117,7 +117,7 @@ async function move(operator: Operator, { pick }: Step): Promise<void> {
 }
 
 async function moveBack(operator: Operator, step: Step): Promise<void> {
-  const formerHost = async (): Promise<Host | undefined> => {
+  const formerHost = async (): Promise<AppHost | undefined> => {
     const home = await operator.databaseHost();
     return operator.cluster.hosts.find((host) => host !== home && existsSync(volumeOn(host)));
   };
@@ -143,7 +143,7 @@ async function hideVolumes(operator: Operator, { lastsMs }: Step): Promise<void>
 }
 
 /** If the host has the database, the operator rescues the volume from the old disk and brings it back later. */
-async function reinstall(operator: Operator, { lastsMs }: Step, host: Host): Promise<void> {
+async function reinstall(operator: Operator, { lastsMs }: Step, host: AppHost): Promise<void> {
   const { cluster } = operator;
   const [{ name }, home] = [await operator.database(), await operator.databaseHost()];
   const rescued = join(cluster.dir, 'rescued', volume);

@@ -3,120 +3,88 @@ import { randomBytes } from 'node:crypto';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { AppView } from '../../../src/apps/model/api.ts';
-import type { RouterSettings } from '../../../src/apps/model/host-settings.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
-import { findProgram } from '../../../src/apps/setup/find-program.ts';
-import { newAppKeys } from '../../../src/apps/setup/keys.ts';
-import type { ClientReply } from '../../../src/client/agent.ts';
 import { besideService, findHierarchies } from '../../../src/lithos/instance/cgroups.ts';
-import { Network } from '../network.ts';
+import { Network, type NetworkOptions } from '../network.ts';
 import { follow, type Running } from '../running.ts';
-import { type SampleOptions, writeSample } from '../sample.ts';
-import { Host, stellwerk } from './host.ts';
-import { type Load, startLoad } from './load.ts';
-import { waitFor } from './wait.ts';
+import { missingPrograms, type Program } from '../skipped.ts';
+import { type UntilOptions, until, untilPasses } from '../until.ts';
+import { Host } from './host.ts';
 
-export interface StartOptions {
-  /** Default: apps.test. Null: the cluster has none. */
-  readonly domain?: string | null;
-  /** Null: no router. */
-  readonly router?: Partial<RouterSettings> | null;
-  /** Default: a closed port of the host itself. */
-  readonly acme?: { readonly url: string; readonly roots?: string };
-  /** More keys for verwalter.yaml. */
-  readonly agent?: Readonly<Record<string, unknown>>;
-  /** Can change the files of a host before it is switched on. */
-  readonly prepare?: (host: Host) => void;
+export interface ClusterOptions {
+  /** The host names are this text and a number. Default: n. */
+  readonly names?: string;
+  readonly storage?: 'disk' | 'memory';
+  readonly network?: NetworkOptions;
 }
 
-export interface RunOptions {
+export interface ExecOptions {
   readonly cwd?: string;
   readonly env?: NodeJS.ProcessEnv;
   /** Null: standard input stays open. */
   readonly input?: string | null;
-  /** Values of `--to`. Default: the first host whose agent runs. */
-  readonly to?: readonly string[];
+  /** The number of the host whose network the program uses. Default: 0, the user's computer. */
+  readonly on?: number;
 }
 
-const packages = { ip: 'iproute2', nginx: 'nginx', busybox: 'busybox', setpriv: 'util-linux', perl: 'perl-base' };
-
-/** Why a cluster cannot run here; null: it can. */
-export function clusterObstacle(): string | null {
-  if (process.getuid?.() !== 0) return 'it needs root';
-  const missing = Object.entries(packages).flatMap(([program, name]) => (findProgram(program) === null ? [name] : []));
-  return missing.length === 0 ? null : `programs are missing (apt-get install ${missing.join(' ')})`;
+/** Why hosts in namespaces cannot run here, or why these programs cannot; null: they can. */
+export function hostsObstacle(...programs: readonly Program[]): string | null {
+  return process.getuid?.() === 0 ? missingPrograms('ip', 'nsenter', 'unshare', ...programs) : 'it needs root';
 }
 
-/** Hosts that are set up for apps, for the benchmark and the tests. They have no route out of their own network. */
-export class DeployCluster {
-  readonly dir = mkdtempSync(join(tmpdir(), 'deploy-'));
+/**
+ * Hosts with real daemons in their own network, pid and mount namespaces, for tests and benchmarks. Folders, addresses
+ * and cgroups are unique on the machine, so several clusters can run side by side.
+ */
+export class Cluster<Member extends Host = Host> {
+  readonly dir = mkdtempSync(join(tmpdir(), 'cluster-'));
   /** Its host 0 is the user's computer. */
   readonly network: Network;
-  readonly hosts: readonly Host[];
+  readonly hosts: readonly Member[];
   readonly token = randomBytes(20).toString('hex');
-  /** Whoever changes the key of the hosts sets it, for hosts that are reinstalled later. */
+  /** Whoever changes the key of the hosts sets it, for hosts that are installed later. */
   clusterKey = randomBytes(32).toString('hex');
-  /** Of the user. It has the token of an administrator and a key that may upload. */
+  /** Of the user. It has the token of an administrator. */
   readonly home = join(this.dir, 'home');
+  /** The scheduler, templates and metadata of all hosts that have no config folder of their own. */
+  readonly configDir = join(this.dir, 'config');
   readonly #commands: ChildProcess[] = [];
-  readonly #loads: Load[] = [];
   readonly #isInMemory: boolean;
 
-  /** Creates the network. Call `stop` even if `start` fails. */
-  constructor(hosts = 3, storage: 'disk' | 'memory' = 'disk') {
+  /** Creates the network and the hosts, which are empty and switched off. Call `stop` in any case. */
+  constructor(hosts: number, { names = 'n', storage = 'disk', network }: ClusterOptions = {}) {
     this.#isInMemory = storage === 'memory';
     if (this.#isInMemory) execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', this.dir]);
     chmodSync(this.dir, 0o755);
-    this.network = new Network(hosts);
-    this.hosts = Array.from({ length: hosts }, (_, index) => new Host(index + 1, this));
+    ensureText(join(this.home, '.config/stellwerk/tokens'), `root admin ${this.token}\n`, 0o600);
+    this.network = new Network(hosts, network);
+    this.hosts = Array.from({ length: hosts }, (_, index) => this.newHost(index + 1, `${names}${index + 1}`));
   }
 
-  /** Resolves when the hosts know each other, the leader and the domain. */
-  async start({ domain = 'apps.test', router = {}, acme, agent = {}, prepare }: StartOptions = {}): Promise<void> {
-    const keys = newAppKeys();
-    ensureText(join(this.home, '.ssh/id_ed25519'), keys.deploy, 0o600);
-    ensureText(join(this.home, '.config/stellwerk/tokens'), `root admin ${this.token}\n`, 0o600);
-    const usual: RouterSettings = { nginx: findProgram('nginx') ?? '', http: 80, https: 443, trusted_proxies: [] };
-    const setup = {
-      keys,
-      acme: acme ?? { url: 'https://127.0.0.1:9/directory' },
-      ...(router && { router: { ...usual, ...router } }),
-    };
-    for (const host of this.hosts) {
-      host.install(setup, { 'expected-peers': this.hosts.length, ...agent });
-      prepare?.(host);
-    }
+  protected newHost(number: number, name: string): Member {
+    return new Host(number, name, this) as Member;
+  }
+
+  /** Resolves when the daemons of all hosts answer. */
+  async switchOn(): Promise<void> {
     await Promise.all(this.hosts.map((host) => host.switchOn()));
-    for (const host of this.hosts) {
-      await waitFor(`the shares of all hosts on ${host.name}`, async () => {
-        const { nodes } = await host.get<{ readonly nodes: readonly string[] }>('/v1/sync');
-        return nodes.length === this.hosts.length;
-      });
-    }
-    await this.leader();
-    if (domain === null) return;
-    await waitFor(
-      'the domain',
-      async () => (await this.act('hosts', { action: 'domain', name: domain })).status === 200,
-    );
   }
 
   /** By its number from 1, or by its name. */
-  host(which: number | string): Host {
+  host(which: number | string): Member {
     const host = this.hosts.find(({ number, name }) => which === number || which === name);
     if (host === undefined) throw new Error(`there is no host ${which}`);
     return host;
   }
 
   /** The first host whose agent runs. */
-  get entry(): Host {
+  get entry(): Member {
     return this.hosts.find(({ hasAgent }) => hasAgent) ?? this.host(1);
   }
 
   /** Waits until all running agents name the same one of them. */
-  leader(): Promise<Host> {
-    return waitFor('a leader', async () => {
+  leader(): Promise<Member> {
+    return this.until('a leader', async () => {
       const running = this.hosts.filter(({ hasAgent }) => hasAgent);
       const views = await Promise.all(
         running.map((host) => host.get<{ readonly leaderId: string | null }>('/v1/election')),
@@ -125,68 +93,54 @@ export class DeployCluster {
     });
   }
 
-  /** Waits for the scheduler's answer. */
-  act(role: string, button: object): Promise<ClientReply> {
-    return this.entry.api.post('/v1/wait_action', { button: { role, ...button } }, { timeoutMs: 70_000 });
+  /** Returns the first truthy result. An error counts as "not yet", and a failure shows the logs. */
+  until<T>(what: string, probe: () => T | Promise<T>, options?: UntilOptions) {
+    return until(probe, { ...this.#waiting(what), retryErrors: true, ...options });
   }
 
-  app(name: string): Promise<AppView> {
-    return this.entry.get(`/v1/apps/${name}`);
+  /** Returns the first result of `check` that is not an error. */
+  untilPasses<T>(what: string, check: () => T | Promise<T>, options?: UntilOptions): Promise<T> {
+    return untilPasses(check, { ...this.#waiting(what), ...options });
   }
 
-  /** Writes or changes the sample project with this name, and returns its folder. */
-  sample(name: string, options?: SampleOptions): string {
-    return writeSample(join(this.home, name), options);
+  /** Each probe costs the daemons CPU time, which other clusters need. */
+  #waiting(what: string): UntilOptions {
+    return { what, limitMs: 120_000, intervalMs: 200, tell: () => this.logs() };
   }
 
-  /** Runs `stellwerk` on the user's computer. */
-  run([command = '', ...words]: readonly string[], { to = [this.entry.addr], ...options }: RunOptions = {}): Running {
-    const subcommand = command === 'sync' ? words.splice(0, 1) : [];
-    return this.exec(
-      [...stellwerk, command, ...subcommand, ...to.flatMap((addr) => ['--to', addr]), ...words],
-      options,
-    );
-  }
-
-  /** Runs any program on the user's computer. */
-  exec(words: readonly string[], { cwd = this.home, env, input }: Omit<RunOptions, 'to'> = {}): Running {
-    const [program = '', ...rest] = [...this.network.within(0), ...words];
+  /** Runs a program as the user. It ends with the cluster at the latest. */
+  exec(words: readonly string[], { cwd = this.home, env, input, on = 0 }: ExecOptions = {}): Running {
+    const [program = '', ...rest] = [...this.network.within(on), ...words];
     const child = spawn(program, rest, { cwd, env: { PATH: process.env.PATH, HOME: this.home, USER: 'anna', ...env } });
     this.#commands.push(child);
     return follow(child, input);
-  }
-
-  /** Sends `rate` requests per second through the routers of these hosts. */
-  load(url: string, rate: number, hosts: readonly Host[] = this.hosts): Load {
-    const load = startLoad({ ips: hosts.map(({ ip }) => ip), url, rate });
-    this.#loads.push(load);
-    return load;
   }
 
   /** The end of each daemon's log, to explain a failure. */
   logs(): string {
     const names = ['agent', 'tree', 'placer', 'master'];
     return this.hosts
-      .flatMap((host) => names.map((name) => `--- ${host.name} ${name}\n${host.log(name).slice(-2000)}`))
+      .flatMap((host) => names.map((name) => ({ title: `${host.name} ${name}`, text: host.log(name).slice(-2000) })))
+      .flatMap(({ title, text }) => (text === '' ? [] : `--- ${title}\n${text}`))
       .join('');
   }
 
-  /** Removes everything. With the variable KEEP_NODES, the folder stays. */
+  /** Removes everything, and throws if a cgroup stays in use. With the variable KEEP_NODES, the folder stays. */
   async stop(): Promise<void> {
     for (const command of this.#commands) command.kill('SIGKILL');
-    await Promise.all(this.#loads.map((load) => load.stop()));
     await Promise.all(this.hosts.map((host) => host.switchOff()));
     this.network.remove();
-    if (this.#isInMemory && process.env.KEEP_NODES === undefined) execFileSync('umount', ['-l', this.dir]);
-    if (process.env.KEEP_NODES === undefined) rmSync(this.dir, { recursive: true, force: true });
+    if (process.env.KEEP_NODES === undefined) {
+      if (this.#isInMemory) execFileSync('umount', ['-l', this.dir]);
+      rmSync(this.dir, { recursive: true, force: true });
+    }
     const hierarchies = findHierarchies(
       readFileSync('/proc/self/mountinfo', 'utf8'),
       readFileSync('/proc/self/cgroup', 'utf8'),
     );
-    await waitFor('the removal of the cgroups', async () => {
+    await this.untilPasses('the removal of the cgroups', () => {
       for (const { own } of hierarchies.map(besideService))
         for (const { cgroupName } of this.hosts) removeCgroup(join(own, cgroupName));
-      return true;
     });
   }
 }

@@ -1,53 +1,45 @@
 import type { ChildProcess } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
-import { appendFileSync, chownSync, closeSync, existsSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { createServer, type Server, type Socket } from 'node:net';
+import { createHash } from 'node:crypto';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import { basename, join } from 'node:path';
-import { parse, stringify } from 'yaml';
-import { ensureFolder, ensureText, type Owner } from '../../../src/apps/setup/files.ts';
-import { type HostSetup, writeHostFiles } from '../../../src/apps/setup/host-files.ts';
-import { writtenOptions } from '../../../src/cli/host/setup/written-options.ts';
+import { stringify } from 'yaml';
+import type { Overview } from '../../../src/agent/overview/api.ts';
+import { ensureText } from '../../../src/apps/setup/files.ts';
 import { type AgentClient, agentClient, errorOf } from '../../../src/client/agent.ts';
 import { type TreeClient, treeClient } from '../../../src/lithos/tree/client.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 import type { Network } from '../network.ts';
 import { follow, type Running, succeed } from '../running.ts';
+import type { UntilOptions } from '../until.ts';
 import { childrenOf, endProgram, isRunning, Machine } from './machine.ts';
 import { type Answer, type AskOptions, ask } from './request.ts';
-import { waitFor } from './wait.ts';
 
 export const stellwerk: readonly string[] = [process.execPath, join(packageRoot(), 'bin', 'stellwerk.js')];
 export const agentPort = 8379;
 
-/** The agent has the capabilities and the umask of stellwerk-agent.service. */
-const agentUser: Owner = { uid: 64_990, gid: 64_990 };
-const capabilities = '+sys_ptrace,+dac_read_search';
-const asAgent = [
-  ...['sh', '-c', 'umask 027 && exec "$@"', 'sh', 'setpriv', '--no-new-privs', '--clear-groups'],
-  ...[`--reuid=${agentUser.uid}`, `--regid=${agentUser.gid}`],
-  ...[`--inh-caps=${capabilities}`, `--ambient-caps=${capabilities}`],
-];
+/** These rules watch counters of the kernel, which all hosts share with other tests. */
+const kernelAlerts = ['oom-kills', 'memory-pressure', 'io-pressure', 'cpu-pressure', 'swapping'];
 
 /** What the hosts of a cluster have in common. */
 export interface Common {
   readonly dir: string;
+  readonly configDir: string;
   readonly network: Network;
   readonly token: string;
-  /** The content of cluster.key for hosts that are installed from now on. */
   readonly clusterKey: string;
   readonly hosts: readonly Host[];
+  until(what: string, probe: () => unknown, options?: UntilOptions): Promise<unknown>;
+  exec(words: readonly string[], options: { readonly on: number; readonly input: string | null }): Running;
 }
 
 type Daemon = 'agent' | 'tree';
-type Setup = Pick<HostSetup, 'keys' | 'router' | 'acme'>;
-type AgentOptions = Readonly<Record<string, unknown>>;
 
-/** One host with tree, placer, an unprivileged agent and whatever these start. */
+/** One host with a tree, an agent and whatever these start. Its agent runs as root with the cluster's config folder. */
 export class Host {
-  /** `rename` changes it. */
+  readonly number: number;
   name: string;
-  /** The machine id. `reinstall` changes it. */
+  /** The machine id. */
   id: string;
   readonly ip: string;
   /** Of the agent, for `--to`. */
@@ -56,104 +48,102 @@ export class Host {
   /** Has the token of an administrator. */
   readonly api: AgentClient;
   readonly tree: TreeClient;
-  readonly number: number;
   /** For the daemons. */
   readonly env: NodeJS.ProcessEnv = { PATH: process.env.PATH };
-  readonly #common: Common;
+  /** More words for the next start of the agent. */
+  agentOptions: readonly string[] = [];
+  protected readonly cluster: Common;
+  readonly #dir: string;
   readonly #daemons = new Map<Daemon, ChildProcess>();
-  #installed: { readonly setup: Setup; readonly agent: AgentOptions } | null = null;
+  #checkout: string | null = null;
   #machine: Machine | null = null;
-  #placerSocket: Server | null = null;
 
-  constructor(number: number, common: Common) {
+  constructor(number: number, name: string, cluster: Common) {
     this.number = number;
-    this.#common = common;
-    this.name = `web${number}`;
-    this.id = String(number).padStart(32, 'a');
-    this.ip = common.network.ipOf(number);
+    this.name = name;
+    this.cluster = cluster;
+    this.#dir = join(cluster.dir, name);
+    // In the order of the numbers, and different for clusters with other names.
+    const stem = createHash('sha256').update(name.replace(/\d+$/, '')).digest('hex');
+    this.id = stem.slice(0, 28) + String(number).padStart(4, '0');
+    this.ip = cluster.network.ipOf(number);
     this.addr = `${this.ip}:${agentPort}`;
-    this.cgroupName = `${basename(common.dir)}-${this.name}.slice`;
-    this.api = agentClient(`http://${this.addr}`, common.token);
+    this.cgroupName = `${basename(cluster.dir)}-${name}.slice`;
+    this.api = agentClient(`http://${this.addr}`, cluster.token);
     this.tree = treeClient(this.path('run/tree.sock'));
   }
 
-  /** Its folders: config, sync, lithos/{sandboxes,processes}, data/{apps,volumes,state}, storage, run, log. */
+  /** Its folders: config, carbon, lithos/{sandboxes,processes}, storage, run, log. */
   path(...below: readonly string[]): string {
-    return join(this.#common.dir, `web${this.number}`, ...below);
+    return join(this.#dir, ...below);
   }
 
-  /** `agent`: more keys for verwalter.yaml. */
-  install(setup: Setup, agent: AgentOptions): void {
-    this.#installed = { setup, agent };
-    const { network, token, clusterKey } = this.#common;
-    const lithosMaster = this.path('lithos/master.yaml');
-    for (const folder of ['lithos/processes', 'storage', 'log/verwalter'])
-      ensureFolder(this.path(folder), 0o755, agentUser);
-    const secrets = {
-      'cluster.key': clusterKey,
-      tokens: `root admin ${token}`,
-      'receive.key': randomBytes(32).toString('hex'),
-    };
-    for (const [name, text] of Object.entries(secrets)) {
-      ensureText(this.path('config', name), `${text}\n`, 0o640);
-      chownSync(this.path('config', name), 0, agentUser.gid);
-    }
-    const master = {
+  /** Writes the folders, the keys and the master config. `master`: more keys for the latter. */
+  writeFiles(master: Readonly<Record<string, unknown>> = {}): void {
+    for (const folder of ['lithos/sandboxes', 'lithos/processes', 'storage', 'log/verwalter'])
+      mkdirSync(this.path(folder), { recursive: true });
+    ensureText(this.path('config/cluster.key'), `${this.cluster.clusterKey}\n`, 0o640);
+    ensureText(this.path('config/tokens'), `root admin ${this.cluster.token}\n`, 0o640);
+    ensureText(this.path('carbon/kernel.alerts.yaml'), stringify({ disable: kernelAlerts }));
+    const usual = {
       'runtime-dir': this.path('run'),
       'cgroup-name': this.cgroupName,
       'default-log-dir': this.path('log'),
       'stdio-log-dir': this.path('log/stdio'),
       'config-log-dir': this.path('log/config'),
-      'control-users': [agentUser.uid],
       'log-level': 'info',
     };
-    const options = {
-      host: this.ip,
+    ensureText(this.path('lithos/master.yaml'), stringify({ ...usual, ...master }));
+  }
+
+  /** The options that give an agent the identity and the files of this host. */
+  protected ownOptions(): Readonly<Record<string, string>> {
+    return {
       hostname: this.name,
       'machine-id': this.id,
-      join: [`${network.ipOf(1)}:${agentPort}`],
-      ...writtenOptions,
       'cluster-key-file': this.path('config/cluster.key'),
       'token-file': this.path('config/tokens'),
-      'lithos-master': lithosMaster,
+      'lithos-master': this.path('lithos/master.yaml'),
       'carbon-dir': this.path('carbon'),
       'storage-dir': this.path('storage'),
       'log-dir': this.path('log/verwalter'),
       'sync-dir': this.path('sync'),
-      'sync-placer': this.path('placer.sock'),
-      ...agent,
     };
-    ensureText(lithosMaster, stringify(master));
-    ensureText(this.path('config/verwalter.yaml'), stringify(options));
-    const folders = { configDir: this.path('config'), syncDir: this.path('sync'), dataDir: this.path('data') };
-    writeHostFiles({ ...setup, ...folders, lithosMaster, agent: agentUser });
-    appendFileSync(this.path('sync/configs/apps.yaml'), 'keep-free: 0\n');
+  }
+
+  /** The agent that all others join. */
+  protected get seed(): string {
+    return `${this.cluster.network.ipOf(1)}:${agentPort}`;
+  }
+
+  protected agentCommand(): readonly string[] {
+    const options = { ...this.ownOptions(), host: '0.0.0.0', 'config-dir': this.cluster.configDir };
+    const words = Object.entries(options).flatMap(([name, value]) => [`--${name}`, value]);
+    return [...this.program, 'agent', ...words, '--join', this.seed];
+  }
+
+  /** The words that run the installed `stellwerk` on the host. */
+  protected get program(): readonly string[] {
+    return this.#checkout === null ? stellwerk : [process.execPath, this.path('installed/bin/stellwerk.js')];
   }
 
   /**
-   * Cuts the power and replaces the disk with a new installation. The host keeps its name and address, gets a new
-   * machine id, and joins the others at the next `switchOn`. Returns the former id, which counts until `forget`.
+   * Installs a built checkout. Before the first start, this selects the version. Later, it does what an upgrade of the
+   * Debian package does: it replaces the files, reloads the tree and restarts the agent.
    */
-  async reinstall(): Promise<string> {
-    if (this.#installed === null) throw new Error(`${this.name} was never installed`);
-    const { setup, agent } = this.#installed;
-    const formerId = this.id;
-    await this.switchOff();
-    rmSync(this.path(), { recursive: true, force: true });
-    this.id = randomBytes(16).toString('hex');
-    const others = this.#common.hosts.filter((host) => host !== this).map(({ addr }) => addr);
-    this.install(setup, { ...agent, ...(others.length > 0 && { join: others }) });
-    return formerId;
+  async installVersion(checkout: string): Promise<void> {
+    this.#checkout = checkout;
+    if (this.#machine === null) return;
+    await this.#mountVersion(checkout);
+    const { startTimeMs } = await this.tree.status();
+    process.kill(await this.pidOf('tree'), 'SIGHUP');
+    await this.cluster.until('the new tree', async () => (await this.tree.status()).startTimeMs > startTimeMs);
+    await this.restartAgent();
   }
 
-  /** Changes the host name, and restarts the agent if it runs. The machine id and `path` stay. */
-  async rename(name: string): Promise<void> {
-    const file = this.path('config/verwalter.yaml');
-    ensureText(file, stringify({ ...parse(readFileSync(file, 'utf8')), hostname: name }));
-    this.name = name;
-    if (!this.hasAgent) return;
-    await this.kill('agent', 'SIGTERM');
-    await this.start('agent');
+  async #mountVersion(checkout: string): Promise<void> {
+    mkdirSync(this.path('installed'), { recursive: true });
+    await succeed(this.exec(['mount', '--bind', checkout, this.path('installed')]));
   }
 
   get machine(): Machine {
@@ -161,18 +151,31 @@ export class Host {
     return this.#machine;
   }
 
+  get isOn(): boolean {
+    return this.#machine !== null;
+  }
+
   get hasAgent(): boolean {
     return this.#daemons.has('agent');
   }
 
-  /** If there is a file at `path('hosts')`, the host sees it as /etc/hosts. */
-  async switchOn(): Promise<void> {
-    const { network } = this.#common;
+  /** Starts the host without daemons. If there is a file at `path('hosts')`, the host sees it as /etc/hosts. */
+  async boot(): Promise<void> {
+    const { network, dir } = this.cluster;
     rmSync(this.path('run'), { recursive: true, force: true });
-    this.#machine = await Machine.boot(network.within(this.number));
+    this.#machine = await Machine.boot(network.within(this.number), [dir, packageRoot(), this.#checkout ?? dir]);
     if (existsSync(this.path('hosts'))) await succeed(this.exec(['mount', '--bind', this.path('hosts'), '/etc/hosts']));
+    if (this.#checkout !== null) await this.#mountVersion(this.#checkout);
     network.connect(this.number, true);
-    await this.#listenForPlacer();
+  }
+
+  /** Resolves when the tree and the agent answer. */
+  async switchOn(): Promise<void> {
+    await this.boot();
+    await this.startDaemons();
+  }
+
+  async startDaemons(): Promise<void> {
     await Promise.all([this.start('tree'), this.start('agent')]);
   }
 
@@ -181,8 +184,7 @@ export class Host {
     const machine = this.#machine;
     if (machine === null) return;
     this.#machine = null;
-    this.#common.network.connect(this.number, false);
-    this.#placerSocket?.close();
+    this.cluster.network.connect(this.number, false);
     this.#daemons.clear();
     await machine.halt();
   }
@@ -191,13 +193,14 @@ export class Host {
   async start(daemon: Daemon): Promise<void> {
     const words =
       daemon === 'tree'
-        ? [...stellwerk, 'lithos', 'tree', '-C', this.path('lithos/master.yaml')]
-        : [...asAgent, ...stellwerk, 'agent', '--config-dir', this.path('config')];
+        ? [...this.program, 'lithos', 'tree', '-C', this.path('lithos/master.yaml')]
+        : [...this.agentCommand(), ...this.agentOptions];
     const child = this.spawn(daemon, words);
     this.#daemons.set(daemon, child);
-    await waitFor<unknown>(
+    await this.cluster.until(
       `the ${daemon} of ${this.name}`,
-      async () => !isRunning(child) || (daemon === 'tree' ? this.tree.status() : this.get('/v1/election')),
+      () => !isRunning(child) || (daemon === 'tree' ? this.tree.status() : this.get('/v1/election')),
+      { intervalMs: 100 },
     );
     if (!isRunning(child)) throw new Error(`the ${daemon} of ${this.name} has ended: ${this.log(daemon)}`);
   }
@@ -206,6 +209,11 @@ export class Host {
     const child = this.#daemons.get(daemon);
     this.#daemons.delete(daemon);
     if (child !== undefined) await endProgram(child, signal);
+  }
+
+  async restartAgent(): Promise<void> {
+    await this.kill('agent', 'SIGTERM');
+    await this.start('agent');
   }
 
   /**
@@ -220,9 +228,20 @@ export class Host {
     return this.machine.outerPid(pid);
   }
 
+  /** The running containers by name, each with the pid and start time that identify its process. */
+  async running(): Promise<ReadonlyMap<string, string>> {
+    const running = (await this.tree.status()).containers.filter(({ phase }) => phase === 'running');
+    return new Map(running.map(({ name, pid, startTime }) => [name, `${pid}@${startTime}`]));
+  }
+
   /** Runs a program as root on the host. */
   exec(words: readonly string[], input: string | null = ''): Running {
     return follow(this.machine.spawn(words, { env: this.env }), input);
+  }
+
+  /** Runs `stellwerk` as the user in the network of the host, where the agent is at its default address. */
+  run(words: readonly string[], input: string | null = ''): Running {
+    return this.cluster.exec([...stellwerk, ...words], { on: this.number, input });
   }
 
   /** Asks the agent. Throws unless the status is 200. */
@@ -232,7 +251,12 @@ export class Host {
     return reply.value as T;
   }
 
-  /** Asks the router. */
+  /** The cluster as this host sees it. */
+  overview(): Promise<Overview> {
+    return this.get('/v1/overview');
+  }
+
+  /** Requests a URL from a server on the host, whatever name the URL has. */
   http(url: string, options?: AskOptions): Promise<Answer> {
     return ask(this.ip, url, options);
   }
@@ -249,20 +273,5 @@ export class Host {
     const child = this.machine.spawn(words, { stdio: ['ignore', log, log, ...sockets], env: this.env });
     closeSync(log);
     return child;
-  }
-
-  /** Does the work of stellwerk-sync.socket: starts one placer at a time, as root. */
-  async #listenForPlacer(): Promise<void> {
-    const words = [...stellwerk, 'sync', 'place', '--config-dir', this.path('config')];
-    let previous: Promise<unknown> = Promise.resolve();
-    this.#placerSocket = createServer({ pauseOnConnect: true }, (socket) => {
-      previous = previous.then(() => {
-        const placer = this.#machine && this.spawn('placer', words, socket);
-        socket.destroy();
-        return placer && once(placer, 'exit');
-      });
-    }).listen(this.path('placer.sock'));
-    await once(this.#placerSocket, 'listening');
-    chownSync(this.path('placer.sock'), agentUser.uid, agentUser.gid);
   }
 }

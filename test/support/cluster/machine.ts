@@ -1,6 +1,7 @@
-import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
+import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Reaps orphans, and exits when its input ends. So no process outlives a test that was killed. */
@@ -18,8 +19,8 @@ export class Machine {
     this.#init = pid;
   }
 
-  /** `within`: the words that run a program in its network namespace. */
-  static async boot([program = '', ...within]: readonly string[]): Promise<Machine> {
+  /** `within`: the words that run a program in its network namespace. `folders`: those that it needs. */
+  static async boot([program = '', ...within]: readonly string[], folders: readonly string[]): Promise<Machine> {
     const words = [
       ...within,
       'unshare',
@@ -34,7 +35,19 @@ export class Machine {
     ];
     const unshare = spawn(program, words, { stdio: ['pipe', 'pipe', 'inherit'] });
     await once(unshare.stdout, 'readable');
-    return new Machine(unshare);
+    const machine = new Machine(unshare);
+    machine.#detachForeignMounts(folders);
+    return machine;
+  }
+
+  /** The machine has copies of the mounts of other tests. It would keep their disks busy, and report them as full. */
+  #detachForeignMounts(folders: readonly string[]): void {
+    const foreign = readFileSync(`/proc/${this.#init}/mountinfo`, 'utf8')
+      .split('\n')
+      .map((line) => line.split(' ')[4] ?? '')
+      .filter((point) => point.startsWith(`${tmpdir()}/`) && !folders.some((own) => `${own}/`.startsWith(`${point}/`)));
+    // Some may be gone already, so the exit code does not matter.
+    if (foreign.length > 0) spawnSync('nsenter', [`--target=${this.#init}`, '--mount', 'umount', '-ln', ...foreign]);
   }
 
   /** Returns nsenter(1), which is the parent of the program. */
@@ -79,10 +92,9 @@ export function isRunning({ exitCode, signalCode }: ChildProcess): boolean {
   return exitCode === null && signalCode === null;
 }
 
+/** Of a process with one thread. */
 export function childrenOf(pid: number | undefined): readonly number[] {
-  return readdirSync('/proc')
-    .map(Number)
-    .filter((each) => statusOf(each, 'PPid') === String(pid));
+  return readProc(`${pid}/task/${pid}/children`).split(' ').filter(Boolean).map(Number);
 }
 
 /** The pid of a process in each of its namespaces, outermost first. */
@@ -91,9 +103,14 @@ function pidsOf(pid: number): readonly number[] {
 }
 
 function statusOf(pid: number, field: string): string | undefined {
+  return new RegExp(`^${field}:\t(.*)$`, 'm').exec(readProc(`${pid}/status`))?.[1];
+}
+
+/** Empty if the process has ended. */
+export function readProc(path: string): string {
   try {
-    return new RegExp(`^${field}:\t(.*)$`, 'm').exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
+    return readFileSync(`/proc/${path}`, 'utf8');
   } catch {
-    return undefined;
+    return '';
   }
 }

@@ -13,8 +13,8 @@ import { type ShortAnswer, shortRequest } from '../../../src/http/short-request.
 import { packageRoot } from '../../../src/native/load.ts';
 import { startRenderer } from '../../../src/verwalter/render/renderer.ts';
 import { freePorts } from '../../support/free-port.ts';
+import { lithosHost } from '../../support/lithos-host.ts';
 import { until } from '../../support/until.ts';
-import { lithosHost } from '../lithos-host.ts';
 
 const nginx = '/usr/sbin/nginx';
 export const routerObstacle = userInfo().uid === 0 ? nginxProblem(nginx) : 'it needs root';

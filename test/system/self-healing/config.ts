@@ -1,7 +1,7 @@
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../../src/native/load.ts';
-import { copyPythonClient, type WholeNodes } from '../whole-nodes.ts';
+import type { Cluster } from '../../support/cluster/cluster.ts';
 
 export interface Numbers {
   readonly instances: number;
@@ -48,7 +48,7 @@ volumes:
 `;
 
 /** The configuration of the test's nodes: the example, in a scheduler with a second role and actions for the test. */
-export const writeConfig = ({ configDir, dir, count }: WholeNodes, numbers: Numbers): void => {
+export const writeConfig = ({ configDir, hosts }: Cluster, numbers: Numbers): void => {
   cpSync(example, configDir, { recursive: true });
   const scheduler = join(configDir, 'scheduler', 'v1');
   cpSync(join(scheduler, 'main.lua'), join(scheduler, 'healing.lua'));
@@ -60,13 +60,11 @@ export const writeConfig = ({ configDir, dir, count }: WholeNodes, numbers: Numb
   cpSync(join(configDir, 'templates', 'django', 'processes.yaml.hbs'), join(notes, 'processes.yaml.hbs'));
   writeFileSync(join(notes, 'texts.hbs'), '{{#unless removed}}[motd]\n{{text}} {{node}}\n{{/unless}}');
   writeFileSync(join(notes, 'notes.render.yaml'), notesRender);
-  for (let number = 1; number <= count; number++) mkdirSync(join(dir, `n${number}`, 'notes'));
+  for (const host of hosts) mkdirSync(host.path('notes'));
 };
 
-/** The content of the nodes' image apart from mount points. */
-export const writeImage = (root: string): void => {
-  copyPythonClient(root);
-  cpSync(join(import.meta.dirname, 'django.py'), join(root, 'app', 'django.py'));
-  writeFileSync(join(root, 'config', 'django.yaml'), django);
-  writeFileSync(join(root, 'config', 'sleeper.yaml'), sleeper);
+export const image = {
+  'app/django.py': readFileSync(join(import.meta.dirname, 'django.py'), 'utf8'),
+  'config/django.yaml': django,
+  'config/sleeper.yaml': sleeper,
 };

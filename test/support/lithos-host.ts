@@ -13,11 +13,11 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { startTimeOf } from '../../src/lithos/instance/process-identity.ts';
 import { treeClient } from '../../src/lithos/tree/client.ts';
 import type { ContainerStatus, TreeStatus } from '../../src/lithos/tree/status.ts';
 import { packageRoot } from '../../src/native/load.ts';
+import { until, untilPasses } from './until.ts';
 
 const ownProgram = join(packageRoot(), 'bin', 'stellwerk.js');
 
@@ -25,7 +25,7 @@ const ownProgram = join(packageRoot(), 'bin', 'stellwerk.js');
 const containers: Readonly<Record<string, string>> = {
   sleeper: 'executable: /usr/bin/sleep\narguments: ["100000"]\nrestart-timeout: 0.5\n',
   deaf: `executable: /usr/bin/sh
-arguments: [-c, "trap '' TERM; while :; do sleep 0.05; done"]
+arguments: [-c, "trap '' TERM; echo deaf; while :; do sleep 0.05; done"]
 kill-timeout: 0.5
 `,
   failing: 'executable: /usr/bin/sh\narguments: [-c, "exit 3"]\nrestart-timeout: 1\n',
@@ -66,10 +66,10 @@ export interface LithosHost {
   log(): string;
   /** Everything left of it: processes, mounts, cgroups, files. */
   leftovers(): string[];
+  /** Waits until nothing is left. The kernel needs a moment to remove ended processes. */
+  gone(): Promise<void>;
   remove(): Promise<void>;
 }
-
-const deadlineMs = 20_000;
 
 export interface HostOptions {
   /** The stellwerk.js of another installation. */
@@ -122,6 +122,11 @@ executable-paths: [/usr]
       .map(([name, count]) => `${name}: { image: app, config: /config/${name}.yaml, instances: ${count} }\n`)
       .join('') || '{}\n';
 
+  const cgroups = (): readonly string[] =>
+    spawnSync('find', ['/sys/fs/cgroup', '-type', 'd', '-name', cgroupName, '-prune'], { encoding: 'utf8' })
+      .stdout.split('\n')
+      .filter(Boolean);
+
   const host: LithosHost = {
     dir,
     master,
@@ -139,14 +144,13 @@ executable-paths: [/usr]
     },
     async start() {
       host.launch();
-      const end = Date.now() + deadlineMs;
-      for (;;) {
+      const errors = (): string => readSafe(join(dir, 'errors'));
+      const answers = async (): Promise<boolean> => {
+        if (tree?.exitCode !== null) throw new Error(`the tree does not answer: ${errors()}`);
         const status = await host.status().catch(() => null);
-        if (status !== null && (status.pid === tree?.pid || within.length > 0)) return;
-        if (tree === null || tree.exitCode !== null || Date.now() > end)
-          throw new Error(`the tree does not answer: ${readSafe(join(dir, 'errors'))}`);
-        await sleep(20);
-      }
+        return status !== null && (status.pid === tree.pid || within.length > 0);
+      };
+      await until(answers, { what: 'the tree answers', tell: errors, intervalMs: 20 });
     },
     treePid: () => tree?.pid ?? -1,
     kill: (signal) => void tree?.kill(signal),
@@ -165,15 +169,15 @@ executable-paths: [/usr]
       return new Map(all.filter(({ phase }) => phase === 'running').map((each) => [each.name, each]));
     },
     async until(what, look) {
-      const end = Date.now() + deadlineMs;
-      for (;;) {
-        const status = await host.status().catch(() => null);
+      let status: TreeStatus | null = null;
+      const probe = async () => {
+        status = await host.status().catch(() => null);
         const found = status === null ? null : look(status);
-        if (found !== null && found !== undefined && found !== false) return found;
-        if (Date.now() > end)
-          throw new Error(`never: ${what}; ${JSON.stringify(status?.containers ?? null)}\n${host.log()}`);
-        await sleep(20);
-      }
+        // 0 and an empty text are results too.
+        return found === null || found === undefined || found === false ? null : { found };
+      };
+      const tell = (): string => `${JSON.stringify(status?.containers ?? null)}\n${host.log()}`;
+      return (await until(probe, { what, tell, intervalMs: 20 })).found;
     },
     lithos(...words) {
       const { status, stdout, stderr } = spawnSync(process.execPath, [program, 'lithos', ...words], {
@@ -198,24 +202,24 @@ executable-paths: [/usr]
       const mounts = readFileSync('/proc/self/mountinfo', 'utf8')
         .split('\n')
         .filter((line) => line.includes(dir));
-      const groups = spawnSync('find', ['/sys/fs/cgroup', '-name', cgroupName], { encoding: 'utf8' }).stdout.trim();
       const files = ['run/tree.sock', 'run/master.pid', 'run/metrics.meta', 'run/metrics.values'].filter((each) =>
         existsSync(join(dir, each)),
       );
       const states = existsSync(join(dir, 'run', 'state')) ? readdirSync(join(dir, 'run', 'state')) : [];
-      return [
-        ...ours.map((pid) => `process ${pid}`),
-        ...mounts,
-        ...(groups === '' ? [] : [groups]),
-        ...files,
-        ...states,
-      ];
+      return [...ours.map((pid) => `process ${pid}`), ...mounts, ...cgroups(), ...files, ...states];
+    },
+    async gone() {
+      await until(() => host.leftovers().length === 0, { what: 'nothing is left', tell: host.leftovers });
     },
     async remove() {
       tree?.kill('SIGKILL');
-      for (const pid of processesNaming(dir, program)) killSafe(pid);
-      await sleep(100);
-      spawnSync('find', ['/sys/fs/cgroup', '-depth', '-path', `*${cgroupName}*`, '-type', 'd', '-delete']);
+      await untilPasses(() => {
+        const pids = processesNaming(dir, program);
+        for (const pid of pids) killSafe(pid);
+        for (const group of cgroups()) spawnSync('find', [group, '-depth', '-type', 'd', '-delete']);
+        const left = [...pids, ...cgroups()];
+        if (left.length > 0) throw new Error(`still there: ${left.join(', ')}`);
+      });
       rmSync(dir, { recursive: true, force: true });
     },
   };

@@ -1,0 +1,103 @@
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { appendFileSync, chownSync, readFileSync, rmSync } from 'node:fs';
+import { createServer, type Server } from 'node:net';
+import { parse, stringify } from 'yaml';
+import { ensureText, type Owner } from '../../../src/apps/setup/files.ts';
+import type { HostSetup } from '../../../src/apps/setup/host-files.ts';
+import { writtenOptions } from '../../../src/cli/host/setup/written-options.ts';
+import { Host } from './host.ts';
+
+/** The agent has the capabilities and the umask of stellwerk-agent.service. */
+const agentUser: Owner = { uid: 64_990, gid: 64_990 };
+const capabilities = '+sys_ptrace,+dac_read_search';
+const asAgent = [
+  ...['sh', '-c', 'umask 027 && exec "$@"', 'sh', 'setpriv', '--no-new-privs', '--clear-groups'],
+  ...[`--reuid=${agentUser.uid}`, `--regid=${agentUser.gid}`],
+  ...[`--inh-caps=${capabilities}`, `--ambient-caps=${capabilities}`],
+];
+
+export interface Installation extends Pick<HostSetup, 'keys' | 'router' | 'acme'> {
+  /** More keys for verwalter.yaml. */
+  readonly options: Readonly<Record<string, unknown>>;
+  readonly writeHostFiles: (setup: HostSetup) => unknown;
+}
+
+/**
+ * A host that is set up for apps, with a placer and an unprivileged agent. It has its own config folder, and the folders
+ * sync and data/{apps,volumes,state}.
+ */
+export class AppHost extends Host {
+  #installation: Installation | null = null;
+  #placerSocket: Server | null = null;
+
+  install(installation: Installation): void {
+    this.#installation = installation;
+    const { options, writeHostFiles, ...setup } = installation;
+    this.writeFiles({ 'control-users': [agentUser.uid] });
+    ensureText(this.path('config/receive.key'), `${randomBytes(32).toString('hex')}\n`, 0o640);
+    for (const folder of ['lithos/processes', 'storage', 'log/verwalter'])
+      chownSync(this.path(folder), agentUser.uid, agentUser.gid);
+    for (const name of ['cluster.key', 'tokens', 'receive.key']) chownSync(this.path('config', name), 0, agentUser.gid);
+    const usual = { host: this.ip, join: [this.seed], 'sync-placer': this.path('placer.sock') };
+    ensureText(
+      this.path('config/verwalter.yaml'),
+      stringify({ ...writtenOptions, ...this.ownOptions(), ...usual, ...options }),
+    );
+    const folders = { configDir: this.path('config'), syncDir: this.path('sync'), dataDir: this.path('data') };
+    writeHostFiles({ ...setup, ...folders, lithosMaster: this.path('lithos/master.yaml'), agent: agentUser });
+    appendFileSync(this.path('sync/configs/apps.yaml'), 'keep-free: 0\n');
+  }
+
+  /**
+   * Cuts the power and replaces the disk with a new installation. The host keeps its name and address, gets a new
+   * machine id, and joins the others at the next `switchOn`. Returns the former id, which counts until `forget`.
+   */
+  async reinstall(): Promise<string> {
+    const [installation, formerId] = [this.#installation, this.id];
+    if (installation === null) throw new Error(`${this.name} was never installed`);
+    await this.switchOff();
+    rmSync(this.path(), { recursive: true, force: true });
+    this.id = randomBytes(16).toString('hex');
+    const others = this.cluster.hosts.filter((host) => host !== this).map(({ addr }) => addr);
+    this.install({ ...installation, options: { ...installation.options, ...(others.length > 0 && { join: others }) } });
+    return formerId;
+  }
+
+  /** Changes the host name, and restarts the agent if it runs. The machine id and `path` stay. */
+  async rename(name: string): Promise<void> {
+    const file = this.path('config/verwalter.yaml');
+    ensureText(file, stringify({ ...parse(readFileSync(file, 'utf8')), hostname: name }));
+    this.name = name;
+    if (this.hasAgent) await this.restartAgent();
+  }
+
+  protected override agentCommand(): readonly string[] {
+    return [...asAgent, ...this.program, 'agent', '--config-dir', this.path('config')];
+  }
+
+  override async boot(): Promise<void> {
+    await super.boot();
+    await this.#listenForPlacer();
+  }
+
+  override switchOff(): Promise<void> {
+    this.#placerSocket?.close();
+    return super.switchOff();
+  }
+
+  /** Does the work of stellwerk-sync.socket: starts one placer at a time, as root. */
+  async #listenForPlacer(): Promise<void> {
+    const words = [...this.program, 'sync', 'place', '--config-dir', this.path('config')];
+    let previous: Promise<unknown> = Promise.resolve();
+    this.#placerSocket = createServer({ pauseOnConnect: true }, (socket) => {
+      previous = previous.then(() => {
+        const placer = this.isOn ? this.spawn('placer', words, socket) : null;
+        socket.destroy();
+        return placer && once(placer, 'exit');
+      });
+    }).listen(this.path('placer.sock'));
+    await once(this.#placerSocket, 'listening');
+    chownSync(this.path('placer.sock'), agentUser.uid, agentUser.gid);
+  }
+}

@@ -1,0 +1,120 @@
+import { join } from 'node:path';
+import type { AppView } from '../../../src/apps/model/api.ts';
+import type { RouterSettings } from '../../../src/apps/model/host-settings.ts';
+import { ensureText } from '../../../src/apps/setup/files.ts';
+import { findProgram } from '../../../src/apps/setup/find-program.ts';
+import { writeHostFiles } from '../../../src/apps/setup/host-files.ts';
+import { newAppKeys } from '../../../src/apps/setup/keys.ts';
+import type { ClientReply } from '../../../src/client/agent.ts';
+import type { Running } from '../running.ts';
+import { type SampleOptions, writeSample } from '../sample.ts';
+import { AppHost, type Installation } from './app-host.ts';
+import { Cluster, type ExecOptions, hostsObstacle } from './cluster.ts';
+import { type Host, stellwerk } from './host.ts';
+import { type Load, startLoad } from './load.ts';
+
+export interface StartOptions {
+  /** Default: apps.test. Null: the cluster has none. */
+  readonly domain?: string | null;
+  /** Null: no router. */
+  readonly router?: Partial<RouterSettings> | null;
+  /** Default: a closed port of the host itself. */
+  readonly acme?: { readonly url: string; readonly roots?: string };
+  /** More keys for verwalter.yaml. */
+  readonly agent?: Readonly<Record<string, unknown>>;
+  /** Can change the files of a host before it is switched on. */
+  readonly prepare?: (host: AppHost) => void;
+  /** Default: the function of this checkout. */
+  readonly writeHostFiles?: Installation['writeHostFiles'];
+}
+
+export interface RunOptions extends ExecOptions {
+  /** Values of `--to`. Default: the first host whose agent runs. */
+  readonly to?: readonly string[];
+}
+
+/** Why a cluster cannot run here; null: it can. */
+export function clusterObstacle(): string | null {
+  return hostsObstacle('nginx', 'busybox', 'setpriv');
+}
+
+/** Hosts that are set up for apps, for the benchmark and the tests. They have no route out of their own network. */
+export class DeployCluster extends Cluster<AppHost> {
+  readonly #loads: Load[] = [];
+
+  /** Creates the network. Call `stop` even if `start` fails. */
+  constructor(hosts = 3, storage: 'disk' | 'memory' = 'disk') {
+    super(hosts, { names: 'web', storage });
+  }
+
+  protected override newHost(number: number, name: string): AppHost {
+    return new AppHost(number, name, this);
+  }
+
+  /** Resolves when the hosts know each other, the leader and the domain. */
+  async start(options: StartOptions = {}): Promise<void> {
+    const { domain = 'apps.test', router = {}, acme, agent = {}, prepare } = options;
+    const keys = newAppKeys();
+    ensureText(join(this.home, '.ssh/id_ed25519'), keys.deploy, 0o600);
+    const usual: RouterSettings = { nginx: findProgram('nginx') ?? '', http: 80, https: 443, trusted_proxies: [] };
+    const installation = {
+      keys,
+      options: { 'expected-peers': this.hosts.length, ...agent },
+      writeHostFiles: options.writeHostFiles ?? writeHostFiles,
+      acme: acme ?? { url: 'https://127.0.0.1:9/directory' },
+      ...(router && { router: { ...usual, ...router } }),
+    };
+    for (const host of this.hosts) {
+      host.install(installation);
+      prepare?.(host);
+    }
+    await this.switchOn();
+    for (const host of this.hosts) {
+      await this.until(`the shares of all hosts on ${host.name}`, async () => {
+        const { nodes } = await host.get<{ readonly nodes: readonly string[] }>('/v1/sync');
+        return nodes.length === this.hosts.length;
+      });
+    }
+    await this.leader();
+    if (domain === null) return;
+    await this.until(
+      'the domain',
+      async () => (await this.act('hosts', { action: 'domain', name: domain })).status === 200,
+    );
+  }
+
+  /** Waits for the scheduler's answer. */
+  act(role: string, button: object): Promise<ClientReply> {
+    return this.entry.api.post('/v1/wait_action', { button: { role, ...button } }, { timeoutMs: 70_000 });
+  }
+
+  app(name: string): Promise<AppView> {
+    return this.entry.get(`/v1/apps/${name}`);
+  }
+
+  /** Writes or changes the sample project with this name, and returns its folder. */
+  sample(name: string, options?: SampleOptions): string {
+    return writeSample(join(this.home, name), options);
+  }
+
+  /** Runs `stellwerk` on the user's computer. */
+  run([command = '', ...words]: readonly string[], { to = [this.entry.addr], ...options }: RunOptions = {}): Running {
+    const subcommand = command === 'sync' ? words.splice(0, 1) : [];
+    return this.exec(
+      [...stellwerk, command, ...subcommand, ...to.flatMap((addr) => ['--to', addr]), ...words],
+      options,
+    );
+  }
+
+  /** Sends `rate` requests per second through the routers of these hosts. */
+  load(url: string, rate: number, hosts: readonly Host[] = this.hosts): Load {
+    const load = startLoad({ ips: hosts.map(({ ip }) => ip), url, rate });
+    this.#loads.push(load);
+    return load;
+  }
+
+  override async stop(): Promise<void> {
+    await Promise.all(this.#loads.map((load) => load.stop()));
+    await super.stop();
+  }
+}
