@@ -97,7 +97,8 @@ function bodyOf(text: string, { headers }: IncomingMessage): unknown {
 /** Formats an agent's error response for display. */
 export function errorOf({ status, value }: ClientReply): string {
   const { error } = (typeof value === 'object' && value !== null ? value : {}) as { readonly error?: unknown };
-  return typeof error === 'string' ? `${error} (HTTP ${status})` : `HTTP ${status}`;
+  const text = typeof error === 'string' ? `${error} (HTTP ${status})` : `HTTP ${status}`;
+  return status === 401 ? `${text}; name a token with --token-file, or use --to ssh://USER@HOST` : text;
 }
 
 /** The value of a successful reply. Throws the error of any other. */

@@ -30,6 +30,10 @@ const sshAdvice: readonly Advice[] = [
     /status 255/,
     'ssh could not log in. Check the user, host and port. If your key was refused, an administrator runs: stellwerk allow NAME KEY',
   ],
+  [
+    /Protocol error/,
+    'The login printed text of its own. Check that the user has a shell, and that its startup files print nothing.',
+  ],
   [/status 127/, 'The login works, but that host has no program stellwerk in its PATH.'],
   [
     /socket hang up|ECONNRESET|ECONNREFUSED/,
@@ -38,10 +42,13 @@ const sshAdvice: readonly Advice[] = [
 ];
 
 /** Lists the failures under `heading`, followed by what the user can do about them. */
-export function unreachableText(failures: readonly Failure[], heading = 'no host answered'): string {
+export function unreachableText(
+  failures: readonly Failure[],
+  heading = failures.length > 1 ? 'no host answered' : null,
+): string {
   const messages = failures.map(({ message }) => message);
   const advice = new Set(failures.flatMap((failure) => adviceFor(failure) ?? []));
-  return [(messages.length > 1 ? [heading, ...messages] : messages).join('\n  '), ...advice].join('\n');
+  return [(heading === null ? messages : [heading, ...messages]).join('\n  '), ...advice].join('\n');
 }
 
 function adviceFor({ target, message }: Failure): string | undefined {

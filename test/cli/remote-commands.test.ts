@@ -74,6 +74,7 @@ describe('a failed connection', () => {
     ['web1', 'getaddrinfo ENOTFOUND web1', 'cannot be resolved'],
     ['web1', 'no answer within 10 s', 'firewall'],
     ['ssh://web1', 'ssh has ended with status 255', 'could not log in'],
+    ['ssh://web1', 'Protocol error', 'startup files'],
     ['ssh://web1', 'ssh has ended with status 127', 'no program stellwerk'],
   ])('to %s with "%s" gets advice', (target, message, advice) => {
     expect(unreachableText([{ target, message }]).split('\n')).toEqual([message, expect.stringContaining(advice)]);

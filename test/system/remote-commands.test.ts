@@ -133,6 +133,11 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
     expect((await host.get<AlertsAnswer>('/v1/alerts')).silences).toMatchObject([{ reason }]);
   });
 
+  it('say how to authenticate if the agent requires a token', async () => {
+    const { code, output } = await cluster.run(['alerts'], { env: { HOME: at('nobody') } });
+    expect([code, output]).toEqual([1, expect.stringContaining('(HTTP 401); name a token with --token-file')]);
+  });
+
   it('explain that this host has no agent', async () => {
     const { code, output } = await run(['alerts']);
     expect([code, output]).toEqual([3, expect.stringContaining('No agent runs on this host')]);

@@ -73,7 +73,8 @@ class Upload {
         if (error instanceof PushFailure || error instanceof UsageError) throw error;
         if (signal.aborted) break;
         const reason = (error as Error).message;
-        if (this.#outcome === null && failures.push({ target, message: `${target}: ${reason}` }) === targets.length) {
+        const message = reason.includes(`${target}: `) ? reason : `${target}: ${reason}`;
+        if (this.#outcome === null && failures.push({ target, message }) === targets.length) {
           throw new PushFailure('unreachable', unreachableText(failures, 'no node answered'));
         }
         onEvent({ kind: 'lost', target, reason });

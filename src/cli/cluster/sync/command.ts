@@ -100,7 +100,7 @@ export function syncCommand(): Command {
 function withUpload(command: Command): Command {
   return command
     .addOption(
-      toOption('this-host', '; repeat it to name spare nodes')
+      toOption('this-host', ' with the share; repeat it to name spare nodes')
         .argParser((text: string, all: readonly string[]) => [...all, text])
         .default([]),
     )
