@@ -275,10 +275,13 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
       tlsPort?.close();
       clients.closeAll();
       for (const each of peers) each.closeAll();
-      const startMs = performance.now();
-      const spent = (ms: number): boolean => performance.now() - startMs >= ms;
-      const isDone = (): boolean => connections === 0 || (running === 0 && spent(idleGraceMs));
-      while (!isDone() && !spent(graceMs)) await sleep(lookAgainMs);
+      const endMs = performance.now() + graceMs;
+      // The wait for idle connections counts pauses instead of time. After a stall of this process, the time would be
+      // over before the requests that arrived meanwhile are read.
+      for (let pausedMs = 0; connections > 0 && performance.now() < endMs; pausedMs += lookAgainMs) {
+        if (running === 0 && pausedMs >= idleGraceMs) break;
+        await sleep(lookAgainMs);
+      }
       closeAll();
     },
   };

@@ -2,12 +2,13 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ListenError } from '../../src/http/listen-error.ts';
 import { type HttpRequest, json, type Route, type Stream } from '../../src/http/route.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
 import { freePort } from '../support/free-port.ts';
 import { skipped } from '../support/skipped.ts';
+import { untilPasses } from '../support/until.ts';
 import { asJson, ask, throwAt } from './ask.ts';
 import { WebSocket } from './websocket.ts';
 
@@ -147,9 +148,9 @@ describe('routes', () => {
     socket.on('data', (chunk) => {
       text += chunk;
     });
-    await vi.waitFor(() => expect(text).toContain('\r\n\r\n'));
+    await untilPasses(() => expect(text).toContain('\r\n\r\n'));
     socket.write(request('/v1/text'));
-    await vi.waitFor(() => expect(text).toContain('ä'));
+    await untilPasses(() => expect(text).toContain('ä'));
     socket.destroy();
     const [head, next] = text.split('\r\n\r\n');
     expect(head).toMatch(/^HTTP\/1\.1 204 No Content\r\n/);
@@ -298,7 +299,7 @@ describe('starting and stopping', () => {
     };
     const short = await startHttp({ host: '127.0.0.1', port: await freePort(), routes: [slow] });
     const reply = ask({ port: short.port, path: '/v1/slow' });
-    await vi.waitFor(() => expect(finish).not.toBeNull(), 10_000);
+    await untilPasses(() => expect(finish).not.toBeNull());
     const stopped = short.stop();
     (finish as unknown as () => void)();
     expect((await reply).text).toBe('"done"');
@@ -323,13 +324,30 @@ describe('starting and stopping', () => {
         return { answers, ended: once(socket, 'close') };
       }),
     );
-    await vi.waitFor(() => expect(talks.every(({ answers }) => answers.length > 2)).toBe(true), 10_000);
+    await untilPasses(() => expect(talks.every(({ answers }) => answers.length > 2)).toBe(true));
     await short.stop();
     for (const { answers, ended } of talks) {
       await ended;
       expect(answers.filter((answer) => !answer.startsWith('HTTP/1.1 200 OK'))).toEqual([]);
       expect(answers.findIndex((answer) => /^connection: close/im.test(answer))).toBe(answers.length - 1);
     }
+  });
+
+  test('stopping answers a request that arrives while the process is stalled', async () => {
+    const short = await startHttp({ host: '127.0.0.1', port: 0, routes: [echo('GET', '/v1/read', 'read')] });
+    const request = `GET /v1/read HTTP/1.1\r\nhost: 127.0.0.1:${short.port}\r\n\r\n`;
+    const socket = await connection(short.port);
+    socket.write(request);
+    await once(socket, 'data');
+    let answer = '';
+    socket.on('data', (bytes) => (answer += bytes)).on('error', () => {});
+    const closed = new Promise((resolve) => socket.once('close', resolve));
+    const stopped = short.stop();
+    socket.write(request);
+    // Blocks this thread for longer than the server waits for idle connections.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 700);
+    await Promise.all([stopped, closed]);
+    expect(answer).toMatch(/^HTTP\/1.1 200 OK/);
   });
 
   test('the 501st simultaneous request is refused with a time to retry', async () => {
@@ -371,7 +389,7 @@ describe('starting and stopping', () => {
     expect(live.messages).toEqual(['"hello"']);
     for (const socket of idle) socket.destroy();
     live.close();
-    await vi.waitFor(async () => expect((await ask({ port: short.port, path: '/v1/read' })).status).toBe(200), 5000);
+    await untilPasses(async () => expect((await ask({ port: short.port, path: '/v1/read' })).status).toBe(200), 5000);
     await short.stop();
   });
 
@@ -396,7 +414,7 @@ describe('starting and stopping', () => {
     // Pauses for much longer than the limit, because a paused socket does not notice its end.
     await new Promise((resolve) => setTimeout(resolve, 2500));
     socket.resume();
-    await vi.waitFor(() => expect(closed).toBe(true), 60_000);
+    await untilPasses(() => expect(closed).toBe(true));
     expect(taken).toBeLessThan(large.length);
     await short.stop();
   });
@@ -435,7 +453,7 @@ describe('starting and stopping', () => {
     const short = await startHttp({ host: '127.0.0.1', port: 0, routes: [slow] });
     const clients = Array.from({ length: 20 }, () => connect(short.port, '127.0.0.1'));
     for (const client of clients) client.write('GET /v1/slow HTTP/1.1\r\nhost: localhost\r\n\r\n');
-    await vi.waitFor(() => expect(handled).toBe(20), { timeout: 30_000 });
+    await untilPasses(() => expect(handled).toBe(20));
     for (const client of clients) client.destroy();
     await Promise.all(clients.map((client) => once(client, 'close')));
     answer();

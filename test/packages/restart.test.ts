@@ -4,22 +4,24 @@ import { describe, expect, test } from 'vitest';
 import { skipped } from '../support/skipped.ts';
 import { boot, cannotBoot, repository } from './booted.ts';
 import { installedCheckout } from './installed.ts';
+import { architecture } from './place.ts';
 
 const reason = cannotBoot();
 
 /**
  * Sends requests as fast as possible over persistent and new connections, and sometimes over one that is mostly idle.
+ * Creates /tmp/busy after each 100 answers, and ends when /tmp/enough exists.
  */
 const clients = `
+const { existsSync, writeFileSync } = require('node:fs');
 const { Agent, get } = require('node:http');
-const endMs = Date.now() + Number(process.argv[2]);
 const count = { answers: 0, closing: 0 };
 const problems = {};
 const ask = (agent) => new Promise((resolve) => {
   const failed = (what) => { problems[what] = (problems[what] ?? 0) + 1; resolve(); };
   get({ host: '127.0.0.1', port: 22682, path: '/health', agent }, (reply) => {
     reply.resume().on('end', () => {
-      count.answers++;
+      if (++count.answers % 100 === 0) writeFileSync('/tmp/busy', '');
       if (reply.headers.connection === 'close' && agent !== false) count.closing++;
       if (reply.statusCode !== 200) failed(reply.statusCode);
       resolve();
@@ -27,7 +29,7 @@ const ask = (agent) => new Promise((resolve) => {
   }).on('error', (error) => failed(error.code ?? error.message));
 });
 const client = async (agent, pauseMs) => {
-  while (Date.now() < endMs) {
+  while (!existsSync('/tmp/enough')) {
     await ask(agent);
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
@@ -40,12 +42,10 @@ Promise.all([
 ]).then(() => { console.log(JSON.stringify({ ...count, problems })); process.exit(); });
 `;
 
-/**
- * Node.js 24 uses the other HTTP backend, and is part of the Debian package. test/http/node-versions.test.ts installs
- * it.
- */
-const node24 = join(repository, 'tools', 'node-versions', 'node_modules', `node24-${process.arch}`, 'bin', 'node');
-const programs = [process.execPath, node24].filter((program) => existsSync(program));
+/** The Node.js of the packages uses the other HTTP backend. Their build leaves it in this folder. */
+const bundled = join(repository, 'build', 'package', `program-${architecture}`, 'bin', 'node');
+const noBundled = skipped(existsSync(bundled), 'restart with the Node.js of the packages', 'run npm run package first');
+const programs = noBundled ? [process.execPath] : [process.execPath, bundled];
 
 describe.skipIf(skipped(reason === null, 'restart of the agent', reason ?? ''))('a restart under systemd', () => {
   test.each(programs)('refuses and cuts no request, run by %s', { timeout: 180_000 }, async (program) => {
@@ -55,10 +55,10 @@ describe.skipIf(skipped(reason === null, 'restart of the agent', reason ?? ''))(
     const machine = await boot({ layers: [folder] });
     try {
       await machine.must('systemctl start cantal-agent');
-      const asked = machine.must('/usr/lib/stellwerk/bin/node /clients.cjs 12000');
-      for (let restarts = 0; restarts < 2; restarts++) {
-        await machine.must('sleep 1.5; systemctl restart cantal-agent');
-      }
+      const asked = machine.must('/usr/lib/stellwerk/bin/node /clients.cjs', { timeoutMs: 180_000 });
+      const isBusy = 'rm -f /tmp/busy; until [ -e /tmp/busy ]; do sleep 0.1; done';
+      for (let restarts = 0; restarts < 2; restarts++) await machine.must(`${isBusy}; systemctl restart cantal-agent`);
+      await machine.must(`${isBusy}; touch /tmp/enough`);
       const { answers, closing, problems } = JSON.parse(await asked);
       expect(problems).toEqual({});
       expect(answers).toBeGreaterThan(100);
