@@ -13,14 +13,15 @@ const properties = process.env.STELLWERK_FUZZ_MS
   ? 'test/support/longer-properties.ts'
   : 'test/support/seeded-properties.ts';
 
-// Vitest itself would leave one core free, although many tests only wait.
-const maxWorkers = Math.max(2, availableParallelism());
+// More files than cores, because about half of a file's time is spent waiting. Many more would delay the heartbeats of
+// the daemons that the tests start.
+const maxWorkers = Math.max(4, availableParallelism() + 2);
 
-// Each file boots up to four hosts, which mostly wait for each other.
-const packageWorkers = Math.min(8, 2 * maxWorkers);
+// The same limit as that of `until`. The default of one second would make each poll an assertion about speed.
+const expect = { poll: { timeout: 60_000, interval: 20 } };
 
 // A file needs about 0.4 cores on average. With more workers, daemons miss their own time limits.
-const systemWorkers = Math.min(12, 2 * maxWorkers + 1);
+const systemWorkers = Math.min(12, 2 * Math.max(2, availableParallelism()) + 1);
 
 /** The programs that these files run judge a cluster by time limits, or the files themselves saturate the machine. */
 const timed = ['quickstart', 'soak', 'readers'].map((name) => `test/system/${name}.test.ts`);
@@ -41,6 +42,7 @@ export default defineConfig({
           include: ['test/**/*.test.ts', 'bench/test/*.test.ts'],
           exclude: ['test/system/**', 'test/examples/**', 'test/packages/**'],
           maxWorkers,
+          expect,
           testTimeout: 90_000,
           hookTimeout: 120_000,
         },
@@ -84,7 +86,7 @@ export default defineConfig({
           name: 'packages',
           include: ['test/packages/**/*.test.ts'],
           globalSetup: 'test/packages/build-packages.ts',
-          maxWorkers: packageWorkers,
+          maxWorkers,
           sequence: { groupOrder: 3 },
           testTimeout: 120_000,
           hookTimeout: 120_000,

@@ -3,11 +3,17 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { skipped } from '../support/skipped.ts';
+import { isThorough } from '../support/thorough.ts';
 
 /** Tests that depend on the backend. The other tests in test/http run only with the current Node.js. */
-const files = ['choose-backend', 'server', 'streams', 'peer-streams', 'wire'].map(
-  (name) => `test/http/${name}.test.ts`,
-);
+const ofBackend = ['choose-backend', 'server', 'streams', 'peer-streams', 'wire'];
+
+/** Node.js 24 is in the packages and uses uWebSockets.js. The others show that they load their backend and serve. */
+function filesFor(version: string): readonly string[] {
+  const names = isThorough || version === '24' ? ofBackend : ['choose-backend', 'server'];
+  return names.map((name) => `test/http/${name}.test.ts`);
+}
+
 const own = process.versions.node.split('.')[0];
 const versions = ['20', '22', '24', '26'].filter((version) => version !== own);
 
@@ -32,13 +38,14 @@ describe.skipIf(skipped(possible, 'HTTP on other versions of Node.js', 'npm cann
       const env = Object.fromEntries(
         Object.entries(process.env).filter(([name]) => !/VITEST|^TEST$|^NODE_/.test(name)),
       );
+      const files = filesFor(version);
       const words = ['node_modules/vitest/vitest.mjs', 'run', '--project', 'unit', '--maxWorkers', '1', ...files];
       const child = spawn(nodeOf(version), words, { env: { ...env, NO_COLOR: '1' } });
       let output = '';
       for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes) => (output += bytes));
       const code = await new Promise((done) => child.once('close', done));
       expect(code, output).toBe(0);
-      expect(output).toMatch(/Test Files +5 passed/);
+      expect(output).toMatch(new RegExp(`Test Files +${files.length} passed`));
     });
   },
 );

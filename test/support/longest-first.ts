@@ -1,22 +1,38 @@
-import { basename } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** The slowest files of the project `system`, in the order of their times. `npm test` prints these at its end. */
+/** The slowest files, by the start of their paths in test/. `npm test` prints the times at its end. */
 const longest = [
-  'deploy-examples',
-  'mixed-versions',
-  'datacenters',
-  'deploy-faults',
-  'deploy-updates',
-  'lithos-cgroup2',
-  'deploy-commands',
-  'deploy-volumes',
-  'self-healing',
-  'deploy-records',
-  'soak-apps',
-  'sync-network',
-  'peers-netns',
-  'alerts',
+  // unit and vagga, which run together
+  'system/vagga-distro',
+  'system/vagga-languages',
+  'http/node-versions',
+  'sync/cluster',
+  'system/vagga-',
+  'web/',
+  'sim/',
+  'apps/data-model',
+  // system
+  'system/deploy-examples.test',
+  'system/mixed-versions.test',
+  'system/datacenters.test',
+  'system/deploy-faults.test',
+  'system/deploy-updates.test',
+  'system/lithos-cgroup2.test',
+  'system/deploy-commands.test',
+  'system/deploy-volumes.test',
+  'system/self-healing.test',
+  'system/deploy-records.test',
+  'system/soak-apps.test',
+  'system/sync-network.test',
+  'system/peers-netns.test',
+  'system/alerts.test',
+  // packages
+  'packages/recovery',
+  'packages/services',
+  'packages/setup',
+  'packages/tutorial',
+  'packages/deploy',
+  'packages/quickstart',
 ];
 
 /**
@@ -29,7 +45,7 @@ export class LongestFirst extends BaseSequencer {
   }
 }
 
-function rankOf({ project, moduleId }: TestSpecification): number {
-  const rank = project.name === 'system' ? longest.indexOf(basename(moduleId, '.test.ts')) : -1;
+function rankOf({ moduleId }: TestSpecification): number {
+  const rank = longest.findIndex((start) => moduleId.includes(`/test/${start}`));
   return rank < 0 ? longest.length : rank;
 }

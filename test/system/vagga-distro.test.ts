@@ -217,7 +217,15 @@ containers:
       const release = 'ID=ubuntu\nNAME="Test"\nVERSION_CODENAME=bookworm\n';
       writeFileSync(project.file('os-release'), release);
       const image = spawnSync('tar', [
-        ...['-C', project.file('.vagga/base/'), '-czf', join(served.folder, 'image.tar.gz'), '--numeric-owner'],
+        ...[
+          '-C',
+          project.file('.vagga/base/'),
+          '-I',
+          'gzip -1',
+          '-cf',
+          join(served.folder, 'image.tar.gz'),
+          '--numeric-owner',
+        ],
         ...['--owner=0', '--group=0', '--exclude=./usr/lib/os-release', '.', '-C', project.folder],
         ...['--transform=s,^os-release,usr/lib/os-release,', 'os-release'],
       ]);

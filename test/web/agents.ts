@@ -139,7 +139,7 @@ function agentOf(
     hostname,
     async get(path) {
       const headers: Record<string, string> = secret === null ? {} : { authorization: `Bearer ${secret}` };
-      return (await fetch(origin + path, { headers, signal: AbortSignal.timeout(5_000) })).json();
+      return (await fetch(origin + path, { headers })).json();
     },
     reload: () => void child.kill('SIGHUP'),
     kill: () => ended(child),

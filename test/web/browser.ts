@@ -5,7 +5,7 @@ import { expect } from 'vitest';
 import { skipped } from '../support/skipped.ts';
 
 const root = join(import.meta.dirname, '..', '..');
-/** Folder for the screenshots of each run, which git ignores. */
+/** Folder for the screenshots, which git ignores. */
 export const results = join(root, 'test-results');
 /** The UI that the agent serves, built by `node scripts/build.mjs`. */
 export const builtUi = join(root, 'dist', 'web');
@@ -80,26 +80,29 @@ export function weightOf({ asked }: Watched): number {
     .reduce((sum, path) => sum + statSync(`${join(builtUi, path)}.gz`).size, 0);
 }
 
-/** Takes screenshots in light and dark mode and on a phone. Nothing may be wider than the page. */
+/**
+ * Waits until the page is painted. With PAGE_SHOTS=1 it also saves a picture in `results`. That is not the default,
+ * because pictures take much CPU time and no test reads them.
+ */
+export async function screenshot(page: Page, name: string, { fullPage = true } = {}): Promise<void> {
+  await page.evaluate('new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))');
+  if (process.env.PAGE_SHOTS === '1') await page.screenshot({ path: join(results, `${name}.png`), fullPage });
+}
+
+/** Shows the page in light and dark mode and on a phone. Nothing may be wider than the page. */
 export async function photograph({ page }: Watched, name: string): Promise<void> {
-  const shot = (look: string) => page.screenshot({ path: join(results, `cantal-${name}-${look}.png`), fullPage: true });
-  const painted = () =>
-    page.evaluate('new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))');
+  const shot = (look: string) => screenshot(page, `cantal-${name}-${look}`);
   const beyond = () => page.locator('html').evaluate((html) => html.scrollWidth - html.clientWidth);
-  await painted();
   await shot('light');
   expect(await beyond(), `${name} is wider than its window`).toBe(0);
   await page.emulateMedia({ colorScheme: 'dark' });
   // Plots are drawn again with the new colours.
-  await painted();
   await shot('dark');
   await page.emulateMedia({ colorScheme: 'light' });
   await checkLayout(page, name);
   await page.setViewportSize({ width: 375, height: 800 });
-  await painted();
-  const beyondPhone = await beyond();
   await shot('phone');
-  expect(beyondPhone, `${name} is wider than a phone`).toBe(0);
+  expect(await beyond(), `${name} is wider than a phone`).toBe(0);
   await page.setViewportSize({ width: 1440, height: 1000 });
 }
 
@@ -132,7 +135,7 @@ export async function checkLayout(page: Page, name: string): Promise<void> {
   for (const width of [1280, 390]) {
     await page.setViewportSize({ width, height: 900 });
     await expect
-      .poll(() => page.evaluate(layoutFaults), { message: `${name} at ${width} pixels`, timeout: 5_000 })
+      .poll(() => page.evaluate(layoutFaults), { message: `${name} at ${width} pixels`, timeout: patienceMs })
       .toEqual([]);
   }
 }

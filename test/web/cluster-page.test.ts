@@ -5,7 +5,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { until } from '../support/until.ts';
 import { startAgents, type TestAgents, token } from './agents.ts';
-import { launch, noBrowser, openPage, pageTestMs, results, type Watched } from './browser.ts';
+import { launch, noBrowser, openPage, pageTestMs, screenshot, type Watched } from './browser.ts';
 
 const quickstart = join(import.meta.dirname, '..', '..', 'examples', 'quickstart');
 const nodes = `nodes:
@@ -81,8 +81,7 @@ describe.skipIf(noBrowser('the page Cluster in a browser'))(
         await page.setViewportSize({ width, height: 900 });
         await page.waitForTimeout(500);
         const beyond = await page.locator('html').evaluate((html) => html.scrollWidth - html.clientWidth);
-        if (process.env.PAGE_SHOTS === '1')
-          await page.screenshot({ path: join(results, `cluster-${name}-${width}.png`), fullPage: true });
+        await screenshot(page, `cluster-${name}-${width}`);
         expect(beyond, `${name} is wider than ${width} pixels`).toBe(0);
       }
     }

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { shown } from '../../web/src/terminal/screen.ts';
 import { type LithosHost, lithosHost } from '../support/lithos-host.ts';
 import { startAgents, type TestAgents, token } from './agents.ts';
-import { launch, noBrowser, openPage, pageTestMs, results } from './browser.ts';
+import { launch, noBrowser, openPage, pageTestMs, screenshot } from './browser.ts';
 
 describe('the text of a terminal', () => {
   it('follows line ends, returns and backspaces, and leaves out other control sequences', () => {
@@ -47,8 +47,7 @@ describe.skipIf(noBrowser('containers in a browser'))('the row of a container', 
       await page.setViewportSize({ width, height: 900 });
       await page.waitForTimeout(500);
       const beyond = await page.locator('html').evaluate((html) => html.scrollWidth - html.clientWidth);
-      if (process.env.PAGE_SHOTS === '1')
-        await page.screenshot({ path: join(results, `${name}-${width}.png`), fullPage: true });
+      await screenshot(page, `${name}-${width}`);
       expect(beyond, `${name} is wider than ${width} pixels`).toBe(0);
     }
   }

@@ -4,7 +4,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type LithosHost, lithosHost } from '../support/lithos-host.ts';
 import { startAgents, type TestAgents, token } from './agents.ts';
-import { launch, noBrowser, openPage, pageTestMs, results } from './browser.ts';
+import { launch, noBrowser, openPage, pageTestMs, screenshot } from './browser.ts';
 
 const talker = `executable: /usr/bin/sh
 arguments: [-c, 'n=0; while :; do n=$((n+1)); echo "order $n of $LITHOS_NAME: <b>paid</b>, sent to the warehouse"; sleep 0.3; done']
@@ -39,8 +39,7 @@ describe.skipIf(noBrowser('the output of a container in a browser'))(
         await page.setViewportSize({ width, height: 900 });
         await page.waitForTimeout(300);
         const beyond = await page.locator('html').evaluate((html) => html.scrollWidth - html.clientWidth);
-        if (process.env.PAGE_SHOTS === '1')
-          await page.screenshot({ path: join(results, `output-${name}-${width}.png`) });
+        await screenshot(page, `output-${name}-${width}`, { fullPage: false });
         expect(beyond, `${name} is wider than ${width} pixels`).toBe(0);
       }
       await page.setViewportSize({ width: 1280, height: 900 });

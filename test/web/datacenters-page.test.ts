@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { playedSite } from '../datacenters/played-site.ts';
 import { startAgents } from './agents.ts';
-import { checkLayout, launch, noBrowser, openPage, pageTestMs, patienceMs, results } from './browser.ts';
+import { checkLayout, launch, noBrowser, openPage, pageTestMs, patienceMs, screenshot } from './browser.ts';
 
 const scheduler = `local datacenters = require 'stellwerk/datacenters'
 return { scheduler = function(input)
@@ -52,7 +52,7 @@ test.skipIf(noBrowser('the page of data centres'))(
     await shows(/22 \(4 lent, 8 taken over\)/);
     for (const width of [1280, 390]) {
       await page.setViewportSize({ width, height: 900 });
-      await page.screenshot({ path: join(results, `datacenters-${width}.png`), fullPage: true });
+      await screenshot(page, `datacenters-${width}`);
     }
     await checkLayout(page, 'datacenters');
     expect(complaints).toEqual([]);

@@ -9,7 +9,7 @@ import { digestOf } from '../../src/http/access/token.ts';
 import { peerHttp } from '../../src/http/peers/peer-http.ts';
 import { until } from '../support/until.ts';
 import { startAgents, type TestAgents, token } from './agents.ts';
-import { launch, noBrowser, pageTestMs, patienceMs, results } from './browser.ts';
+import { launch, noBrowser, pageTestMs, patienceMs, screenshot } from './browser.ts';
 
 interface Refusal {
   readonly error: string | null;
@@ -59,7 +59,7 @@ describe.skipIf(noBrowser('the login'))('the login', { timeout: pageTestMs }, ()
   async function looks(page: Page, name: string): Promise<void> {
     for (const width of [1280, 390]) {
       await page.setViewportSize({ width, height: 800 });
-      await page.screenshot({ path: join(results, `login-${name}-${width}.png`) });
+      await screenshot(page, `login-${name}-${width}`, { fullPage: false });
       const beyond = await page.locator('html').evaluate((html) => html.scrollWidth - html.clientWidth);
       expect(beyond, `${name} is wider than ${width}`).toBe(0);
     }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { build } from 'vite';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { launch, noBrowser, results } from './browser.ts';
+import { launch, noBrowser, screenshot } from './browser.ts';
 import { serve, type TestServer } from './server.ts';
 
 const root = join(import.meta.dirname, '..', '..');
@@ -58,7 +58,7 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     await page.getByText('1 thread', { exact: true }).click();
     expect(await page.locator('.threads table').textContent()).toMatch(/scanner0\.2 %0\.5 %/);
     await page.waitForTimeout(600);
-    await page.screenshot({ path: join(results, 'web-light.png'), fullPage: true });
+    await screenshot(page, 'web-light');
     expect(complaints).toEqual([]);
     await page.close();
   });
@@ -104,7 +104,7 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     await page.getByText('load × 2').waitFor();
     await page.locator('.canvas').first().hover();
     await page.waitForTimeout(600);
-    await page.screenshot({ path: join(results, 'web-dark.png'), fullPage: true });
+    await screenshot(page, 'web-dark');
     expect(complaints).toEqual([]);
     await page.close();
   });
@@ -128,7 +128,7 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
   it.each([1280, 1024, 800])('fits a window of %i pixels without scrolling sideways', async (width) => {
     const page = await open({ viewport: { width, height: 900 } });
     await page.waitForTimeout(600);
-    await page.screenshot({ path: join(results, `web-${width}.png`), fullPage: true });
+    await screenshot(page, `web-${width}`);
     expect(await page.locator('html').evaluate((html) => html.scrollWidth - html.clientWidth)).toBe(0);
     await page.close();
   });
@@ -137,7 +137,7 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     const page = await open({ viewport: { width: 390, height: 844 }, deviceScaleFactor: 2 });
     await page.waitForTimeout(600);
     const overflow = await page.locator('html').evaluate((html) => html.scrollWidth - html.clientWidth);
-    await page.screenshot({ path: join(results, 'web-phone.png'), fullPage: true });
+    await screenshot(page, 'web-phone');
     expect(overflow).toBe(0);
     await page.close();
   });
@@ -152,9 +152,9 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
       .waitFor();
     expect(await page.locator('table.containers tbody tr:not(.group)').count()).toBeGreaterThan(0);
     await page.waitForTimeout(1500);
-    await page.screenshot({ path: join(results, 'web-reconnecting.png') });
+    await screenshot(page, 'web-reconnecting', { fullPage: false });
     server.up();
-    await page.getByRole('status').getByText('live', { exact: true }).waitFor({ timeout: 10_000 });
+    await page.getByRole('status').getByText('live', { exact: true }).waitFor();
     await page.close();
   });
 

@@ -64,8 +64,7 @@ export async function startSchedulers(
           { stdio: ['ignore', 'ignore', 'inherit'] },
         ),
       );
-      const get = async (path: string): Promise<unknown> =>
-        (await fetch(origin + path, { signal: AbortSignal.timeout(5_000) })).json();
+      const get = async (path: string): Promise<unknown> => (await fetch(origin + path)).json();
       return { origin, hostname, id, folder, get, write };
     });
     for (const { hostname, get } of all) {
