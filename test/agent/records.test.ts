@@ -1,10 +1,11 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { newRecord, readRecords } from '../../src/agent/records/merge.ts';
 import { openRecords, type RecordStore } from '../../src/agent/records/store.ts';
 import { quorum } from '../../src/cluster/election/quorum.ts';
+import { untilPasses } from '../support/until.ts';
 
 const key = Buffer.alloc(32, 1);
 const laterKey = Buffer.alloc(32, 2);
@@ -97,7 +98,7 @@ describe('shared records', () => {
     await all[0]?.set({ 'people/ben': 2 });
     expect(all[2]?.get('people/anna')).toBe(1);
     away.delete(2);
-    await vi.waitFor(() => expect([...(all[2]?.all('people') ?? [])]).toEqual([['ben', 2]]));
+    await untilPasses(() => expect([...(all[2]?.all('people') ?? [])]).toEqual([['ben', 2]]));
     expect(all[0]?.get('people/anna')).toBe(null);
   });
 
@@ -107,7 +108,7 @@ describe('shared records', () => {
     for (let n = 0; n < 300; n++) await all[0]?.setWithoutMajority({ [`people/p${n}`]: 'x'.repeat(1000) });
     away.delete(1);
     all[1] = open(1);
-    await vi.waitFor(() => expect(all[1]?.all('people').size).toBe(300));
+    await untilPasses(() => expect(all[1]?.all('people').size).toBe(300));
   });
 
   test('a later change wins even if the clock was set back', () => {
@@ -178,6 +179,6 @@ describe('a change', () => {
     expect(await all[0]?.set({ 'people/bob': 1 })).toEqual(['h2']);
     expect(all[2]?.facts().unstored?.reason).toContain('EISDIR');
     rmSync(join(folders[2] ?? '', 'records.json.new'), { recursive: true });
-    await vi.waitFor(() => expect(all[2]?.facts().unstored).toBe(null));
+    await untilPasses(() => expect(all[2]?.facts().unstored).toBe(null));
   });
 });

@@ -50,7 +50,9 @@ afterAll(() => {
 it.skipIf(skipped(hasDisk, 'a disk that hangs', 'needs root, a loop device and mkfs.ext4 (apt-get install e2fsprogs)'))(
   'a disk that hangs delays neither scans nor answers, leaves the old snapshot, and no snapshots queue',
   async () => {
-    const scanner = createScanner({ intervalMs: 50 });
+    // A recorded machine, because scans of this one take longer with each process that other tests start.
+    const machine = join(import.meta.dirname, '..', 'scanner', 'recorded', 'linux-6.18');
+    const scanner = createScanner({ intervalMs: 50, procRoot: join(machine, 'proc'), sysRoot: join(machine, 'sys') });
     let saves = 0;
     const counted = {
       snapshot: () => scanner.snapshot(),
@@ -78,7 +80,7 @@ it.skipIf(skipped(hasDisk, 'a disk that hangs', 'needs root, a loop device and m
       await until(() => storage.status() !== null);
       const [freeze] = (await once(spawn('fsfreeze', ['-f', mounted], { stdio: 'ignore' }), 'exit')) as [number];
       expect(freeze).toBe(0);
-      const frozen = { status: storage.status(), saves, scans: scans() };
+      const frozen = { atMs: Date.now(), saves, scans: scans() };
       const old = readFileSync(join(folder, 'current.history'));
       // If anything waited for the disk, these conditions would not become true before it is unfrozen. One snapshot may
       // have been in progress, and others have been due many times since.
@@ -91,7 +93,7 @@ it.skipIf(skipped(hasDisk, 'a disk that hangs', 'needs root, a loop device and m
       }
       await until(() => scans() > frozen.scans + 80);
       expect(saves).toBe(stuck);
-      expect(storage.status()?.time).toBeLessThanOrEqual((frozen.status?.time ?? 0) + 1000);
+      expect(storage.status()?.time).toBeLessThanOrEqual(frozen.atMs);
       expect(readFileSync(join(folder, 'current.history'))).toEqual(old);
 
       spawnSync('fsfreeze', ['-u', mounted]);

@@ -9,6 +9,7 @@ import { readSession, sessionMs } from '../../src/http/access/session.ts';
 import { digestOf, keptToken, keptTokens } from '../../src/http/access/token.ts';
 import { json, type Route } from '../../src/http/route.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
+import { untilPasses } from '../support/until.ts';
 import { asJson, ask, type Reply } from './ask.ts';
 import { WebSocket } from './websocket.ts';
 
@@ -145,7 +146,7 @@ describe('a session', () => {
     await expect(WebSocket(url, { cookie, origin: 'http://127.0.0.1:1' })).rejects.toThrow('403');
     const client = await WebSocket(url, { cookie, origin: origin() });
     const byToken = await WebSocket(`${url}?token=bobs-secret`);
-    await vi.waitFor(() => expect([client.messages, byToken.messages]).toEqual([['"hello"'], ['"hello"']]));
+    await untilPasses(() => expect([client.messages, byToken.messages]).toEqual([['"hello"'], ['"hello"']]));
     server.setTokens([keptToken(bob)]);
     expect(server.streamClients()).toBe(1);
     client.close();

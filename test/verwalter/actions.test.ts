@@ -1,8 +1,9 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readTokens } from '../../src/http/access/token.ts';
 import { auditRoute } from '../../src/verwalter/api/audit-route.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
 import { type AuditRecord, openAuditLog } from '../../src/verwalter/log/audit-log.ts';
+import { untilPasses } from '../support/until.ts';
 import { type OneNode, startOneNode } from './one-node.ts';
 import { bundleWorker } from './worker-bundle.ts';
 
@@ -50,19 +51,18 @@ beforeAll(async () => {
       auditRoute({ read: (...asked) => auditOf().read(...asked), problem: () => null }),
     ],
   });
-  await vi.waitFor(() => expect(count()).toBe(0), until);
+  await untilPasses(() => expect(count()).toBe(0));
 });
 afterAll(async () => {
   await node.stop();
   worker.remove();
 });
 
-const until = { timeout: 30_000, interval: 50 };
 const count = (): unknown => (node.verwalter.schedule()?.data.state as { count?: number } | undefined)?.count;
 /** Changed through metadata, because a scheduler that fails with recorded rounds would be refused. */
 const mood = async (text: 'stubborn' | 'willing'): Promise<void> => {
   node.put('config/runtime/mood.txt', text);
-  await expect.poll(() => node.verwalter.status().lastRound?.ok, until).toBe(text === 'willing');
+  await expect.poll(() => node.verwalter.status().lastRound?.ok).toBe(text === 'willing');
 };
 const add = (body: object, headers: Readonly<Record<string, string>> = {}, query = '') =>
   node.post(`/v1/wait_action${query}`, body, { ...as('act'), ...headers });
@@ -86,7 +86,7 @@ describe('an action', () => {
     const more = await Promise.all(Array.from({ length: 20 }, () => node.post('/v1/action', { add: 0 }, as('act'))));
     ids.push(...more.map(({ text }) => String(JSON.parse(text).registered)));
     expect(new Set(ids).size).toBe(24);
-    await expect.poll(async () => (await node.get('/v1/pending_actions')).text, until).toBe('{}');
+    await expect.poll(async () => (await node.get('/v1/pending_actions')).text).toBe('{}');
   });
 
   it('is removed with 504 if no round takes it before its deadline', async () => {
@@ -99,9 +99,9 @@ describe('an action', () => {
     ];
     const [byQuery, byHeader, unwaited] = await Promise.all(asked);
     expect([byQuery?.status, byHeader?.status, unwaited?.status]).toEqual([504, 504, 200]);
-    await expect.poll(async () => (await node.get('/v1/pending_actions')).text, until).toBe('{}');
+    await expect.poll(async () => (await node.get('/v1/pending_actions')).text).toBe('{}');
     const { registered } = JSON.parse(unwaited?.text ?? '');
-    await expect.poll(async () => (await node.get(`/v1/action_is_pending/${registered}`)).status, until).toBe(404);
+    await expect.poll(async () => (await node.get(`/v1/action_is_pending/${registered}`)).status).toBe(404);
     await mood('willing');
     expect(JSON.parse((await add({ add: 1 })).text)).toEqual({ count: before + 1 });
   });
@@ -125,13 +125,13 @@ describe('an action', () => {
     await mood('stubborn');
     const before = count();
     const waiting = add({ add: 50 });
-    await expect.poll(() => node.verwalter.pendingActions().length, until).toBe(1);
+    await expect.poll(() => node.verwalter.pendingActions().length).toBe(1);
     node.lead(false);
     expect((await waiting).status).toBe(503);
     expect((await add({ add: 50 })).status).toBe(503);
     node.lead(true);
     await mood('willing');
-    await expect.poll(() => node.verwalter.status().scheduleStatus, until).toBe('ok');
+    await expect.poll(() => node.verwalter.status().scheduleStatus).toBe('ok');
     expect(count()).toBe(before);
   });
 
@@ -140,7 +140,7 @@ describe('an action', () => {
     const input = node.verwalter.lastInput();
     expect(JSON.stringify(input)).not.toMatch(/ops|secret|127\.0\.0\.1:/);
     const line = `action ${id} by ops (127.0.0.1): {"add":1,"button":{"role":"web"}} → 200 {"count":${count()}}`;
-    await expect.poll(() => node.read('log/.changes/latest'), until).toContain(line);
+    await expect.poll(() => node.read('log/.changes/latest')).toContain(line);
   });
 
   it('is reported to the operator if the scheduler answers it without having received it', async () => {
@@ -176,7 +176,7 @@ describe('an Idempotency-Key', () => {
     expect((await add({ add: 1 }, key, '?deadline=0.1')).status).toBe(504);
     // A round may already have started with the action, so its result is unknown until that round has failed.
     const { lastRound } = node.verwalter.status();
-    await expect.poll(() => node.verwalter.status().lastRound?.atMs, until).not.toBe(lastRound?.atMs);
+    await expect.poll(() => node.verwalter.status().lastRound?.atMs).not.toBe(lastRound?.atMs);
     await mood('willing');
     expect((await add({ add: 1 }, key)).status).toBe(200);
   });

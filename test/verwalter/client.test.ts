@@ -10,6 +10,7 @@ import { commandLine } from '../../src/cli/program/command-lines.ts';
 import { agentUrl } from '../../src/client/target.ts';
 import { readTokens } from '../../src/http/access/token.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
+import { untilPasses } from '../support/until.ts';
 import { type OneNode, startOneNode } from './one-node.ts';
 import { bundleWorker } from './worker-bundle.ts';
 
@@ -38,7 +39,7 @@ beforeAll(async () => {
     http: { tokens: readTokens('viewer view look\nops act press\n', 'tokens') },
     routes: (verwalter, peers) => verwalterRoutes(verwalter, { version: '0.0.1', peers }),
   });
-  await vi.waitFor(() => expect(node.verwalter.status().scheduleStatus).toBe('ok'), { timeout: 30_000 });
+  await untilPasses(() => expect(node.verwalter.status().scheduleStatus).toBe('ok'));
 });
 afterAll(async () => {
   await node.stop();

@@ -51,7 +51,6 @@ afterEach(async () => {
   await new Promise((resolve) => server.close(resolve));
   rmSync(root, { recursive: true, force: true });
 });
-const until = { timeout: 30_000, interval: 20 };
 
 const follow = (first: unknown): void => {
   answer = first;
@@ -96,14 +95,14 @@ describe('a schedule’s body', () => {
     ['that is none', [1, 2], 'not an object'],
   ])('%s is refused, and asked for again after a pause, until it is right', async (_, wrong, error) => {
     follow(wrong);
-    await expect.poll(() => verwalter.status().errors.fetch ?? '', until).toContain(error);
-    await expect.poll(() => askedAtMs.length, until).toBeGreaterThan(2);
+    await expect.poll(() => verwalter.status().errors.fetch ?? '').toContain(error);
+    await expect.poll(() => askedAtMs.length).toBeGreaterThan(2);
     expect(verwalter.schedule()).toBeNull();
     expect(verwalter.status().scheduleStatus).toBe('fetching');
     const pauses = askedAtMs.slice(1).map((atMs, index) => atMs - (askedAtMs[index] ?? 0));
     expect(Math.min(...pauses)).toBeGreaterThan(90);
     answer = good;
-    await expect.poll(() => verwalter.schedule(), until).toEqual(good);
+    await expect.poll(() => verwalter.schedule()).toEqual(good);
     expect(verwalter.status()).toMatchObject({ errors: {}, scheduleStatus: 'ok' });
   });
 });

@@ -1,11 +1,12 @@
 import { once } from 'node:events';
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import type { Route, Stream } from '../../src/http/route.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
 import { statusViewer } from '../../src/verwalter/api/status-view.ts';
 import { graphqlOf } from '../../src/verwalter/graphql/routes.ts';
+import { untilPasses } from '../support/until.ts';
 import { type OneNode, selfId, startOneNode } from './one-node.ts';
 import { bundleWorker } from './worker-bundle.ts';
 
@@ -35,13 +36,12 @@ beforeAll(async () => {
     },
     streams: () => (graphql === null ? [] : [graphql.stream]),
   });
-  await vi.waitFor(() => expect(node.verwalter.schedule()?.data).toEqual({ state: { tick: 1 } }), until);
+  await untilPasses(() => expect(node.verwalter.schedule()?.data).toEqual({ state: { tick: 1 } }));
 });
 afterAll(async () => {
   await node.stop();
   worker.remove();
 });
-const until = { timeout: 30_000, interval: 50 };
 const ask = async (query: unknown, more: object = {}) => {
   const reply = await node.post('/v1/graphql', { query, ...more });
   return { status: reply.status, json: JSON.parse(reply.text) };
@@ -136,10 +136,10 @@ describe('GraphQL', () => {
       say({ type: 'connection_init' });
       const query = 'subscription { status { schedule { data } } }';
       say({ type: protocol === 'graphql-ws' ? 'start' : 'subscribe', id: '1', payload: { query } });
-      await expect.poll(() => ticks.length, until).toBeGreaterThan(0);
+      await expect.poll(() => ticks.length).toBeGreaterThan(0);
       const next = Number(ticks[0]) + 1;
       node.put('config/runtime/tick.yaml', `${next}\n`);
-      await expect.poll(() => ticks.at(-1), until).toBe(next);
+      await expect.poll(() => ticks.at(-1)).toBe(next);
       socket.close();
       await once(socket, 'close');
     },

@@ -1,5 +1,6 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
+import { untilPasses } from '../support/until.ts';
 import { type OneNode, selfId, startOneNode } from './one-node.ts';
 import { bundleWorker } from './worker-bundle.ts';
 
@@ -43,13 +44,12 @@ beforeAll(async () => {
     http: { tokens: ['secret'] },
     routes: (verwalter, peers) => verwalterRoutes(verwalter, { version: '0.0.1', peers }),
   });
-  await vi.waitFor(() => expect(node.read('out')).toBe('of the schedule'), until);
+  await untilPasses(() => expect(node.read('out')).toBe('of the schedule'));
 });
 afterAll(async () => {
   await node.stop();
   worker.remove();
 });
-const until = { timeout: 30_000, interval: 50 };
 const ask = async (path: string, body: unknown = null) => {
   const reply = await node.post(`/v1/query/${path}`, body);
   return [reply.status, JSON.parse(reply.text)];
@@ -96,7 +96,7 @@ describe('the API of a node', () => {
     node.lead(true);
     const redirected = await waiting;
     expect([redirected.status, redirected.headers.location]).toEqual([308, 'http://n1.example.org:1/']);
-    await expect.poll(async () => (await node.get('/ready')).status, until).toBe(200);
+    await expect.poll(async () => (await node.get('/ready')).status).toBe(200);
   });
 
   it('accepts changes only as POST with JSON', async () => {
@@ -114,7 +114,7 @@ describe('query.lua', () => {
 
   it('overrides the roles to render and answers queries', async () => {
     node.put('config/scheduler/v1/query.lua', query);
-    await expect.poll(() => node.read('out'), until).toBe('of query.lua on n1');
+    await expect.poll(() => node.read('out')).toBe('of query.lua on n1');
     expect(JSON.parse((await node.get('/v1/roles_data')).text)).toEqual({
       to_render: { web: { template: 'web', text: 'of query.lua on n1' } },
       all_roles: ['later', 'web'],
@@ -141,7 +141,7 @@ describe('query.lua', () => {
     ["return { to_render = {}, all_roles = 'web' }", 'all_roles is not a list of names'],
   ])('whose render_roles does %s keeps the rendered roles and reports an error', async (body, message) => {
     node.put('config/scheduler/v1/query.lua', `return { render_roles = function() ${body} end }`);
-    await expect.poll(() => node.verwalter.status().errors.query ?? '', until).toContain(message);
+    await expect.poll(() => node.verwalter.status().errors.query ?? '').toContain(message);
     expect(node.read('out')).toBe('of query.lua on n1');
     expect((await node.get('/v1/roles_data')).status).toBe(500);
   });
@@ -149,7 +149,7 @@ describe('query.lua', () => {
   it('is used again once it is repaired', async () => {
     const text = query.replace('of query.lua on', 'again on');
     node.put('config/scheduler/v1/query.lua', text);
-    await expect.poll(() => node.read('out'), until).toBe('again on n1');
+    await expect.poll(() => node.read('out')).toBe('again on n1');
     expect(node.verwalter.status().errors).toEqual({});
   });
 });

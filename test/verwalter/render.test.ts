@@ -300,7 +300,7 @@ describe.skipIf(noNginx)('the router of the quickstart', () => {
       expect(status.roles[0]?.error ?? null).toBeNull();
       expect(get('h/nginx/nginx.conf')).toContain('server 127.0.0.1:18100');
       // nginx was reloaded: no web instance listens, so the answer changes from 404 to 502.
-      await expect.poll(async () => (await fetch(`http://127.0.0.9:${port}/`)).status, { timeout: 5000 }).toBe(502);
+      await expect.poll(async () => (await fetch(`http://127.0.0.9:${port}/`)).status).toBe(502);
       const before = get('h/nginx/nginx.conf');
       const refused = await settled(oneRole({ ...role, listen: 'not an address' }));
       expect(refused.roles[0]?.error).toContain('!Cmd nginx: exit code 1');

@@ -466,7 +466,7 @@ describe('the scheduler’s thread', () => {
         expect(await seldom.run({ sources: lua('return "{}"'), input: {}, seed: 1 })).toMatchObject({ ok: true });
         expect(begun.length).toBe(round);
         // A thread that has ended has no id.
-        await expect.poll(() => begun.at(-1)?.threadId, { timeout: 10_000 }).toBe(-1);
+        await expect.poll(() => begun.at(-1)?.threadId).toBe(-1);
       }
     } finally {
       process.off('worker', note);

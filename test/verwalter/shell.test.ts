@@ -188,23 +188,22 @@ const start = (name: Name): Node => {
   return node;
 };
 const heardEveryMs = 300;
-const until = { timeout: 15_000, interval: 20 };
 
 describe('verwalter on two nodes', () => {
   it('decides on the leader, spreads the schedule and renders on both', async () => {
     const a = start('a');
     const b = start('b');
     elect('a');
-    await expect.poll(() => [get('out-a'), get('out-b')], until).toEqual(['hello 0', 'b 0']);
+    await expect.poll(() => [get('out-a'), get('out-b')]).toEqual(['hello 0', 'b 0']);
     expect(b.verwalter.schedule()).toMatchObject({ hash: a.verwalter.schedule()?.hash, origin: idOf.a });
     expect(b.verwalter.status()).toMatchObject({ scheduleStatus: 'ok', errors: {}, failedRoles: [] });
     expect((await b.get(`/v1/schedule/${b.verwalter.schedule()?.hash}`)).status).toBe(200);
     expect((await b.get('/v1/scheduler_input')).status).toBe(404);
     expect(JSON.parse(get('storage/b/schedule/schedule.json'))).toMatchObject({ origin: idOf.a });
     await expect
-      .poll(() => (a.verwalter.lastInput()?.metrics_meta as JsonObject | undefined)?.missing, until)
+      .poll(() => (a.verwalter.lastInput()?.metrics_meta as JsonObject | undefined)?.missing)
       .toEqual(['elsewhere']);
-    await expect.poll(() => (a.verwalter.schedule()?.data.state as JsonObject | undefined)?.metric, until).toBe(1);
+    await expect.poll(() => (a.verwalter.schedule()?.data.state as JsonObject | undefined)?.metric).toBe(1);
     expect(get('log/a/.changes/latest')).toContain('count is 0');
     expect(await a.get('/v1/roles_data')).toMatchObject({ json: { all_roles: ['r'] } });
     expect(await a.get('/v1/render_log?role=r')).toMatchObject({
@@ -225,10 +224,10 @@ describe('verwalter on two nodes', () => {
     const { registered } = (queued as { json: { registered: number } }).json;
     const asked = `/v1/action_is_pending/${registered}`;
     expect(await a.get(asked)).toMatchObject({ json: { pending: true } });
-    await expect.poll(() => a.get(asked), until).toMatchObject({ json: { pending: false } });
+    await expect.poll(() => a.get(asked)).toMatchObject({ json: { pending: false } });
     expect(await b.get(asked)).toMatchObject({ status: 404 });
     expect(await a.post('/v1/action', undefined)).toMatchObject({ status: 415 });
-    await expect.poll(() => get('out-b'), until).toBe('b 6');
+    await expect.poll(() => get('out-b')).toBe('b 6');
     const poison = a.post('/v1/wait_action', 'poison');
     const good = a.post('/v1/wait_action', { add: 1 });
     expect(await poison).toMatchObject({
@@ -244,33 +243,33 @@ describe('verwalter on two nodes', () => {
   it('sees changes of runtime, template and scheduler, and keeps the last good of each', async () => {
     const a = start('a');
     elect('a');
-    await expect.poll(() => get('out-a'), until).toBe('hello 0');
+    await expect.poll(() => get('out-a')).toBe('hello 0');
     put('config/runtime/greeting.yaml', 'text: good day\n');
-    await expect.poll(() => get('out-a'), until).toBe('good day 0');
+    await expect.poll(() => get('out-a')).toBe('good day 0');
     put('config/runtime/greeting.yaml', 'text: [\n');
-    await expect.poll(() => a.verwalter.status().errors.runtime, until).toContain('greeting.yaml:');
+    await expect.poll(() => a.verwalter.status().errors.runtime).toContain('greeting.yaml:');
     put('config/scheduler/v1/main.lua', 'return oops oops');
-    await expect.poll(() => a.verwalter.status().errors.scheduler_load, until).toContain('scheduler/v1/main.lua:1: ');
+    await expect.poll(() => a.verwalter.status().errors.scheduler_load).toContain('scheduler/v1/main.lua:1: ');
     expect(await a.post('/v1/wait_action', { add: 1 })).toMatchObject({ status: 200 });
     put('config/templates/t/out.hbs', '{{text}}! {{count}}');
-    await expect.poll(() => get('out-a'), until).toBe('good day! 1');
+    await expect.poll(() => get('out-a')).toBe('good day! 1');
     put('config/scheduler/v1/main.lua', mainLua);
     put('config/runtime/greeting.yaml', 'text: fine\n');
-    await expect.poll(() => a.verwalter.status().errors, until).toEqual({});
-    await expect.poll(() => get('out-a'), until).toBe('fine! 1');
+    await expect.poll(() => a.verwalter.status().errors).toEqual({});
+    await expect.poll(() => get('out-a')).toBe('fine! 1');
   });
 
   it('reports a broken scheduler at startup with file and line, and schedules once it is repaired', async () => {
     put('config/scheduler/v1/main.lua', 'local x =\n\nreturn');
     const a = start('a');
     elect('a');
-    await expect.poll(() => a.verwalter.status().errors.scheduler_load, until).toContain('scheduler/v1/main.lua:3: ');
+    await expect.poll(() => a.verwalter.status().errors.scheduler_load).toContain('scheduler/v1/main.lua:3: ');
     expect(await a.get('/v1/status')).toMatchObject({ status: 200 });
     expect(willing.a).toBe(false);
     put('config/scheduler/v1/main.lua', "return { scheduler = function() return '{}', '' end }");
-    await expect.poll(() => willing.a, until).toBe(true);
-    await expect.poll(() => a.verwalter.schedule()?.data, until).toEqual({});
-    await expect.poll(() => a.verwalter.status(), until).toMatchObject({ errors: {}, scheduleStatus: 'ok' });
+    await expect.poll(() => willing.a).toBe(true);
+    await expect.poll(() => a.verwalter.schedule()?.data).toEqual({});
+    await expect.poll(() => a.verwalter.status()).toMatchObject({ errors: {}, scheduleStatus: 'ok' });
   });
 
   it('shows the error of a scheduler that returns no schedule, and keeps the old one', async () => {
@@ -286,7 +285,7 @@ describe('verwalter on two nodes', () => {
     );
     const a = start('a');
     elect('a');
-    await expect.poll(() => a.verwalter.schedule()?.data.changes, until).toEqual(['all is well']);
+    await expect.poll(() => a.verwalter.schedule()?.data.changes).toEqual(['all is well']);
     for (const [value, error] of [
       ['nil', 'returned nil'],
       ['five', 'returned number'],
@@ -294,7 +293,7 @@ describe('verwalter on two nodes', () => {
       ['text', 'not JSON'],
     ]) {
       put('config/runtime/greeting.yaml', `text: "${value}"\n`);
-      await expect.poll(() => a.verwalter.status().errors.scheduler, until).toContain(error);
+      await expect.poll(() => a.verwalter.status().errors.scheduler).toContain(error);
       expect(a.verwalter.schedule()?.data.changes).toEqual(['all is well']);
     }
     expect(a.verwalter.lastLog()).toContain('thinking of text');
@@ -313,16 +312,16 @@ describe('verwalter on two nodes', () => {
     put('config/scheduler/v1/main.lua', withInstances(10));
     const a = start('a');
     elect('a');
-    await expect.poll(() => get('out-a'), until).toBe('10 0');
+    await expect.poll(() => get('out-a')).toBe('10 0');
     put('config/scheduler/v1/main.lua', withInstances(2));
-    await expect.poll(() => a.verwalter.status().errors.guard, until).toContain('would stop 8 of 10 instances');
+    await expect.poll(() => a.verwalter.status().errors.guard).toContain('would stop 8 of 10 instances');
     expect(get('out-a')).toBe('10 0');
     expect(get('log/a/.changes/latest')).not.toContain('now 2');
     const { hash } = a.verwalter.status().held ?? { hash: '' };
     expect(await a.post('/v1/guard', { decision: 'maybe', hash })).toMatchObject({ status: 400 });
     expect(await a.post('/v1/guard', { decision: 'apply', hash: 'f' })).toMatchObject({ status: 409 });
     expect(await a.post('/v1/guard', { decision: 'apply', hash })).toMatchObject({ status: 200 });
-    await expect.poll(() => get('out-a'), until).toBe('2 0');
+    await expect.poll(() => get('out-a')).toBe('2 0');
     expect(get('log/a/.changes/latest').match(/now 2\n/g)).toHaveLength(1);
     expect(a.verwalter.status()).toMatchObject({ errors: {}, held: null });
   });
@@ -332,7 +331,7 @@ describe('verwalter on two nodes', () => {
     const b = start('b');
     elect('a');
     await a.post('/v1/wait_action', { add: 7 });
-    await expect.poll(() => get('out-b'), until).toBe('b 7');
+    await expect.poll(() => get('out-b')).toBe('b 7');
     await a.verwalter.stop();
     delete nodes.a;
     elect('b');
@@ -345,7 +344,7 @@ describe('verwalter on two nodes', () => {
     await new Promise((resolve) => setTimeout(resolve, 300));
     expect(get('out-a')).toBe('untouched');
     elect('b');
-    await expect.poll(() => get('out-a'), until).toBe('hello 8');
+    await expect.poll(() => get('out-a')).toBe('hello 8');
   });
 
   it('reports a damaged stored schedule and starts without it', async () => {
@@ -353,6 +352,6 @@ describe('verwalter on two nodes', () => {
     const a = start('a');
     expect(a.verwalter.status().errors.storage).toContain('schedule.json');
     elect('a');
-    await expect.poll(() => get('out-a'), until).toBe('hello 0');
+    await expect.poll(() => get('out-a')).toBe('hello 0');
   });
 });

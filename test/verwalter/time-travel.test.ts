@@ -90,9 +90,7 @@ interface Listed {
   readonly rounds: readonly { id: number; hash: string; ok: boolean; changed: boolean; error?: string }[];
 }
 const list = (query = ''): Promise<Listed> => jsonOf(call('GET', `/v1/recordings${query}`));
-const until = { timeout: 20_000, interval: 30 };
-const recorded = (count: number) =>
-  expect.poll(async () => (await list()).rounds.length, until).toBeGreaterThanOrEqual(count);
+const recorded = (count: number) => expect.poll(async () => (await list()).rounds.length).toBeGreaterThanOrEqual(count);
 const act = (a: Verwalter, value: JsonObject) =>
   a.act({
     value,
@@ -108,7 +106,7 @@ describe('a leader', () => {
     const a = start();
     await recorded(3);
     await act(a, { count: 5 });
-    await expect.poll(async () => (await list('?changed=1')).rounds.length, until).toBe(2);
+    await expect.poll(async () => (await list('?changed=1')).rounds.length).toBe(2);
     const [first, second] = (await list('?changed=1')).rounds;
     const round = await jsonOf(call('GET', `/v1/recordings/${second?.id}?scheduler=1`));
     expect(round).toMatchObject({
@@ -147,7 +145,7 @@ describe('a new scheduler that loads', () => {
     const a = start();
     await recorded(2);
     put('scheduler/v1/main.lua', scheduler("error('cannot do ' .. count)"));
-    await expect.poll(loadError, until).toContain('scheduler/v1/main.lua:4: cannot do 2');
+    await expect.poll(loadError).toContain('scheduler/v1/main.lua:4: cannot do 2');
     const id = /recorded round (\d+) of/.exec(loadError() ?? '')?.[1];
     expect((await list()).rounds.map((round) => String(round.id))).toContain(id);
     const before = (await list()).rounds.length;
@@ -155,8 +153,8 @@ describe('a new scheduler that loads', () => {
     expect((await list()).rounds.every(({ ok }) => ok)).toBe(true);
     expect(await act(a, { count: 7 })).toMatchObject({ status: 204 });
     put('scheduler/v1/main.lua', spread.replace("'count is '", "'the count is '"));
-    await expect.poll(loadError, until).toBeUndefined();
-    await expect.poll(() => a.lastLog(), until).toBe('the count is 7');
+    await expect.poll(loadError).toBeUndefined();
+    await expect.poll(() => a.lastLog()).toBe('the count is 7');
   });
 
   it('is rejected if it hangs, while live rounds continue', async () => {
@@ -168,7 +166,7 @@ describe('a new scheduler that loads', () => {
       .poll(() => {
         seen.add(a.status().lastRound?.atMs);
         return loadError();
-      }, until)
+      })
       .toContain('time limit of 2000 ms exceeded');
     // Testing the scheduler took two seconds, and a round takes a tenth of a second.
     expect(seen.size).toBeGreaterThan(2);
@@ -179,17 +177,17 @@ describe('a new scheduler that loads', () => {
     start();
     await recorded(2);
     put('scheduler/v1/main.lua', scheduler("return '[]', ''"));
-    await expect.poll(loadError, until).toContain('a list, not an object (in a dry run over the recorded round');
+    await expect.poll(loadError).toContain('a list, not an object (in a dry run over the recorded round');
   });
 
   it('is accepted if it only fails without the metadata that came with it', async () => {
     const a = start();
     await recorded(2);
     put('scheduler/v1/main.lua', spread.replace("'count is '", 'input.runtime.words.text'));
-    await expect.poll(loadError, until).toContain('main.lua:4: ');
+    await expect.poll(loadError).toContain('main.lua:4: ');
     put('runtime/words.yaml', 'text: "in words: "\n');
-    await expect.poll(loadError, until).toBeUndefined();
-    await expect.poll(() => a.lastLog(), until).toBe('in words: 2');
+    await expect.poll(loadError).toBeUndefined();
+    await expect.poll(() => a.lastLog()).toBe('in words: 2');
   });
 });
 
@@ -238,7 +236,7 @@ describe('the shadow', () => {
   it('runs after each round and reports differences, but applies nothing', async () => {
     put('scheduler/v1-shadow/main.lua', spread.replace('instances = count', 'instances = 9'));
     const a = start();
-    await expect.poll(() => a.timeTravel.shadow()?.rounds ?? 0, until).toBeGreaterThan(1);
+    await expect.poll(() => a.timeTravel.shadow()?.rounds ?? 0).toBeGreaterThan(1);
     const shadow = await jsonOf<{ rounds: number; differing: number }>(call('GET', '/v1/shadow'));
     expect(shadow).toMatchObject({
       hash: expect.stringMatching(/^[0-9a-f]{64}$/),
@@ -249,11 +247,11 @@ describe('the shadow', () => {
     expect(a.schedule()?.data.state).toEqual({ count: 2 });
     put('scheduler/v1-shadow/main.lua', scheduler("error('not yet')"));
     await expect
-      .poll(() => a.timeTravel.shadow(), until)
+      .poll(() => a.timeTravel.shadow())
       .toMatchObject({ failed: expect.any(Number), last: { error: expect.stringContaining('not yet') } });
     expect(await jsonOf(call('GET', '/v1/status'))).toMatchObject({ errors: {}, shadow: { differing: 0 } });
     rmSync(join(root, 'config/scheduler/v1-shadow'), { recursive: true });
-    await expect.poll(() => a.timeTravel.shadow(), until).toBeNull();
+    await expect.poll(() => a.timeTravel.shadow()).toBeNull();
     expect(await call('GET', '/v1/shadow')).toMatchObject({ status: 404 });
   });
 });

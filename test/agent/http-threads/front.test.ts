@@ -2,11 +2,12 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BroadcastChannel } from 'node:worker_threads';
-import { afterAll, afterEach, describe, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { type FrontOptions, startFront } from '../../../src/agent/http-threads/front.ts';
 import { json, type Route, type Stream } from '../../../src/http/route.ts';
 import { ask } from '../../http/ask.ts';
 import { WebSocket } from '../../http/websocket.ts';
+import { untilPasses } from '../../support/until.ts';
 import { bundleThread } from './bundle.ts';
 
 const worker = await bundleThread('test/agent/http-threads/failing-worker.ts');
@@ -48,7 +49,7 @@ describe('equal requests', () => {
       Promise.all(Array.from({ length: 20 }, async () => (await ask({ port, path: '/v1/n' })).text));
     expect(new Set(await texts())).toEqual(new Set(['1']));
     change('scan');
-    await vi.waitFor(async () => expect((await ask({ port, path: '/v1/n' })).text).toBe('2'));
+    await untilPasses(async () => expect((await ask({ port, path: '/v1/n' })).text).toBe('2'));
     expect(new Set(await texts())).toEqual(new Set(['2']));
     expect((await ask({ port, path: '/v1/n?x=1' })).text).toBe('3');
   });
@@ -84,13 +85,13 @@ test('requests of clients that have left are not handled', async () => {
     socket.write(`GET /v1/slow/${n} HTTP/1.1\r\nhost: 127.0.0.1:${front.port}\r\n\r\n`);
     return socket;
   });
-  await vi.waitFor(() => expect(handled).toBeGreaterThan(2), { timeout: 20_000 });
+  await untilPasses(() => expect(handled).toBeGreaterThan(2));
   for (const client of clients) client.destroy();
   await Promise.all(clients.map((client) => client.closed || once(client, 'close')));
   expect((await ask({ port: front.port, path: '/v1/fast' })).text).toBe('"fast"');
   // Within a quarter of the time, 200 requests would have taken 16 s.
   expect(handled).toBeLessThan(100);
-  await vi.waitFor(() => expect(front.counts().cancelled).toBeGreaterThan(100), { timeout: 5000 });
+  await untilPasses(() => expect(front.counts().cancelled).toBeGreaterThan(100));
 });
 
 test('if too many requests wait, readers are refused, but changes and health checks are handled', async () => {
@@ -133,11 +134,9 @@ test('the thread with the sockets is restarted after a failure with the same por
   const bug = new BroadcastChannel('front-test');
   bug.postMessage('now');
   bug.close();
-  await vi.waitFor(() => expect(reported.join('\n')).toContain('is being restarted'), { timeout: 10_000 });
+  await untilPasses(() => expect(reported.join('\n')).toContain('is being restarted'));
   expect(reported.join('\n')).toContain('a bug in the thread of HTTP');
-  await vi.waitFor(async () => expect((await ask({ port: front.port, path: '/v1/here' })).text).toBe('"here"'), {
-    timeout: 10_000,
-  });
+  await untilPasses(async () => expect((await ask({ port: front.port, path: '/v1/here' })).text).toBe('"here"'));
 });
 
 describe('a stream', () => {
@@ -155,18 +154,18 @@ describe('a stream', () => {
   test('delivers messages between its owner and each client', async () => {
     const { port } = await start({ streams: [stream] });
     const clients = await Promise.all([1, 2, 3].map(() => WebSocket(`ws://127.0.0.1:${port}/v1/live`)));
-    await vi.waitFor(() => expect(senders.size).toBe(3));
+    await untilPasses(() => expect(senders.size).toBe(3));
     const message = { n: 1 };
     for (const send of senders) send(message);
-    for (const client of clients) await vi.waitFor(() => expect(client.messages).toEqual(['{"n":1}']));
+    for (const client of clients) await untilPasses(() => expect(client.messages).toEqual(['{"n":1}']));
     for (const client of clients) client.close();
-    await vi.waitFor(() => expect(senders.size).toBe(0));
+    await untilPasses(() => expect(senders.size).toBe(0));
   });
 
   test('omits outdated messages for a slow client', async () => {
     const { port } = await start({ streams: [stream] });
     const sleeper = await WebSocket(`ws://127.0.0.1:${port}/v1/live`);
-    await vi.waitFor(() => expect(senders.size).toBe(1));
+    await untilPasses(() => expect(senders.size).toBe(1));
     sleeper.pause();
     const filling = 'x'.repeat(700_000);
     for (let n = 1; n <= 60; n++) {
@@ -174,9 +173,9 @@ describe('a stream', () => {
       await sleep(2);
     }
     sleeper.resume();
-    await vi.waitFor(() => expect(JSON.parse(sleeper.messages.at(-1) ?? '{}').n).toBe(60), { timeout: 10_000 });
+    await untilPasses(() => expect(JSON.parse(sleeper.messages.at(-1) ?? '{}').n).toBe(60));
     expect(sleeper.messages.length).toBeLessThan(40);
     sleeper.close();
-    await vi.waitFor(() => expect(senders.size).toBe(0));
+    await untilPasses(() => expect(senders.size).toBe(0));
   });
 });

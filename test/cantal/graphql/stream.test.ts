@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import fc from 'fast-check';
 import { createClient } from 'graphql-ws';
-import { afterEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { graphqlStream } from '../../../src/cantal/graphql/routes.ts';
 import { serviceOf } from '../../../src/cantal/graphql/service.ts';
@@ -9,6 +9,7 @@ import { hear, modernWords, olderWords } from '../../../src/http/graphql/protoco
 import { mergeMs, pauseMs, session, type Timers } from '../../../src/http/graphql/session.ts';
 import type { StreamSocket } from '../../../src/http/route.ts';
 import { startHttp } from '../../../src/http/server.ts';
+import { untilPasses } from '../../support/until.ts';
 import { type TestWorld, testWorld } from './world.ts';
 
 const stops: (() => unknown)[] = [];
@@ -41,7 +42,7 @@ async function talk(url: string, protocol: string | string[] = 'graphql-ws'): Pr
     heard,
     say: (message) => socket.send(typeof message === 'string' ? message : JSON.stringify(message)),
     async of(type, count = 1) {
-      await vi.waitFor(
+      await untilPasses(
         () => expect(heard.filter((each) => each.type === type).length).toBeGreaterThanOrEqual(count),
         15_000,
       );
@@ -293,7 +294,7 @@ test('a real client that never reads is disconnected after 1 MiB, and memory use
     say({ type: 'start', id: String(id), payload: { query: '{ local { processes { name } } }' } });
   }
   // The session ends although the client has not read the reason.
-  await vi.waitFor(() => expect(world.listeners()).toBe(0), 20_000);
+  await untilPasses(() => expect(world.listeners()).toBe(0));
 });
 
 test('any message in either protocol is parsed, and never ends the process', async () => {
