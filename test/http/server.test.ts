@@ -389,7 +389,7 @@ describe('starting and stopping', () => {
     expect(live.messages).toEqual(['"hello"']);
     for (const socket of idle) socket.destroy();
     live.close();
-    await untilPasses(async () => expect((await ask({ port: short.port, path: '/v1/read' })).status).toBe(200), 5000);
+    await untilPasses(async () => expect((await ask({ port: short.port, path: '/v1/read' })).status).toBe(200));
     await short.stop();
   });
 

@@ -1,13 +1,10 @@
-import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { build } from 'vite';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { launch, noBrowser, screenshot } from './browser.ts';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { builtUi, launch, noBrowser, screenshot } from './browser.ts';
 import { serve, type TestServer } from './server.ts';
 
-const root = join(import.meta.dirname, '..', '..');
-const built = join(results, 'web');
 const token = 'test-token';
 
 describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () => {
@@ -17,17 +14,12 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
 
   beforeAll(async () => {
     browser = await launch();
-    // Vitest sets another value, which makes Vite include development code.
-    vi.stubEnv('NODE_ENV', 'production');
-    await build({ configFile: join(root, 'web', 'vite.config.ts'), logLevel: 'warn', build: { outDir: built } });
-    vi.unstubAllEnvs();
-    server = await serve(built, token);
-  }, 60_000);
+    server = await serve(builtUi, token);
+  });
 
   afterAll(async () => {
     await browser?.close();
     server?.close();
-    rmSync(built, { recursive: true, force: true });
   });
 
   async function open(options: Parameters<Browser['newPage']>[0], fragment = `#token=${token}`): Promise<Page> {
@@ -159,7 +151,7 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
   });
 
   it('weighs less than 60 KiB compressed on first load, and has every file precompressed', async () => {
-    const files = readdirSync(built, { recursive: true, encoding: 'utf8' }).map((name) => join(built, name));
+    const files = readdirSync(builtUi, { recursive: true, encoding: 'utf8' }).map((name) => join(builtUi, name));
     const plain = files.filter((path) => /\.(js|css|html|svg)$/.test(path));
     expect(plain.length).toBeGreaterThanOrEqual(4);
     expect(plain.filter((path) => !existsSync(`${path}.br`) || !existsSync(`${path}.gz`))).toEqual([]);
@@ -171,9 +163,9 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     await page.goto(`http://127.0.0.1:${server.port}/`);
     await page.locator('.u-wrap').nth(1).waitFor();
     await page.close();
-    const own = [...loaded].filter((path) => existsSync(`${join(built, path)}.gz`));
+    const own = [...loaded].filter((path) => existsSync(`${join(builtUi, path)}.gz`));
     expect(own.filter((path) => path.endsWith('.js')).length).toBeGreaterThanOrEqual(3);
-    const bytes = own.reduce((total, path) => total + statSync(`${join(built, path)}.gz`).size, 0);
+    const bytes = own.reduce((total, path) => total + statSync(`${join(builtUi, path)}.gz`).size, 0);
     process.stdout.write(`the page weighs ${(bytes / 1024).toFixed(1)} KiB with gzip\n`);
     expect(bytes).toBeLessThan(60 * 1024);
   });

@@ -42,10 +42,7 @@ async function talk(url: string, protocol: string | string[] = 'graphql-ws'): Pr
     heard,
     say: (message) => socket.send(typeof message === 'string' ? message : JSON.stringify(message)),
     async of(type, count = 1) {
-      await untilPasses(
-        () => expect(heard.filter((each) => each.type === type).length).toBeGreaterThanOrEqual(count),
-        15_000,
-      );
+      await untilPasses(() => expect(heard.filter((each) => each.type === type).length).toBeGreaterThanOrEqual(count));
       return heard.filter((each) => each.type === type);
     },
   };
