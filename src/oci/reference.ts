@@ -21,6 +21,8 @@ export type ImageReference =
       readonly digest: string | null;
     };
 
+export type RegistryReference = Extract<ImageReference, { readonly kind: 'registry' }>;
+
 /** The default registry and the address of its API. */
 const hub = {
   name: 'docker.io',

@@ -19,7 +19,7 @@ export function httpClient(environment: ReadonlyMap<string, string>): HttpClient
       try {
         return await fetch(url, init);
       } catch (error) {
-        throw new Error(`Error downloading ${url}: ${reasonOf(error)}`);
+        throw new Error(`Error downloading ${url}: ${reasonOf(error)}`, { cause: error });
       }
     },
     close: () => dispatcher.close(),

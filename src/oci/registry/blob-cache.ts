@@ -57,7 +57,7 @@ export function blobCache(folder: string): BlobCache {
         renameSync(part, place(digest));
       } catch (error) {
         rmSync(part, { force: true });
-        throw new Error(`${what}: ${(error as Error).message}`);
+        throw new Error(`${what}: ${(error as Error).message}`, { cause: error });
       }
     },
   };

@@ -1,14 +1,15 @@
 import type { Response } from 'undici';
 import type { HttpClient } from '../../http/download/client.ts';
-import type { ImageReference } from '../reference.ts';
+import type { RegistryReference } from '../reference.ts';
 import { sha256 } from '../source.ts';
+import { answerError, bodyOf } from './attempts.ts';
 import { parseChallenge, tokenAddress } from './challenge.ts';
 import { findLogin, type Login } from './credentials.ts';
 
-type RegistryReference = Extract<ImageReference, { readonly kind: 'registry' }>;
-
 /** A repository of a registry (OCI distribution-spec, "Pull"). */
 export interface Repository {
+  /** HOST/REPOSITORY */
+  readonly name: string;
   /** Fetches the index or manifest for a tag or `sha256:…`, with its sha256. */
   manifest(reference: string): Promise<{ readonly digest: string; readonly bytes: Buffer }>;
   blob(digest: string): Promise<Response>;
@@ -39,9 +40,10 @@ export function openRepository({ scheme, host, repository }: RegistryReference, 
       answer = await ask();
     }
     if (answer.ok) return answer;
-    throw new Error(`${url}: ${await complaint(answer)}${loginHint(answer.status, login)}`);
+    throw answerError(answer, `${url}: ${await complaint(answer)}${loginHint(answer.status, login)}`);
   };
   return {
+    name: `${host}/${repository}`,
     async manifest(reference) {
       const answer = await get(`manifests/${reference}`, manifestTypes);
       const bytes = await limited(answer, mostManifestBytes, `${base}/manifests/${reference}`);
@@ -77,7 +79,8 @@ async function authorize(
   if (login !== null && url.startsWith('https:') && !address.startsWith('https:'))
     throw new Error(`${url}: the registry asks for the password without encryption, at ${address}`);
   const answer = await client.get(address, login === null ? {} : { authorization: login.header });
-  if (!answer.ok) throw new Error(`${address}: no token: ${await complaint(answer)}${loginHint(answer.status, login)}`);
+  if (!answer.ok)
+    throw answerError(answer, `${address}: no token: ${await complaint(answer)}${loginHint(answer.status, login)}`);
   const text = (await limited(answer, mostManifestBytes, address)).toString('utf8');
   let fields: { readonly token?: unknown; readonly access_token?: unknown };
   try {
@@ -108,10 +111,10 @@ async function complaint(answer: Response): Promise<string> {
 export async function limited(answer: Response, mostBytes: number, url: string): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   let size = 0;
-  for await (const chunk of answer.body ?? []) {
-    size += (chunk as Uint8Array).length;
+  for await (const chunk of bodyOf(answer)) {
+    size += chunk.length;
     if (size > mostBytes) throw new Error(`${url}: more than ${mostBytes} bytes`);
-    chunks.push(chunk as Uint8Array);
+    chunks.push(chunk);
   }
   return Buffer.concat(chunks);
 }

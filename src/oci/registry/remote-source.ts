@@ -1,9 +1,13 @@
 import { Readable } from 'node:stream';
+import type { Response } from 'undici';
+import { errorText } from '../../base/error-text.ts';
 import type { HttpClient } from '../../http/download/client.ts';
-import type { ImageReference } from '../reference.ts';
+import type { RegistryReference } from '../reference.ts';
 import type { Source } from '../source.ts';
+import { answerError, bodyOf, withAttempts } from './attempts.ts';
 import type { BlobCache } from './blob-cache.ts';
-import { limited, openRepository } from './registry.ts';
+import { mirrorsOf } from './mirrors.ts';
+import { limited, openRepository, type Repository } from './registry.ts';
 
 /** Presents a remote image as a local layout. Blobs are downloaded to the cache on demand. */
 export interface RemoteSource extends Source {
@@ -11,65 +15,78 @@ export interface RemoteSource extends Source {
   bring(name: string, mostBytes: number): Promise<void>;
 }
 
+export interface Downloads {
+  readonly client: HttpClient;
+  readonly cache: BlobCache;
+  /** Reports repeated requests and mirrors that have failed. */
+  readonly tell: (text: string) => void;
+}
+
 interface Remote {
   readonly index: Buffer;
-  /** Fetches a blob. `isManifest` marks an index or manifest, which registries serve at a separate path. */
-  readonly fetch: (digest: string, isManifest: boolean) => Promise<AsyncIterable<Uint8Array>>;
-  /** For messages. */
-  readonly name: (digest: string) => string;
+  /** Downloads a blob to the cache. `isManifest` marks an index or manifest, which registries serve at a separate path. */
+  readonly fetch: (digest: string, isManifest: boolean, mostBytes: number) => Promise<void>;
 }
 
 const mostIndexBytes = 16 * 1024 ** 2;
 const blobsFolder = 'blobs/sha256/';
 
 /** Errors include the registry's response. A reference by digest needs no network if its blobs are cached. */
-export async function openRegistry(
-  reference: Extract<ImageReference, { readonly kind: 'registry' }>,
-  client: HttpClient,
-  cache: BlobCache,
-): Promise<RemoteSource> {
-  const repository = openRepository(reference, client);
-  const { digest, tag } = reference;
-  let top = digest;
+export async function openRegistry(reference: RegistryReference, downloads: Downloads): Promise<RemoteSource> {
+  const { cache } = downloads;
+  const ask = withMirrors(reference, downloads);
+  let top = reference.digest;
   if (top === null) {
-    const found = await repository.manifest(tag ?? 'latest');
+    const found = await ask((repository) => repository.manifest(reference.tag ?? 'latest'));
     top = found.digest;
     if (!cache.has(top)) await cache.keep(top, `sha256:${top}`, found.bytes.length, Readable.from([found.bytes]));
   }
-  return remoteSource(
-    {
-      index: Buffer.from(JSON.stringify({ manifests: [{ digest: `sha256:${top}` }] })),
-      name: (blob) => `${reference.host}/${reference.repository}, blob sha256:${blob}`,
-      async fetch(blob, isManifest) {
-        if (isManifest) return Readable.from([(await repository.manifest(`sha256:${blob}`)).bytes]);
-        const { body } = await repository.blob(blob);
-        return body ?? Readable.from([]);
-      },
-    },
-    cache,
-    [top],
-  );
+  const index = Buffer.from(JSON.stringify({ manifests: [{ digest: `sha256:${top}` }] }));
+  const fetch: Remote['fetch'] = (blob, isManifest, mostBytes) =>
+    ask(async (repository) => {
+      const bytes = isManifest
+        ? Readable.from([(await repository.manifest(`sha256:${blob}`)).bytes])
+        : bodyOf(await repository.blob(blob));
+      await cache.keep(blob, `${repository.name}, blob sha256:${blob}`, mostBytes, bytes);
+    });
+  return remoteSource({ index, fetch }, cache, [top]);
+}
+
+/** Returns a function that tries a request at each mirror, and then at the registry. A mirror that fails is dropped. */
+function withMirrors(
+  reference: RegistryReference,
+  { client, tell }: Downloads,
+): <T>(request: (repository: Repository) => Promise<T>) => Promise<T> {
+  const mirrors = new Set(mirrorsOf(reference, process.env, tell).map((each) => openRepository(each, client)));
+  const registry = openRepository(reference, client);
+  return async (request) => {
+    for (const mirror of mirrors) {
+      try {
+        return await withAttempts(() => request(mirror), tell);
+      } catch (error) {
+        mirrors.delete(mirror);
+        tell(`going on without the mirror ${mirror.name}: ${errorText(error)}`);
+      }
+    }
+    return withAttempts(() => request(registry), tell);
+  };
 }
 
 /** Opens a layout on a plain web server. */
-export async function openWebLayout(address: string, client: HttpClient, cache: BlobCache): Promise<RemoteSource> {
+export async function openWebLayout(address: string, { client, cache, tell }: Downloads): Promise<RemoteSource> {
   const base = address.endsWith('/') ? address : `${address}/`;
-  const get = async (name: string) => {
-    const url = base + name;
-    const answer = await client.get(url);
-    if (!answer.ok) throw new Error(`${url}: status ${answer.status} ${answer.statusText}`.trimEnd());
-    return answer;
-  };
-  const index = await limited(await get('index.json'), mostIndexBytes, `${base}index.json`);
-  return remoteSource(
-    {
-      index,
-      name: (blob) => `${base}${blobsFolder}${blob}`,
-      fetch: async (blob) => (await get(blobsFolder + blob)).body ?? Readable.from([]),
-    },
-    cache,
-    [],
-  );
+  const get = <T>(name: string, use: (answer: Response, url: string) => Promise<T>): Promise<T> =>
+    withAttempts(async () => {
+      const url = base + name;
+      const answer = await client.get(url);
+      if (answer.ok) return use(answer, url);
+      await answer.body?.cancel();
+      throw answerError(answer, `${url}: status ${answer.status} ${answer.statusText}`.trimEnd());
+    }, tell);
+  const index = await get('index.json', (answer, url) => limited(answer, mostIndexBytes, url));
+  const fetch: Remote['fetch'] = (blob, _isManifest, mostBytes) =>
+    get(blobsFolder + blob, (answer, url) => cache.keep(blob, url, mostBytes, bodyOf(answer)));
+  return remoteSource({ index, fetch }, cache, []);
 }
 
 function remoteSource(remote: Remote, cache: BlobCache, tops: readonly string[]): RemoteSource {
@@ -81,9 +98,7 @@ function remoteSource(remote: Remote, cache: BlobCache, tops: readonly string[])
   };
   const bring = async (name: string, mostBytes: number): Promise<void> => {
     const digest = digestIn(name);
-    if (cache.has(digest)) return;
-    const bytes = await remote.fetch(digest, manifests.has(digest));
-    await cache.keep(digest, remote.name(digest), mostBytes, bytes);
+    if (!cache.has(digest)) await remote.fetch(digest, manifests.has(digest), mostBytes);
   };
   return {
     has: (name) => name === 'index.json',

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,9 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { findDigest, findImage } from '../../../src/oci/layout.ts';
 import { anyOf, machinePlatform } from '../../../src/oci/platform.ts';
+import { parseReference, type RegistryReference } from '../../../src/oci/reference.ts';
 import { parseChallenge, tokenAddress } from '../../../src/oci/registry/challenge.ts';
+import { mirrorsOf } from '../../../src/oci/registry/mirrors.ts';
 import { openImage } from '../../../src/vagga/build/oci/open-image.ts';
 import { noLock } from '../../../src/vagga/lock/lock-file.ts';
 
@@ -39,6 +41,7 @@ function images() {
 let server: Server;
 let answers: Map<string, string>;
 let asked: string[];
+let told: string[];
 let authorised: (request: IncomingMessage, response: ServerResponse) => boolean;
 let cache = '';
 let host = '';
@@ -49,6 +52,7 @@ beforeEach(async () => {
   vi.stubEnv('REGISTRY_AUTH_FILE', '');
   answers = new Map();
   asked = [];
+  told = [];
   authorised = () => true;
   server = createServer((request, response) => {
     const url = request.url ?? '';
@@ -78,6 +82,7 @@ async function fetched(image: string): Promise<string> {
   const opened = await openImage(
     { project: '/nowhere', cache, externalVolumes: new Map(), environment: new Map(), lock: noLock },
     image,
+    (text) => told.push(text),
   );
   try {
     const found = await findImage(opened.source, {
@@ -187,14 +192,100 @@ describe('a registry', () => {
   });
 });
 
+/** The first request for each path fails. */
+function failOnce(fail: (response: ServerResponse) => void): void {
+  authorised = ({ url }, response) => {
+    if (asked.filter((each) => each === url).length > 1) return true;
+    fail(response);
+    return false;
+  };
+}
+
+describe('a temporary failure', () => {
+  const faults = {
+    'status 429': (response: ServerResponse) => response.writeHead(429, { 'retry-after': '0' }).end(),
+    'status 503': (response: ServerResponse) =>
+      response.writeHead(503, { 'retry-after': new Date(0).toUTCString() }).end(),
+    'ended early': (response: ServerResponse) =>
+      response.writeHead(200, { 'content-length': 9 }).write('{', () => response.destroy()),
+    'Error downloading': (response: ServerResponse) => response.destroy(),
+  };
+
+  it.each(Object.entries(faults))(
+    '"%s" of any request is reported, and the request is repeated',
+    async (text, fail) => {
+      failOnce(fail);
+      expect(await fetched(`http://${host}/team/base:1`)).toContain('layer bytes');
+      expect(told).toEqual(Array(4).fill(expect.stringMatching(new RegExp(`${text}.*; attempt 2 of 5 in `))));
+      expect(readdirSync(join(cache, 'oci/sha256')).filter((name) => name.includes('part'))).toEqual([]);
+    },
+  );
+
+  it.each([
+    [503, '0', 5, /status 503 Service Unavailable$/],
+    [429, '7200', 1, /status 429 Too Many Requests; try again in 2/],
+    [403, '0', 1, /status 403/],
+  ])('that lasts, with status %d and Retry-After %s, ends after %d requests', async (status, pause, count, message) => {
+    authorised = (_, response) => !response.writeHead(status, { 'retry-after': pause }).end();
+    await expect(fetched(`http://${host}/team/base:1`)).rejects.toThrow(message);
+    expect(asked).toHaveLength(count);
+  });
+});
+
+describe('a mirror', () => {
+  const serveBelow = (prefix: string): void => {
+    for (const [path, body] of [...answers]) answers.set(path.replace('/v2/', `/v2/${prefix}/`), body);
+  };
+
+  it('is asked instead of the registry, below its own path', async () => {
+    serveBelow('proxy');
+    vi.stubEnv('STELLWERK_REGISTRY_MIRRORS', `other.example=http://${host}/other, ${host}=http://${host}/proxy/`);
+    expect(await fetched(`http://${host}/team/base:1`)).toContain('layer bytes');
+    expect(asked.filter((url) => !url.startsWith('/v2/proxy/team/base/'))).toEqual([]);
+  });
+
+  it('that lacks the image or sends a wrong blob is dropped', async () => {
+    serveBelow('wrong');
+    answers.set(`/v2/wrong/team/base/blobs/sha256:${sha(images().layer)}`, 'layer bytez');
+    vi.stubEnv('STELLWERK_REGISTRY_MIRRORS', `${host}=http://${host}/empty,${host}=http://${host}/wrong`);
+    expect(await fetched(`http://${host}/team/base:1`)).toContain('layer bytes');
+    expect(told).toEqual([
+      expect.stringMatching(/without the mirror .*empty.*404/),
+      expect.stringMatching(/wrong.*has the digest/),
+    ]);
+    expect(asked.filter((url) => url.startsWith('/v2/empty'))).toHaveLength(1);
+  });
+
+  it('of the default registry comes from the settings of Docker, unless the variable is set', () => {
+    mkdirSync(join(cache, 'docker'));
+    writeFileSync(join(cache, 'docker/daemon.json'), '{"registry-mirrors": ["https://one.example/"]}');
+    const names = (image: string, env = {}) =>
+      mirrorsOf(parseReference(image) as RegistryReference, { XDG_CONFIG_HOME: cache, ...env }, (text) =>
+        told.push(text),
+      ).map(({ scheme, host, repository, tag }) => `${scheme}://${host}/${repository}:${tag}`);
+    expect(names('redis:7')).toEqual(['https://one.example/library/redis:7']);
+    expect(names('registry.example/redis')).toEqual([]);
+    expect(names('redis:7', { STELLWERK_REGISTRY_MIRRORS: 'two.example:5000' })).toEqual([
+      'https://two.example:5000/library/redis:7',
+    ]);
+    expect(names('redis:7', { STELLWERK_REGISTRY_MIRRORS: '' })).toEqual([]);
+    expect(() => names('redis', { STELLWERK_REGISTRY_MIRRORS: 'https://a:secret@b' })).toThrow(
+      /^STELLWERK_REGISTRY_MIRRORS: (?!.*secret)/,
+    );
+    writeFileSync(join(cache, 'docker/daemon.json'), '{');
+    expect([names('redis'), told]).toEqual([[], [expect.stringContaining('daemon.json: not valid JSON')]]);
+  });
+});
+
 describe('a layout on a web server', () => {
   it('is read file by file', async () => {
     const { layer, config, manifest } = images();
     answers.set('/dir/index.json', JSON.stringify({ manifests: [{ digest: `sha256:${sha(manifest)}` }] }));
     for (const text of [layer, config, manifest]) answers.set(`/dir/blobs/sha256/${sha(text)}`, text);
+    failOnce((response) => response.writeHead(502, { 'retry-after': '0' }).end());
     expect(await fetched(`oci:http://${host}/dir`)).toBe(`${sha(manifest)} ${layer}`);
     const places = { project: '/', cache, externalVolumes: new Map(), environment: new Map(), lock: noLock };
-    const opened = await openImage(places, `oci:http://${host}/dir`);
+    const opened = await openImage(places, `oci:http://${host}/dir`, () => {});
     expect(await findDigest(opened.source, anyOf(machinePlatform()))).toBe(sha(manifest));
     await opened.close();
   });

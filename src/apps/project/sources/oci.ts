@@ -1,5 +1,7 @@
 import { chmodSync, statSync } from 'node:fs';
 import { posix, relative, resolve } from 'node:path';
+import { errorText } from '../../../base/error-text.ts';
+import { formatDuration } from '../../../base/quantities.ts';
 import { isBelow } from '../../../config/paths.ts';
 import type { LayerContext } from '../../../oci/layer.ts';
 import type { Image, ImageConfig } from '../../../oci/layout.ts';
@@ -17,6 +19,13 @@ interface Unpacked {
   readonly root: Items;
   /** Folders that do not belong to root. */
   readonly owners: Readonly<Record<string, Ids>>;
+}
+
+type Open = (use: (opened: OpenImage, found: Image) => Promise<Unpacked>) => Promise<Unpacked>;
+
+interface LastUse {
+  readonly id: string;
+  readonly atMs: number;
 }
 
 /** `mountPoints`: those of the process's volumes. */
@@ -65,10 +74,10 @@ function unpacked(context: BuildContext, image: string): Promise<Unpacked> {
   const path = resolve(project.folder, place ?? '');
   // vagga accepts only paths that are relative to the project.
   const name = place?.startsWith('/') ? image.replace(place, () => `./${relative(project.folder, path)}`) : image;
-  const open = async (use: (opened: OpenImage, found: Image) => Promise<Unpacked>): Promise<Unpacked> => {
+  const open: Open = async (use) => {
     const { withImage } = await import('../../../vagga/build/oci/unpack-image.ts');
     const places = { project: project.folder, externalVolumes: new Map(), environment: new Map() };
-    return withImage({ ...places, cache: cache.downloads() }, name, null, use);
+    return withImage({ ...places, cache: cache.downloads() }, name, null, tell, use);
   };
   const stats = statSync(path, { throwIfNoEntry: false });
   // Opening an archive reads all of it, so the file is the key.
@@ -76,7 +85,30 @@ function unpacked(context: BuildContext, image: string): Promise<Unpacked> {
     const key = `archive ${image} ${path} ${stats.ino} ${stats.size} ${stats.ctimeMs}`;
     return cache.once(key, tell, (root) => open((opened, found) => unpack(opened, found, root, tell)));
   }
-  return open((opened, found) => cache.once(`oci ${found.id}`, tell, (root) => unpack(opened, found, root, tell)));
+  return openOrLastUsed(context, image, open);
+}
+
+/** If the registry is unavailable, returns the image that this name meant at its last use on this machine. */
+async function openOrLastUsed({ cache, tell, warn }: BuildContext, image: string, open: Open): Promise<Unpacked> {
+  const key = `last used ${image}`;
+  let isResolved = false;
+  try {
+    return await open(async (opened, found) => {
+      isResolved = true;
+      const result = await cache.once(`oci ${found.id}`, tell, (root) => unpack(opened, found, root, tell));
+      if (isRemote(opened.reference)) cache.write(key, { id: found.id, atMs: Date.now() } satisfies LastUse);
+      return result;
+    });
+  } catch (error) {
+    const { isUnavailable } = await import('../../../oci/registry/attempts.ts');
+    // If the name is resolved and a layer fails, the cached image is known to be outdated.
+    const last = isResolved || !isUnavailable(error) ? null : cache.read<LastUse>(key);
+    const cached = last === null ? null : cache.read<Unpacked>(`oci ${last.id}`);
+    if (last === null || cached === null) throw error;
+    const age = formatDuration(Date.now() - last.atMs);
+    warn(`The registry of ${image} is unavailable. Using the image that it served ${age} ago. ${errorText(error)}`);
+    return cached;
+  }
 }
 
 async function unpack(opened: OpenImage, found: Image, root: string, tell: BuildContext['tell']): Promise<Unpacked> {

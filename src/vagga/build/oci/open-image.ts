@@ -1,11 +1,11 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { partName } from '../../../base/part-name.ts';
-import { type HttpClient, httpClient } from '../../../http/download/client.ts';
+import { httpClient } from '../../../http/download/client.ts';
 import type { Layer } from '../../../oci/layout.ts';
 import { type ImageReference, isRemote, parseReference } from '../../../oci/reference.ts';
 import { blobCache } from '../../../oci/registry/blob-cache.ts';
-import { openRegistry, openWebLayout } from '../../../oci/registry/remote-source.ts';
+import { type Downloads, openRegistry, openWebLayout } from '../../../oci/registry/remote-source.ts';
 import { openSource, type Source } from '../../../oci/source.ts';
 import { localFile, type SourcePlaces, sourceFile } from '../download.ts';
 
@@ -19,14 +19,14 @@ export interface OpenImage {
   close(): Promise<void>;
 }
 
-/** Errors include the name of the image. */
-export async function openImage(places: SourcePlaces, image: string): Promise<OpenImage> {
+/** Errors include the name of the image. `tell` reports repeated requests. */
+export async function openImage(places: SourcePlaces, image: string, tell: Downloads['tell']): Promise<OpenImage> {
   const reference = parseReference(image);
   if ('problem' in reference) throw new Error(reference.problem);
   if (isRemote(reference) && !(reference.kind === 'files' && reference.form === 'archive')) {
     const client = httpClient(places.environment);
     try {
-      return await openRemote(places, reference, client);
+      return await openRemote(reference, { client, cache: blobCache(join(places.cache, 'oci', 'sha256')), tell });
     } catch (error) {
       await client.close();
       throw error;
@@ -46,16 +46,15 @@ export async function openImage(places: SourcePlaces, image: string): Promise<Op
   }
 }
 
-async function openRemote({ cache }: SourcePlaces, reference: ImageReference, client: HttpClient): Promise<OpenImage> {
-  const blobs = blobCache(join(cache, 'oci', 'sha256'));
+async function openRemote(reference: ImageReference, downloads: Downloads): Promise<OpenImage> {
   const source =
     reference.kind === 'registry'
-      ? await openRegistry(reference, client, blobs)
-      : await openWebLayout(reference.place, client, blobs);
+      ? await openRegistry(reference, downloads)
+      : await openWebLayout(reference.place, downloads);
   return {
     reference,
     source,
     bring: ({ name, size }) => source.bring(name, size ?? 0),
-    close: () => client.close(),
+    close: () => downloads.client.close(),
   };
 }

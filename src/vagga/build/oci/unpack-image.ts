@@ -20,11 +20,12 @@ export function unpackImage(
   platform: string | null,
   tell: (message: string) => void,
 ): Promise<ImageConfig> {
-  return withImage(places, image, platform, async (opened, found) => {
+  const tellOfImage = (text: string): void => tell(`Image ${image}: ${text}`);
+  return withImage(places, image, platform, tellOfImage, async (opened, found) => {
     const losses: Losses = { owners: 0, devices: 0, attributes: 0 };
     const folders = recordedFolders(root);
     const context = { root, isRoot: true, losses, folders, count: () => {} };
-    await unpackLayers(opened, found, context, (text) => tell(`Image ${image}: ${text}`));
+    await unpackLayers(opened, found, context, tellOfImage);
     keepSystemFolders(root);
     folders.settle();
     chmodSync(root, 0o755);
@@ -51,9 +52,10 @@ export async function withImage<T>(
   places: SourcePlaces,
   image: string,
   platform: string | null,
+  tell: (message: string) => void,
   use: (opened: OpenImage, found: Image) => Promise<T>,
 ): Promise<T> {
-  const opened = await openImage(places, image);
+  const opened = await openImage(places, image, tell);
   try {
     const { tag, digest } = opened.reference;
     const wanted = (platform === null ? null : parsePlatform(platform)) ?? machinePlatform();
@@ -64,7 +66,7 @@ export async function withImage<T>(
     return await use(opened, found);
   } catch (error) {
     const { message } = error as Error;
-    throw new Error(message.includes(image) ? message : `image ${image}: ${message}`);
+    throw new Error(message.includes(image) ? message : `image ${image}: ${message}`, { cause: error });
   } finally {
     await opened.close();
   }

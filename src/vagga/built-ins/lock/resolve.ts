@@ -54,7 +54,7 @@ export async function resolveEntry(places: SourcePlaces, lockable: Lockable, fre
     case 'image': {
       const platform = (lockable.platform === null ? null : parsePlatform(lockable.platform)) ?? machinePlatform();
       if (fresh) forgetArchive(places, lockable.image);
-      const opened = await openImage(places, lockable.image);
+      const opened = await openImage(places, lockable.image, (text) => process.stderr.write(`${text}\n`));
       try {
         const tag = opened.reference.kind === 'registry' ? null : opened.reference.tag;
         const digest = await findDigest(opened.source, { platform, tag, digest: null });

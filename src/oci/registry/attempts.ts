@@ -1,0 +1,92 @@
+// Tells temporary failures of a server from refusals, and repeats the requests that met one.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Response } from 'undici';
+import { type Backoff, backoffMs } from '../../base/backoff.ts';
+import { formatDuration } from '../../base/quantities.ts';
+import { reasonOf } from '../../http/download/fetch.ts';
+
+/** The server is overloaded or broken, or a download has ended early. */
+class TemporaryFailure extends Error {
+  /** The pause that the server asks for. */
+  readonly retryAfterMs: number | null;
+  constructor(message: string, retryAfterMs: number | null) {
+    super(message);
+    this.retryAfterMs = retryAfterMs;
+  }
+}
+
+const maxAttempts = 5;
+const pauses: Backoff = { firstMs: 500, maxMs: 4_000 };
+/** Quotas of pulls last for hours. Nobody wants a command to wait for that. */
+const maxRetryAfterMs = 60_000;
+
+/** The connection was broken, so another one may work. */
+const brokenCodes = ['ECONNRESET', 'EPIPE', 'EAI_AGAIN', 'UND_ERR_SOCKET'];
+/** No server answers. Repeating would only delay the message about a typo or a missing network. */
+const absentCodes = [
+  'ECONNREFUSED',
+  'ENOTFOUND',
+  'ENETUNREACH',
+  'EHOSTUNREACH',
+  'ETIMEDOUT',
+  'UND_ERR_CONNECT_TIMEOUT',
+  'UND_ERR_HEADERS_TIMEOUT',
+];
+
+/** The error for an answer that is not a success. */
+export function answerError(answer: Response, message: string): Error {
+  const { status, headers } = answer;
+  if (status !== 408 && status !== 429 && status < 500) return new Error(message);
+  const retryAfterMs = parseRetryAfter(headers.get('retry-after'), Date.now());
+  const isLong = retryAfterMs !== null && retryAfterMs > maxRetryAfterMs;
+  return new TemporaryFailure(
+    isLong ? `${message}; try again in ${formatDuration(retryAfterMs)}` : message,
+    retryAfterMs,
+  );
+}
+
+/** Seconds or a date (RFC 9110, section 10.2.3). */
+function parseRetryAfter(header: string | null, nowMs: number): number | null {
+  const ms = /^\d+$/.test(header ?? '') ? 1000 * Number(header) : Date.parse(header ?? '') - nowMs;
+  return Number.isFinite(ms) ? Math.max(0, ms) : null;
+}
+
+/** The content of an answer. A download that ends early throws a temporary failure. */
+export async function* bodyOf(answer: Response): AsyncGenerator<Uint8Array> {
+  try {
+    yield* answer.body ?? [];
+  } catch (error) {
+    throw new TemporaryFailure(`the download ended early: ${reasonOf(error)}`, null);
+  }
+}
+
+/** Runs `work` again after temporary failures, and tells each pause. */
+export async function withAttempts<T>(work: () => Promise<T>, tell: (text: string) => void): Promise<T> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await work();
+    } catch (error) {
+      const failure = causesOf(error).find((each) => each instanceof TemporaryFailure);
+      const pauseMs = failure?.retryAfterMs ?? backoffMs(pauses, attempt);
+      const isTemporary = failure !== undefined || hasCode(error, brokenCodes);
+      if (!isTemporary || attempt === maxAttempts || pauseMs > maxRetryAfterMs) throw error;
+      tell(`${(error as Error).message}; attempt ${attempt + 1} of ${maxAttempts} in ${formatDuration(pauseMs)}`);
+      await sleep(pauseMs);
+    }
+  }
+}
+
+/** True if the server could not answer. False if it has refused, if its answer was wrong, or if TLS has failed. */
+export function isUnavailable(error: unknown): boolean {
+  return (
+    causesOf(error).some((each) => each instanceof TemporaryFailure) || hasCode(error, [...brokenCodes, ...absentCodes])
+  );
+}
+
+function hasCode(error: unknown, codes: readonly string[]): boolean {
+  return causesOf(error).some((each) => codes.includes((each as NodeJS.ErrnoException).code ?? ''));
+}
+
+function causesOf(error: unknown): readonly Error[] {
+  return error instanceof Error ? [error, ...causesOf(error.cause)] : [];
+}

@@ -1,0 +1,63 @@
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { missingPrograms, skipped } from '../../support/skipped.ts';
+import { until } from '../../support/until.ts';
+import { type Served, serveRegistry } from '../../system/vagga/images.ts';
+import { writeArchive } from './oci-archive.ts';
+import { build, top, useProjectFolder } from './project-folder.ts';
+
+const missing = missingPrograms('docker-registry', 'skopeo');
+
+describe.skipIf(skipped(missing === null, 'deploying while a registry is down', missing ?? ''))(
+  'an image of a registry',
+  () => {
+    useProjectFolder();
+    let registry: Served;
+    const name = (tag: string): string => `http://${registry.host}/team/db:${tag}`;
+
+    async function push(tag: string, content: string): Promise<void> {
+      const archive = join(top, 'db.tar');
+      await writeArchive(archive, { Cmd: ['/db'] }, [{ name: 'db', mode: 0o755, content }]);
+      const target = name(tag).replace('http:', 'docker:');
+      execFileSync('skopeo', ['copy', '-q', '--dest-tls-verify=false', `docker-archive:${archive}`, target]);
+    }
+
+    async function stopRegistry(): Promise<void> {
+      registry.stop();
+      await until(() =>
+        fetch(`http://${registry.host}/v2/`).then(
+          () => false,
+          () => true,
+        ),
+      );
+    }
+
+    beforeEach(async () => {
+      registry = await serveRegistry(join(top, 'registry'));
+    });
+    afterEach(() => registry.stop());
+
+    it('that is down is the one of the last deployment, with a warning', async () => {
+      await push('1', 'old');
+      const old = await build(`image: ${name('1')}`);
+      await push('1', 'new');
+      const last = await build(`image: ${name('1')}`);
+      await stopRegistry();
+      const offline = await build(`image: ${name('1')}`);
+      expect(last.content.image).not.toBe(old.content.image);
+      expect(offline.content).toEqual(last.content);
+      expect(offline.warnings).toEqual([
+        expect.stringMatching(/is unavailable. Using the image that it served .* ago.*ECONNREFUSED/),
+      ]);
+      await expect(build(`image: ${name('2')}`)).rejects.toThrow('ECONNREFUSED');
+    });
+
+    it('that has deleted the tag is not taken from the cache', async () => {
+      await push('1', 'old');
+      await build(`image: ${name('1')}`);
+      execFileSync('skopeo', ['delete', '--tls-verify=false', name('1').replace('http:', 'docker:')]);
+      await expect(build(`image: ${name('1')}`)).rejects.toThrow('status 404');
+    });
+  },
+);
