@@ -3,7 +3,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symli
 import { join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { root, run } from '../run.mjs';
-import { copyDocuments, examples } from './documents.mjs';
+import { copyDocuments, debianPlaces } from './documents.mjs';
 import { elfFiles, neededVersion, newest } from './elf.mjs';
 import { checksums, evenOut } from './files.mjs';
 import { copyrightFile } from './licences.mjs';
@@ -78,12 +78,7 @@ function zip(file) {
 function writeDocuments(folder, { node, debianVersion, seconds }) {
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'copyright'), copyrightFile(node));
-  copyDocuments(folder, {
-    docs: '.',
-    'README.md': 'README.md',
-    'SECURITY.md': 'SECURITY.md',
-    ...Object.fromEntries(examples.map((path) => [path, path])),
-  });
+  copyDocuments(folder, debianPlaces);
   cpSync(join(root, 'CHANGELOG.md'), join(folder, 'changelog'));
   const date = new Date(seconds * 1000).toUTCString().replace('GMT', '+0000');
   const entry = `stellwerk (${debianVersion}) stable; urgency=medium\n\n  * See changelog.gz.\n\n -- ${maintainer}  ${date}\n`;

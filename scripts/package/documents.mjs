@@ -6,6 +6,15 @@ import { root } from '../run.mjs';
 /** What packages hold to read and to start from; the program itself brings the rest of the quickstart. */
 export const examples = ['examples/deploy', 'examples/vagga', 'examples/schedulers', 'examples/quickstart/README.md'];
 
+/** The Debian package has all pages in one folder. The index gets another name there, because the README has its name. */
+export const debianPlaces = {
+  'docs/README.md': 'index.md',
+  docs: '.',
+  'README.md': 'README.md',
+  'SECURITY.md': 'SECURITY.md',
+  ...Object.fromEntries(examples.map((path) => [path, path])),
+};
+
 /**
  * Copies files and folders of the repository below `stage`. `places`: path in the repository → path below `stage`. Links of
  * Markdown pages to what is not copied become plain text, the others lead to the new places.

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { copyDocuments, examples } from '../../scripts/package/documents.mjs';
+import { copyDocuments, debianPlaces, examples } from '../../scripts/package/documents.mjs';
 
 const repository = join(import.meta.dirname, '../..');
 
@@ -51,7 +51,7 @@ describe('links of the documentation', () => {
   });
 
   it.each([
-    ['the Debian package', { docs: '.', 'README.md': 'README.md' }],
+    ['the Debian package', debianPlaces],
     ['the archive', { docs: 'docs', 'README.md': 'README.md', 'CHANGELOG.md': 'CHANGELOG.md' }],
   ])('stay within %s', (_, places) => {
     const folder = mkdtempSync(join(tmpdir(), 'documents-'));
@@ -59,7 +59,10 @@ describe('links of the documentation', () => {
       copyDocuments(folder, { ...places, ...Object.fromEntries(examples.map((path) => [path, path])) });
       expect(pagesBelow(folder)).toContain('README.md');
       expect(brokenLinks(folder)).toEqual([]);
-      expect(readFileSync(join(folder, 'README.md'), 'utf8')).toMatch(/\]\((docs\/)?install\.md\)/);
+      const readme = readFileSync(join(folder, 'README.md'), 'utf8');
+      expect(readme).toMatch(/\]\((docs\/)?install\.md\)/);
+      const index = /\[The index\]\((.+?)\)/.exec(readme)?.[1] ?? 'no link to the index';
+      expect(readFileSync(join(folder, index), 'utf8')).toMatch(/^# Documentation\n/);
     } finally {
       rmSync(folder, { recursive: true, force: true });
     }
