@@ -61,9 +61,9 @@ async function copy(app: string, ...containers: readonly string[]): Promise<void
   if (containers.length === 0) return;
   mkdirSync(join(cluster.dir, 'cache'), { recursive: true });
   const env = { VAGGA_SETTINGS: `cache-dir: ${join(cluster.dir, 'cache')}`, ...process.env };
-  const words = [...stellwerk, 'vagga', '_build', ...containers];
-  // One at a time, so that all share the layer of Debian. The daemons must answer in time meanwhile.
-  builds = builds.then(() => succeed(follow(spawn('nice', words, { cwd: path(app), env }))));
+  const words = [...stellwerk.slice(1), 'vagga', '_build', ...containers];
+  // One at a time, so that all share the layer of Debian.
+  builds = builds.then(() => succeed(follow(spawn(process.execPath, words, { cwd: path(app), env }))));
   await builds;
 }
 

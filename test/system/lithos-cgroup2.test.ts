@@ -20,10 +20,8 @@ describe.skipIf(
     'enforces the same limits as v1, in a separate kernel',
     async (context) => {
       const guest = spawn(
-        // The daemons of other tests must answer in time meanwhile.
-        'nice',
+        'linux.uml',
         [
-          'linux.uml',
           ...[
             'mem=1200M',
             'root=/dev/root',

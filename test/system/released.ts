@@ -25,7 +25,6 @@ export async function buildReleased(): Promise<string> {
   }
   const folder = join(packageRoot(), 'build/released', commit);
   const script = join(packageRoot(), 'scripts/build-released.mjs');
-  // The daemons of other tests must answer in time meanwhile.
-  await succeed(follow(spawn('nice', [process.execPath, script, commit, folder])));
+  await succeed(follow(spawn(process.execPath, [script, commit, folder])));
   return folder;
 }
