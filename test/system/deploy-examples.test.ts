@@ -18,6 +18,7 @@ import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluste
 import { stellwerk } from '../support/cluster/host.ts';
 import { follow, type Running, succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
+import { isThorough } from '../support/thorough.ts';
 import { missingForRootless } from './vagga/host.ts';
 
 const obstacle = clusterObstacle();
@@ -252,7 +253,8 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
   });
 
   describe.concurrent('an example is deployed, changed, broken and rolled back:', () => {
-    it.skipIf(noDebian)('Python with a database', slow, async () => {
+    // It installs two large images. deploy-images and deploy-updates always test a database and `prepare`.
+    it.skipIf(noDebian || !isThorough)('Python with a database', slow, async () => {
       const app = 'python';
       await copy(app, 'app');
       await copy(app, 'postgresql');

@@ -1,14 +1,14 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ensureText } from '../../../src/apps/setup/files.ts';
-import { besideService, findHierarchies } from '../../../src/lithos/instance/cgroups.ts';
 import { Network, type NetworkOptions } from '../network.ts';
 import { follow, type Running } from '../running.ts';
 import { missingPrograms, type Program } from '../skipped.ts';
 import { type UntilOptions, until, untilPasses } from '../until.ts';
+import { removeSlice } from './cgroups.ts';
 import { Host } from './host.ts';
 
 export interface ClusterOptions {
@@ -134,20 +134,8 @@ export class Cluster<Member extends Host = Host> {
       if (this.#isInMemory) execFileSync('umount', ['-l', this.dir]);
       rmSync(this.dir, { recursive: true, force: true });
     }
-    const hierarchies = findHierarchies(
-      readFileSync('/proc/self/mountinfo', 'utf8'),
-      readFileSync('/proc/self/cgroup', 'utf8'),
-    );
     await this.untilPasses('the removal of the cgroups', () => {
-      for (const { own } of hierarchies.map(besideService))
-        for (const { cgroupName } of this.hosts) removeCgroup(join(own, cgroupName));
+      for (const { cgroupName } of this.hosts) removeSlice(cgroupName);
     });
   }
-}
-
-function removeCgroup(folder: string): void {
-  if (!existsSync(folder)) return;
-  for (const entry of readdirSync(folder, { withFileTypes: true }))
-    if (entry.isDirectory()) removeCgroup(join(folder, entry.name));
-  rmdirSync(folder);
 }

@@ -12,6 +12,7 @@ import { packageRoot } from '../../../src/native/load.ts';
 import type { Network } from '../network.ts';
 import { follow, type Running, succeed } from '../running.ts';
 import type { UntilOptions } from '../until.ts';
+import { prepareSysRoot } from './cgroups.ts';
 import { childrenOf, endProgram, isRunning, Machine } from './machine.ts';
 import { type Answer, type AskOptions, ask } from './request.ts';
 
@@ -108,6 +109,7 @@ export class Host {
       'storage-dir': this.path('storage'),
       'log-dir': this.path('log/verwalter'),
       'sync-dir': this.path('sync'),
+      'sys-root': this.path('sys'),
     };
   }
 
@@ -165,6 +167,7 @@ export class Host {
     rmSync(this.path('run'), { recursive: true, force: true });
     this.#machine = await Machine.boot(network.within(this.number), [dir, packageRoot(), this.#checkout ?? dir]);
     if (existsSync(this.path('hosts'))) await succeed(this.exec(['mount', '--bind', this.path('hosts'), '/etc/hosts']));
+    await succeed(this.exec(prepareSysRoot(this.path('sys'), this.cgroupName)));
     if (this.#checkout !== null) await this.#mountVersion(this.#checkout);
     network.connect(this.number, true);
   }
@@ -270,7 +273,8 @@ export class Host {
   /** Starts a program as root, with its output in log/NAME.log. */
   spawn(name: string, words: readonly string[], ...sockets: readonly Socket[]): ChildProcess {
     const log = openSync(this.path('log', `${name}.log`), 'a');
-    const child = this.machine.spawn(words, { stdio: ['ignore', log, log, ...sockets], env: this.env });
+    // Like a service, it has its own session. Linux then shares the CPU fairly between it and the builds of other tests.
+    const child = this.machine.spawn(words, { stdio: ['ignore', log, log, ...sockets], env: this.env, detached: true });
     closeSync(log);
     return child;
   }
