@@ -20,7 +20,7 @@ const maxWorkers = Math.max(4, availableParallelism() + 2);
 // The same limit as that of `until`. The default of one second would make each poll an assertion about speed.
 const expect = { poll: { timeout: 60_000, interval: 20 } };
 
-// A file needs about 0.4 cores on average. With more workers, daemons miss their own time limits.
+// The files wait about half of their time. With more workers, daemons miss their own time limits.
 const systemWorkers = Math.min(12, 2 * Math.max(2, availableParallelism()) + 1);
 
 /** The programs that these files run judge a cluster by time limits, or the files themselves saturate the machine. */

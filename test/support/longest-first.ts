@@ -20,6 +20,7 @@ const longest = [
   'system/lithos-cgroup2.test',
   'system/deploy-commands.test',
   'system/deploy-volumes.test',
+  'system/deploy-pages.test',
   'system/self-healing.test',
   'system/deploy-records.test',
   'system/soak-apps.test',
