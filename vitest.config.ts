@@ -86,6 +86,7 @@ export default defineConfig({
           name: 'packages',
           include: ['test/packages/**/*.test.ts'],
           globalSetup: 'test/packages/build-packages.ts',
+          // Not together with `system`: its tests cause OOM kills, which the agent of every booted host would report.
           maxWorkers,
           sequence: { groupOrder: 3 },
           testTimeout: 120_000,
