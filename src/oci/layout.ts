@@ -1,5 +1,5 @@
 import { parseJson } from '../base/json.ts';
-import { isFor, type Platform, platformName, type Wanted } from './platform.ts';
+import { isFor, OtherPlatform, type Platform, platformName, type Wanted } from './platform.ts';
 import { Refusal } from './refusal.ts';
 import { type Source, sha256 } from './source.ts';
 
@@ -91,7 +91,15 @@ function fitting(all: readonly Fields[], platform: Platform): Fields {
   // The first match wins (image-index.md). Different tags are different images, so the choice would be ambiguous.
   const [chosen] = fits;
   const name = platformName(platform);
-  if (chosen === undefined) throw new Refusal(`no manifest for ${name} in it`);
+  if (chosen === undefined) {
+    // Attestations have the architecture "unknown".
+    const others = new Set(
+      all.map((each) => String(record(each.platform, 'platform').architecture)).filter((each) => each !== 'unknown'),
+    );
+    throw new OtherPlatform(
+      `no manifest for ${name} in it${others.size === 0 ? '' : `, only for ${[...others].join(', ')}`}`,
+    );
+  }
   const tags = new Set(fits.flatMap((each) => tagOf(each) ?? []));
   if (tags.size > 1) {
     throw new Refusal(

@@ -1,3 +1,5 @@
+import { Refusal } from './refusal.ts';
+
 /** The platform of an image (OCI image-spec, image-index.md). The operating system is always linux. */
 export interface Platform {
   /** A GOARCH name. */
@@ -50,3 +52,6 @@ export function isFor(of: Readonly<Record<string, unknown>>, { architecture, var
     (variant === null || variantOf(architecture, of.variant || null) === variant)
   );
 }
+
+/** An image has no variant for the wanted platform. */
+export class OtherPlatform extends Refusal {}

@@ -9,6 +9,7 @@ type Complete<T> = T extends object ? { readonly [Name in keyof T]-?: Complete<T
 const program: Complete<Program> = {
   image: 'a1',
   config: '/config/web.yaml',
+  architecture: 'arm64',
   memory: 2 ** 29,
   cpu: 0.1,
   reaches: ['billing/api'],
@@ -54,6 +55,7 @@ type Effect = 'replaces' | 'through the image' | 'keeps';
 const processEffects: Readonly<Record<keyof ReleaseProcess, Effect>> = {
   image: 'replaces',
   config: 'replaces',
+  architecture: 'through the image',
   memory: 'through the image',
   cpu: 'through the image',
   reaches: 'replaces',

@@ -33,6 +33,20 @@ describe('placement of apps', { timeout: 60_000 }, () => {
     expect(shop.hostsOf('web')).toEqual(['h1', 'h2']);
   });
 
+  it('leaves out hosts of another architecture, and refuses a release that no host can start', async () => {
+    const shop = new Shop(3);
+    shop.host('h1').more = { architecture: 'amd64' };
+    shop.host('h2').more = { architecture: 'arm64' };
+    shop.host('h3').more = { architecture: 'amd64', emulated: 'arm64' };
+    await shop.deploy(web('a', { architecture: 'arm64', instances: 4 }));
+    expect(new Set(shop.hostsOf('web'))).toEqual(new Set(['h2', 'h3']));
+    for (const name of ['h2', 'h3']) shop.host(name).more = { architecture: 'amd64' };
+    const release = web('b', { architecture: 'arm64' });
+    expect(await shop.round({ role: 'shop', action: 'plan', release, bytes: 0 })).toMatchObject([
+      { refusal: expect.stringContaining('h1   its processor is amd64, but the program is built for arm64') },
+    ]);
+  });
+
   it('plans without a change, and refuses taken names and full disks', async () => {
     const shop = await shopWith(releaseOf('a'));
     const before = shop.parents;

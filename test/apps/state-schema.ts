@@ -42,6 +42,7 @@ const programFields: Fields<Program> = {
   reaches: list(text),
   labels: table(text),
   stopWithinMs: optional(number),
+  architecture: optional(text),
   ownAddresses: optional(list(text)),
 };
 
@@ -208,6 +209,7 @@ const host = record<HostState>({
   address: text,
   router: optional(number),
   level: optional(number),
+  architecture: optional(text),
   stopped: flag,
 });
 

@@ -59,7 +59,16 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       const details = await hostDetails(state);
       const apps = appsOf(state).map((app) => viewOf(state, app, details));
       const outdated = Object.entries(state.hosts).flatMap(([name, { level }]) => (level ? [] : name));
-      return json({ domain: state.domain ?? null, apps, outdated, idleVolumes: details.idle } satisfies AppsView);
+      const architectures = Object.fromEntries(
+        Object.entries(state.hosts).map(([name, host]) => [name, host.architecture ?? null]),
+      );
+      return json({
+        domain: state.domain ?? null,
+        apps,
+        outdated,
+        architectures,
+        idleVolumes: details.idle,
+      } satisfies AppsView);
     }),
     ofApp('', 'one app', async (app, _, state) => json(viewOf(state, app, await hostDetails(state)))),
     ofApp('/releases/:number', 'the settings of a release', async (app, { params }) => {

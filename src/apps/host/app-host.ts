@@ -12,6 +12,7 @@ import type { HostSettings } from '../model/host-settings.ts';
 import { appOfSandbox, sandboxOf } from '../model/names.ts';
 import { type AppsState, appsOf, appsStateOf } from '../model/state.ts';
 import type { Router } from '../router/start.ts';
+import { hostArchitectures } from './architecture.ts';
 import { Checker } from './checker.ts';
 import { checkMetrics, containerFacts, type LocalInstance, localInstances, tendDoors } from './containers.ts';
 import { doorTable } from './door-table.ts';
@@ -45,6 +46,7 @@ export class AppHost {
   readonly #options: AppHostOptions;
   readonly #checker: Checker;
   readonly #wiped: Record<string, number> = {};
+  readonly #architectures = hostArchitectures();
   readonly #volumes = new HostVolumes();
   #dead: ReadonlyMap<string, number> = new Map();
   #applied = { doors: 0, roles: 0, routes: 0 };
@@ -96,6 +98,7 @@ export class AppHost {
     const facts: AppFacts = {
       address: splitAddr(peers.self.addr)?.host ?? '',
       router: settings.router?.http,
+      ...this.#architectures,
       // A tree that does not answer starts again with the installed version.
       level: status === null || status.kills !== undefined ? 2 : undefined,
       problem,

@@ -22,6 +22,10 @@ export interface AppFacts {
   readonly router: number | undefined;
   /** 2: it runs releases with `stop-signal` and `ownAddresses`. Absent: its agent or tree has version 0.2.0. */
   readonly level?: 2 | undefined;
+  /** `amd64` or `arm64`. Version 0.2.0 omits it. */
+  readonly architecture?: string | undefined;
+  /** Another architecture whose programs it starts in an emulator. */
+  readonly emulated?: string | undefined;
   /** Why it cannot start apps. */
   readonly problem: string | undefined;
   /** The newest serial of the state that is in effect in the tree's doors, its process configs and the router. */

@@ -64,6 +64,8 @@ export interface AppsView {
   readonly apps: readonly AppView[];
   /** The hosts for apps that run version 0.2.0; all of them while the leader does. That version omits the field. */
   readonly outdated?: readonly string[];
+  /** By host for apps. Null: the host has version 0.2.0. That version omits the field. */
+  readonly architectures?: Readonly<Record<string, string | null>>;
   /** Also those of removed apps. Version 0.2.0 omits it. */
   readonly idleVolumes?: readonly IdleVolumeView[];
 }

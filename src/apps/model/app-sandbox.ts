@@ -12,6 +12,9 @@ export interface AppSandbox {
 
 export const appIdRanges = { first: 2 ** 30, count: 8192 } as const;
 
+/** The number of user ids, and of group ids, of each app. */
+export const appIdCount = 65_536;
+
 /** The content of sandboxes/app@.yaml. */
 export function appSandboxText({ images, volumes, secretsKeyFile, routerPorts = [80, 443] }: AppSandbox): string {
   return `# What apps may do. lithos derives the sandbox app@NAME from this file.
@@ -23,10 +26,10 @@ volumes-dir: ${JSON.stringify(join(volumes, '@{name}'))}
 allow-remove-volumes: true
 records-dir: ${JSON.stringify(join(volumes, '.lithos'))}
 
-# Each app gets one of these ranges of 65536 user and group ids.
+# Each app gets one of these ranges of ${appIdCount} user and group ids.
 id-ranges: { first: ${appIdRanges.first}, count: ${appIdRanges.count} }
-allow-users: [0-65535]
-allow-groups: [0-65535]
+allow-users: [0-${appIdCount - 1}]
+allow-groups: [0-${appIdCount - 1}]
 default-user: 1000
 default-group: 1000
 pids-limit: 512

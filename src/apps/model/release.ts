@@ -47,6 +47,8 @@ export interface Program {
   readonly image: string;
   /** The lithos container config in the image. */
   readonly config: string;
+  /** `amd64` or `arm64`, as its executable needs. Absent: unknown, or a release of version 0.2.0. */
+  readonly architecture?: string;
   /** Reserved bytes and cores. */
   readonly memory: number;
   readonly cpu: number;

@@ -26,6 +26,8 @@ export interface HostState {
   readonly router?: number;
   /** `level` of its facts. */
   readonly level?: number;
+  /** `architecture` of its facts. */
+  readonly architecture?: string;
   /** It is drained, and the operator has stopped the instances that cannot leave it. */
   readonly stopped?: true;
 }

@@ -42,7 +42,7 @@ export async function buildProject(context: BuildContext, settings: Settings): P
     const source = await sourceOf(isLikeMain && kindOfFolder(context.project.folder) === 'vagga' ? main : declared);
     const owner = inherits && !own.keys.files ? main : own;
     const isApart = owner.keys.files || (owner.keys.image && (owner !== main || site !== null));
-    const draft = drafts.of(source, isApart ? owner : null);
+    const draft = drafts.of(source, isApart ? owner : null, declared);
     return { ...context, declared, source, draft, tree: draft.tree, settings: below };
   };
   const packed = new Map<Draft, PackedImage>();
@@ -59,7 +59,9 @@ export async function buildProject(context: BuildContext, settings: Settings): P
     Object.fromEntries(all.map((each) => [each[0].declared.name, finished(each)]));
 
   const mainDraft =
-    site !== null || main === null ? drafts.of(staticSource, null) : (await inputOf(main, 'process', settings)).draft;
+    site !== null || main === null
+      ? drafts.of(staticSource, null, null)
+      : (await inputOf(main, 'process', settings)).draft;
   const choose = chooser(appKeys, keys, originOf, settings);
   choose('files');
   const routing = routingOf(context, mainDraft, site, settings);

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Overview } from '../../agent/overview/api.ts';
 import type { ActionAnswer, AppAction, AppsView, AppView, HostsAction, UsageView } from '../../apps/model/api.ts';
+import type { BuildContext } from '../../apps/project/sources/source.ts';
 import { workOn } from '../../base/at-once.ts';
 import { accepted, type ClientReply, errorOf } from '../../client/agent.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -130,8 +131,10 @@ export async function withUsage(
   return apps.map((app) => ({ ...app, usage: usage.get(app.name) ?? null }));
 }
 
-/** The hosts for apps that run version 0.2.0. */
-export async function outdatedHostsOf(cluster: Pick<Cluster, 'get' | 'targets'>): Promise<readonly string[]> {
-  const { outdated } = await appsView(cluster);
-  return outdated ?? cluster.targets().slice(0, 1);
+/** What a build must know about the hosts for apps. */
+export async function hostsForBuild(
+  cluster: Pick<Cluster, 'get' | 'targets'>,
+): Promise<Pick<BuildContext, 'outdatedHosts' | 'hostArchitectures'>> {
+  const { outdated, architectures = {} } = await appsView(cluster);
+  return { outdatedHosts: outdated ?? cluster.targets().slice(0, 1), hostArchitectures: Object.values(architectures) };
 }

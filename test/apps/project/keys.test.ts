@@ -19,7 +19,8 @@ function nested(path: string, example: string): object {
   return path.split('.').reduceRight((value, name) => ({ [name]: value }), parse(example));
 }
 
-const job = { run: 'server', at: '@daily' };
+const job = { config: 'job.yaml', at: '@daily' };
+const jobConfig = { 'job.yaml': 'executable: /bin/server' };
 const sections = [
   { prefix: '', keys: appKeys, manifestWith: (keys: object) => keys },
   { prefix: 'processes.web.', keys: processKeys, manifestWith: (web: object) => ({ processes: { web } }) },
@@ -38,7 +39,7 @@ const notBuiltHere = /^(?:name|cluster|secrets|.*\.command)$/;
 
 describe('each key of stellwerk.yaml', () => {
   beforeEach(async () => {
-    write({ ...lithosImage, 'public/a.css': '', 'container.yaml': 'executable: /bin/sleep' });
+    write({ ...lithosImage, 'public/a.css': '', 'container.yaml': 'executable: /bin/sleep', ...jobConfig });
     await writeArchive(join(folder, 'other.tar'), { Cmd: ['server'] }, [
       { name: 'bin/server', mode: 0o755, content: 'y' },
     ]);
@@ -92,7 +93,7 @@ describe('each key of stellwerk.yaml', () => {
 });
 
 it('gives other processes and jobs the files of web by sharing its image', async () => {
-  write({ ...lithosImage, 'public/a.css': '' });
+  write({ ...lithosImage, 'public/a.css': '', ...jobConfig });
   const { content, work } = await build(
     JSON.stringify({ processes: { web: { files: 'public' }, other: {} }, jobs: { clean: job } }),
   );

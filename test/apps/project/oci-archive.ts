@@ -7,7 +7,7 @@ import { sha256 } from '../../../src/oci/source.ts';
 
 export type TarEntry = Partial<Header> & { readonly name: string; readonly content?: string | Buffer };
 
-function tarOf(entries: readonly TarEntry[]): Promise<Buffer> {
+export function tarOf(entries: readonly TarEntry[]): Promise<Buffer> {
   const tar = pack();
   for (const { content = '', ...header } of entries) tar.entry({ mtime: new Date(0), ...header }, content);
   tar.finalize();

@@ -34,13 +34,18 @@ export function write(files: Readonly<Record<string, string>>): void {
 }
 
 /** Reads the result as a node would get it. */
-export async function build(manifest = '', outdatedHosts: readonly string[] = []) {
+export async function build(
+  manifest = '',
+  outdatedHosts: readonly string[] = [],
+  hostArchitectures: readonly (string | null)[] = [],
+) {
   write({ 'stellwerk.yaml': manifest });
   const [warnings, settings, cache] = [[] as string[], new Settings(), new BuildCache({ XDG_CACHE_HOME: top })];
   const context = {
     project: projectAt(folder),
     cache,
     outdatedHosts,
+    hostArchitectures,
     tell() {},
     warn: (text: string) => warnings.push(text),
   };

@@ -44,6 +44,10 @@ function place.obstacle(app, program, host)
   if host.stopped or host.drained and not place.home(app, program) then
     found[#found + 1] = host.drained == '' and 'drained' or 'drained: ' .. host.drained
   end
+  local needed, own = program.architecture, host.facts.architecture
+  if needed and own and needed ~= own and needed ~= host.facts.emulated then
+    found[#found + 1] = ('its processor is %s, but the program is built for %s'):format(own, needed)
+  end
   for label, value in pairs(program.labels) do
     if host.labels[label] ~= value then found[#found + 1] = ('label %s is %s, not %s'):format(label, host.labels[label] or 'unset', value) end
   end

@@ -44,6 +44,7 @@ local function program(fields)
   fields.image, fields.config, fields.memory, fields.cpu = id, path, number(1, 1 << 50), number(0, 10000)
   fields.reaches, fields.labels = list(text '^[%w_.:/-]+$'), map(any, any)
   fields.stopWithinMs, fields.ownAddresses = optional(duration), optional(list(text '^[%w_]+$'))
+  fields.architecture = optional(name)
   fields.volumes = fields.volumes or function(value) return value ~= nil and '' or nil end
   return record(fields)
 end

@@ -1,5 +1,6 @@
 import type { Declared } from '../manifest/manifest.ts';
 import type { BuildContext, Source } from '../sources/source.ts';
+import { addMounts } from './mounts.ts';
 import { isHidden, projectFiles } from './project-files.ts';
 import { type Items, Tree } from './tree.ts';
 
@@ -23,15 +24,17 @@ export class Drafts {
     return [...this.#drafts.values()];
   }
 
-  /** Programs with the same root share an image. One that is `apart` gets its own, which changes only with it. */
-  of(source: Source, apart: Declared | null): Draft {
-    const key = `${source.title} ${apart?.name}`;
-    const draft = this.#drafts.get(key) ?? this.#compose(source, apart);
+  /**
+   * Programs with the same root and mounts share an image. One that is `apart` gets its own, which changes only with it.
+   */
+  of(source: Source, apart: Declared | null, program: Declared | null): Draft {
+    const key = JSON.stringify([source.title, apart?.name, [...(program?.keys.mounts ?? [])]]);
+    const draft = this.#drafts.get(key) ?? this.#compose(source, apart, program);
     this.#drafts.set(key, draft);
     return draft;
   }
 
-  #compose(source: Source, apart: Declared | null): Draft {
+  #compose(source: Source, apart: Declared | null, program: Declared | null): Draft {
     const { kind, root } = source;
     const given = apart === null ? this.#context.project.manifest.keys.files : apart.keys.files;
     const patterns = given ?? (kind === 'vagga' || kind === 'static' ? null : []);
@@ -41,6 +44,7 @@ export class Drafts {
     const files = kind === 'static' && !isListed ? found.filter(([path]) => !isHidden(path)) : found;
     const tree = new Tree(root);
     if (files.length > 0) tree.addBelow('/work', files);
+    if (program !== null) addMounts(this.#context, program, tree);
     if (kind !== 'static') {
       for (const path of ['/dev', '/proc', '/sys']) tree.makeFolder(path);
       for (const path of ['/etc/hosts', '/etc/resolv.conf'])

@@ -1,6 +1,7 @@
-import { readFileSync } from 'node:fs';
+import { openSync, readFileSync, readSync } from 'node:fs';
 import { posix } from 'node:path';
 import { digestOf } from '../../../native/sync.ts';
+import { closing } from '../../../sync/image/files.ts';
 import { chunkBytes } from '../../../sync/image/index-text.ts';
 
 export interface FileItem {
@@ -63,6 +64,15 @@ export class Tree {
     return typeof item.content === 'string' ? readFileSync(Buffer.from(item.content, 'latin1')) : item.content;
   }
 
+  /** The first bytes of a file. */
+  readHead(path: string, count: number): Buffer | null {
+    const item = this.find(path);
+    if (item?.kind !== 'file') return null;
+    if (typeof item.content !== 'string') return item.content.subarray(0, count);
+    const head = Buffer.alloc(count);
+    return closing(openSync(Buffer.from(item.content, 'latin1'), 'r'), (fd) => head.subarray(0, readSync(fd, head)));
+  }
+
   /** Creates missing folders, and returns the path without links. */
   makeFolder(path: string): string {
     const real = this.resolve(path);
@@ -73,6 +83,13 @@ export class Tree {
   addBelow(folder: string, items: Items): void {
     const top = toBytes(this.makeFolder(folder));
     for (const [path, item] of items) this.#put(top === '/' ? path : top + path, item);
+  }
+
+  /** Hides what was at the path, as a mount would. The paths of `items` are relative to it, and the first is empty. */
+  replace(path: string, items: Items): void {
+    const top = toBytes(this.resolve(path));
+    for (const each of this.items.keys()) if (each.startsWith(`${top}/`)) this.items.delete(each);
+    for (const [below, item] of items) this.#put(top + below, item);
   }
 
   write(path: string, text: string): void {

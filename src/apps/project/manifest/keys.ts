@@ -1,6 +1,6 @@
 // Declares each key of stellwerk.yaml. The parser, the defaults, the inheritance, the JSON Schema and the tables of the
 // manual follow from this file. Run `npm run generate` after a change.
-import { mapping } from '../../../config/record.ts';
+import { list, mapping } from '../../../config/record.ts';
 import { checked, integer, oneOf, text } from '../../../config/schema.ts';
 import { signalName, sigterm, stopSignal } from '../../../config/signal.ts';
 import { environment, run } from '../../../vagga/config/common.ts';
@@ -35,6 +35,22 @@ export const programKeys = {
     example: 'server --verbose',
     show: values.runText,
   }),
+  args: key({
+    type: list(text),
+    default: null,
+    defaultText: '`Cmd` of the image',
+    inheritedBy: 'none',
+    description: 'A list of arguments for the entry point of the image, or for the program of another source.',
+    example: '[--port, "6380"]',
+  }),
+  user: key({
+    type: values.user,
+    default: null,
+    defaultText: 'the [user of the source](#oci-images)',
+    inheritedBy: 'jobs',
+    description: '`USER` or `USER:GROUP`, as numbers or as names in the image.',
+    example: '1000:1000',
+  }),
   config: key({
     type: values.innerPath,
     default: null,
@@ -50,6 +66,13 @@ export const programKeys = {
     description: 'Other [files](#files) for `/work`. An empty list selects none.',
     example: '[public]',
   }),
+  mounts: key({
+    type: mapping(values.mountPoint, values.projectPath),
+    default: null,
+    inheritedBy: 'jobs',
+    description: '[Files and folders of the project](#mounts) by their path in the container. They are read-only.',
+    example: '{/srv/www: public}',
+  }),
   environ: key({
     type: environment,
     default: null,
@@ -63,6 +86,15 @@ export const programKeys = {
     inheritedBy: 'jobs',
     description: 'The memory that is reserved for each instance. It is also the limit.',
     example: '2Gi',
+    show: values.sizeText,
+  }),
+  shm: key({
+    type: values.bytes('1Mi'),
+    default: null,
+    defaultText: '`64Mi`',
+    inheritedBy: 'jobs',
+    description: 'The size of `/dev/shm`. Its content counts towards `memory`.',
+    example: '256Mi',
     show: values.sizeText,
   }),
   cpu: key({

@@ -10,9 +10,10 @@ export function mistakesOf(manifest: Manifest): readonly Mistake[] {
 
 /** Between the keys of one program. */
 function contradictions({ keys, pathOf }: Declared): readonly Mistake[] {
-  const { image, command, volumes, instances, update, port, http, check, cpu, cpuLimit } = keys;
+  const { image, command, run, args, volumes, instances, update, port, http, check, cpu, cpuLimit } = keys;
   const rules = [
     [image && command, 'command', 'a command of vagga.yaml has its own container; with image, use run'],
+    [run && args, 'args', 'run replaces the entry point; add the arguments to run, or remove it'],
     [volumes?.size && (instances ?? 1) > 1, 'instances', 'a process with volumes has at most one instance'],
     [volumes?.size && update?.order === 'start-first', 'update.order', 'a process with volumes must stop first'],
     [port === 'none' && http?.length, 'http', 'a process with port: none cannot answer requests'],
@@ -40,7 +41,7 @@ function conflicts({ keys, processes, jobs }: Manifest): readonly Mistake[] {
   for (const domain of keys.redirects ?? []) claim(`the address ${domain}`, 'redirects');
   for (const { name, keys } of jobs) {
     claim(`the name ${name}`, `jobs.${name}`);
-    if (!(['run', 'command', 'image', 'config'] as const).some((key) => has(keys, key)))
+    if (!(['run', 'args', 'command', 'image', 'config'] as const).some((key) => has(keys, key)))
       mistakes.push([`jobs.${name}`, 'a job needs run or command']);
   }
   return mistakes;

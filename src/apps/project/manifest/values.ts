@@ -91,6 +91,12 @@ export const innerPath = checked(path, (value) =>
   /(?:^!?|\/)\.\.(?:\/|$)/.test(value) ? { problem: `${value}: expected a path without ..` } : { value },
 );
 
+export const projectPath = checked(innerPath, (value) =>
+  value.startsWith('/') ? { problem: `${value}: expected a path relative to the project` } : { value },
+);
+
+export const user = matching(/^[\w][\w.-]*(?::[\w][\w.-]*)?$/, 'USER or USER:GROUP, such as postgres or 1000:1000');
+
 export const filePatterns = oneOrMore(innerPath);
 
 export const mountPoint = checked(plainAbsolutePath, (value) =>

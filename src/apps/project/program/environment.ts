@@ -11,14 +11,15 @@ const usualPort = 8080;
 
 /** The variable HOME, unless `environ` has it. */
 export function homeOf(
-  { source, own, tree, settings }: ProgramDraft,
+  { declared, source, own, tree, settings }: ProgramDraft,
   environ: ReadonlyMap<string, string>,
   [uid]: Ids,
   volumes: ReadonlyMap<string, Volume>,
 ): readonly (readonly [name: string, value: string])[] {
   if (environ.has('HOME')) return [];
   // An image for root has its data in the home of root, although the program starts as another user.
-  const uids = own.userId === null && source.namedUser !== undefined ? [uid, source.namedUser] : [uid];
+  const uids =
+    !declared.keys.user && own.userId === null && source.namedUser !== undefined ? [uid, source.namedUser] : [uid];
   const writable = [...volumes].flatMap(([path, { tag }]) => (tag === 'Readonly' ? [] : path));
   const home = writableHome(tree, uids, writable);
   return [['HOME', settings.below('environ').pick('HOME', [[home, '/etc/passwd of the image']], '/tmp')]];

@@ -1,4 +1,5 @@
 // Combines the manifest, a config of the user and the source of a program, in this order of precedence.
+
 import { join } from 'node:path';
 import { readRegularFile } from '../../../config/load.ts';
 import { signalName, sigterm } from '../../../config/signal.ts';
@@ -11,13 +12,14 @@ import { processKeys } from '../manifest/keys.ts';
 import { errorOf, routesOf } from '../manifest/manifest.ts';
 import { runText } from '../manifest/values.ts';
 import type { Candidate } from '../settings.ts';
-import { type Ids, nobody } from '../sources/source.ts';
+import { architectureOf } from './architecture.ts';
 import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-line.ts';
 import { configText, readOwnConfig } from './container-config.ts';
 import { environOf, homeOf, refuseSubstitution } from './environment.ts';
 import type { ProgramDraft, ProgramInput } from './input.ts';
 import { ownAddresses } from './own-addresses.ts';
 import { stoppingOf } from './stopping.ts';
+import { userOf } from './user.ts';
 import { checkData, volumesOf } from './volumes.ts';
 
 /** The id of the image is known only after all configs are in it. */
@@ -99,21 +101,12 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal }: Purpose): 
   if (keys.files) choose('files');
   const environ = environOf(input, port);
   const place = placeOf(input, environ);
-  const [executable, ...args] = wordsOf(input, run, place);
+  const [executable = '', ...args] = wordsOf(input, run, place);
   const memory = choose('memory', [[own.memoryLimit, own.file]]);
   const cpuLimit = choose('cpu-limit', [[own.cpuLimit, own.file]]);
   const cpu = choose('cpu', [], Math.min(processKeys.cpu.default, cpuLimit ?? Number.POSITIVE_INFINITY));
-  const [uid, gid] = source.user ?? nobody;
-  const user: Ids = [own.userId ?? uid, own.groupId ?? gid];
+  const user = userOf(input);
   // Keys with a leading underscore are ignored, so the printed plan is a valid manifest.
-  settings.pick(
-    '_user',
-    [
-      [own.userId, own.file],
-      [source.user?.[0], source.origin],
-    ],
-    uid,
-  );
   settings.pick(
     '_work-dir',
     [
@@ -149,7 +142,9 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal }: Purpose): 
   const reaches = choose('reaches');
   const labels = choose('place.labels');
   const addresses = ownAddresses(input);
+  const architecture = architectureOf(tree, executable);
   return {
+    ...(architecture === undefined ? {} : { architecture }),
     ...{ config, memory, cpu, reaches, labels: Object.fromEntries(labels) },
     ...(stopping.withinMs > usualStopMs ? { stopWithinMs: stopping.withinMs } : {}),
     ...(addresses.length > 0 ? { ownAddresses: addresses } : {}),
@@ -170,21 +165,25 @@ function placeOf({ tree, own, source }: ProgramDraft, environ: ReadonlyMap<strin
 function wordsOf(input: ProgramDraft, fixed: Run | null, place: ProgramPlace): readonly string[] {
   const { declared, source, own, settings, given, project } = input;
   const executable = own.executable?.replace(/^(?!\/)/, './');
+  const args = fixed === null ? input.choose('args') : null;
   const ofConfig: Run | null =
-    executable === undefined ? null : { kind: 'words', words: [executable, ...own.arguments] };
+    executable === undefined ? null : { kind: 'words', words: [executable, ...(args ?? own.arguments)] };
+  const ofImage: Run | null =
+    args && source.entrypoint ? { kind: 'words', words: [...source.entrypoint, ...args] } : null;
   const candidates: Candidate<Run>[] = [
     given('run', fixed ?? declared.keys.run),
     [ofConfig, own.file],
-    [source.run, source.origin],
+    [ofImage ?? source.run, source.origin],
   ];
-  const run = settings.pick<Run | null>('run', candidates, null, (it) => it && runText(it));
+  // The printed plan must remain a valid manifest, which cannot have both keys.
+  const run = settings.pick<Run | null>(args ? '_run' : 'run', candidates, null, (it) => it && runText(it));
   const line =
     run === null ? { problem: `names no program for ${declared.name}; set run or config` } : commandLineOf(run, place);
   if ('problem' in line) {
     const origin = declared.keys.run ? '' : `${ofConfig === null ? source.origin : own.file}: `;
     throw project.manifest.errorAt(declared.pathOf('run'), origin + line.problem);
   }
-  const words = [...line.words, ...(run === source.run ? own.arguments : [])];
-  for (const word of words) refuseSubstitution(input, 'run', word);
+  const words = [...line.words, ...(run === source.run ? (args ?? own.arguments) : [])];
+  for (const word of words) refuseSubstitution(input, args ? 'args' : 'run', word);
   return words;
 }

@@ -5,7 +5,7 @@ import type { Ids } from '../sources/source.ts';
 import type { ProgramDraft } from './input.ts';
 
 export function volumesOf(
-  { declared, source, tree, own }: ProgramDraft,
+  { declared, source, tree, own, choose, project }: ProgramDraft,
   [user, group]: Ids,
   memory: number,
 ): ReadonlyMap<string, Volume> {
@@ -22,6 +22,16 @@ export function volumesOf(
     // A new file system has no mount points in it.
     if ([...volumes.keys(), '/dev'].some((other) => overlap(real, other)) || tree.find(real)?.kind === 'file') continue;
     volumes.set(tree.makeFolder(real), { tag: 'Tmpfs', value: { size: memory, mode: 0o1777 } });
+  }
+  const shm = choose('shm');
+  if (shm !== null) volumes.set('/dev/shm', { tag: 'Tmpfs', value: { size: shm, mode: 0o1777 } });
+  for (const point of choose('mounts')?.keys() ?? []) {
+    const above = [...volumes.keys()].find((other) => isBelow(tree.resolve(point), other));
+    if (above === undefined) continue;
+    throw project.manifest.errorAt(
+      declared.pathOf(`mounts.${point}`),
+      `the writable folder ${above} would hide it; choose a path outside it`,
+    );
   }
   return volumes;
 }

@@ -5,6 +5,7 @@ import { formatDuration } from '../../../base/quantities.ts';
 import { isBelow } from '../../../config/paths.ts';
 import type { LayerContext } from '../../../oci/layer.ts';
 import type { Image, ImageConfig } from '../../../oci/layout.ts';
+import { machinePlatform, OtherPlatform } from '../../../oci/platform.ts';
 import { isRemote, parseReference } from '../../../oci/reference.ts';
 import { stopSignalOf } from '../../../oci/stop-signal.ts';
 import { userIds } from '../../../oci/user.ts';
@@ -12,6 +13,7 @@ import { variablesOf } from '../../../vagga/build/oci/image-environment.ts';
 import type { OpenImage } from '../../../vagga/build/oci/open-image.ts';
 import { readFolder } from '../image/read-folder.ts';
 import { fromBytes, type Items, Tree } from '../image/tree.ts';
+import { architecturesToTry } from './platform.ts';
 import { type BuildContext, type Ids, nobody, type Source } from './source.ts';
 
 interface Unpacked {
@@ -43,7 +45,7 @@ export async function ociSource(context: BuildContext, image: string, mountPoint
   if (stopSignal === null)
     context.warn(`The StopSignal of ${title} is invalid and is ignored: ${JSON.stringify(config.StopSignal)}.`);
   return {
-    ...{ kind: 'oci', title, origin: title, root, data },
+    ...{ kind: 'oci', title, origin: title, root, data, entrypoint: config.Entrypoint ?? [] },
     ...(words.length === 0 ? {} : { run: { kind: 'words', words } }),
     ...(ports.length === 1 ? { port: Number(ports[0]) } : {}),
     ...(config.WorkingDir ? { workdir: config.WorkingDir } : {}),
@@ -69,6 +71,7 @@ function scratchFolders(root: Items, owners: Unpacked['owners']): readonly strin
 
 function unpacked(context: BuildContext, image: string): Promise<Unpacked> {
   const { project, cache, tell } = context;
+  const architectures = architecturesToTry(context.hostArchitectures, machinePlatform().architecture);
   const reference = parseReference(image);
   const place = 'place' in reference && !isRemote(reference) ? reference.place : null;
   const path = resolve(project.folder, place ?? '');
@@ -77,20 +80,31 @@ function unpacked(context: BuildContext, image: string): Promise<Unpacked> {
   const open: Open = async (use) => {
     const { withImage } = await import('../../../vagga/build/oci/unpack-image.ts');
     const places = { project: project.folder, externalVolumes: new Map(), environment: new Map() };
-    return withImage({ ...places, cache: cache.downloads() }, name, null, tell, use);
+    const [first, second] = architectures;
+    const openFor = (architecture: string | undefined): Promise<Unpacked> =>
+      withImage({ ...places, cache: cache.downloads() }, name, architecture ?? null, tell, use);
+    return openFor(first).catch((error: Error) => {
+      if (!(error.cause instanceof OtherPlatform)) throw error;
+      if (second !== undefined) return openFor(second);
+      throw new Error(`${error.message}. Build the image for the architecture of the hosts: ${first}.`);
+    });
   };
   const stats = statSync(path, { throwIfNoEntry: false });
   // Opening an archive reads all of it, so the file is the key.
   if (stats?.isFile()) {
-    const key = `archive ${image} ${path} ${stats.ino} ${stats.size} ${stats.ctimeMs}`;
+    const key = `archive ${image} ${architectures} ${path} ${stats.ino} ${stats.size} ${stats.ctimeMs}`;
     return cache.once(key, tell, (root) => open((opened, found) => unpack(opened, found, root, tell)));
   }
-  return openOrLastUsed(context, image, open);
+  return openOrLastUsed(context, image, `last used ${image} ${architectures}`, open);
 }
 
 /** If the registry is unavailable, returns the image that this name meant at its last use on this machine. */
-async function openOrLastUsed({ cache, tell, warn }: BuildContext, image: string, open: Open): Promise<Unpacked> {
-  const key = `last used ${image}`;
+async function openOrLastUsed(
+  { cache, tell, warn }: BuildContext,
+  image: string,
+  key: string,
+  open: Open,
+): Promise<Unpacked> {
   let isResolved = false;
   try {
     return await open(async (opened, found) => {

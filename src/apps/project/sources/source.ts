@@ -8,6 +8,8 @@ export interface BuildContext {
   readonly cache: BuildCache;
   /** Hosts that run version 0.2.0. A release must not use what they lack. */
   readonly outdatedHosts: readonly string[];
+  /** One for each host. Null: the host does not report it. */
+  readonly hostArchitectures: readonly (string | null)[];
   /** Reports the progress of a long step. */
   tell(text: string): void;
   /** Takes a complete sentence. */
@@ -28,6 +30,8 @@ export interface Source {
   readonly root: Items;
   readonly command?: string;
   readonly run?: Run;
+  /** The part of `run` that `args` keeps. Absent: all of it. */
+  readonly entrypoint?: readonly string[];
   /** `default-shell` of vagga. */
   readonly shell?: readonly string[];
   readonly environ?: ReadonlyMap<string, string>;

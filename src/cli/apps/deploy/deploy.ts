@@ -13,7 +13,7 @@ import { accepted } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { parseReference } from '../../../oci/reference.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
-import { appView, outdatedHostsOf, patiently } from '../requests.ts';
+import { appView, hostsForBuild, patiently } from '../requests.ts';
 import { buildText, historyText } from './changes.ts';
 import { decisionLines, settingsLines } from './plan-text.ts';
 import { send, signerOf } from './send.ts';
@@ -102,9 +102,9 @@ async function deployProject(
   const startMs = performance.now();
   const cache = new BuildCache(process.env);
   const tell = (text: string): void => report.progress('build', text);
-  const outdatedHosts = await outdatedHostsOf(cluster);
+  const hosts = await hostsForBuild(cluster);
   const warn = (text: string): void => report.warn(text);
-  const built = await buildProject({ project, cache, outdatedHosts, tell, warn }, settings);
+  const built = await buildProject({ project, cache, ...hosts, tell, warn }, settings);
   const release: Release = {
     ...built.content,
     app,

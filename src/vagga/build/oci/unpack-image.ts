@@ -3,7 +3,7 @@ import { recordedFolders } from '../../../oci/folders.ts';
 import type { LayerContext, Losses } from '../../../oci/layer.ts';
 import { findImage, type Image, type ImageConfig } from '../../../oci/layout.ts';
 import { placeIn } from '../../../oci/place.ts';
-import { machinePlatform, type Platform, parsePlatform, platformName } from '../../../oci/platform.ts';
+import { machinePlatform, OtherPlatform, type Platform, parsePlatform, platformName } from '../../../oci/platform.ts';
 import { unpackLayer } from '../../../oci/unpack.ts';
 import type { SourcePlaces } from '../download.ts';
 import { systemFolders } from '../finish.ts';
@@ -75,7 +75,8 @@ export async function withImage<T>(
 /** A manifest without an index specifies its platform only in its config. */
 function refuseOther(found: Platform | null, { architecture, variant }: Platform): void {
   const fits = found === null || (found.architecture === architecture && (variant ?? found.variant) === found.variant);
-  if (!fits) throw new Error(`it is for ${platformName(found)}; expected ${platformName({ architecture, variant })}`);
+  if (!fits)
+    throw new OtherPlatform(`it is for ${platformName(found)}; expected ${platformName({ architecture, variant })}`);
 }
 
 /** A whiteout may have removed a folder that every container needs. */
