@@ -31,7 +31,7 @@ export interface LogReader {
 }
 
 export interface ClusterLogs {
-  /** The last lines of all hosts, or an error if no host knows the name. */
+  /** The last lines of all hosts, or an error if no host answers or knows the name. */
   last(question: LogQuestion): Promise<LogAnswer | { readonly error: string }>;
   /** Like `last`, then follows new lines. Returns a function that stops following. */
   follow(question: LogQuestion, reader: LogReader): () => void;
@@ -40,6 +40,8 @@ export interface ClusterLogs {
 export const peerLogsPath = '/v1/peer/logs';
 /** A host that takes longer is reported as missing. */
 const timeoutMs = 3_000;
+/** A single host keeps no other one waiting. This is still less than the time limit of commands. */
+const singleHostTimeoutMs = 8_000;
 const mostAnswerBytes = 64 * 1024 * 1024;
 
 interface Host {
@@ -57,8 +59,8 @@ interface HostAnswer {
 
 export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLogs {
   const hosts = (only: string | null): readonly Host[] =>
-    allHosts().filter(({ hostname }) => only === null || hostname === only);
-  const allHosts = (): readonly Host[] => [
+    only === null ? allHosts(timeoutMs) : allHosts(singleHostTimeoutMs).filter(({ hostname }) => hostname === only);
+  const allHosts = (limitMs: number): readonly Host[] => [
     { ...peers.self, ask: own },
     ...peers.members().map(
       ({ id, hostname, addr, liveness }): Host => ({
@@ -66,7 +68,7 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
         hostname,
         async ask(question) {
           if (liveness === 'dead') throw new Error('the host is not reachable');
-          const answer = await http.postJson(addr, peerLogsPath, question, timeoutMs, mostAnswerBytes);
+          const answer = await http.postJson(addr, peerLogsPath, question, limitMs, mostAnswerBytes);
           if (!isOwnAnswer(answer)) throw new Error('its answer is not understood');
           return answer;
         },
@@ -197,6 +199,9 @@ function merged(answers: readonly HostAnswer[], most: number): LogAnswer {
 
 function unknownName({ text, host }: LogQuestion, others: readonly string[], answers: readonly HostAnswer[]): string {
   const missing = answers.filter(({ answer }) => answer === null).map(({ host }) => host.hostname);
+  if (missing.length > 0 && missing.length === answers.length) {
+    return answers.flatMap(({ notes }) => notes.map((note) => `${note.host}: ${note.text}`)).join('; ');
+  }
   const nearest = nearestNames(text, others);
   return [
     `no container "${text}" on ${host ?? 'any host'}`,
