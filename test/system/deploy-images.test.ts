@@ -67,6 +67,34 @@ environ: {WEB_HOST: files.example.com}\nupdate: {watch: 0s, drain: 0s}\n${more}`
     expect((await cluster.app('notes')).warnings).toEqual([expect.stringContaining(text)]);
   });
 
+  it('gets arguments, a user, files of the project and shared memory', async () => {
+    const folder = join(cluster.home, 'keys');
+    const run = async (...words: readonly string[]) => (await succeed(cluster.run(words, { cwd: folder }))).output;
+    mkdirSync(join(folder, 'www'), { recursive: true });
+    writeFileSync(join(folder, 'www/index.html'), 'mounted');
+    const manifest = `image: ../notes/image.tar\nmemory: 32Mi\nhttp: none\nupdate: {watch: 0s}\nuser: 2000:3000\nshm: 3Mi
+args: [httpd, -f, -p, "8080", -h, /srv]\nmounts: {/srv: www}`;
+    writeFileSync(join(folder, 'stellwerk.yaml'), manifest);
+    await run('deploy');
+    const script = 'busybox id; busybox grep /dev/shm /proc/mounts; busybox wget -qO- http://127.0.0.1:8080/';
+    expect(await run('exec', '--', 'sh', '-c', script)).toMatch(/^uid=2000 gid=3000.*size=3072k.*\nmounted/s);
+  });
+
+  it('for another architecture is refused before the upload', async () => {
+    const folder = join(cluster.home, 'foreign');
+    const executable = readFileSync('/bin/busybox');
+    const [own, other] = process.arch === 'x64' ? ['amd64', 'arm64'] : ['arm64', 'amd64'];
+    executable.writeUInt16LE(other === 'amd64' ? 62 : 183, 18);
+    mkdirSync(folder);
+    await writeArchive(join(folder, 'image.tar'), { Cmd: ['/app'] }, [
+      { name: 'app', mode: 0o755, content: executable },
+    ]);
+    const { output } = await cluster.run(['deploy', '--image', './image.tar'], { cwd: folder });
+    expect(output).toContain(
+      `web1   its processor is ${own}, but the program is built for ${other}\nNothing was sent.`,
+    );
+  });
+
   it.skipIf(noPostgres)('lets PostgreSQL shut down while a client is connected', async () => {
     const folder = join(cluster.home, 'ledger');
     const run = (...words: readonly string[]) => cluster.run(words, { cwd: folder });
