@@ -43,7 +43,10 @@ const notes: CommandNotes = {
       'stellwerk agent --config-dir ./config --storage-dir ./state --log-dir ./log',
       'Run a node of one on 127.0.0.1:8379.',
     ],
-    ['stellwerk agent --host 10.0.0.1 --cluster-key-file /etc/stellwerk/key --join 10.0.0.2:8379', 'Join a cluster.'],
+    [
+      'stellwerk agent --host 10.0.0.1 --cluster-key-file /etc/verwalter/cluster.key --join 10.0.0.2:8379',
+      'Join a cluster.',
+    ],
   ],
   files: [
     ['/etc/verwalter/verwalter.yaml', 'options'],
