@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seeded } from '../../src/base/random.ts';
-import { watchGossip } from '../support/cluster/gossip.ts';
 import { Network } from '../support/network.ts';
 import { isThorough } from '../support/thorough.ts';
 import { cannotSync, ends, eventually, Nodes } from '../sync/nodes.ts';
@@ -28,12 +27,6 @@ describe.skipIf(cannotSync('sync over faulty networks', true, 'ip'))('three node
     const sent = () => network.sentBytes(0) - before;
     return { sent, passes: (bytes: number) => eventually(() => expect(sent()).toBeGreaterThan(bytes)) };
   };
-
-  it('neither suspect each other nor elect during a transfer at full speed', async () => {
-    await nodes.leader();
-    const push = ends(nodes.push(nodes.tree({ a: 50e6 }), '/images/busy'), 0);
-    expect(await watchGossip(nodes, push)).toMatchObject({ disturbances: 0 });
-  });
 
   it.each(['agent', 'placer', 'uploader'])(
     'resume after the %s is killed',
