@@ -20,11 +20,11 @@ const maxWorkers = Math.max(4, availableParallelism() + 2);
 // The same limit as that of `until`. The default of one second would make each poll an assertion about speed.
 const expect = { poll: { timeout: 60_000, interval: 20 } };
 
-// The files wait about half of their time. With more workers, daemons miss their own time limits.
-const systemWorkers = Math.min(12, 2 * Math.max(2, availableParallelism()) + 1);
+// These files keep the processors busy. With more workers they only take longer, while their idle daemons use CPU too.
+const systemWorkers = Math.min(12, Math.max(2, availableParallelism()) + 1);
 
 /** The programs that these files run judge a cluster by time limits, or the files themselves saturate the machine. */
-const timed = ['quickstart', 'soak', 'readers'].map((name) => `test/system/${name}.test.ts`);
+const timed = ['quickstart', 'soak', 'readers', 'sync-gossip'].map((name) => `test/system/${name}.test.ts`);
 
 /**
  * The projects run in the order of `groupOrder`. Files have their own folders, users, ports, networks and cgroups, so they

@@ -15,6 +15,8 @@ export async function buildNativeTests() {
   if (!installed) return null;
   const options = [
     '-DCMAKE_BUILD_TYPE=Debug',
+    // Reports of the sanitizers need only line numbers, which compile faster than full debug information.
+    '-DCMAKE_CXX_FLAGS_DEBUG=-g1',
     '-DSTELLWERK_TESTS=ON',
     '-DSTELLWERK_SANITIZE=address,undefined',
     '-DCMAKE_UNITY_BUILD=ON',

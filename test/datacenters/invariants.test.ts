@@ -3,6 +3,7 @@ import { brokenCopies } from '../../src/sim/datacenters/broken.ts';
 import { type Fault, minuteMs, type Scenario } from '../../src/sim/datacenters/faults.ts';
 import { play, playAndCompare } from '../../src/sim/datacenters/run.ts';
 import { playSeeds } from '../../src/sim/datacenters/seeds.ts';
+import { isThorough } from '../support/thorough.ts';
 
 const at = (site: string, minutes: number, forMinutes: number) => ({
   site,
@@ -56,7 +57,7 @@ describe('the invariants of linked data centres', () => {
   test('hold for random plans', () => {
     const lines: string[] = [];
     expect(
-      playSeeds(1, 5, { from: 2, to: 4 }, (line) => lines.push(line)),
+      playSeeds(1, isThorough ? 5 : 2, { from: 2, to: 4 }, (line) => lines.push(line)),
       lines.join('\n'),
     ).toBe(0);
   });

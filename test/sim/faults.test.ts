@@ -1,14 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import * as broken from '../../src/sim/broken.ts';
 import { describeFailure, runSeed, runSeeds } from '../../src/sim/runs.ts';
+import { isThorough } from '../support/thorough.ts';
 
 describe('small clusters under random faults', { timeout: 120_000 }, () => {
-  it('keep all guarantees and become stable, over 200 plans of crashes, pauses, partitions and packet loss', () => {
-    const { failures, slowestRest, steps } = runSeeds({ from: 1, count: 200 });
+  it('keep all guarantees and become stable, over many plans of crashes, pauses, partitions and packet loss', () => {
+    const count = isThorough ? 200 : 80;
+    const { failures, slowestRest, steps } = runSeeds({ from: 1, count });
     expect(failures.map((failure) => describeFailure(failure))).toEqual([]);
-    expect(steps).toBeGreaterThan(100_000);
+    expect(steps).toBeGreaterThan(500 * count);
     process.stdout.write(
-      `200 plans, ${steps} steps: the slowest rest took ${slowestRest?.restMs} virtual ms (seed ${slowestRest?.seed})\n`,
+      `${count} plans, ${steps} steps: the slowest rest took ${slowestRest?.restMs} virtual ms (seed ${slowestRest?.seed})\n`,
     );
   });
 

@@ -3,6 +3,7 @@ import type { World } from '../../src/sim/model.ts';
 import { calm, rough, type Weather } from '../../src/sim/network.ts';
 import { leaders, leadershipProblem, membershipProblem, restProblem, running } from '../../src/sim/quiet.ts';
 import { world } from '../../src/sim/world.ts';
+import { isThorough } from '../support/thorough.ts';
 
 const nodes = 100;
 const second = 1_000;
@@ -32,7 +33,7 @@ describe('100 nodes', { timeout: 120_000 }, () => {
     // The state stays stable: packet loss does not make nodes declare others dead.
     const [leader] = leaders(sim);
     const deaths = new Set<string>();
-    for (let step = 0; step < 120; step += 1) {
+    for (let step = 0; step < (isThorough ? 120 : 30); step += 1) {
       sim.runTo(sim.nowMs() + second);
       for (const node of running(sim)) {
         for (const [id, peer] of node.state?.gossip.peers ?? []) if (peer.record.liveness === 'dead') deaths.add(id);

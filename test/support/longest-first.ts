@@ -10,6 +10,8 @@ const longest = [
   'system/vagga-',
   'web/',
   'sim/',
+  'datacenters/invariants',
+  'datacenters/agents',
   'apps/data-model',
   // system
   'system/deploy-examples.test',

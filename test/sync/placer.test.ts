@@ -28,6 +28,7 @@ import { chunkBytes } from '../../src/sync/image/index-text.ts';
 import { loadShares } from '../../src/sync/placer/config.ts';
 import { grantText } from '../../src/sync/trust/grant.ts';
 import { skipped } from '../support/skipped.ts';
+import { isThorough } from '../support/thorough.ts';
 import { ci, LocalPlacer } from './local-placer.ts';
 import { describeTree } from './trees.ts';
 
@@ -290,7 +291,7 @@ describe('replacing', () => {
     expect(readdirSync(join(node.dir, '.sync.s/incoming'))).toEqual([]);
   });
 
-  it('never shows a reader a partial or missing image in 1000 replacements', async () => {
+  it('never shows a reader a partial or missing image while it is replaced many times', async () => {
     // In memory, because each replacement waits for the disk.
     const directory = `/dev/shm/placer-${process.pid}`;
     onTestFinished(() => rmSync(directory, { recursive: true }));
@@ -299,7 +300,8 @@ describe('replacing', () => {
     await node.push(trees[0]!, '/s/a');
     const loop = `while [ ! -e ${node.dir}/end ]; do cd ${node.at('a')} && cat a d/b; echo; done 2>&1 | sort -u`;
     const seen = text(spawn('sh', ['-c', loop], { timeout: 200_000 }).stdout);
-    for (let round = 1; round <= 1000; round++) await node.push(trees[round % 2]!, '/s/a', 'replace');
+    for (let round = 1; round <= (isThorough ? 1000 : 200); round++)
+      await node.push(trees[round % 2]!, '/s/a', 'replace');
     node.write('end', '');
     expect(await seen).toBe('11\n22\n');
   }, 200_000);

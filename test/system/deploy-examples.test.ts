@@ -287,7 +287,8 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
       await workerLog('report');
     });
 
-    it.skipIf(noDebian)('Node.js', slow, async () => {
+    // The worker always tests a Debian root, and the static site the files that the router serves.
+    it.skipIf(noDebian || !isThorough)('Node.js', slow, async () => {
       const [app, file] = ['node', 'server.mjs'];
       await copy(app, 'app');
       expect(await output(app, 'deploy')).toMatch(

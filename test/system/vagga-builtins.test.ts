@@ -18,7 +18,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { skipped } from '../support/skipped.ts';
 import { type FileServer, fileServer } from './vagga/file-server.ts';
-import { missingForRootless, mode, type Project, vaggaHost } from './vagga/host.ts';
+import { missingForRootless, mode, type Project, usualUsers, vaggaHost } from './vagga/host.ts';
 
 const missing = missingForRootless();
 const noRootless = skipped(missing === null, 'built-in commands of vagga', missing ?? '');
@@ -68,7 +68,7 @@ const sum = (bytes: Buffer): string => createHash('sha256').update(bytes).digest
 const sh = (script: string, ...args: readonly string[]): Buffer =>
   spawnSync('sh', ['-ec', script, 'sh', ...args], { maxBuffer: 2 ** 28 }).stdout;
 
-describe.skipIf(noRootless).each(['user', 'root'] as const)('images, as %s', (who) => {
+describe.skipIf(noRootless).each(usualUsers)('images, as %s', (who) => {
   let server: FileServer;
   let project: Project;
   let folder: string;
@@ -209,7 +209,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('images, as %s', (wh
   });
 });
 
-describe.skipIf(noRootless).each(['user', 'root'] as const)('built-in commands, as %s', (who) => {
+describe.skipIf(noRootless).each(usualUsers)('built-in commands, as %s', (who) => {
   let project: Project;
   beforeAll(() => {
     project = host.project(who, yaml('null'));

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
 import { until } from '../support/until.ts';
-import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
+import { missingForRootless, type Project, usualUsers, vaggaHost } from './vagga/host.ts';
 import { playInShell } from './vagga/terminal.ts';
 
 const missing = missingForRootless();
@@ -52,7 +52,7 @@ beforeAll(async () => {
 });
 afterAll(() => host?.remove());
 
-describe.skipIf(noRootless).each(['user', 'root'] as const)('the capsule, as %s', (who) => {
+describe.skipIf(noRootless).each(usualUsers)('the capsule, as %s', (who) => {
   let project: Project;
   const vagga = (...args: readonly string[]) => project.vagga(args);
   beforeAll(() => {

@@ -19,7 +19,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
 import { until } from '../support/until.ts';
-import { missingForRootless, mode, type Project, vaggaHost, type Who } from './vagga/host.ts';
+import { missingForRootless, mode, type Project, usualUsers, vaggaHost, type Who } from './vagga/host.ts';
 
 const missing = missingForRootless();
 const noRootless = skipped(missing === null, 'layers of vagga', missing ?? '');
@@ -57,7 +57,7 @@ const layersOf = (project: Project, folder: string): readonly string[] => {
 };
 const read = (project: Project, path: string): string => readFileSync(project.file(`.vagga/c/${path}`), 'utf8');
 
-describe.skipIf(noRootless).each(['user', 'root'] as const)('a build of %s', (who: Who) => {
+describe.skipIf(noRootless).each(usualUsers)('a build of %s', (who: Who) => {
   it('runs only the first changed step and those after it', () => {
     const project = host.project(who, container(counted('one', 'echo 1 > /data/a'), counted('two', 'rm /data/a')));
     build(project);

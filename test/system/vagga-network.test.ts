@@ -7,7 +7,7 @@ import { packageRoot } from '../../src/native/load.ts';
 import { freePort } from '../support/free-port.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { until } from '../support/until.ts';
-import { missingForRootless, type Project, vaggaHost, type Who } from './vagga/host.ts';
+import { missingForRootless, type Project, usualUsers, vaggaHost } from './vagga/host.ts';
 
 const missing = missingForRootless() ?? missingPrograms('ip', 'nft') ?? missingForNetworks();
 const noNetworks = skipped(missing === null, 'test networks of vagga', missing ?? '');
@@ -96,7 +96,7 @@ const networkOf = (pid: number | string): string | null => {
 const processesIn = (networks: ReadonlySet<string>): readonly string[] =>
   readdirSync('/proc').filter((pid) => /^\d+$/.test(pid) && networks.has(networkOf(pid) ?? ''));
 
-for (const who of ['user', 'root'] as const satisfies readonly Who[]) {
+for (const who of usualUsers) {
   describe.skipIf(noNetworks)(`a test network of ${who === 'root' ? 'root' : 'an ordinary user'}`, () => {
     let running: ChildProcess | undefined;
     afterEach(() => running?.kill('SIGKILL'));

@@ -22,7 +22,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
 import { until } from '../support/until.ts';
 import { type FileServer, fileServer } from './vagga/file-server.ts';
-import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
+import { missingForRootless, type Project, usualUsers, vaggaHost } from './vagga/host.ts';
 
 const missing = missingForRootless();
 const noRootless = skipped(missing === null, 'places of vagga’s builds', missing ?? '');
@@ -58,7 +58,7 @@ afterAll(() => {
   if (outside !== undefined) rmSync(outside, { recursive: true, force: true });
 });
 
-describe.skipIf(noRootless).each(['user', 'root'] as const)('storage-dir, of %s', (who) => {
+describe.skipIf(noRootless).each(usualUsers)('storage-dir, of %s', (who) => {
   let project: Project;
   let store: string;
   const mine = (path: string): string => {

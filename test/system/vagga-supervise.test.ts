@@ -3,7 +3,7 @@ import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
 import { until } from '../support/until.ts';
-import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
+import { missingForRootless, type Project, usualUsers, vaggaHost } from './vagga/host.ts';
 import { playInShell } from './vagga/terminal.ts';
 
 const missing = missingForRootless();
@@ -104,7 +104,7 @@ afterAll(() => host?.remove());
 const sleepers = (): string => spawnSync('pgrep', ['-fx', `sleep ${nap}`], { encoding: 'utf8' }).stdout;
 const sorted = (text: string): readonly string[] => text.trimEnd().split('\n').sort();
 
-describe.skipIf(noRootless).each(['user', 'root'] as const)('a supervise, as %s', (who) => {
+describe.skipIf(noRootless).each(usualUsers)('a supervise, as %s', (who) => {
   let project: Project;
   const vagga = (...args: readonly string[]) => project.vagga(args);
   beforeAll(() => {

@@ -10,7 +10,13 @@ export const results = join(root, 'test-results');
 /** The UI that the agent serves, built by `node scripts/build.mjs`. */
 export const builtUi = join(root, 'dist', 'web');
 
-const program = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'].find(existsSync);
+// The headless shell is the same engine without windows and their UI, which cost more CPU than most pages.
+const program = [
+  '/usr/bin/chromium-headless-shell',
+  '/usr/bin/chromium',
+  '/usr/bin/chromium-browser',
+  '/usr/bin/google-chrome',
+].find(existsSync);
 
 export function noBrowser(what: string): boolean {
   return skipped(program !== undefined, what, 'Chromium is missing (apt-get install chromium)');

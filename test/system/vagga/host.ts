@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { packageRoot } from '../../../src/native/load.ts';
+import { isThorough } from '../../support/thorough.ts';
 
 /** Unique for this process, because several test runs may share a machine. */
 export const account = `vagga-test-${process.pid}`;
@@ -178,3 +179,6 @@ function makeBase(home: string): string {
 
 /** The permission bits of the file itself, not of a link's target. */
 export const mode = (path: string): number => lstatSync(path).mode & 0o7777;
+
+/** For features that build on starting and building containers. Other tests cover those two for root as well. */
+export const usualUsers: readonly Who[] = isThorough ? ['user', 'root'] : ['user'];
