@@ -30,13 +30,13 @@ export function tutorialSteps(): readonly Step[] {
   });
 }
 
-/** Matches a line of output that the page shows. `…` stands for any text. Spacing and durations may differ. */
+/** Matches a line of output that the page shows. `…` stands for any text or none. Spacing and durations may differ. */
 export function linePattern(line: string): RegExp {
-  const parts = line.trim().split(/(…|\s+|\b\d+(?:\.\d)? s\b|\b\d\.\d{3}\b)/);
+  const parts = line.trim().split(/(\s*…|\s+|\b\d+(?:\.\d)? s\b|\b\d\.\d{3}\b)/);
   const source = parts.map((part, index) => {
     const isLiteral = index % 2 === 0;
     if (isLiteral) return part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
-    if (part === '…') return '.*';
+    if (part.endsWith('…')) return '.*';
     return part.trim() === '' ? ' +' : '[\\d.]+(?: s)?';
   });
   return new RegExp(`^ *${source.join('')}$`, 'm');
