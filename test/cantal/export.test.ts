@@ -13,6 +13,8 @@ import { type HttpServer, startHttp } from '../../src/http/server.ts';
 import { createScanner } from '../../src/native/scanner.ts';
 import { ask } from '../http/ask.ts';
 import { exposition } from '../support/exposition.ts';
+import { freePort } from '../support/free-port.ts';
+import { follow } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
 import { untilPasses } from '../support/until.ts';
 
@@ -177,7 +179,7 @@ describe('/metrics', () => {
   it.skipIf(skipped(hasPrometheus, 'a scrape by Prometheus', without))(
     'is scraped by Prometheus, which then knows the same values',
     async () => {
-      const port = 20_000 + (process.pid % 20_000);
+      const port = await freePort();
       const config = join(folder, 'prometheus.yml');
       const target = `127.0.0.1:${server.port}`;
       writeFileSync(
@@ -185,7 +187,7 @@ describe('/metrics', () => {
         `scrape_configs: [{job_name: c, scrape_interval: 1s, static_configs: [{targets: ["${target}"]}]}]\n`,
       );
       const words = [`--config.file=${config}`, `--storage.tsdb.path=${folder}/tsdb`];
-      const prometheus = spawn('prometheus', [...words, `--web.listen-address=127.0.0.1:${port}`], { stdio: 'ignore' });
+      const prometheus = follow(spawn('prometheus', [...words, `--web.listen-address=127.0.0.1:${port}`]));
       try {
         const value = async (query: string): Promise<unknown> => {
           const url = `http://127.0.0.1:${port}/api/v1/query?query=${encodeURIComponent(query)}`;
@@ -195,18 +197,17 @@ describe('/metrics', () => {
           return reply.data.result[0]?.value[1];
         };
         const eventually = (query: string, wanted: string) =>
-          untilPasses(async () => expect(await value(query), query).toBe(wanted));
+          untilPasses(async () => expect(await value(query), query).toBe(wanted), { tell: prometheus.output });
         await eventually('up{job="c"}', '1');
         await eventually('cantal_body_temperature', '36.6');
         await eventually('cantal_jobs_done_total{group="other"}', '7');
         const total = cantal.metrics((name) => name === 'memory.MemTotal')[0]?.value[1];
         await eventually('cantal_memory_mem_total_bytes / 4096', String(Number(total) / 4096));
       } finally {
-        prometheus.kill('SIGKILL');
-        await once(prometheus, 'exit');
+        prometheus.child.kill('SIGKILL');
+        await prometheus;
       }
     },
-    40_000,
   );
 });
 

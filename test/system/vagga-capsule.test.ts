@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { freePort } from '../support/free-port.ts';
 import { skipped } from '../support/skipped.ts';
 import { until } from '../support/until.ts';
 import { missingForRootless, type Project, usualUsers, vaggaHost } from './vagga/host.ts';
@@ -15,7 +16,7 @@ const noRootless = skipped(missing === null, 'the capsule of vagga', missing ?? 
 /** Unique for this run, because other tests may run `sleep` too. */
 const nap = 200_000 + process.pid;
 
-const port = 20_000 + (process.pid % 1000);
+const port = await freePort();
 
 const yaml = `
 containers:

@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { freePort } from '../support/free-port.ts';
 import { skipped } from '../support/skipped.ts';
 import { until } from '../support/until.ts';
 import { missingForRootless, type Project, usualUsers, vaggaHost } from './vagga/host.ts';
@@ -12,7 +13,7 @@ const noRootless = skipped(missing === null, 'supervise of vagga', missing ?? ''
 /** Unique for this run, because other tests may run `sleep` too. */
 const nap = 100_000 + process.pid;
 
-const [shared, own] = [18_000 + (process.pid % 1000), 19_000 + (process.pid % 1000)];
+const [shared, own] = [await freePort(), await freePort()];
 /** The port as in /proc/net/tcp. */
 const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, '0');
 

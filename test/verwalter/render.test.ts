@@ -21,6 +21,7 @@ import { retryDelayMs, retryInMs } from '../../src/verwalter/render/plan.ts';
 import { runCommand } from '../../src/verwalter/render/process.ts';
 import { type Renderer, startRenderer } from '../../src/verwalter/render/renderer.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
+import { freePort } from '../support/free-port.ts';
 import { skipped } from '../support/skipped.ts';
 import { until, untilPasses } from '../support/until.ts';
 
@@ -283,7 +284,7 @@ describe.skipIf(noNginx)('the router of the quickstart', () => {
     const prefix = join(root, 'h/nginx');
     for (const kind of ['client', 'proxy', 'fastcgi', 'uwsgi', 'scgi'])
       mkdirSync(join(prefix, 'temp', kind), { recursive: true });
-    const port = 20_000 + (process.pid % 10_000);
+    const port = await freePort();
     put(
       'h/nginx/nginx.conf',
       `daemon on; pid nginx.pid; error_log error.log; events {} http { access_log off; server { listen 127.0.0.9:${port}; return 404; } }`,
