@@ -4,6 +4,7 @@ import type { Overview } from '../../agent/overview/api.ts';
 import type { ActionAnswer, AppAction, AppsView, AppView, HostsAction, UsageView } from '../../apps/model/api.ts';
 import type { BuildContext } from '../../apps/project/sources/source.ts';
 import { workOn } from '../../base/at-once.ts';
+import { backoffMs } from '../../base/backoff.ts';
 import { accepted, type ClientReply, errorOf } from '../../client/agent.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { AgentUnreachable } from '../../client/exits.ts';
@@ -59,7 +60,7 @@ export async function sendAction(
 /** Repeats a request while no agent or no leader answers. */
 export async function patiently(send: () => Promise<ClientReply>, patienceMs = usualPatienceMs): Promise<ClientReply> {
   const endMs = performance.now() + patienceMs;
-  for (let pauseMs = 100; ; pauseMs = Math.min(2 * pauseMs, 2_000)) {
+  for (let attempt = 1; ; attempt += 1) {
     try {
       const reply = await send();
       if (![502, 503, 504].includes(reply.status)) return reply;
@@ -67,7 +68,7 @@ export async function patiently(send: () => Promise<ClientReply>, patienceMs = u
     } catch (error) {
       if (!(error instanceof AgentUnreachable) || performance.now() >= endMs) throw error;
     }
-    await sleep(pauseMs);
+    await sleep(backoffMs({ firstMs: 100, maxMs: 2_000 }, attempt));
   }
 }
 

@@ -26,7 +26,7 @@ export function isLeftByRestore(name: string): boolean {
  * between the two, and may throw to undo everything.
  */
 export function swapAll(swaps: readonly Swap[], journal: string, whenVacant: () => void): void {
-  replaceFile(journal, `${JSON.stringify(swaps)}\n`, { mode: 0o600, temporary: `${journal}.new`, durable: true });
+  replaceFile(journal, `${JSON.stringify(swaps)}\n`, { mode: 0o600, durable: true });
   try {
     for (const { path, kept, had } of swaps.toReversed()) if (had) renameSync(path, kept);
     whenVacant();

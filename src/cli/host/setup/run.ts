@@ -176,7 +176,7 @@ async function write(
   if (Object.keys(missing).length > 0) {
     const before = existsSync(file) ? readTextFile(file) : '';
     const mode = existsSync(file) ? statSync(file).mode & 0o777 : 0o644;
-    replaceFile(file, withOptions(before, missing), { mode, temporary: `${file}.new`, durable: true });
+    replaceFile(file, withOptions(before, missing), { mode, durable: true });
   }
   if (isCurrent([keyFile, tokenFile, file])) return false;
   restart(() => {

@@ -47,7 +47,7 @@ export function letAgentRead(file: string, group: number): void {
 }
 
 function writeSecret(file: string, text: string, group: number): void {
-  replaceFile(file, text, { mode: 0o600, temporary: `${file}.new`, durable: true });
+  replaceFile(file, text, { mode: 0o600, durable: true });
   letAgentRead(file, group);
 }
 
