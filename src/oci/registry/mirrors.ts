@@ -6,13 +6,8 @@ import { readTextFile } from '../../base/text-file.ts';
 import { parseReference, type RegistryReference } from '../reference.ts';
 
 const variable = 'STELLWERK_REGISTRY_MIRRORS';
-
-interface Mirror {
-  /** As users write it in the name of an image. */
-  readonly registry: string;
-  /** `[SCHEME://]HOST[/PREFIX]` */
-  readonly address: string;
-}
+/** Docker has mirrors only for this registry. */
+const defaultRegistry = 'docker.io';
 
 /**
  * The same image at each mirror of its registry, in the order in which to ask them. Throws if the variable is invalid.
@@ -23,7 +18,8 @@ export function mirrorsOf(
   env: NodeJS.ProcessEnv,
   warn: (text: string) => void,
 ): readonly RegistryReference[] {
-  const at = ({ address }: Mirror): RegistryReference | null => {
+  /** `address` is `[SCHEME://]HOST[/PREFIX]`. */
+  const at = (address: string): RegistryReference | null => {
     const found = parseReference(
       `${/^https?:\/\//.test(address) ? '' : 'https://'}${address.replace(/\/+$/, '')}/${reference.repository}`,
     );
@@ -31,32 +27,27 @@ export function mirrorsOf(
       ? null
       : { ...found, tag: reference.tag, digest: reference.digest };
   };
-  const isOwn = ({ registry }: Mirror): boolean => {
+  const isOwn = (registry: string): boolean => {
     const found = parseReference(`https://${registry}/any/image`);
     return 'host' in found && found.host === reference.host;
   };
   const text = env[variable];
   if (text === undefined)
-    return isOwn(dockerMirror('')) ? dockerMirrors(env, warn).flatMap((each) => at(each) ?? []) : [];
+    return isOwn(defaultRegistry) ? dockerMirrors(env, warn).flatMap((each) => at(each) ?? []) : [];
   return (text.match(/[^\s,]+/g) ?? []).flatMap((entry) => {
-    const [, registry = 'docker.io', address = ''] = /^(?:([^=/]+)=)?(.*)$/.exec(entry) ?? [];
-    const found = at({ registry, address });
+    const [, registry = defaultRegistry, address = ''] = /^(?:([^=/]+)=)?(.*)$/.exec(entry) ?? [];
+    const found = at(address);
     // The entry is not quoted, because it may contain a password.
     if (found === null)
       throw new Error(
         `${variable}: expected a list of [REGISTRY=]URL without logins, such as ghcr.io=https://mirror.example/ghcr`,
       );
-    return isOwn({ registry, address }) ? [found] : [];
+    return isOwn(registry) ? [found] : [];
   });
 }
 
-/** Docker has mirrors only for its default registry. */
-function dockerMirror(address: string): Mirror {
-  return { registry: 'docker.io', address };
-}
-
 /** Reads the first file of rootless Docker, Docker Desktop and the system's daemon. */
-function dockerMirrors(env: NodeJS.ProcessEnv, warn: (text: string) => void): readonly Mirror[] {
+function dockerMirrors(env: NodeJS.ProcessEnv, warn: (text: string) => void): readonly string[] {
   const home = env.HOME ?? '/';
   const folders = [join(env.XDG_CONFIG_HOME || join(home, '.config'), 'docker'), join(home, '.docker'), '/etc/docker'];
   const file = folders.map((folder) => join(folder, 'daemon.json')).find((path) => existsSync(path));
@@ -64,7 +55,7 @@ function dockerMirrors(env: NodeJS.ProcessEnv, warn: (text: string) => void): re
   try {
     const config = parseJson(readTextFile(file).trim() || '{}');
     const list = isObject(config) ? config['registry-mirrors'] : undefined;
-    return Array.isArray(list) ? list.map((each) => dockerMirror(String(each))) : [];
+    return Array.isArray(list) ? list.map(String) : [];
   } catch (error) {
     // The parser's message would quote the text, which may contain the password of a proxy.
     warn(`${file}: ${error instanceof SyntaxError ? 'not valid JSON' : errorText(error)}; its mirrors are not used`);
