@@ -23,6 +23,8 @@ export interface ImageConfig {
   readonly User?: string;
   /** Read it with `stopSignalOf`. */
   readonly StopSignal?: unknown;
+  /** An extension of Docker, not validated. */
+  readonly Healthcheck?: unknown;
   /** Only the keys count: `5432/tcp`, `/data`. */
   readonly ExposedPorts?: Fields | null;
   readonly Volumes?: Fields | null;

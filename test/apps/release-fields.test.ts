@@ -23,6 +23,8 @@ const web: Complete<ReleaseProcess> = {
   instances: 2,
   port: 3000,
   check: '/',
+  checkCommand: { words: ['/bin/ready'], intervalMs: 30_000, timeoutMs: 30_000, retries: 3 },
+  publish: [{ protocol: 'tcp', port: 2222, target: 22 }],
   volumes: ['data'],
   update: { watchMs: 10_000, readyWithinMs: 60_000, drainMs: 30_000, order: 'stop-first' },
 };
@@ -65,6 +67,8 @@ const processEffects: Readonly<Record<keyof ReleaseProcess, Effect>> = {
   instances: 'keeps',
   port: 'replaces',
   check: 'replaces',
+  checkCommand: 'replaces',
+  publish: 'keeps',
   volumes: 'through the image',
   update: 'keeps',
 };

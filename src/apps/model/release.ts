@@ -62,12 +62,32 @@ export interface Program {
   readonly ownAddresses?: readonly string[];
 }
 
+export interface CheckCommand {
+  readonly words: readonly string[];
+  readonly intervalMs: number;
+  readonly timeoutMs: number;
+  /** The number of failures in a row after which a ready instance counts as failing. */
+  readonly retries: number;
+}
+
+export interface PublishedPort {
+  readonly protocol: 'tcp' | 'udp';
+  /** On the hosts. */
+  readonly port: number;
+  /** In the container. */
+  readonly target: number;
+}
+
 export interface ReleaseProcess extends Program {
   /** Absent: 2 if a route leads to it and there are several hosts, otherwise 1. */
   readonly instances?: number;
   readonly port: number | 'find' | 'none';
   /** A path, `tcp`, `none`, or `auto`: like `tcp` if the program listens, otherwise like `none`. */
   readonly check: string;
+  /** A program in the container that must succeed, in addition to `check`. */
+  readonly checkCommand?: CheckCommand;
+  /** Ports of the routing hosts that lead to it. */
+  readonly publish?: readonly PublishedPort[];
   /** Names of its volumes. */
   readonly volumes: readonly string[];
   readonly update: {

@@ -3,7 +3,7 @@
 import type { LoadedConfig } from '../../config/load.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import { closedNetworks, contains, parseNetwork } from '../doors/networks.ts';
-import type { NetworkWish } from '../instance/desired.ts';
+import type { NetworkWish } from '../doors/wish.ts';
 import type { LoadedContainer } from './container.ts';
 import { patternOf } from './pattern.ts';
 import type { ProcessConfig } from './process.ts';

@@ -18,9 +18,9 @@ import {
 import { makeProblem, parseYaml, type YamlSource } from '../../config/yaml-source.ts';
 import { doorPorts } from '../doors/api.ts';
 import { parseNetwork } from '../doors/networks.ts';
-import { volumeIdPattern } from '../volumes/record.ts';
 import { configName, ipAddress, namePattern } from './common.ts';
 import { duration, environmentName, secretsSchema } from './container.ts';
+import { volumeIdentity } from './volume-identity.ts';
 
 const secretsNamespace = matching(/^[a-zA-Z0-9_.-]*$/, 'a name of letters, digits, _, . and -');
 
@@ -32,12 +32,6 @@ const door = record('a door', {
   // Null: the port on which the program listens.
   target: optional(nullable(integer({ min: 1, max: 65_535 }, 'a port')), null),
   drain: optional(duration, 30_000),
-});
-
-const volumeIdentity = record('the identity of a volume', {
-  id: required(matching(volumeIdPattern, 'up to 64 letters, digits, _ and -')),
-  generation: required(integer({ min: 1, max: Number.MAX_SAFE_INTEGER })),
-  used: optional(integer({ min: 0, max: Number.MAX_SAFE_INTEGER }), 0),
 });
 
 const reached = scalar('an IPv4 network as 10.0.3.0/24, or a door as SANDBOX/NAME', (value) =>

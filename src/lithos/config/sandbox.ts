@@ -124,6 +124,8 @@ export const sandboxFields = record('sandbox config', {
   'io-max': optional(deviceLimits, new Map()),
   // Whether agents may run additional programs in containers. Only the tree uses it, so it is not in the plan.
   'allow-exec': optional(boolean, false),
+  // Whether container configs may choose the image mode. It also allows programs in `volumes-dir`.
+  'allow-image-mode': optional(boolean, false),
   'allow-environ': optional(boolean, false),
   'door-network': optional(nullable(doorNetwork), null),
   // What must survive a restart of the host: the owners of id ranges, and the Jobs that have started.

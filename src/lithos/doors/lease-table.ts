@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { DesiredInstance, NetworkWish } from '../instance/desired.ts';
+import type { DesiredInstance } from '../instance/desired.ts';
 import type { CheckVerdicts } from './api.ts';
 import { freePlace, type Lease, noRun, shouldOpen } from './lease.ts';
 import type { SavedDoors } from './saved.ts';
+import type { NetworkWish } from './wish.ts';
 
 /** The addresses of the instances, and whether their doors are open. */
 export interface LeaseTable {

@@ -1,8 +1,9 @@
 // The place of one instance in the door network, and the decisions about its door.
-import type { NetworkWish } from '../instance/desired.ts';
+
 import type { TcpSocket } from '../netlink/tcp-sockets.ts';
 import type { CheckVerdicts } from './api.ts';
 import { linkPrefix } from './networks.ts';
+import type { NetworkWish } from './wish.ts';
 
 /** Lasts from the first start of an instance until it leaves the process config. */
 export interface Lease {

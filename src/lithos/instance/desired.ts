@@ -1,5 +1,5 @@
-import type { NumberRange } from '../../config/ids.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
+import type { NetworkWish } from '../doors/wish.ts';
 import type { ExpectedVolume } from '../volumes/record.ts';
 import type { TreeSocket } from './plan.ts';
 
@@ -68,18 +68,6 @@ export type Preparation =
     }
   | { readonly kind: 'base'; readonly path: string }
   | { readonly kind: 'beneath'; readonly base: string; readonly path: string };
-
-/** What an instance gets in the door network. Changes apply without a restart. */
-export interface NetworkWish {
-  readonly door: { readonly port: number; readonly target: number | null; readonly drainMs: number } | null;
-  /** Doors of other sandboxes that it may connect to, as `SANDBOX/NAME`. */
-  readonly doors: readonly string[];
-  /** Networks that it may connect to, besides the internet. */
-  readonly networks: readonly string[];
-  readonly hostPorts: readonly NumberRange[];
-  /** The file of the host that names its resolvers. */
-  readonly resolvConf: string;
-}
 
 /** A folder in `volumes-dir` that an instance mounts, whole or in part. */
 export interface OwnVolume {

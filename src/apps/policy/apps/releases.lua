@@ -58,7 +58,8 @@ local function identity(spec, name)
   if #process.volumes == 0 then
     for other, each in pairs(spec.processes) do doors[other] = each.port ~= 'none' or nil end
   end
-  return json.encode { process.image, process.config, process.port, process.check, process.reaches, process.labels, spec.secrets, doors, process.ownAddresses }
+  return json.encode { process.image, process.config, process.port, process.check, process.reaches, process.labels, spec.secrets, doors, process.ownAddresses,
+    process.checkCommand }
 end
 
 --- Whether an instance of the process in one release can stand for one in the other.

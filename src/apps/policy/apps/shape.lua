@@ -59,6 +59,8 @@ local release = record {
     instances = optional(whole(0, shape.most_instances)),
     port = either(whole(1, 65535), either(text '^find$', text '^none$')),
     check = text('^%g+$', 1000),
+    checkCommand = optional(record { words = list(text('', 65536)), intervalMs = duration, timeoutMs = duration, retries = whole(1, 1000) }),
+    publish = optional(list(record { protocol = either(text '^tcp$', text '^udp$'), port = whole(1, 65535), target = whole(1, 65535) })),
     volumes = list(id),
     update = record { watchMs = duration, readyWithinMs = duration, drainMs = duration, order = name },
   }),

@@ -1,12 +1,15 @@
 // Declares each key of stellwerk.yaml. The parser, the defaults, the inheritance, the JSON Schema and the tables of the
 // manual follow from this file. Run `npm run generate` after a change.
+
 import { list, mapping } from '../../../config/record.ts';
 import { checked, integer, oneOf, text } from '../../../config/schema.ts';
 import { signalName, sigterm, stopSignal } from '../../../config/signal.ts';
 import { environment, run } from '../../../vagga/config/common.ts';
 import { mostInstances, usualStopMs } from '../../model/release.ts';
+import { checkKey } from './check.ts';
 import { checkCron } from './cron.ts';
 import { type Group, group, type InheritedBy, type Key, key, schemaOf, type Values } from './declaration.ts';
+import { publishKey } from './publish.ts';
 import * as values from './values.ts';
 
 /** Keys of everything that runs in a container. */
@@ -158,13 +161,7 @@ export const processOnlyKeys = {
     description: 'The port on which the program listens, or `none`.',
     example: '3000',
   }),
-  check: key({
-    type: values.check,
-    default: null,
-    defaultText: '`/` with `http`, else `tcp` if the program listens',
-    description: 'The readiness check: `tcp`, `none`, or a path that must answer with a status below 500.',
-    example: '/health',
-  }),
+  check: checkKey,
   http: key({
     type: values.routes,
     default: null,
@@ -174,6 +171,7 @@ export const processOnlyKeys = {
     example: '[example.com, example.org/shop]',
     show: values.routesText,
   }),
+  publish: publishKey,
   instances: key({
     type: integer({ min: 0, max: mostInstances }, 'a count'),
     default: null,

@@ -79,8 +79,6 @@ export const port = scalar<number | 'none'>('a port from 1 to 65535, or none', (
   value === 'none' ? value : /^[1-9]\d*$/.test(value) && Number(value) <= 65_535 ? Number(value) : null,
 );
 
-export const check = matching(/^(?:tcp|none|\/[!-~]*)$/, 'a path such as /health, tcp or none');
-
 export const image = checked(text, (value) => {
   const reference = parseReference(value);
   return 'problem' in reference ? reference : { value };

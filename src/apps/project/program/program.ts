@@ -13,11 +13,13 @@ import { errorOf, routesOf } from '../manifest/manifest.ts';
 import { runText } from '../manifest/values.ts';
 import type { Candidate } from '../settings.ts';
 import { architectureOf } from './architecture.ts';
+import { checkOf } from './check.ts';
 import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-line.ts';
 import { configText, readOwnConfig } from './container-config.ts';
 import { environOf, homeOf, refuseSubstitution } from './environment.ts';
 import type { ProgramDraft, ProgramInput } from './input.ts';
 import { ownAddresses } from './own-addresses.ts';
+import { publishOf } from './publish.ts';
 import { stoppingOf } from './stopping.ts';
 import { userOf } from './user.ts';
 import { checkData, volumesOf } from './volumes.ts';
@@ -39,8 +41,7 @@ export function addProcess(program: ProgramInput): Unpacked<ReleaseProcess> {
   const container = addContainer(input, { port: keys.port ?? exposed ?? 'find', run: null, usesSignal: true });
   const port = settings.pick<ReleaseProcess['port']>('port', ports, 'find', (it) => (it === 'find' ? null : it));
   const routes = choose('http', [], routesOf(declared));
-  const usualCheck = routes.length > 0 ? '/' : port === 'find' ? 'auto' : port === 'none' ? 'none' : 'tcp';
-  const check = settings.pick('check', [given('check', keys.check)], usualCheck, (it) => (it === 'auto' ? null : it));
+  const check = checkOf(input, port, routes.length > 0);
   const volumes = [...choose('volumes').values()];
   const instances = choose('instances', [], volumes.length > 0 ? 1 : null);
   const update: ReleaseProcess['update'] = {
@@ -50,7 +51,15 @@ export function addProcess(program: ProgramInput): Unpacked<ReleaseProcess> {
     order: volumes.length > 0 ? choose('update.order', [], 'stop-first') : choose('update.order'),
   };
   checkData(input);
-  return { ...container, ...(instances === null ? {} : { instances }), port, check, volumes, update };
+  return {
+    ...container,
+    ...(instances === null ? {} : { instances }),
+    port,
+    ...check,
+    volumes,
+    update,
+    ...publishOf(input),
+  };
 }
 
 export function addJob(program: ProgramInput): Unpacked<Program> {

@@ -51,6 +51,7 @@ export async function ociSource(context: BuildContext, image: string, mountPoint
     ...(config.WorkingDir ? { workdir: config.WorkingDir } : {}),
     ...(stopSignal === null || !config.StopSignal ? {} : { stopSignal }),
     ...(named?.uid ? {} : { namedUser: 0 }),
+    healthcheck: config.Healthcheck,
     environ: variablesOf(config),
     user: named?.uid ? [named.uid, named.gid ?? 0] : (owner ?? nobody),
     scratch: scratchFolders(root, owners),

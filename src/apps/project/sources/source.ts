@@ -41,6 +41,8 @@ export interface Source {
   readonly namedUser?: number;
   readonly port?: number;
   readonly stopSignal?: number;
+  /** `Healthcheck` of an OCI image, not validated. */
+  readonly healthcheck?: unknown;
   /** Path of a container config in the root. */
   readonly config?: string;
   /** Folders that the program expects to be writable. */

@@ -1,0 +1,13 @@
+import type { NumberRange } from '../../config/ids.ts';
+
+/** What an instance gets in the door network. Changes apply without a restart. */
+export interface NetworkWish {
+  readonly door: { readonly port: number; readonly target: number | null; readonly drainMs: number } | null;
+  /** Doors of other sandboxes that it may connect to, as `SANDBOX/NAME`. */
+  readonly doors: readonly string[];
+  /** Networks that it may connect to, besides the internet. */
+  readonly networks: readonly string[];
+  readonly hostPorts: readonly NumberRange[];
+  /** The file of the host that names its resolvers. */
+  readonly resolvConf: string;
+}
