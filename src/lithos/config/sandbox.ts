@@ -52,6 +52,8 @@ const bridgedNetwork = record('a bridged network', {
 
 const doorNetwork = record('a door network', {
   'host-ports': optional(portRanges, []),
+  // The TCP and UDP ports of this host that may lead to containers.
+  'publish-ports': optional(portRanges, []),
   'allow-networks': optional(
     list(scalar('an IPv4 network as 10.0.0.0/8', (value) => (parseNetwork(value) === null ? null : value))),
     [],
