@@ -23,8 +23,9 @@ export interface ImageConfig {
   readonly User?: string;
   /** Read it with `stopSignalOf`. */
   readonly StopSignal?: unknown;
-  /** An extension of Docker, not validated. */
+  /** Extensions of Docker, not validated. */
   readonly Healthcheck?: unknown;
+  readonly Shell?: unknown;
   /** Only the keys count: `5432/tcp`, `/data`. */
   readonly ExposedPorts?: Fields | null;
   readonly Volumes?: Fields | null;

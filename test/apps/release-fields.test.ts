@@ -23,7 +23,7 @@ const web: Complete<ReleaseProcess> = {
   instances: 2,
   port: 3000,
   check: '/',
-  checkCommand: { words: ['/bin/ready'], intervalMs: 30_000, timeoutMs: 30_000, retries: 3 },
+  checkCommand: { words: ['/bin/ready'], intervalMs: 30_000, timeoutMs: 30_000, retries: 3, ofImage: true },
   publish: [{ protocol: 'tcp', port: 2222, target: 22 }],
   volumes: ['data'],
   update: { watchMs: 10_000, readyWithinMs: 60_000, drainMs: 30_000, order: 'stop-first' },

@@ -51,7 +51,9 @@ const releaseProcess = record<ReleaseProcess>({
   instances: optional(number),
   port: either(number, oneOf('find', 'none')),
   check: text,
-  checkCommand: optional(record({ words: list(text), intervalMs: number, timeoutMs: number, retries: number })),
+  checkCommand: optional(
+    record({ words: list(text), intervalMs: number, timeoutMs: number, retries: number, ofImage: flag }),
+  ),
   publish: optional(list(record({ protocol: oneOf('tcp', 'udp'), port: number, target: number }))),
   volumes: list(text),
   update: record({

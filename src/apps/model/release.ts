@@ -68,6 +68,8 @@ export interface CheckCommand {
   readonly timeoutMs: number;
   /** The number of failures in a row after which a ready instance counts as failing. */
   readonly retries: number;
+  /** It is the HEALTHCHECK of the image, so a host that cannot run it leaves it out. */
+  readonly ofImage?: true;
 }
 
 export interface PublishedPort {

@@ -1,10 +1,11 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
 import type { MasterConfig } from '../config/master-config.ts';
 import { loadSandbox } from '../config/sandbox.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
+import { checkSender } from './check-sender.ts';
 import { knotProgram } from './knots.ts';
 
 /** The information needed to run an additional program in a running container. */
@@ -40,21 +41,31 @@ export interface ExecsOptions {
 
 /** Each costs about 1 MiB of memory outside of the container. */
 const mostAtOnce = 32;
+/**
+ * Checks have a limit of their own, so that they neither exclude people nor the checks of other containers. The session
+ * of the last check may still be ending when the next one starts.
+ */
+const mostChecksPerContainer = 2;
 
 export function execs({ master, log, entranceOf }: ExecsOptions): Execs {
-  const running = new Map<number, ChildProcess>();
+  /** By pid: the container of a check, or null for another session. */
+  const running = new Map<number, string | null>();
 
   return {
     pids: () => [...running.keys()],
     open(name, by, socket) {
       const target = entranceOf(name);
       if ('refusal' in target) return { status: 404, error: target.refusal };
+      // Checks repeat every few seconds, so they are not logged. The agent reports their failures.
+      const checked = by === checkSender ? name : null;
       const refused = refusedBySandbox(join(master.sandboxesDir, `${target.sandbox}.yaml`));
       if (refused !== null) {
-        log.warn(`${name}: exec for ${by} refused: ${refused}`);
+        if (checked === null) log.warn(`${name}: exec for ${by} refused: ${refused}`);
         return { status: 403, error: refused };
       }
-      if (running.size >= mostAtOnce) return { status: 503, error: `${mostAtOnce} exec sessions are already open` };
+      const [most, what] = checked === null ? [mostAtOnce, 'exec sessions'] : [mostChecksPerContainer, 'checks'];
+      const open = [...running.values()].filter((each) => each === checked).length;
+      if (open >= most) return { status: 503, error: `${most} ${what} are already open` };
       const { plan, knotPid, knotStartTime, secrets } = target;
       const helper = spawn(knotProgram(), ['--exec', plan, `${knotPid}`, `${knotStartTime}`], {
         detached: true,
@@ -66,14 +77,14 @@ export function execs({ master, log, entranceOf }: ExecsOptions): Execs {
       const { pid } = helper;
       if (pid === undefined)
         return { status: 503, error: 'no process can be started (processes or files at their limit?)' };
-      running.set(pid, helper);
+      running.set(pid, checked);
       helper.once('exit', () => running.delete(pid));
       const environment = helper.stdio[3] as Writable;
       environment.on('error', () => {});
       environment.end(secrets.map(([variable, value]) => `${variable}=${value}\0`).join(''));
       // The helper has its own copy of the descriptor.
       socket.destroy();
-      log.info(`${name}: exec, requested by ${by}`);
+      if (checked === null) log.info(`${name}: exec, requested by ${by}`);
       return null;
     },
   };

@@ -11,13 +11,14 @@ export function mistakesOf(manifest: Manifest): readonly Mistake[] {
 /** Between the keys of one program. */
 function contradictions({ keys, pathOf }: Declared): readonly Mistake[] {
   const { image, command, run, args, volumes, instances, update, port, http, check, cpu, cpuLimit } = keys;
+  const checksPort = typeof check === 'string' && check !== 'none';
   const rules = [
     [image && command, 'command', 'a command of vagga.yaml has its own container; with image, use run'],
     [run && args, 'args', 'run replaces the entry point; add the arguments to run, or remove it'],
     [volumes?.size && (instances ?? 1) > 1, 'instances', 'a process with volumes has at most one instance'],
     [volumes?.size && update?.order === 'start-first', 'update.order', 'a process with volumes must stop first'],
     [port === 'none' && http?.length, 'http', 'a process with port: none cannot answer requests'],
-    [port === 'none' && check && check !== 'none', 'check', 'a process with port: none cannot be checked'],
+    [port === 'none' && checksPort, 'check', 'a process with port: none cannot be checked by port; use {run: COMMAND}'],
     [cpu && cpuLimit && cpuLimit < cpu, 'cpu-limit', `less than the ${cpu} cores that cpu reserves`],
   ] as const;
   return rules.filter(([applies]) => applies).map(([, key, message]) => [pathOf(key), message]);

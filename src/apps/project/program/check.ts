@@ -1,14 +1,75 @@
 // Decides how the readiness of a process is checked.
-import type { ReleaseProcess } from '../../model/release.ts';
+import type { CheckCommand, ReleaseProcess } from '../../model/release.ts';
+import { type CommandCheck, checkText } from '../manifest/check.ts';
+import { processKeys } from '../manifest/keys.ts';
+import type { Candidate } from '../settings.ts';
+import { commandLineOf, type ProgramPlace } from './command-line.ts';
+import { type Healthcheck, readHealthcheck } from './healthcheck.ts';
 import type { ProgramDraft } from './input.ts';
 
-export function checkOf(
-  { declared, settings, given }: ProgramDraft,
-  port: ReleaseProcess['port'],
-  hasRoutes: boolean,
-): Pick<ReleaseProcess, 'check' | 'checkCommand'> {
-  const usual = hasRoutes ? '/' : port === 'find' ? 'auto' : port === 'none' ? 'none' : 'tcp';
-  return {
-    check: settings.pick('check', [given('check', declared.keys.check)], usual, (it) => (it === 'auto' ? null : it)),
+export interface CheckedProcess {
+  readonly port: ReleaseProcess['port'];
+  readonly hasRoutes: boolean;
+  readonly place: ProgramPlace;
+}
+
+export interface Checking {
+  readonly fields: Pick<ReleaseProcess, 'check' | 'checkCommand'>;
+  /** A default for `update.ready-within`. */
+  readonly readyWithin: Candidate<number>;
+}
+
+/** The largest `update.ready-within`. */
+const mostReadyMs = 3_600_000;
+
+export function checkOf(input: ProgramDraft, { port, hasRoutes, place }: CheckedProcess): Checking {
+  const { declared, source, settings, given } = input;
+  const ofImage = declared.keys.check ? null : healthcheckOf(input, place);
+  const byPort = port === 'none' ? 'none' : port === 'find' && !hasRoutes ? 'auto' : 'tcp';
+  const chosen = settings.pick<string | CommandCheck>(
+    'check',
+    [given('check', declared.keys.check), [ofImage?.check, source.origin]],
+    hasRoutes ? '/' : byPort,
+    (it) => (it === 'auto' ? null : checkText(it)),
+  );
+  const usualMs = processKeys.update.keys['ready-within'].default;
+  const readyMs = ofImage?.startPeriodMs ? Math.min(mostReadyMs, ofImage.startPeriodMs + usualMs) : null;
+  const readyWithin = [readyMs, source.origin] as const;
+  if (typeof chosen === 'string') return { fields: { check: chosen }, readyWithin };
+  const command = commandOf(input, chosen, place);
+  const checkCommand: CheckCommand = ofImage === null ? command : { ...command, ofImage: true };
+  return { fields: { check: byPort, checkCommand }, readyWithin };
+}
+
+function commandOf(input: ProgramDraft, check: CommandCheck, place: ProgramPlace): CheckCommand {
+  const { declared, project, outdatedHosts } = input;
+  const refusal = (text: string): Error => project.manifest.errorAt(declared.pathOf('check'), text);
+  if (outdatedHosts.length > 0) {
+    const hosts = outdatedHosts.join(', ');
+    throw refusal(`a check by command needs a newer version of Stellwerk on ${hosts}; upgrade all hosts first`);
+  }
+  const line = commandLineOf(check.run, place);
+  if ('problem' in line) throw refusal(line.problem);
+  return { words: line.words, intervalMs: check.every, timeoutMs: check.timeout, retries: check.retries };
+}
+
+/** A HEALTHCHECK that cannot run is left out, because the project did not ask for it and must stay deployable. */
+function healthcheckOf(input: ProgramDraft, place: ProgramPlace): Healthcheck | null {
+  const { declared, source, own, outdatedHosts, warn } = input;
+  // The check says nothing about another program.
+  if (declared.keys.run || own.executable) return null;
+  const found = readHealthcheck(source.healthcheck, source.healthcheckShell);
+  if (found === null) return null;
+  const ignore = (reason: string): null => {
+    warn(`The HEALTHCHECK of ${source.title} is ignored for ${declared.name}: ${reason}.`);
+    return null;
   };
+  if ('problem' in found) return ignore(found.problem);
+  if (outdatedHosts.length > 0) return ignore(`upgrade Stellwerk on ${outdatedHosts.join(', ')}, then deploy again`);
+  const programs = [
+    found.check.run,
+    ...(found.needs === null ? [] : [{ kind: 'words', words: [found.needs] } as const]),
+  ];
+  const missing = programs.map((run) => commandLineOf(run, place)).find((line) => 'problem' in line);
+  return missing === undefined ? found : ignore(missing.problem);
 }

@@ -11,7 +11,7 @@ import { Tree } from '../image/tree.ts';
 import { processKeys } from '../manifest/keys.ts';
 import { errorOf, routesOf } from '../manifest/manifest.ts';
 import { runText } from '../manifest/values.ts';
-import type { Candidate } from '../settings.ts';
+import { type Candidate, Settings } from '../settings.ts';
 import { architectureOf } from './architecture.ts';
 import { checkOf } from './check.ts';
 import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-line.ts';
@@ -41,12 +41,14 @@ export function addProcess(program: ProgramInput): Unpacked<ReleaseProcess> {
   const container = addContainer(input, { port: keys.port ?? exposed ?? 'find', run: null, usesSignal: true });
   const port = settings.pick<ReleaseProcess['port']>('port', ports, 'find', (it) => (it === 'find' ? null : it));
   const routes = choose('http', [], routesOf(declared));
-  const check = checkOf(input, port, routes.length > 0);
+  // The plan already lists the variables.
+  const place = placeOf(input, environOf({ ...input, settings: new Settings() }, port));
+  const check = checkOf(input, { port, hasRoutes: routes.length > 0, place });
   const volumes = [...choose('volumes').values()];
   const instances = choose('instances', [], volumes.length > 0 ? 1 : null);
   const update: ReleaseProcess['update'] = {
     watchMs: choose('update.watch'),
-    readyWithinMs: choose('update.ready-within'),
+    readyWithinMs: choose('update.ready-within', [check.readyWithin]),
     drainMs: choose('update.drain'),
     order: volumes.length > 0 ? choose('update.order', [], 'stop-first') : choose('update.order'),
   };
@@ -55,7 +57,7 @@ export function addProcess(program: ProgramInput): Unpacked<ReleaseProcess> {
     ...container,
     ...(instances === null ? {} : { instances }),
     port,
-    ...check,
+    ...check.fields,
     volumes,
     update,
     ...publishOf(input),

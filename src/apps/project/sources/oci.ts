@@ -52,6 +52,7 @@ export async function ociSource(context: BuildContext, image: string, mountPoint
     ...(stopSignal === null || !config.StopSignal ? {} : { stopSignal }),
     ...(named?.uid ? {} : { namedUser: 0 }),
     healthcheck: config.Healthcheck,
+    healthcheckShell: config.Shell,
     environ: variablesOf(config),
     user: named?.uid ? [named.uid, named.gid ?? 0] : (owner ?? nobody),
     scratch: scratchFolders(root, owners),

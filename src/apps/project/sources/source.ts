@@ -43,6 +43,8 @@ export interface Source {
   readonly stopSignal?: number;
   /** `Healthcheck` of an OCI image, not validated. */
   readonly healthcheck?: unknown;
+  /** `Shell` of an OCI image, not validated. */
+  readonly healthcheckShell?: unknown;
   /** Path of a container config in the root. */
   readonly config?: string;
   /** Folders that the program expects to be writable. */
