@@ -16,6 +16,7 @@ const program: Complete<Program> = {
   labels: { disk: 'ssd' },
   stopWithinMs: 30_000,
   ownAddresses: ['DB_HOST'],
+  environTemplates: { URL: `http://\${WEB_HOST}/` },
 };
 
 const web: Complete<ReleaseProcess> = {
@@ -64,6 +65,7 @@ const processEffects: Readonly<Record<keyof ReleaseProcess, Effect>> = {
   labels: 'replaces',
   stopWithinMs: 'through the image',
   ownAddresses: 'replaces',
+  environTemplates: 'replaces',
   instances: 'keeps',
   port: 'replaces',
   check: 'replaces',

@@ -44,6 +44,7 @@ const programFields: Fields<Program> = {
   stopWithinMs: optional(number),
   architecture: optional(text),
   ownAddresses: optional(list(text)),
+  environTemplates: optional(table(text)),
 };
 
 const releaseProcess = record<ReleaseProcess>({

@@ -60,6 +60,8 @@ export interface Program {
   readonly stopWithinMs?: number;
   /** The variables PROCESS_HOST and PROCESS_PORT that its container config sets, and the scheduler therefore omits. */
   readonly ownAddresses?: readonly string[];
+  /** Variables in whose values the scheduler replaces `${PROCESS_HOST}` and `${PROCESS_PORT}`. */
+  readonly environTemplates?: Readonly<Record<string, string>>;
 }
 
 export interface CheckCommand {

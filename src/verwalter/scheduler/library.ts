@@ -7,6 +7,8 @@ import leftovers from '../../apps/policy/apps/leftovers.lua';
 import move from '../../apps/policy/apps/move.lua';
 import place from '../../apps/policy/apps/place.lua';
 import plan from '../../apps/policy/apps/plan.lua';
+import ports from '../../apps/policy/apps/ports.lua';
+import publish from '../../apps/policy/apps/publish.lua';
 import releases from '../../apps/policy/apps/releases.lua';
 import renames from '../../apps/policy/apps/renames.lua';
 import replace from '../../apps/policy/apps/replace.lua';
@@ -51,6 +53,8 @@ const appSteps = {
   move,
   place,
   plan,
+  ports,
+  publish,
   releases,
   renames,
   replace,

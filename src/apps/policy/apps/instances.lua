@@ -55,7 +55,7 @@ function instances.retire(round, app, instance, part)
   if instance.leaving then return end
   instance.leaving = round:mark()
   instance.leaving.part = part or 'doors'
-  if not instance.ready or not instance.port then instance.stopping = round:mark() end
+  if not instance.ready or not (instance.port or instance.ports) then instance.stopping = round:mark() end
   round:note(app, ('%s stops on %s'):format(instances.name(instance), instance.host))
 end
 

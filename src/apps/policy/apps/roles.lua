@@ -20,6 +20,9 @@ local function process_config(app, instance)
     end
   end
   for _, variable in ipairs(program.ownAddresses or {}) do environ[variable] = nil end
+  local addresses = {}
+  for variable, value in pairs(program.environTemplates and environ or {}) do addresses[variable] = not spec.secrets[variable] and value end
+  for variable, template in pairs(program.environTemplates or {}) do environ[variable] = template:gsub('%${([%w_]+)}', addresses) end
   local has_door = not instance.kind and program.port ~= 'none'
   return {
     kind = instance.kind and 'Job',

@@ -45,6 +45,7 @@ local function program(fields)
   fields.reaches, fields.labels = list(text '^[%w_.:/-]+$'), map(any, any)
   fields.stopWithinMs, fields.ownAddresses = optional(duration), optional(list(text '^[%w_]+$'))
   fields.architecture = optional(name)
+  fields.environTemplates = optional(map(text '^[^=%c]+$', text('', 65536)))
   fields.volumes = fields.volumes or function(value) return value ~= nil and '' or nil end
   return record(fields)
 end

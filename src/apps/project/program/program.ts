@@ -16,6 +16,7 @@ import { architectureOf } from './architecture.ts';
 import { checkOf } from './check.ts';
 import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-line.ts';
 import { configText, readOwnConfig } from './container-config.ts';
+import { environTemplates } from './environ-templates.ts';
 import { environOf, homeOf, refuseSubstitution } from './environment.ts';
 import type { ProgramDraft, ProgramInput } from './input.ts';
 import { ownAddresses } from './own-addresses.ts';
@@ -159,6 +160,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal }: Purpose): 
     ...{ config, memory, cpu, reaches, labels: Object.fromEntries(labels) },
     ...(stopping.withinMs > usualStopMs ? { stopWithinMs: stopping.withinMs } : {}),
     ...(addresses.length > 0 ? { ownAddresses: addresses } : {}),
+    ...environTemplates(input, environ, addresses),
   };
 }
 

@@ -1,0 +1,31 @@
+// Finds the values of `environ` that contain the address of a process, as in `http://${DB_HOST}:${DB_PORT}/`.
+import type { Program } from '../../model/release.ts';
+import type { ProgramDraft } from './input.ts';
+import { addressVariables } from './own-addresses.ts';
+
+const reference = /\$\{(\w+)\}/g;
+
+/** The scheduler completes these values, because only it knows the doors. `environ` has all variables of the program. */
+export function environTemplates(
+  { declared, project, outdatedHosts, warn }: ProgramDraft,
+  environ: ReadonlyMap<string, string>,
+  ownAddresses: readonly string[],
+): Pick<Program, 'environTemplates'> {
+  const { keys } = project.manifest;
+  // A secret overrides the address, and must not become part of a value that is stored in clear text.
+  const known = addressVariables(project.manifest).filter((name) => !keys.secrets?.includes(name));
+  const withOwnAddress = (text: string, name: string): string =>
+    ownAddresses.includes(name) && known.includes(name) ? (environ.get(name) ?? text) : text;
+  const templates = [...environ]
+    .filter(([name]) => declared.keys.environ?.has(name) || keys.environ?.has(name))
+    .filter(([, value]) => [...value.matchAll(reference)].some(([, name = '']) => known.includes(name)))
+    .map(([name, value]) => [name, value.replace(reference, withOwnAddress)] as const);
+  if (templates.length === 0) return {};
+  if (outdatedHosts.length === 0) return { environTemplates: Object.fromEntries(templates) };
+  // An older leader would leave the text as it is, so each election would restart the process.
+  warn(
+    `Addresses of processes are not replaced in ${templates.map(([name]) => name).join(' and ')}. ` +
+      `Upgrade Stellwerk on ${outdatedHosts.join(', ')}, then deploy again.`,
+  );
+  return {};
+}
