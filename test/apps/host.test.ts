@@ -38,9 +38,14 @@ it.each([
   [{ port: 80 }, ['[::]:81'], 2_000, { detail: 'listens only on [::]:81, and must listen on 0.0.0.0:80' }],
 ])('describes a process %j that listens on %j after %i ms', (process, listens, nowMs, facts) => {
   const container = { phase: 'running', startedAtMs: 0, lastEnd: null, network: { listens, port: null } };
-  expect(instanceFacts(container as unknown as ContainerStatus, processOf('a', process), undefined, nowMs)).toEqual(
-    facts,
-  );
+  expect(
+    instanceFacts(
+      container as unknown as ContainerStatus,
+      { ...processOf('a', process), hasRoutes: true },
+      undefined,
+      nowMs,
+    ),
+  ).toEqual(facts);
 });
 
 it('avoids a dead host without a leader, resets its connections later, and still admits it', async () => {

@@ -1,36 +1,6 @@
+// Converts between the messages of clients and those of the knot.
+import { encodeFrame, exitOf, type Frame, startFrame } from '../../lithos/instance/exec-frames.ts';
 import type { FromClient, ToClient } from './messages.ts';
-
-/** Messages of native/knot/session.hpp: a letter, the length of the payload in four bytes, the payload. */
-export interface Frame {
-  readonly kind: string;
-  readonly payload: Buffer;
-}
-
-const headBytes = 5;
-
-export function encodeFrame(kind: string, payload: Buffer | string): Buffer {
-  const body = Buffer.from(payload as string);
-  const head = Buffer.alloc(headBytes);
-  head.write(kind, 'latin1');
-  head.writeUInt32LE(body.length, 1);
-  return Buffer.concat([head, body]);
-}
-
-/** Returns a function that takes the next chunk of the stream and returns the completed frames. */
-export function frameReader(): (piece: Buffer) => readonly Frame[] {
-  let rest: Buffer = Buffer.alloc(0);
-  return (piece) => {
-    rest = Buffer.concat([rest, piece]);
-    const frames: Frame[] = [];
-    while (rest.length >= headBytes) {
-      const end = headBytes + rest.readUInt32LE(1);
-      if (rest.length < end) break;
-      frames.push({ kind: rest.toString('latin1', 0, 1), payload: rest.subarray(headBytes, end) });
-      rest = rest.subarray(end);
-    }
-    return frames;
-  };
-}
 
 export function frameOf(message: FromClient): Buffer {
   if ('stdin' in message) return encodeFrame('i', Buffer.from(message.stdin, 'base64'));
@@ -38,9 +8,7 @@ export function frameOf(message: FromClient): Buffer {
   if ('signal' in message) return encodeFrame('k', `${message.signal}`);
   if ('size' in message) return encodeFrame('w', `${message.size.columns}\0${message.size.rows}`);
   const { argv, terminal } = message.start;
-  const words = argv.flatMap((word) => ['argv', word]);
-  if (terminal !== undefined) words.push('terminal', `${terminal.columns}`, `${terminal.rows}`, terminal.type);
-  return encodeFrame('s', words.join('\0'));
+  return startFrame(argv, terminal && ['terminal', `${terminal.columns}`, `${terminal.rows}`, terminal.type]);
 }
 
 /** Null: a kind that this version does not know. */
@@ -54,10 +22,8 @@ export function messageOf({ kind, payload }: Frame): ToClient | null {
       return { taken: Number(payload.toString()) };
     case 'f':
       return { failed: payload.toString() };
-    case 'x': {
-      const [how, number] = payload.toString().split(' ');
-      return { exit: how === 'exit' ? { code: Number(number), signal: null } : { code: null, signal: Number(number) } };
-    }
+    case 'x':
+      return { exit: exitOf(payload) };
     default:
       return null;
   }

@@ -1,8 +1,9 @@
 import type { Socket } from 'node:net';
 import type { PeerConnector } from '../../http/peers/peer-connector.ts';
 import { openPeerSocket } from '../../http/peers/peer-socket.ts';
+import { frameReader } from '../../lithos/instance/exec-frames.ts';
 import type { HostTree } from '../containers/tree.ts';
-import { frameOf, frameReader, messageOf } from './frames.ts';
+import { frameOf, messageOf } from './frames.ts';
 import { type ToClient, windowBytes } from './messages.ts';
 import { readClientMessage } from './read-message.ts';
 

@@ -1,30 +1,46 @@
+import type { CheckCommand } from '../model/release.ts';
+import {
+  type CheckResult,
+  commandOutcome,
+  commandPauseAfter,
+  newSeries,
+  nextSeries,
+  type Outcome,
+  portPauseAfter,
+  resultOf,
+  type Series,
+  withStableProblem,
+} from './check-series.ts';
 import type { Probe } from './probe.ts';
+import type { CommandEnd } from './run-command.ts';
 
-export interface CheckTarget extends Probe {
+export interface CommandProbe extends CheckCommand {
+  run(): Promise<CommandEnd>;
+}
+
+export interface CheckTarget {
   readonly pid: number;
-  /** Its door is open, so it has passed a check of an earlier agent. */
-  readonly isOpen: boolean;
+  /** Null: the program does not listen. */
+  readonly probe: Probe | null;
+  /** It runs after the port has passed. */
+  readonly command: CommandProbe | null;
+  /** It has passed a check of an earlier agent. */
+  readonly hasPassed: boolean;
 }
 
-export interface CheckResult {
-  readonly hasPassed: boolean;
-  /** In a row. */
-  readonly failures: number;
-  readonly problem: string | null;
-  readonly ms: number;
-}
+type Part = 'port' | 'command';
 
 interface Entry {
+  readonly name: string;
   readonly target: CheckTarget;
-  result: CheckResult;
-  timer?: NodeJS.Timeout;
+  readonly series: Record<Part, Series>;
+  readonly timers: Partial<Record<Part, NodeJS.Timeout>>;
 }
-
-const firstPeriodMs = 250;
-const periodMs = 2_000;
 
 /** Checks the instances of this host periodically. */
 export class Checker {
+  /** Containers that are older may have been checked by an earlier agent. */
+  readonly startedAtMs = Date.now();
   readonly #entries = new Map<string, Entry>();
   readonly #probe: (target: Probe) => Promise<string | null>;
   readonly #onChange: () => void;
@@ -36,37 +52,69 @@ export class Checker {
 
   /** Replaces the set of containers. A restarted program begins without results. */
   watch(targets: ReadonlyMap<string, CheckTarget>): void {
-    for (const [name, { target, timer }] of this.#entries) {
-      const next = targets.get(name);
-      if (next?.pid === target.pid && next.port === target.port && next.domain === target.domain) continue;
-      clearTimeout(timer);
+    for (const [name, { target, timers }] of this.#entries) {
+      if (isSame(target, targets.get(name))) continue;
+      for (const timer of Object.values(timers)) clearTimeout(timer);
       this.#entries.delete(name);
     }
     for (const [name, target] of targets) {
       if (this.#entries.has(name)) continue;
-      const entry = { target, result: { hasPassed: target.isOpen, failures: 0, problem: null, ms: 0 } };
+      const { probe, command, hasPassed } = target;
+      const series = { port: newSeries(hasPassed || !probe), command: newSeries(hasPassed || !command) };
+      const entry = { name, target, series, timers: {} };
       this.#entries.set(name, entry);
-      void this.#check(name, entry);
+      if (probe) void this.#checkPort(entry, probe);
+      if (command && series.port.hasPassed) void this.#checkCommand(entry, command);
     }
   }
 
   result(name: string): CheckResult | undefined {
-    return this.#entries.get(name)?.result;
+    const entry = this.#entries.get(name);
+    return entry && entryResult(entry);
   }
 
-  async #check(name: string, entry: Entry): Promise<void> {
+  async #checkPort(entry: Entry, probe: Probe): Promise<void> {
+    const before = entry.series.port;
     const startMs = performance.now();
-    const problem = await this.#probe(entry.target).catch((error: Error) => error.message);
-    if (this.#entries.get(name) !== entry) return;
-    const before = entry.result;
-    const hasPassed = before.hasPassed || problem === null;
-    entry.result = {
-      hasPassed,
-      failures: problem === null ? 0 : before.failures + 1,
-      problem,
-      ms: performance.now() - startMs,
-    };
-    entry.timer = setTimeout(() => void this.#check(name, entry), hasPassed ? periodMs : firstPeriodMs).unref();
-    if (hasPassed !== before.hasPassed || problem !== before.problem) this.#onChange();
+    const problem = await this.#probe(probe).catch((error: Error) => error.message);
+    const outcome: Outcome = problem === null ? { kind: 'passed' } : { kind: 'failed', problem };
+    const next = nextSeries(before, outcome, performance.now() - startMs);
+    if (!this.#record(entry, 'port', next)) return;
+    entry.timers.port = setTimeout(() => void this.#checkPort(entry, probe), portPauseAfter(next)).unref();
+    const { command } = entry.target;
+    if (command && next.hasPassed && !before.hasPassed) void this.#checkCommand(entry, command);
   }
+
+  async #checkCommand(entry: Entry, command: CommandProbe, firstMs = performance.now()): Promise<void> {
+    const before = entry.series.command;
+    const startMs = performance.now();
+    const outcome = commandOutcome(await command.run(), command);
+    const next = withStableProblem(before, nextSeries(before, outcome, performance.now() - startMs));
+    if (!this.#record(entry, 'command', next)) return;
+    const pauseMs = commandPauseAfter(next, command, performance.now() - firstMs);
+    entry.timers.command = setTimeout(() => void this.#checkCommand(entry, command, firstMs), pauseMs).unref();
+  }
+
+  /** Returns false if the container is no longer checked. */
+  #record(entry: Entry, part: Part, series: Series): boolean {
+    if (this.#entries.get(entry.name) !== entry) return false;
+    const before = entryResult(entry);
+    entry.series[part] = series;
+    const after = entryResult(entry);
+    if (after.hasPassed !== before.hasPassed || after.problem !== before.problem) this.#onChange();
+    return true;
+  }
+}
+
+function entryResult({ series, target }: Entry): CheckResult {
+  return resultOf(series.port, series.command, target.command?.retries ?? 1);
+}
+
+function isSame(old: CheckTarget, next: CheckTarget | undefined): boolean {
+  return (
+    next?.pid === old.pid &&
+    next.probe?.port === old.probe?.port &&
+    next.probe?.domain === old.probe?.domain &&
+    (next.command === null) === (old.command === null)
+  );
 }

@@ -3,7 +3,6 @@ import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import { sandboxOf } from '../model/names.ts';
-import type { ReleaseProcess } from '../model/release.ts';
 import {
   type AppState,
   type AppsState,
@@ -15,7 +14,8 @@ import {
 } from '../model/state.ts';
 import type { Checker, CheckTarget } from './checker.ts';
 import type { InstanceFacts } from './facts.ts';
-import { instanceFacts, isAdmitted } from './instance-facts.ts';
+import { type CheckedProcess, commandOf, instanceFacts, isAdmitted, needsNoPort, portOf } from './instance-facts.ts';
+import { runCommand } from './run-command.ts';
 
 /** An instance that the schedule assigns to this host. */
 export interface LocalInstance {
@@ -24,7 +24,7 @@ export interface LocalInstance {
   readonly name: string;
   readonly container: string;
   readonly instance: InstanceState;
-  readonly process: ReleaseProcess | undefined;
+  readonly process: CheckedProcess | undefined;
   readonly domain: string;
 }
 
@@ -35,7 +35,8 @@ export function localInstances(state: AppsState, hostname: string): readonly Loc
       const spec = specOf(app, instance.release);
       const route = spec?.routes.find(({ process }) => process === instance.process);
       const domain = (route && domainOf(state, app.name, route))?.replace('*', 'www') ?? hostname;
-      const process = instance.kind ? undefined : spec?.processes[instance.process];
+      const stored = instance.kind ? undefined : spec?.processes[instance.process];
+      const process = stored && { ...stored, hasRoutes: route !== undefined };
       return [{ app, name, container: containerName(app.name, name), instance, process, domain }];
     }),
   );
@@ -47,7 +48,7 @@ function byName({ containers }: TreeStatus): ReadonlyMap<string, ContainerStatus
 
 /** Gives the tree the door table and the results of the checks. Returns its status after that. */
 export async function tendDoors(
-  tree: Pick<TreeClient, 'status' | 'putDoors' | 'putChecks'>,
+  tree: Pick<TreeClient, 'status' | 'putDoors' | 'putChecks' | 'exec'>,
   checker: Checker,
   locals: readonly LocalInstance[],
   table: DoorTable | null,
@@ -56,23 +57,44 @@ export async function tendDoors(
   if (table === null || status.doors === undefined) return status;
   const containers = byName(status);
   const targets = new Map<string, CheckTarget>();
-  for (const { container, process, domain } of locals) {
-    const { phase, pid, network } = containers.get(container) ?? {};
-    if (phase !== 'running' || !pid || !network?.port || !process) continue;
-    const { address, port, door } = network;
-    targets.set(container, { pid, address, port, domain, check: process.check, isOpen: door === 'open' });
+  for (const local of locals) {
+    const found = containers.get(local.container);
+    const target = found && checkTarget(tree, local, found, checker.startedAtMs);
+    if (target) targets.set(local.container, target);
   }
   checker.watch(targets);
   const verdicts = locals.flatMap(({ container, instance }) => {
     const [target, result] = [targets.get(container), checker.result(container)];
-    return target && result
+    return target?.probe && result
       ? [[container, { pid: target.pid, ok: isAdmitted(result, instance.shut !== undefined) }] as const]
       : [];
   });
   const isNew = status.doors.version !== table.version;
   if (isNew) await tree.putDoors(table);
   await tree.putChecks(Object.fromEntries(verdicts));
-  return isNew || verdicts.some(([name, { ok }]) => ok !== targets.get(name)?.isOpen) ? tree.status() : status;
+  const changesDoor = verdicts.some(([name, { ok }]) => ok !== (containers.get(name)?.network?.door === 'open'));
+  return isNew || changesDoor ? tree.status() : status;
+}
+
+/** Null: there is nothing to check now. */
+function checkTarget(
+  tree: Pick<TreeClient, 'exec'>,
+  { container: name, instance, process, domain }: LocalInstance,
+  container: ContainerStatus,
+  agentStartMs: number,
+): CheckTarget | null {
+  const { phase, pid, network, startedAtMs } = container;
+  if (phase !== 'running' || !pid || !network || !process) return null;
+  const [port, given] = [portOf(container, process), commandOf(container, process)];
+  const command = given && { ...given, run: () => runCommand(tree, name, given) };
+  if (port !== null) {
+    const probe = { address: network.address, port, domain, check: process.check };
+    return { pid, probe, command, hasPassed: network.door === 'open' };
+  }
+  if (command === null || !needsNoPort(process)) return null;
+  // There is no door that could remember the result. The schedule may still describe the run before a restart.
+  const hasPassed = instance.ready === true && startedAtMs !== null && startedAtMs < agentStartMs;
+  return { pid, probe: null, command, hasPassed };
 }
 
 /** `renderErrors` is by app. */

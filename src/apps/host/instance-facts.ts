@@ -1,27 +1,49 @@
 import { isLoopback, splitAddr } from '../../base/address.ts';
 import type { ContainerEnd, ContainerStatus } from '../../lithos/tree/status.ts';
-import type { ReleaseProcess } from '../model/release.ts';
-import type { CheckResult } from './checker.ts';
+import type { CheckCommand, ReleaseProcess } from '../model/release.ts';
+import type { CheckResult } from './check-series.ts';
 import type { InstanceFacts } from './facts.ts';
 
-const failuresToShut = 3;
+export interface CheckedProcess extends Pick<ReleaseProcess, 'port' | 'check' | 'checkCommand' | 'volumes'> {
+  /** An HTTP route leads to it. */
+  readonly hasRoutes: boolean;
+}
+
 /** A program that does not listen is ready after this time. One with a volume may have to initialize it first. */
 const steadyMs = 2_000;
 const steadyWithVolumeMs = 10_000;
 
 /** Whether the door should be open. `isShut` is the scheduler's finding that other instances pass their checks. */
 export function isAdmitted(check: CheckResult, isShut: boolean): boolean {
-  return check.hasPassed && !(isShut && check.failures >= failuresToShut);
+  return check.hasPassed && !(isShut && check.isFailing);
+}
+
+/** The port to check. Null: the program does not listen, or the router could not know which of its ports speaks HTTP. */
+export function portOf({ network }: ContainerStatus, process: CheckedProcess): number | null {
+  if (process.port === 'none' || network === undefined) return null;
+  // An open door keeps its port when the program opens another one, such as that of a debugger.
+  const isChoosing = process.hasRoutes && process.port === 'find' && network.door === 'shut';
+  return isChoosing && reachablePorts(network.listens).length > 1 ? null : network.port;
+}
+
+/** Whether the process can be ready without listening. */
+export function needsNoPort({ port, check }: CheckedProcess): boolean {
+  return port === 'none' || (port === 'find' && check === 'auto');
+}
+
+/** The project has not asked for the HEALTHCHECK of its image, so it must also run in a sandbox that forbids exec. */
+export function commandOf({ allowsExec }: ContainerStatus, { checkCommand }: CheckedProcess): CheckCommand | null {
+  return checkCommand === undefined || (checkCommand.ofImage && allowsExec === false) ? null : checkCommand;
 }
 
 /** `process` is undefined for a job. */
 export function instanceFacts(
   container: ContainerStatus,
-  process: Pick<ReleaseProcess, 'port' | 'check' | 'volumes'> | undefined,
+  process: CheckedProcess | undefined,
   check: CheckResult | undefined,
   nowMs: number,
 ): InstanceFacts {
-  const { phase, lastEnd, network, restarts } = container;
+  const { phase, lastEnd, restarts } = container;
   if (phase === 'stopping') return {};
   if (container.waitsFor) return { detail: `waits for ${container.waitsFor}, which still has its volume` };
   if (phase === 'ended') return { result: { ok: lastEnd?.exitCode === 0, text: `ended ${endText(lastEnd)}` } };
@@ -29,35 +51,52 @@ export function instanceFacts(
   if (phase !== 'running') return { ...ends, detail: lastEnd === null ? undefined : `has ended ${endText(lastEnd)}` };
   if (process === undefined) return { ready: true };
 
-  const ageMs = nowMs - (container.startedAtMs ?? nowMs);
-  const isSteady = ageMs >= (process.volumes.length > 0 ? steadyWithVolumeMs : steadyMs);
-  if (process.port === 'none' || network?.port == null) {
-    return { ...ends, ...(isSteady ? withoutPort(process, network?.listens ?? []) : {}) };
-  }
-  return {
-    ...ends,
-    ready: network.door === 'open' || undefined,
-    port: network.port,
-    detail: check?.problem ? `fails its check: ${check.problem}` : undefined,
-    failing: (check?.hasPassed && check.failures >= failuresToShut) || undefined,
-  };
+  return { ...ends, ...whileRunning(container, process, check, nowMs) };
 }
 
-function withoutPort(
-  { port, check }: Pick<ReleaseProcess, 'port' | 'check'>,
-  listens: readonly string[],
+function whileRunning(
+  container: ContainerStatus,
+  process: CheckedProcess,
+  check: CheckResult | undefined,
+  nowMs: number,
 ): InstanceFacts {
-  if (port === 'none') return { ready: true };
-  const reachable = listens.flatMap((text) => splitAddr(text) ?? []).filter(({ host }) => !isLoopback(host));
-  const ports = [...new Set(reachable.map((addr) => addr.port))].sort((a, b) => a - b);
+  const { network, startedAtMs, allowsExec } = container;
+  const hasCommand = commandOf(container, process) !== null;
+  if (hasCommand && allowsExec === false && !check?.hasPassed) {
+    return { fatal: true, detail: 'cannot run its check: the sandbox app@ of the host needs allow-exec: true' };
+  }
+  const checked: InstanceFacts = {
+    detail: check?.problem ? `fails its check: ${check.problem}` : undefined,
+    failing: check?.isFailing || undefined,
+  };
+  const port = portOf(container, process);
+  if (port !== null) return { ready: network?.door === 'open' || undefined, port, ...checked };
+  const ageMs = nowMs - (startedAtMs ?? nowMs);
+  if (ageMs < (process.volumes.length > 0 ? steadyWithVolumeMs : steadyMs)) return {};
+  const problem = portProblem(process, network?.listens ?? []);
+  if (problem !== null) return problem;
+  if (!hasCommand || check?.hasPassed) return { ready: true, ...checked };
+  return { detail: checked.detail ?? 'waits for the command of its check' };
+}
+
+/** Why a process without a port is not ready. Null: it needs none. */
+function portProblem(process: CheckedProcess, listens: readonly string[]): InstanceFacts | null {
+  const { port } = process;
+  const ports = reachablePorts(listens);
+  // Without routes, this happens only under a tree of version 0.2.0. Later ones choose the lowest port.
   if (port === 'find' && ports.length > 1) {
     return { fatal: true, detail: `listens on ports ${ports.join(' and ')}: set port in stellwerk.yaml` };
   }
-  if (port === 'find' && check === 'auto') return { ready: true };
+  if (needsNoPort(process)) return null;
   if (listens.length === 0) return { detail: 'does not listen on any port' };
   return {
     detail: `listens only on ${listens.join(', ')}, and must listen on 0.0.0.0${port === 'find' ? '' : `:${port}`}`,
   };
+}
+
+function reachablePorts(listens: readonly string[]): readonly number[] {
+  const reachable = listens.flatMap((text) => splitAddr(text) ?? []).filter(({ host }) => !isLoopback(host));
+  return [...new Set(reachable.map((addr) => addr.port))].sort((a, b) => a - b);
 }
 
 function endText(end: ContainerEnd | null): string {

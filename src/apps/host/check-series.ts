@@ -1,0 +1,103 @@
+// Judges the results of the checks of one instance, and decides when the next ones are due.
+import { stripVTControlCharacters } from 'node:util';
+import { redactCredentials } from '../../base/credentials.ts';
+import type { CheckCommand } from '../model/release.ts';
+import type { CommandEnd } from './run-command.ts';
+
+/** The result of one check. An `unknown` one counts neither as a success nor as a failure. */
+export type Outcome = { readonly kind: 'passed' } | { readonly kind: 'failed' | 'unknown'; readonly problem: string };
+
+/** The results of the port, or those of the command. */
+export interface Series {
+  readonly hasPassed: boolean;
+  /** In a row. */
+  readonly failures: number;
+  readonly problem: string | null;
+  /** The duration of the last check. */
+  readonly ms: number;
+}
+
+export interface CheckResult extends Omit<Series, 'failures'> {
+  /** It has passed before, and has now failed too often in a row. */
+  readonly isFailing: boolean;
+}
+
+export const portRetries = 3;
+const firstPauseMs = 250;
+const portPauseMs = 2_000;
+/** The longest pause while an instance is not healthy. Docker has the same one during the start period. */
+const unhealthyPauseMs = 5_000;
+/** The problem becomes part of the schedule, which all hosts fetch. */
+const mostOutputLength = 300;
+/** The exit code of a shell that does not find a program. */
+const notFoundCode = 127;
+
+export function newSeries(hasPassed: boolean): Series {
+  return { hasPassed, failures: 0, problem: null, ms: 0 };
+}
+
+export function nextSeries(before: Series, outcome: Outcome, ms: number): Series {
+  if (outcome.kind === 'passed') return { ...newSeries(true), ms };
+  if (outcome.kind === 'unknown') return before.hasPassed ? before : { ...before, problem: outcome.problem };
+  return { hasPassed: before.hasPassed, failures: before.failures + 1, problem: outcome.problem, ms };
+}
+
+export function portPauseAfter({ hasPassed }: Series): number {
+  return hasPassed ? portPauseMs : firstPauseMs;
+}
+
+/**
+ * A command competes with the starting program for the CPU. So the pause is as long as its last run, and grows with the
+ * time for which the instance has been checked.
+ */
+export function commandPauseAfter(series: Series, { intervalMs, retries }: CheckCommand, ageMs: number): number {
+  if (series.hasPassed && series.failures < retries) return intervalMs;
+  return Math.min(intervalMs, unhealthyPauseMs, Math.max(firstPauseMs, series.ms, ageMs / 10));
+}
+
+/**
+ * A single failure of a command that has passed is no problem yet. It would last for a whole interval, and an update
+ * fails if a problem lasts for 5 s.
+ */
+export function resultOf(port: Series, command: Series, commandRetries: number): CheckResult {
+  const hasPassed = port.hasPassed && command.hasPassed;
+  const isCommandFailing = command.failures >= commandRetries;
+  return {
+    hasPassed,
+    isFailing: hasPassed && (port.failures >= portRetries || isCommandFailing),
+    problem: port.problem ?? (command.hasPassed && !isCommandFailing ? null : command.problem),
+    ms: port.ms + command.ms,
+  };
+}
+
+/** Outputs that differ only in times, ids or counters are the same problem. Each change would make a new schedule. */
+export function withStableProblem(before: Series, next: Series): Series {
+  const patternOf = (problem: string | null): string | undefined => problem?.replace(/(?<=: .*)\b[\da-f]*\d\w*/gi, '0');
+  return patternOf(before.problem) === patternOf(next.problem) ? { ...next, problem: before.problem } : next;
+}
+
+export function commandOutcome(end: CommandEnd, { timeoutMs, ofImage }: CheckCommand): Outcome {
+  const subject = ofImage ? 'the HEALTHCHECK of the image' : 'the command';
+  if (end.kind === 'no-session') return { kind: 'unknown', problem: `${subject} cannot run: ${end.reason}` };
+  if (ofImage && lacksProgram(end)) return { kind: 'passed' };
+  if (end.kind === 'not-started') return { kind: 'failed', problem: `${subject} cannot start: ${end.reason}` };
+  if (end.kind === 'ended' && end.code === 0) return { kind: 'passed' };
+  const how =
+    end.kind === 'timeout'
+      ? `did not end within ${timeoutMs / 1000} s`
+      : `ended ${end.code === null ? `by signal ${end.signal}` : `with code ${end.code}`}`;
+  const output = outputLine(end.output);
+  return { kind: 'failed', problem: `${subject} ${how}${output === '' ? '' : `: ${output}`}` };
+}
+
+/** `deploy` leaves out a HEALTHCHECK whose program is missing, but it does not see what a script needs. */
+function lacksProgram(end: CommandEnd): boolean {
+  if (end.kind === 'not-started') return /execve.*no such file/i.test(end.reason);
+  return end.kind === 'ended' && end.code === notFoundCode && /not found|no such file/i.test(end.output);
+}
+
+function outputLine(output: string): string {
+  const line = redactCredentials(stripVTControlCharacters(output).replace(/[\s\p{Cc}]+/gu, ' ')).trim();
+  const letters = [...line];
+  return letters.length <= mostOutputLength ? line : `...${letters.slice(-mostOutputLength).join('')}`;
+}

@@ -1,0 +1,145 @@
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { commandOutcome } from '../../src/apps/host/check-series.ts';
+import { Checker, type CheckTarget } from '../../src/apps/host/checker.ts';
+import { type CheckedProcess, instanceFacts } from '../../src/apps/host/instance-facts.ts';
+import type { CommandEnd } from '../../src/apps/host/run-command.ts';
+import type { CheckCommand } from '../../src/apps/model/release.ts';
+import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
+
+const command: CheckCommand = { words: ['/bin/ready'], intervalMs: 30_000, timeoutMs: 5_000, retries: 2 };
+const ofImage: CheckCommand = { ...command, ofImage: true };
+const ended = (code: number, output = ''): CommandEnd => ({ kind: 'ended', code, signal: null, output });
+
+describe('the checker', () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+
+  /** Tests change `state` to give the port and the command other results. */
+  function watching(end: CommandEnd, more: Partial<CheckTarget> = {}, portProblem: string | null = null) {
+    const state = { end, portProblem, runs: 0, changes: 0 };
+    const checker = new Checker(
+      async () => state.portProblem,
+      () => state.changes++,
+    );
+    const run = async (): Promise<CommandEnd> => {
+      state.runs += 1;
+      return state.end;
+    };
+    checker.watch(new Map([['db', { pid: 7, probe: null, command: { ...command, run }, hasPassed: false, ...more }]]));
+    onTestFinished(() => checker.watch(new Map()));
+    const resultAfter = async (ms: number) => {
+      await vi.advanceTimersByTimeAsync(ms);
+      return checker.result('db');
+    };
+    return { state, resultAfter };
+  }
+
+  it('runs a command often until its first success, and then at its interval', async () => {
+    const { state, resultAfter } = watching(ended(2, 'no response\n'));
+    expect(await resultAfter(900)).toMatchObject({
+      hasPassed: false,
+      problem: 'the command ended with code 2: no response',
+    });
+    expect(state.runs).toBe(4);
+    state.end = ended(0);
+    expect(await resultAfter(100)).toMatchObject({ hasPassed: true, problem: null });
+    await resultAfter(59_000);
+    expect(state.runs).toBe(6);
+  });
+
+  it('slows down for an instance that does not become ready', async () => {
+    const { state, resultAfter } = watching(ended(1));
+    await resultAfter(60_000);
+    state.runs = 0;
+    await resultAfter(60_000);
+    expect(state.runs).toBe(12);
+  });
+
+  it('tolerates fewer failures than retries, and notices a recovery before the interval ends', async () => {
+    const { state, resultAfter } = watching(ended(1), { hasPassed: true });
+    expect(await resultAfter(0)).toMatchObject({ isFailing: false, problem: null });
+    expect(await resultAfter(30_000)).toMatchObject({ isFailing: true, problem: 'the command ended with code 1' });
+    state.end = ended(0);
+    expect(await resultAfter(5_000)).toMatchObject({ isFailing: false, problem: null });
+  });
+
+  it('does not blame an instance for a tree that does not answer', async () => {
+    const { resultAfter } = watching({ kind: 'no-session', reason: 'no tree is running' }, { hasPassed: true });
+    expect(await resultAfter(300_000)).toMatchObject({ hasPassed: true, isFailing: false, problem: null });
+  });
+
+  it('runs the command only after the port has passed, and goes on checking the port', async () => {
+    const probe = { address: '10.82.1.1', port: 5432, check: 'tcp', domain: '' };
+    const { state, resultAfter } = watching(ended(0), { probe }, 'closed');
+    expect([await resultAfter(1_000), state.runs]).toMatchObject([{ hasPassed: false, problem: 'closed' }, 0]);
+    state.portProblem = null;
+    expect([await resultAfter(250), state.runs]).toMatchObject([{ hasPassed: true }, 1]);
+    state.portProblem = 'closed';
+    expect([await resultAfter(6_000), state.runs]).toMatchObject([{ isFailing: true }, 1]);
+  });
+
+  it('reports no change for an output that differs only in numbers', async () => {
+    const { state, resultAfter } = watching(ended(1, '12:00:01 request 4f2a failed'));
+    await resultAfter(0);
+    state.end = ended(1, '12:00:02 request b7c1 failed');
+    await resultAfter(1_000);
+    expect(state.changes).toBe(1);
+    state.end = ended(2, '12:00:03 request b7c1 failed');
+    expect((await resultAfter(1_000))?.problem).toContain('code 2: 12:00:03');
+  });
+});
+
+it.each<[CommandEnd, CheckCommand, string | undefined]>([
+  [ended(1, '\x1b[31mdown\x1b[0m\n\0again\n'), command, 'the command ended with code 1: down again'],
+  [ended(1, 'postgres://ada:secret@db/shop'), command, 'the command ended with code 1: postgres://***@db/shop'],
+  [ended(1, `${'x'.repeat(999)}y`), command, `the command ended with code 1: ...${'x'.repeat(299)}y`],
+  [{ kind: 'ended', code: null, signal: 11, output: '' }, command, 'the command ended by signal 11'],
+  [{ kind: 'timeout', output: 'wait' }, ofImage, 'the HEALTHCHECK of the image did not end within 5 s: wait'],
+  [ended(127, 'sh: curl: not found'), command, 'the command ended with code 127: sh: curl: not found'],
+  [ended(127, 'sh: curl: not found'), ofImage, undefined],
+])('words the end of a command (%#)', (end, given, problem) => {
+  expect(commandOutcome(end, given)).toEqual(problem ? { kind: 'failed', problem } : { kind: 'passed' });
+});
+
+describe('the facts of an instance', () => {
+  const passed = { hasPassed: true, isFailing: false, problem: null, ms: 1 };
+  const waiting = { ...passed, hasPassed: false };
+
+  function factsOf(process: Partial<CheckedProcess>, check: Parameters<typeof instanceFacts>[2], more: object = {}) {
+    const network = { listens: [], port: null, door: 'shut' };
+    const container = { phase: 'running', startedAtMs: 0, lastEnd: null, allowsExec: true, network, ...more };
+    const usual = { port: 'find', check: 'auto', volumes: [], hasRoutes: false } as const;
+    return instanceFacts(container as unknown as ContainerStatus, { ...usual, ...process }, check, 60_000);
+  }
+
+  it.each([{}, { port: 'none', check: 'none' } as const])('wait for the command of the process %j', (keys) => {
+    const process = { ...keys, checkCommand: command };
+    expect(factsOf(process, waiting)).toEqual({ detail: 'waits for the command of its check' });
+    expect(factsOf(process, { ...waiting, problem: 'no' })).toEqual({ detail: 'fails its check: no' });
+    expect(factsOf(process, passed)).toEqual({ ready: true });
+    expect(factsOf(process, { ...passed, isFailing: true, problem: 'no' })).toMatchObject({
+      ready: true,
+      failing: true,
+    });
+  });
+
+  it('omit a HEALTHCHECK in a sandbox without allow-exec, but refuse a check of the project', () => {
+    const forbidden = { allowsExec: false };
+    expect(factsOf({ checkCommand: ofImage }, undefined, forbidden)).toEqual({ ready: true });
+    expect(factsOf({ checkCommand: command }, waiting, forbidden)).toEqual({
+      fatal: true,
+      detail: expect.stringContaining('allow-exec: true'),
+    });
+    expect(factsOf({ checkCommand: command }, passed, forbidden)).toEqual({ ready: true });
+  });
+
+  it.each([
+    [false, 'shut', { port: 22 }],
+    [false, 'open', { port: 22, ready: true }],
+    [true, 'shut', { fatal: true, detail: 'listens on ports 22 and 3000: set port in stellwerk.yaml' }],
+    [true, 'open', { port: 22, ready: true }],
+  ])('with several ports, routes (%s) and a door that is %s are %j', (hasRoutes, door, facts) => {
+    const network = { listens: ['[::]:3000', '0.0.0.0:22', '127.0.0.1:9'], port: 22, door };
+    expect(factsOf({ hasRoutes, check: 'tcp' }, passed, { network })).toEqual(facts);
+  });
+});
