@@ -53,9 +53,10 @@ Result<std::uint64_t> capabilityMask(const std::vector<std::string>& names) {
   return mask;
 }
 
-Result<Done> dropCapabilities(std::uint64_t keep) noexcept {
+Result<Done> dropCapabilities(std::uint64_t keep, std::uint64_t ofRoot) noexcept {
+  const std::uint64_t all = keep | ofRoot;
   for (unsigned number = 0; number < kMostCapabilities; number++) {
-    if ((keep >> number & 1) == 0 && prctl(PR_CAPBSET_DROP, number, 0, 0, 0) != 0) {
+    if ((all >> number & 1) == 0 && prctl(PR_CAPBSET_DROP, number, 0, 0, 0) != 0) {
       if (errno == EINVAL) {
         break; // the kernel does not know this and higher capabilities
       }
@@ -69,8 +70,8 @@ Result<Done> dropCapabilities(std::uint64_t keep) noexcept {
   __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
   __user_cap_data_struct data[2];
   for (int word = 0; word < 2; word++) {
-    const auto bits = static_cast<std::uint32_t>(keep >> (32 * word));
-    data[word] = {.effective = bits, .permitted = bits, .inheritable = bits};
+    const auto bits = static_cast<std::uint32_t>(all >> (32 * word));
+    data[word] = {.effective = bits, .permitted = bits, .inheritable = static_cast<std::uint32_t>(keep >> (32 * word))};
   }
   if (syscall(SYS_capset, &header, data) != 0) {
     return Failure::of("drop capabilities", "capset");

@@ -39,10 +39,6 @@ void defaultDispositions() noexcept {
 
 Result<Done> setUpNamespaces(Prepared& prepared) noexcept {
   const Spec& spec = prepared.spec;
-  // Must come after joining the cgroup, because the current cgroup becomes the root of the namespace.
-  if (spec.namespaces.cgroup && unshare(CLONE_NEWCGROUP) != 0) {
-    return Failure::of("create namespaces", "unshare", "cgroup");
-  }
   if (spec.namespaces.net) {
     if (auto done = raiseLoopback(); !done) {
       return done;
@@ -84,7 +80,7 @@ Result<Done> dropPrivileges(const Prepared& prepared) noexcept {
       return done;
     }
   }
-  return dropCapabilities(prepared.keepCapabilities);
+  return dropCapabilities(prepared.keepCapabilities, prepared.rootCapabilities);
 }
 
 // Runs with the privileges of the set-up, because a port may be below 1024.
@@ -175,6 +171,10 @@ Result<Done> becomeProgram(const Prepared& prepared, int& channel) noexcept {
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, nullptr);
+  while (spec.idle) {
+    closeAllBut({}); // the starter takes the end of the channel for a successful execve
+    pause();
+  }
   return execute(prepared);
 }
 
@@ -189,11 +189,23 @@ Result<Done> become(Prepared& prepared, int& channel) noexcept {
   if (!awaitGo(channel)) {
     _exit(kFailedExit);
   }
-  if (auto done = setUpNamespaces(prepared); !done) {
-    return done;
+  // Must come after joining the cgroup, because the current cgroup becomes the root of the namespace.
+  if (spec.namespaces.cgroup && unshare(CLONE_NEWCGROUP) != 0) {
+    return Failure::of("create namespaces", "unshare", "cgroup");
   }
-  if (auto done = openSockets(prepared); !done) {
-    return done;
+  // A first process sets the container up itself, because /proc shows the pid namespace of the process that mounts it.
+  const bool isNested = prepared.withInit && spec.firstProcess;
+  long program = isNested ? syscall(SYS_clone, CLONE_NEWPID | SIGCHLD, nullptr, nullptr, nullptr, nullptr) : 0;
+  if (program < 0) {
+    return Failure::of("create namespaces", "clone", "pid");
+  }
+  if (program == 0) {
+    if (auto done = setUpNamespaces(prepared); !done) {
+      return done;
+    }
+    if (auto done = openSockets(prepared); !done) {
+      return done;
+    }
   }
   if (auto done = dropPrivileges(prepared); !done) {
     return done;
@@ -205,14 +217,14 @@ Result<Done> become(Prepared& prepared, int& channel) noexcept {
       _exit(kFailedExit);
     }
   }
-  if (!prepared.withInit) {
+  if (!prepared.withInit || (isNested && program == 0)) {
     return becomeProgram(prepared, channel);
   }
   // The init has a copy of the starter's memory, which no process in the container may read. Set before the fork,
   // because the program may run first. Its exec resets both.
   prctl(PR_SET_DUMPABLE, 0);
   prctl(PR_SET_NAME, "init");
-  const long program = startProgram(prepared, channel);
+  program = isNested ? program : startProgram(prepared, channel);
   if (program < 0) {
     return Failure::of("start program", "clone");
   }

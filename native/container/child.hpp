@@ -19,6 +19,7 @@ struct Prepared {
   std::vector<NumberedLimit> limits;
   std::vector<sock_filter> filter;
   std::uint64_t keepCapabilities = 0;
+  std::uint64_t rootCapabilities = 0;
   bool setgroupsAllowed = false;
   bool withInit = false;
   Fd null;

@@ -1,5 +1,6 @@
 #include "container/fill.hpp"
 
+#include "container/folder_names.hpp"
 #include "container/path.hpp"
 
 #include <climits>
@@ -7,7 +8,6 @@
 #include <fcntl.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 
 namespace stellwerk {
 namespace {
@@ -18,7 +18,6 @@ constexpr const char* kCopy = "copy";
 
 // Deeper than any image needs. Each level holds two descriptors and a block of names.
 constexpr int kDeepest = 200;
-constexpr std::size_t kNamesBytes = 2048;
 constexpr std::size_t kMostFilledAtOnce = 1 << 30;
 
 // The parent folder of `path` within the root, and the last name of the path.
@@ -46,15 +45,6 @@ uid_t ownerOf(const Mount& mount, uid_t other) noexcept { return mount.owner ? *
 gid_t groupOf(const Mount& mount, gid_t other) noexcept { return mount.ownerGroup ? *mount.ownerGroup : other; }
 constexpr uid_t kAsItIs = static_cast<uid_t>(-1);
 
-// The header of linux_dirent64 (getdents64(2)); the name follows it.
-struct NameHeader {
-  std::uint64_t inode;
-  std::int64_t offset;
-  std::uint16_t size;
-  std::uint8_t type;
-};
-constexpr std::size_t kNameAt = offsetof(NameHeader, type) + 1;
-
 // Opens the folder again, because an O_PATH descriptor cannot be used to read or change it.
 Fd readable(int folder) noexcept { return Fd(openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)); }
 
@@ -78,27 +68,7 @@ public:
     if (depth > kDeepest) {
       return Failure::of(kCopy, "openat", "folders nested too deep", ELOOP);
     }
-    alignas(NameHeader) char block[kNamesBytes];
-    for (;;) {
-      const long got = syscall(SYS_getdents64, from, block, sizeof block);
-      if (got < 0) {
-        return Failure::of(kCopy, "getdents64", mount_.source.c_str());
-      }
-      if (got == 0) {
-        return Done{};
-      }
-      for (long at = 0; at < got;) {
-        const auto* header = reinterpret_cast<const NameHeader*>(block + at);
-        const char* name = block + at + kNameAt;
-        at += header->size;
-        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) {
-          continue;
-        }
-        if (auto done = one(from, to, name, depth); !done) {
-          return done;
-        }
-      }
-    }
+    return forEachName(from, kCopy, [&](const char* name) noexcept { return one(from, to, name, depth); });
   }
 
   Result<Done> attributes(int to, const struct stat& status, const char* name) noexcept {

@@ -3,6 +3,7 @@
 #include "container/fill.hpp"
 #include "container/kernel.hpp"
 #include "container/overlay.hpp"
+#include "container/own_sys.hpp"
 #include "container/path.hpp"
 #include "container/special.hpp"
 
@@ -52,6 +53,11 @@ const char* stepOf(Mount::Kind kind) noexcept {
 } // namespace
 
 MountPlan::MountPlan(const Spec& spec, MountApi api) : spec_(spec), api_(api) {
+  if (spec.overlayBytes) {
+    hierarchies_ = ownHierarchies();
+    const IdMapping groups = spec.gidMap.empty() ? IdMapping{} : spec.gidMap.front();
+    pingGroups_ = std::to_string(groups.inside) + ' ' + std::to_string(groups.inside + groups.count - 1);
+  }
   for (const Mount& mount : spec.mounts) {
     Entry entry = {.mount = &mount, .source = nullptr, .flags = {}, .tree = {}, .folder = {}, .options = {}};
     switch (mount.kind) {
@@ -109,7 +115,7 @@ Result<Done> MountPlan::takeAsStarter() noexcept {
   if (api_ == MountApi::classic || !spec_.namespaces.mount) {
     return Done{};
   }
-  if (!spec_.root.empty() && spec_.overlayUpper.empty()) {
+  if (!spec_.root.empty() && spec_.overlayUpper.empty() && !spec_.overlayBytes) {
     auto tree = takeTree(api_, AT_FDCWD, spec_.root.c_str(), rootFlags(spec_), "bind root");
     if (!tree) {
       return tree.failure().error == EPERM ? Result<Done>(Done{}) : tree.failure();
@@ -170,7 +176,7 @@ Result<Done> MountPlan::takeAsChild() noexcept {
     if (auto done = overlayRoot(); !done) {
       return done;
     }
-  } else if (!spec_.root.empty()) {
+  } else if (!spec_.root.empty() && !spec_.overlayBytes) {
     if (!rootTree_.fd) {
       auto tree = takeTree(api_, AT_FDCWD, root, rootFlags(spec_), "bind root");
       if (!tree) {
@@ -232,6 +238,11 @@ Result<Done> MountPlan::mountOne(Entry& entry) noexcept {
     entry.tree.fd.reset();
     return done;
   }
+  // If that is impossible, the host's /sys is bound as in the strict mode.
+  if (mount.kind == Mount::Kind::sys && spec_.overlayBytes && fchdir(target.value().get()) == 0 && mountOwnSys()) {
+    entry.tree.fd.reset();
+    return mountOwnCgroups(root_.get(), mount.target.c_str(), hierarchies_);
+  }
   if (entry.source != nullptr) {
     auto done = placeTree(entry.tree, target.value().get(), entry.flags, step, mount.target.c_str());
     entry.tree.fd.reset();
@@ -255,11 +266,16 @@ Result<Done> MountPlan::mountOne(Entry& entry) noexcept {
     if (::mount("proc", ".", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, nullptr) != 0) {
       return Failure::of(step, "mount", mount.target.c_str());
     }
+    if (spec_.overlayBytes && spec_.namespaces.net) {
+      if (auto done = allowAllPorts(root_.get(), mount.target.c_str(), pingGroups_.c_str()); !done) {
+        return done;
+      }
+    }
     return mount.unmasked ? Result<Done>(Done{}) : maskProc(api_, root_.get(), mount.target.c_str());
   case Mount::Kind::pts:
     return mountTerminals(mount.target.c_str());
   case Mount::Kind::dev:
-    return fillDev(api_, root_.get(), mount.target.c_str());
+    return fillDev(api_, root_.get(), mount.target.c_str(), spec_.overlayBytes.has_value());
   case Mount::Kind::bind:
   case Mount::Kind::sys:
   case Mount::Kind::folder:

@@ -52,6 +52,9 @@ private:
   Tree rootTree_;
   Fd root_; // the future `/`
   std::vector<Entry> entries_;
+  // Only in the image mode.
+  std::vector<std::string> hierarchies_;
+  std::string pingGroups_;
 };
 
 } // namespace stellwerk

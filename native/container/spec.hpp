@@ -102,6 +102,9 @@ struct Spec {
   // If set, the root is writable. Changes go to this folder, which must be on the same file system as the work folder.
   std::string overlayUpper;
   std::string overlayWork;
+  // If set, the container has the image mode, see image_root.hpp. Its changes to the root may take this many bytes. It
+  // also gets a writable /dev, its own /sys, and may use all ports of its own network.
+  std::optional<std::uint64_t> overlayBytes;
   Namespaces namespaces;
   Joined join;
   std::vector<IdMapping> uidMap; // outside ids are those of join.user if it is set
@@ -114,6 +117,8 @@ struct Spec {
   std::vector<Mount> mounts;
   std::vector<Limit> limits;
   std::vector<std::string> keepCapabilities;
+  // Only programs of uid 0 have these. Unlike the kept ones, they are lost with a change to another user.
+  std::vector<std::string> rootCapabilities;
   bool noNewPrivileges = true;
   bool seccomp = true;
   std::vector<std::string> allowedCalls; // removed from the filter's list, see docs/seccomp.md
@@ -126,6 +131,10 @@ struct Spec {
   std::vector<PassedFd> passedFds;
   std::vector<ListeningSocket> listen;
   bool init = false;           // used only with a pid namespace
+  // With an init: the program is process 1 of a pid namespace below that of the init. The init is still needed, because
+  // a program that changes its ids no longer dies with its starter (prctl(2), PR_SET_PDEATHSIG).
+  bool firstProcess = false;
+  bool idle = false; // with an init: the program is not executed, and its process waits for a signal
   bool dieWithStarter = false; // sends SIGKILL to the first process when the thread that started it ends
   // The program leads its own process group, and only the starter sends it signals. With an init, stops are reported.
   bool ownGroup = false;
@@ -145,6 +154,7 @@ struct Started {
   Fd programStatus; // with an init: receives the program's wait status, see init.hpp
   Fd restarts;      // with restartAfterMs: receives a message of each restarted program, see channel.hpp
   Fd stops;         // with ownGroup and an init: receives a wait status (int) for each stop of the program
+  bool changedOwners = false; // in the image mode: see ImageOwners::changed
 };
 
 } // namespace stellwerk

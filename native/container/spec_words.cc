@@ -222,6 +222,12 @@ bool readSpecWord(std::string_view key, WordReader& reader, Spec& spec) {
     spec.writableRoot = true;
   } else if (key == "idmapped-root") {
     spec.idMappedRoot = true;
+  } else if (key == "image-mode") {
+    spec.overlayBytes = reader.number<std::uint64_t>();
+  } else if (key == "first-process") {
+    spec.firstProcess = true;
+  } else if (key == "idle") {
+    spec.idle = true;
   } else if (key == "hostname") {
     spec.hostname = reader.text();
   } else if (key == "uid") {
@@ -255,9 +261,10 @@ bool readSpecWord(std::string_view key, WordReader& reader, Spec& spec) {
     spec.restartAfterMs = reader.number<std::uint64_t>();
   } else if (key == "rlimit") {
     spec.limits.push_back(readLimit(reader));
-  } else if (key == "keep-capability") {
+  } else if (key == "keep-capability" || key == "root-capability") {
     const auto known = [](const std::string& name) { return capabilityNumber(name).has_value(); };
-    spec.keepCapabilities.push_back(readKnown(reader, known, "unknown capability"));
+    auto& list = key == "keep-capability" ? spec.keepCapabilities : spec.rootCapabilities;
+    list.push_back(readKnown(reader, known, "unknown capability"));
   } else if (key == "seccomp") {
     spec.seccomp = reader.choice("default", "off");
   } else if (key == "seccomp-allow") {

@@ -38,7 +38,7 @@ constexpr Link kLinks[] = {{"fd", "/proc/self/fd"},
                            {"ptmx", "pts/ptmx"}};
 
 constexpr unsigned long kDevFlags = MS_NOSUID | MS_NOEXEC | MS_NODEV;
-// Enough for folders, links and empty files; the mount becomes read-only at the end.
+// Enough for folders, links and empty files.
 constexpr const char* kDevOptions = "mode=755,size=64k";
 // The same size as in Docker. Programs that need more mount a tmpfs there.
 constexpr const char* kShmOptions = "mode=1777,size=64m";
@@ -64,7 +64,7 @@ Result<Done> subfolder(int folder, const char* name, const char* type, unsigned 
 
 } // namespace
 
-Result<Done> fillDev(MountApi api, int root, const char* target) noexcept {
+Result<Done> fillDev(MountApi api, int root, const char* target, bool writable) noexcept {
   if (mount("tmpfs", ".", "tmpfs", kDevFlags, kDevOptions) != 0) {
     return Failure::of(kDev, "mount", target);
   }
@@ -99,7 +99,7 @@ Result<Done> fillDev(MountApi api, int root, const char* target) noexcept {
   if (auto done = subfolder(dev, "shm", "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, kShmOptions); !done) {
     return done;
   }
-  if (mount(nullptr, ".", nullptr, MS_REMOUNT | MS_BIND | MS_RDONLY | kDevFlags, nullptr) != 0) {
+  if (!writable && mount(nullptr, ".", nullptr, MS_REMOUNT | MS_BIND | MS_RDONLY | kDevFlags, nullptr) != 0) {
     return Failure::of(kDev, "remount", target);
   }
   return Done{};
@@ -108,6 +108,25 @@ Result<Done> fillDev(MountApi api, int root, const char* target) noexcept {
 Result<Done> mountTerminals(const char* target) noexcept {
   if (mount("devpts", ".", "devpts", MS_NOSUID | MS_NOEXEC, kPtsOptions) != 0) {
     return Failure::of("mount devpts", "mount", target);
+  }
+  return Done{};
+}
+
+Result<Done> allowAllPorts(int root, const char* target, const char* pingGroups) noexcept {
+  constexpr const char* step = "allow all ports";
+  auto proc = openInRoot(root, target, step);
+  if (!proc) {
+    return proc.failure();
+  }
+  const struct {
+    const char* key;
+    const char* value;
+  } table[] = {{"sys/net/ipv4/ip_unprivileged_port_start", "0"}, {"sys/net/ipv4/ping_group_range", pingGroups}};
+  for (const auto& row : table) {
+    const Fd file(openat(proc.value().get(), row.key, O_WRONLY | O_CLOEXEC));
+    if (!file || write(file.get(), row.value, strlen(row.value)) < 0) {
+      return Failure::of(step, file ? "write" : "open", row.key);
+    }
   }
   return Done{};
 }

@@ -6,6 +6,7 @@
 #include "container/child.hpp"
 #include "container/clone.hpp"
 #include "container/identity.hpp"
+#include "container/image_root.hpp"
 #include "container/kernel.hpp"
 #include "container/seccomp.hpp"
 
@@ -34,6 +35,12 @@ Result<Done> check(const Spec& spec, MountApi api) {
   }
   if (spec.namespaces.user && (spec.uidMap.empty() || spec.gidMap.empty())) {
     return invalid("a user namespace needs uid and gid maps");
+  }
+  if (spec.overlayBytes && (*spec.overlayBytes == 0 || spec.root.empty() || !spec.namespaces.user)) {
+    return invalid("the image mode needs a size, a root and a user namespace");
+  }
+  if (spec.firstProcess && (spec.restartAfterMs || spec.idle)) {
+    return invalid("a first process can neither restart in place nor be idle");
   }
   return Done{};
 }
@@ -76,6 +83,10 @@ Result<Prepared> prepare(const Spec& spec, MountApi api) {
   if (!keep) {
     return keep.failure();
   }
+  auto ofRoot = capabilityMask(spec.rootCapabilities);
+  if (!ofRoot) {
+    return ofRoot.failure();
+  }
   auto sockets = numberSockets(spec.listen);
   if (!sockets) {
     return sockets.failure();
@@ -87,6 +98,7 @@ Result<Prepared> prepare(const Spec& spec, MountApi api) {
                        .limits = std::move(limits).value(),
                        .filter = spec.seccomp ? defaultFilter(spec.allowedCalls) : std::vector<sock_filter>(),
                        .keepCapabilities = keep.value(),
+                       .rootCapabilities = ofRoot.value(),
                        .setgroupsAllowed = setgroupsAllowed(spec),
                        .withInit = spec.init && spec.namespaces.pid,
                        .null = Fd(open("/dev/null", O_RDWR | O_CLOEXEC)),
@@ -198,7 +210,7 @@ Result<Done> setUpNetwork(pid_t child, const Spec& spec) {
 }
 
 // Does everything that needs the starter's privileges, then lets the child continue.
-Result<Done> admit(const Clone& clone, const Spec& spec, Prepared& prepared, int channel) {
+Result<Done> admit(const Clone& clone, const Spec& spec, Prepared& prepared, int channel, Started& started) {
   if (auto done = joinCgroups(clone.pid, spec.cgroups, clone.inCgroup); !done) {
     return done;
   }
@@ -213,6 +225,13 @@ Result<Done> admit(const Clone& clone, const Spec& spec, Prepared& prepared, int
     if (auto done = mapMountIds(clone.pid, prepared.mounts); !done) {
       return done;
     }
+  }
+  if (spec.overlayBytes) {
+    const auto owners = mountImageRoot(clone.pid, spec);
+    if (!owners) {
+      return owners.failure();
+    }
+    started.changedOwners = owners.value() == ImageOwners::changed;
   }
   if (spec.namespaces.net) {
     if (auto done = setUpNetwork(clone.pid, spec); !done) {
@@ -286,18 +305,20 @@ Result<Started> start(const Spec& spec, MountApi api) {
   prepared.restartWrite.reset();
   prepared.stopsWrite.reset();
 
-  const auto admitted = admit(clone, spec, prepared, channel.starter.get());
+  Started started;
+  const auto admitted = admit(clone, spec, prepared, channel.starter.get(), started);
   auto program = admitted ? awaitProgram(channel.starter.get()) : Result<pid_t>(admitted.failure());
   if (!program) {
     killAndReap(pidfd.get());
     return program.failure();
   }
-  return Started{.pid = clone.pid,
-                 .programPid = program.value(),
-                 .pidfd = std::move(pidfd),
-                 .programStatus = std::move(prepared.statusRead),
-                 .restarts = std::move(prepared.restartRead),
-                 .stops = std::move(prepared.stopsRead)};
+  started.pid = clone.pid;
+  started.programPid = program.value();
+  started.pidfd = std::move(pidfd);
+  started.programStatus = std::move(prepared.statusRead);
+  started.restarts = std::move(prepared.restartRead);
+  started.stops = std::move(prepared.stopsRead);
+  return started;
 }
 
 } // namespace stellwerk

@@ -38,10 +38,13 @@ Joined Entrance::join() const noexcept {
           .root = root.get()};
 }
 
-Result<Entrance> openEntrance(const KnotIdentity& knot, const Namespaces& namespaces) {
+Result<Entrance> openEntrance(const KnotIdentity& knot, const Spec& container) {
+  const Namespaces& namespaces = container.namespaces;
   const pid_t init = initOf(knot.pid);
   const pid_t inside = init > 0 ? inspectable(init) : -1;
-  if (inside <= 0) {
+  // The other namespaces and the root are those of the init, because the program may have changed its own.
+  const pid_t first = container.firstProcess && init > 0 ? initOf(init) : inside;
+  if (inside <= 0 || first <= 0) {
     return Failure::of(kEnterStep, "", "it does not run", ESRCH);
   }
   Entrance entrance;
@@ -57,7 +60,7 @@ Result<Entrance> openEntrance(const KnotIdentity& knot, const Namespaces& namesp
     if (!each.own) {
       continue;
     }
-    each.fd.reset(open(procPath(inside, each.name).c_str(), O_RDONLY | O_CLOEXEC));
+    each.fd.reset(open(procPath(&each.fd == &entrance.pid ? first : inside, each.name).c_str(), O_RDONLY | O_CLOEXEC));
     if (!each.fd) {
       return Failure::of(kEnterStep, "open", each.name);
     }
@@ -67,7 +70,8 @@ Result<Entrance> openEntrance(const KnotIdentity& knot, const Namespaces& namesp
     return Failure::of(kEnterStep, "open", "root");
   }
   // The opened descriptors belong to this container only if the knot and its child are unchanged.
-  if (startTimeOf(knot.pid) != knot.startTime || initOf(knot.pid) != init || inspectable(init) != inside) {
+  if (startTimeOf(knot.pid) != knot.startTime || initOf(knot.pid) != init || inspectable(init) != inside ||
+      (container.firstProcess && initOf(init) != first)) {
     return Failure::of(kEnterStep, "", "it has just ended", ESRCH);
   }
   return entrance;
@@ -82,6 +86,7 @@ Spec insideOf(const Spec& container, const Entrance& entrance) {
   spec.supplementaryGroups = container.supplementaryGroups;
   spec.limits = container.limits;
   spec.keepCapabilities = container.keepCapabilities;
+  spec.rootCapabilities = container.rootCapabilities;
   spec.noNewPrivileges = container.noNewPrivileges;
   spec.seccomp = container.seccomp;
   spec.allowedCalls = container.allowedCalls;

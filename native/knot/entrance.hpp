@@ -29,7 +29,7 @@ struct Entrance {
 };
 
 // Opens the namespaces that `namespaces` lists, and the root.
-Result<Entrance> openEntrance(const KnotIdentity& knot, const Namespaces& namespaces);
+Result<Entrance> openEntrance(const KnotIdentity& knot, const Spec& container);
 
 // The specification of a program with the identity, limits and restrictions of the container that `container` describes.
 // Without the parts that set up a container, which exists already.

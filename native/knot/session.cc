@@ -96,7 +96,7 @@ private:
   }
 
   Result<Done> startProgram(const Request& request, const KnotIdentity& knot) {
-    auto entrance = openEntrance(knot, plan_.spec.namespaces);
+    auto entrance = openEntrance(knot, plan_.spec);
     if (!entrance) {
       return entrance.failure();
     }

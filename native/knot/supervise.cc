@@ -81,6 +81,10 @@ public:
       return endUnstarted(started.failure());
     }
     container_ = std::move(started).value();
+    if (container_.changedOwners) {
+      log_.say(Level::warn, "%s: starts slowly, because the kernel or the file system of %s cannot map ids in an overlay",
+               plan_.name.c_str(), plan_.spec.root.c_str());
+    }
     status_.phase = Phase::running;
     status_.pid = container_.programPid;
     status_.startTime = startTimeOf(container_.programPid);

@@ -40,6 +40,14 @@ export type WordedSpec = Pick<ContainerSpec, Always> & {
   readonly [Key in Sometimes]?: ContainerSpec[Key] | undefined;
 } & {
   readonly idMappedRoot?: boolean;
+  /** Selects the image mode. Changes to the root may take this much. */
+  readonly overlayBytes?: number | undefined;
+  /** The program is process 1. */
+  readonly firstProcess?: boolean;
+  /** The program is not executed. */
+  readonly idle?: boolean;
+  /** Only programs of uid 0 have these. */
+  readonly rootCapabilities?: readonly string[];
   readonly bridge?: BridgeWords | null;
   /** Run on the host's files and as the host's root, but in the container's network. */
   readonly afterSetup?: readonly string[];
@@ -60,6 +68,9 @@ export function specWords(spec: WordedSpec): readonly string[] {
   return [
     ...optional('root', spec.root),
     ...flag('idmapped-root', spec.idMappedRoot),
+    ...optional('image-mode', spec.overlayBytes?.toString()),
+    ...flag('first-process', spec.firstProcess),
+    ...flag('idle', spec.idle),
     ...optional('hostname', spec.hostname),
     ...optional('cwd', spec.cwd),
     ...['uid', `${spec.uid}`, 'gid', `${spec.gid}`],
@@ -77,6 +88,7 @@ export function specWords(spec: WordedSpec): readonly string[] {
     ...spec.mounts.flatMap(mountWords),
     ...Object.entries(spec.rlimits ?? {}).flatMap(([name, value]) => ['rlimit', name, `${value}`]),
     ...each('keep-capability', spec.keepCapabilities ?? []),
+    ...each('root-capability', spec.rootCapabilities ?? []),
     ...optional('seccomp', spec.seccomp),
     ...each('seccomp-allow', spec.seccompAllow ?? []),
     ...flag('no-new-privileges', spec.noNewPrivileges),

@@ -41,7 +41,7 @@ describe('the keys of the configuration files', () => {
       names(`${specified.master} control-users limits-required stdio-log-size stdio-log-files`),
     );
     const forApps =
-      'allow-environ allow-remove-volumes door-network exclusive-volumes id-ranges modify-images pids-limit records-dir require-memory-limit volumes-dir';
+      'allow-environ allow-image-mode allow-remove-volumes door-network exclusive-volumes id-ranges modify-images pids-limit records-dir require-memory-limit volumes-dir';
     expect(Object.keys(sandboxFields.fields).sort()).toEqual(
       names(
         `${specified.sandbox} ${forApps} executable-paths seccomp seccomp-allow capabilities idmapped-image idmapped-paths io-max
@@ -52,7 +52,8 @@ describe('the keys of the configuration files', () => {
       names(`${specified.process} environ secret-environ door reaches volumes`),
     );
     expect(Object.keys(containerSchema.fields).sort()).toEqual(
-      names(`${specified.container} stop-signal memory-high cpu-limit pids-limit io-weight restart-timeout-max`),
+      names(`${specified.container} stop-signal memory-high cpu-limit pids-limit io-weight restart-timeout-max
+        image-mode overlay-size init idle supplementary-groups`),
     );
   });
 

@@ -60,6 +60,8 @@ export interface LithosHost {
   container(name: string, text: string): void;
   /** Appends to the sandbox's config. */
   sandbox(text: string): void;
+  /** Lets the containers use the image mode, with all mapped ids. Needs root. */
+  allowImageMode(): void;
   /** The output of the sandbox's programs. */
   output(): string;
   client(): ReturnType<typeof treeClient>;
@@ -194,6 +196,11 @@ executable-paths: [/usr]
     },
     container: writeContainer,
     sandbox: (text) => appendFileSync(join(dir, 'sandboxes', 'box.yaml'), text),
+    allowImageMode() {
+      const file = join(dir, 'sandboxes', 'box.yaml');
+      const text = readFileSync(file, 'utf8').replace(/allow-(users|groups): .*/g, 'allow-$1: [0-65535]');
+      writeFileSync(file, `${text}allow-image-mode: true\n`);
+    },
     output: () => readSafe(join(dir, 'log', 'stdio', 'box.log')),
     client: () => treeClient(socket),
     log: () => readSafe(join(dir, 'log', 'master.log')) + readSafe(join(dir, 'log', 'box.log')),

@@ -139,6 +139,8 @@ export const containerSchema = record('container config', {
   workdir: optional(plainAbsolutePath, '/'),
   'user-id': optional(nullable(idNumber), null),
   'group-id': optional(nullable(idNumber), null),
+  // Extension.
+  'supplementary-groups': optional(list(idNumber), []),
   'uid-map': optional(idMap, []),
   'gid-map': optional(idMap, []),
   'memory-limit': optional(memoryLimit, null),
@@ -158,6 +160,12 @@ export const containerSchema = record('container config', {
   // Extension: while the program keeps exiting early, the interval between starts doubles up to this value.
   'restart-timeout-max': optional(nullable(duration), null),
   'restart-process-only': optional(boolean, false),
+  // Extensions, described in docs/images.md.
+  'image-mode': optional(boolean, false),
+  'overlay-size': optional(nullable(integer({ min: 2 ** 20, max: Number.MAX_SAFE_INTEGER }, 'bytes')), null),
+  init: optional(boolean, false),
+  // Extension: `executable` is not started, and the container only serves exec sessions.
+  idle: optional(boolean, false),
   interactive: optional(boolean, false),
   'stdout-stderr-file': optional(nullable(plainAbsolutePath), null),
   volumes: optional(mapping(plainAbsolutePath, volumeSchema), new Map<string, Volume>()),
@@ -204,6 +212,9 @@ export function readContainer(file: string, bytes: Uint8Array): LoadedContainer 
   }
   if (value.restartTimeoutMax !== null && value.restartTimeoutMax < value.restartTimeout) {
     problems.push(problemAt('restart-timeout-max', 'less than restart-timeout'));
+  }
+  if (value.overlaySize !== null && !value.imageMode) {
+    problems.push(problemAt('overlay-size', 'the root is read-only; expected image-mode: true'));
   }
   const { executable, workdir } = value;
   const absolute = normalPath(executable.startsWith('/') ? executable : `${workdir}/${executable}`);

@@ -82,6 +82,11 @@ export function decideIdentity(
     return { id, map: [{ inside: id, outside: side.hostId, count: 1 }] };
   };
   const [user, group] = [decide(sides[0]), decide(sides[1])];
+  for (const [index, id] of own.supplementaryGroups.entries()) {
+    const told = isMappedTwice ? null : sideProblem(sides[1], id);
+    if (told !== null && !told.inMap)
+      problems.push(container.problemAt(`supplementary-groups[${index}]`, told.message));
+  }
   return { identity: { uid: user.id, gid: group.id, uidMap: user.map, gidMap: group.map }, problems };
 }
 

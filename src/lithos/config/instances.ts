@@ -1,20 +1,22 @@
 import { join, resolve } from 'node:path';
 import type { LoadedConfig } from '../../config/load.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
-import { type HostIds, maySearch, resolveInView, type View } from '../../config/view.ts';
+import type { HostIds } from '../../config/view.ts';
 import type { DesiredInstance, SecretEnvironment } from '../instance/desired.ts';
 import { encodePlan } from '../instance/plan.ts';
 import { addressProblem, planNetwork } from './bridge.ts';
 import { type LoadedContainer, readContainer } from './container.ts';
-import { decideIdentity, hostIdsOf, type Identity } from './identity.ts';
+import { decideIdentity, type Identity } from './identity.ts';
 import { findImage, readInImage } from './image.ts';
+import { imageModeProblems, planImageMode, withImageMounts } from './image-mode.ts';
 import type { MasterConfig } from './master-config.ts';
-import { type MountPlan, planMounts } from './mounts.ts';
+import { planMounts } from './mounts.ts';
 import { noAddress, planNetworkFiles } from './network-files.ts';
 import { ownVolumes } from './own-volumes.ts';
 import { networkWish, permissionProblems } from './permissions.ts';
 import { planPorts } from './ports.ts';
 import { imageNameProblem, instanceJson, type ProcessConfig } from './process.ts';
+import { viewProblems } from './program-problems.ts';
 import { hasOwnNetwork, type SandboxConfig } from './sandbox.ts';
 import { planSecrets } from './secrets.ts';
 import { substitute, variableProblem } from './variables.ts';
@@ -56,8 +58,6 @@ interface Parts {
 
 type Outcome = { readonly instances: readonly DesiredInstance[] } | { readonly problems: readonly ConfigProblem[] };
 
-/** The program's pid in its namespace. The knot's init is 1 and starts only the program. */
-const programPid = '2';
 /** HOST_NAME_MAX, gethostname(2). */
 const mostHostnameBytes = 64;
 
@@ -91,7 +91,7 @@ export function planProcess(context: ProcessContext): Outcome {
   const secrets = planSecrets({ container, sandbox: sandbox.value, process, imageRoot: image.root });
   if ('problems' in secrets) problems.push(...secrets.problems);
   const { identity, problems: identityProblems } = decideIdentity(sandbox, container, context.starter);
-  problems.push(...identityProblems);
+  problems.push(...identityProblems, ...imageModeProblems(sandbox, container, identity, context.starter.uid));
 
   const instances: DesiredInstance[] = [];
   // Check the files only for instance 0. The other instances differ only in their names.
@@ -221,6 +221,9 @@ function planInstance(
   const hostname = hostnameOf(sandboxName, processName, command?.pid ?? number);
   const files = planNetworkFiles(sandbox.value, container, mounts.view, stateDir, { name: hostname, address });
   const values = valuesOf(context, container, name);
+  const imageMode = planImageMode(value);
+  // Otherwise the knot's init is process 1, and starts only the program.
+  const programPid = imageMode?.firstProcess ? '1' : '2';
   const ports = planPorts(container, sandbox.value, values, programPid);
   const problems = [
     ...mounts.problems,
@@ -232,7 +235,9 @@ function planInstance(
   if (problems.length > 0) return { problems };
 
   const expand = (text: string): string => (wholePid.test(text) ? programPid : substitute(text, values).text);
-  const env = new Map([['TERM', starter.term]]);
+  // Images are made for runtimes that set HOSTNAME, and set TERM only with a terminal.
+  const env = new Map(imageMode === null ? [] : [['HOSTNAME', hostname]]);
+  if (imageMode === null || (command !== null && value.interactive)) env.set('TERM', starter.term);
   for (const [variable, text] of [...value.environ, ...ports.env]) env.set(variable, expand(text));
   for (const [variable, text] of process.environ) env.set(variable, text);
   for (const variable of process.secretEnviron.keys()) env.delete(variable);
@@ -261,7 +266,10 @@ function planInstance(
     interactive: command !== null && value.interactive,
     restartInPlaceMs: !runsOnce && value.restartProcessOnly ? value.restartTimeout : null,
     root: imageRoot,
-    idMappedRoot: sandbox.value.idmappedImage,
+    idMappedRoot: sandbox.value.idmappedImage && imageMode === null,
+    imageMode,
+    idle: value.idle,
+    groups: value.supplementaryGroups,
     hostname,
     cwd: value.workdir,
     ...identity,
@@ -271,7 +279,10 @@ function planInstance(
     capabilities: capabilitiesOf(sandbox.value),
     seccomp: sandbox.value.seccomp,
     seccompAllow: sandbox.value.seccompAllow,
-    mounts: [...mounts.mounts, ...files.mounts],
+    mounts: [
+      ...(imageMode === null ? mounts.mounts : withImageMounts(mounts.mounts, mounts.view, hostname)),
+      ...files.mounts,
+    ],
     openFiles: value.filenoLimit,
     env: [...env],
     argv: [
@@ -340,51 +351,4 @@ export function hostnameOf(sandbox: string, process: string, index: number): str
   const clean = (text: string): string => text.replace(/[_@]/g, '-').replace(/^-+|-+$/g, '') || 'x';
   const own = `${clean(process).slice(0, mostHostnameBytes - 8)}-${index}`;
   return `${own}.${clean(sandbox)}`.slice(0, mostHostnameBytes).replace(/[-.]+$/, '');
-}
-
-/** Finds problems that would otherwise appear only at start: a missing, non-executable or inaccessible program. */
-function viewProblems(
-  container: LoadedContainer,
-  { view, unknown }: Pick<MountPlan, 'view' | 'unknown'>,
-  identity: Identity,
-  mountPoints: Iterable<string>,
-): readonly ConfigProblem[] {
-  const { executable, workdir } = container.value;
-  const problems: ConfigProblem[] = [];
-  const program = resolveInView(view, executable);
-  if (program.kind === 'refused') problems.push(container.problemAt('executable', program.reason));
-  else if (program.kind === 'made') {
-    if (!unknown.has(program.mount))
-      problems.push(
-        container.problemAt('executable', `${executable} is in ${program.mount}, which is made at the start`),
-      );
-  } else if (!program.stats.isFile() || (program.stats.mode & 0o111) === 0) {
-    problems.push(container.problemAt('executable', `${program.path} is not an executable file`));
-  } else if (program.mount !== null && !isExecutable(view, program.mount)) {
-    const message = `${program.path} is in the volume ${program.mount}, from which nothing may be executed; the sandbox's executable-paths can allow it`;
-    problems.push(container.problemAt('executable', message));
-  }
-  const folder = resolveInView(view, workdir);
-  if (folder.kind === 'refused') problems.push(container.problemAt('workdir', folder.reason));
-  else if (folder.kind === 'found' && !folder.stats.isDirectory()) {
-    problems.push(container.problemAt('workdir', `${workdir} is not a folder`));
-  }
-  const onTheWay = [executable, workdir, ...mountPoints].map((path) => resolveInView(view, path));
-  const told = new Set<string>();
-  for (const place of onTheWay) {
-    if (place.kind === 'refused') continue;
-    for (const each of place.folders) {
-      const who = hostIdsOf(identity).find((ids) => !maySearch(each, ids));
-      if (who === undefined || told.has(each.path)) continue;
-      told.add(each.path);
-      const message = `folder ${each.path} of the container (on the host in ${view.root}) may not be searched by uid ${who.uid}, gid ${who.gid}; expected mode a+x`;
-      problems.push(container.problemAt('', message));
-    }
-  }
-  return problems;
-}
-
-function isExecutable(view: View, mount: string): boolean {
-  const mounted = view.mounts.get(mount);
-  return mounted?.kind === 'bind' && mounted.exec;
 }

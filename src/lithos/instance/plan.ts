@@ -1,5 +1,5 @@
 import { sigterm } from '../../config/signal.ts';
-import type { IdMapping, Mount } from '../../native/container.ts';
+import type { Filling, IdMapping, Mount } from '../../native/container.ts';
 import { type BridgeWords, type ListeningWords, specWords } from '../../native/spec-words.ts';
 import type { LogLevel } from '../config/master-config.ts';
 
@@ -26,6 +26,13 @@ export interface NetworkPlan {
   readonly afterSetup: readonly string[];
 }
 
+export interface ImageModePlan {
+  readonly overlayBytes: number;
+  /** False: the knot's init is process 1. */
+  readonly firstProcess: boolean;
+  readonly rootCapabilities: readonly string[];
+}
+
 /** The input of a knot, except `state-dir` and `cgroup`, which the tree adds. native/knot/plan.cc reads it. */
 export interface KnotPlan {
   /** `SANDBOX/PROCESS.N`. */
@@ -42,17 +49,22 @@ export interface KnotPlan {
   readonly interactive: boolean;
   /** Minimum interval between starts of the program in one container. If null, the container exits with its program. */
   readonly restartInPlaceMs: number | null;
-  /** Host folder that becomes `/`, read-only. */
+  /** Host folder that becomes `/`. */
   readonly root: string;
   readonly idMappedRoot: boolean;
+  /** Null: the strict mode, with a read-only root. */
+  readonly imageMode: ImageModePlan | null;
+  /** The program is not executed. */
+  readonly idle: boolean;
   readonly hostname: string;
   readonly cwd: string;
   readonly uid: number;
   readonly gid: number;
+  readonly groups: readonly number[];
   /** Empty, like `gidMap`: no user namespace. */
   readonly uidMap: readonly IdMapping[];
   readonly gidMap: readonly IdMapping[];
-  readonly mounts: readonly Mount[];
+  readonly mounts: readonly (Mount | Filling)[];
   /** Null: the host's network. */
   readonly network: NetworkPlan | null;
   /** Passed in this order from the knot's descriptor 3 on. */
@@ -91,6 +103,9 @@ export function encodePlan(plan: KnotPlan): readonly string[] {
     ...specWords({
       root: plan.root,
       idMappedRoot: plan.idMappedRoot,
+      ...plan.imageMode,
+      idle: plan.idle,
+      supplementaryGroups: plan.groups,
       hostname: plan.hostname,
       cwd: plan.cwd,
       uid: plan.uid,

@@ -98,6 +98,7 @@ export function supervisor(options: ChoresOptions): Supervisor {
       disks: measureDisks(),
       sockets: options.listeners.addresses(),
       patterns: [...configs.loaded().patterns.keys()],
+      strictPatterns: [...configs.loaded().patterns].flatMap(([name, sandbox]) => (sandbox.allowImageMode ? [] : name)),
       refused: refusalTexts(configs.loaded()),
       checksVolumes: true,
       ...network.status(),

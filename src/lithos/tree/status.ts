@@ -20,6 +20,8 @@ export interface TreeStatus {
   readonly doors?: DoorsStatus;
   /** The valid sandbox patterns, such as `app@`. */
   readonly patterns?: readonly string[];
+  /** Those of `patterns` that do not allow the image mode. */
+  readonly strictPatterns?: readonly string[];
   /** Why processes cannot be started, by `SANDBOX/PROCESS`. They have no container unless they were valid before. */
   readonly refused?: Readonly<Record<string, string>>;
   /** It knows the identities of volumes. Older trees omit the field. */

@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 static void tell(const char* word, long result) {
@@ -63,6 +64,21 @@ static long leaveChroot(void) {
   return chroot("/tmp/jail");
 }
 
+// The second half of that escape, while the working folder is outside the root.
+static long climb(void) {
+  for (int level = 0; level < 64; level++) {
+    if (chdir("..") != 0) {
+      return -1;
+    }
+  }
+  return chroot(".");
+}
+
+static long setAttribute(const char* name) {
+  const unsigned capabilities[5] = {0x02000001, ~0u}; // valid as the value of security.capability
+  return setxattr("/bin/attempt", name, capabilities, sizeof capabilities, 0);
+}
+
 int main(int count, char** words) {
   for (int index = 1; index < count; index++) {
     const char* word = words[index];
@@ -96,6 +112,10 @@ int main(int count, char** words) {
       tell(word, syscall(435, NULL, 0));
     } else if (strcmp(name, "chroot") == 0) {
       tell(word, leaveChroot());
+    } else if (strcmp(name, "climb") == 0) {
+      tell(word, climb());
+    } else if (strcmp(name, "attribute") == 0) {
+      tell(word, setAttribute(value));
     } else if (strcmp(name, "pivot") == 0) {
       tell(word, syscall(SYS_pivot_root, "/tmp", "/tmp"));
     } else if (strcmp(name, "setns") == 0) {
