@@ -10,7 +10,7 @@ import { afterAll, expect, it } from 'vitest';
 import { generateKey } from '../../src/ssh/private-key.ts';
 import { signText } from '../../src/ssh/signature.ts';
 import { Channel, Misbehaviour, type Protocol } from '../../src/sync/channel.ts';
-import { InvalidIndex, readIndex } from '../../src/sync/image/index-text.ts';
+import { InvalidIndex, readIndex, writeIndex } from '../../src/sync/image/index-text.ts';
 import { pacer } from '../../src/sync/mover/supply.ts';
 import { wantedImages } from '../../src/sync/placer/retention.ts';
 import { scanFolder } from '../../src/sync/push/scan.ts';
@@ -75,6 +75,17 @@ it('a damaged index is refused or contains only plain paths', () => {
     }),
     { numRuns: 3_000 },
   );
+});
+
+it('an index accepts a hard link only to an earlier file', () => {
+  const lines = ['stellwerk-index 2', 'd 0755 0 0 0 "/"', 'f 0644 0 0 0 0 - "/a"', 'l 0 0 "/etc/shadow" "/b"'];
+  const withTarget = (target: string) =>
+    Buffer.from([...lines, `h 0 0 "${target}" "/c"`, 'f 0644 0 0 0 0 - "/d"', ''].join('\n'));
+  expect(writeIndex(readIndex(withTarget('/a')))).toEqual(withTarget('/a'));
+  for (const target of ['/', '/b', '/c', '/d', 'a', '/../a', '/etc/shadow'])
+    expect(() => readIndex(withTarget(target)), target).toThrow(
+      'line 5 of the index: the target is not an earlier file',
+    );
 });
 
 it('all nodes keep the same tickets, in whatever order these arrive', () => {

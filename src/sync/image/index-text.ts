@@ -29,7 +29,14 @@ export interface LinkEntry extends Named {
   readonly target: string;
 }
 
-export type Entry = FolderEntry | FileEntry | LinkEntry;
+/** A further name of a file. Version 0.2.0 refuses an index that has one. */
+export interface HardLinkEntry extends Named {
+  readonly kind: 'hard-link';
+  /** The path of an earlier file of the index, whose owner it repeats. */
+  readonly target: string;
+}
+
+export type Entry = FolderEntry | FileEntry | LinkEntry | HardLinkEntry;
 
 const header = 'stellwerk-index 2\n';
 
@@ -41,7 +48,8 @@ export function writeIndex(entries: readonly Entry[]): Buffer {
 function lineOf(entry: Entry): string {
   const owner = `${entry.uid} ${entry.gid}`;
   const path = JSON.stringify(entry.path);
-  if (entry.kind === 'link') return `l ${owner} ${JSON.stringify(entry.target)} ${path}\n`;
+  if (entry.kind === 'link' || entry.kind === 'hard-link')
+    return `${entry.kind[0]} ${owner} ${JSON.stringify(entry.target)} ${path}\n`;
   const facts = `${entry.mode.toString(8).padStart(4, '0')} ${owner} ${entry.mtime}`;
   if (entry.kind === 'folder') return `d ${facts} ${path}\n`;
   return `f ${facts} ${entry.size} ${entry.digests.join(',') || '-'} ${path}\n`;
@@ -62,7 +70,7 @@ export function readIndex(text: Buffer): readonly Entry[] {
   if (lines.length > mostEntries + 1) throw new InvalidIndex(`the image has more than ${mostEntries} entries`);
   if (lines.pop() !== '' || lines.length === 0) throw new InvalidIndex('the index is incomplete');
   const lastNames = new Map<string, string>();
-  return lines.map((line, index) => {
+  const entries = lines.map((line, index) => {
     try {
       const entry = readEntry(line);
       if (index > 0) checkPlace(entry.path, lastNames);
@@ -73,6 +81,18 @@ export function readIndex(text: Buffer): readonly Entry[] {
       throw new InvalidIndex(`line ${index + 2} of the index: ${(error as Error).message}`);
     }
   });
+  checkHardLinks(entries);
+  return entries;
+}
+
+function checkHardLinks(entries: readonly Entry[]): void {
+  const targets = new Set(entries.flatMap((entry) => (entry.kind === 'hard-link' ? entry.target : [])));
+  const seen = new Set<string>();
+  for (const [index, entry] of targets.size === 0 ? [] : entries.entries()) {
+    if (entry.kind === 'file' && targets.has(entry.path)) seen.add(entry.path);
+    if (entry.kind === 'hard-link' && !seen.has(entry.target))
+      throw new InvalidIndex(`line ${index + 2} of the index: the target is not an earlier file of the image`);
+  }
 }
 
 /** Calls `found` for the files of an accepted index that have a wanted content: their digests, joined by commas. */
@@ -103,13 +123,14 @@ function checkPlace(path: string, lastNames: Map<string, string>): void {
 
 // The first digit of the mode excludes the set-user-id and set-group-id bits.
 const folderOrFile = /^([df]) ([01][0-7]{3}) (\d{1,10}) (\d{1,10}) (\d{1,11}) (?:(\d{1,15}) ([0-9a-f,]+|-) )?(".*")$/;
-const link = /^l (\d{1,10}) (\d{1,10}) ("(?:[^"\\]|\\.){1,25000}") (".*")$/;
+const link = /^[lh] (\d{1,10}) (\d{1,10}) ("(?:[^"\\]|\\.){1,25000}") (".*")$/;
 
 function readEntry(line: string): Entry {
-  const linked = line[0] === 'l' ? link.exec(line) : null;
+  const linked = line[0] === 'l' || line[0] === 'h' ? link.exec(line) : null;
   if (linked !== null) {
     const [, uid, gid, target = '', path = ''] = linked;
-    return { kind: 'link', uid: Number(uid), gid: Number(gid), target: readBytes(target), path: readBytes(path) };
+    const kind = line[0] === 'l' ? 'link' : 'hard-link';
+    return { kind, uid: Number(uid), gid: Number(gid), target: readBytes(target), path: readBytes(path) };
   }
   // Array patterns would double the time for a large index.
   const fields = folderOrFile.exec(line);

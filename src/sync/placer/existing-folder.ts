@@ -15,6 +15,8 @@ export async function hasContent(folder: string, entries: readonly Entry[]): Pro
   const types = { folder: constants.S_IFDIR, file: constants.S_IFREG, link: constants.S_IFLNK };
   for (const [index, entry] of entries.entries()) {
     const { path, mode, size, target } = found[index]!;
+    // Only releases have hard links, and no other program places these.
+    if (entry.kind === 'hard-link') return false;
     if (path !== entry.path || (mode & constants.S_IFMT) !== types[entry.kind]) return false;
     if (entry.kind === 'link' && target !== entry.target) return false;
     if (entry.kind === 'file' && size !== entry.size) return false;

@@ -3,6 +3,7 @@ import {
   closeSync,
   existsSync,
   lchownSync,
+  linkSync,
   lstatSync,
   mkdirSync,
   symlinkSync,
@@ -83,7 +84,7 @@ export class Incoming {
   }
 
   /** Relative to the open root, so that the length of the root's own path does not count. */
-  #pathOf({ path }: Entry): Buffer {
+  #pathOf({ path }: Pick<Entry, 'path'>): Buffer {
     return pathIn(`/proc/self/fd/${this.#root}`, path);
   }
 
@@ -263,6 +264,12 @@ export class Incoming {
     const rest = [...this.#gaps.keys()];
     if (rest.some((file) => this.#gapsOf(file).size > 0)) throw new Error('the image is incomplete');
     await this.#sealMany(rest);
+    for (const link of entries.filter((entry) => entry.kind === 'hard-link')) {
+      await letOthersRun();
+      const path = this.#pathOf(link);
+      if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) unlinkSync(path);
+      linkSync(this.#pathOf({ path: link.target }), path);
+    }
     for (const link of entries.filter((entry) => entry.kind === 'link')) {
       await letOthersRun();
       const path = this.#pathOf(link);
@@ -282,7 +289,9 @@ export class Incoming {
 
   /** The entries that may not be on the disk yet. A link of either kind gets there with its folder. */
   unflushed(): readonly Entry[] {
-    return this.layout.entries.filter((entry) => entry.kind !== 'link' && !this.#linked.has(entry));
+    return this.layout.entries.filter(
+      (entry) => (entry.kind === 'file' || entry.kind === 'folder') && !this.#linked.has(entry),
+    );
   }
 }
 
