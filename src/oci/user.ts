@@ -29,3 +29,12 @@ export function homeFolder(uid: number, passwd: string): string {
   const home = rows.find(([, , id]) => id === `${uid}`)?.[5];
   return home?.startsWith('/') ? home : '/';
 }
+
+/** The groups that list a user as a member, by the texts of passwd(5) and group(5). */
+export function groupsOf(uid: number, passwd: string, group: string): readonly number[] {
+  const rowsOf = (text: string): readonly (readonly string[])[] => text.split('\n').map((line) => line.split(':'));
+  const name = rowsOf(passwd).find(([, , id]) => id === `${uid}`)?.[0];
+  return rowsOf(group).flatMap(([, , id = '', members = '']) =>
+    name !== undefined && /^\d+$/.test(id) && members.split(',').includes(name) ? Number(id) : [],
+  );
+}

@@ -52,6 +52,8 @@ test('setup.json keeps unknown keys, and an invalid value is not replaced', () =
     trustedProxy: [],
     acme: 'off',
     acmeRoots: '',
+    imageMode: true,
+    publishPorts: [],
     sshUser: 'deploy',
   };
   writeFileSync(file, '{"later": 1}');

@@ -43,6 +43,7 @@ const programFields: Fields<Program> = {
   labels: table(text),
   stopWithinMs: optional(number),
   architecture: optional(text),
+  imageMode: flag,
   ownAddresses: optional(list(text)),
   environTemplates: optional(table(text)),
 };
@@ -214,6 +215,7 @@ const host = record<HostState>({
   address: text,
   router: optional(number),
   level: optional(number),
+  strict: flag,
   architecture: optional(text),
   stopped: flag,
 });

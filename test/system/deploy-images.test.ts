@@ -80,6 +80,25 @@ args: [httpd, -f, -p, "8080", -h, /srv]\nmounts: {/srv: www}`;
     expect(await run('exec', '--', 'sh', '-c', script)).toMatch(/^uid=2000 gid=3000.*size=3072k.*\nmounted/s);
   });
 
+  it('starts as root and process 1 with a writable root, its hard links and its own limits', async () => {
+    const folder = join(cluster.home, 'rooted');
+    const run = async (...words: readonly string[]) => (await succeed(cluster.run(words, { cwd: folder }))).output;
+    mkdirSync(folder);
+    const start = '[ $$ = 1 ] && echo ready > /etc/state && exec busybox su ada -c "exec httpd -f -p 80 -h /etc"';
+    const manifest = `image: ../notes/image.tar\nmemory: 32Mi\nhttp: none\nupdate: {watch: 0s}\nuser: "0"\ncheck: /state
+args: [sh, -c, ${JSON.stringify(start)}]`;
+    writeFileSync(join(folder, 'stellwerk.yaml'), manifest);
+    await run('deploy');
+    const script = `cd /sys/fs/cgroup; busybox cat /etc/state memory.max memory/memory.limit_in_bytes 2>&-
+busybox stat -c '%i %u' /bin/sh /bin/httpd /proc/1`;
+    expect(await run('exec', '--', 'sh', '-c', script)).toMatch(/^ready\n33554432\n(\d+) 0\n\1 0\n\d+ 1000\n/);
+  });
+
+  it('runs a program without the help of another one', async () => {
+    const result = await succeed(cluster.run(['run', '--', '/bin/busybox', 'echo', 'a b'], { cwd }));
+    expect(result.output).toContain('a b\n');
+  });
+
   it('for another architecture is refused before the upload', async () => {
     const folder = join(cluster.home, 'foreign');
     const executable = readFileSync('/bin/busybox');

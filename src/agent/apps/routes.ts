@@ -67,6 +67,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
         apps,
         outdated,
         architectures,
+        strict: Object.entries(state.hosts).flatMap(([name, { strict }]) => (strict ? name : [])),
         idleVolumes: details.idle,
       } satisfies AppsView);
     }),

@@ -47,6 +47,8 @@ export class AppHost {
   readonly #checker: Checker;
   readonly #wiped: Record<string, number> = {};
   readonly #architectures = hostArchitectures();
+  /** As the tree has last reported. Until then, assume the narrower sandbox. */
+  #isStrict = true;
   readonly #volumes = new HostVolumes();
   #dead: ReadonlyMap<string, number> = new Map();
   #applied = { doors: 0, roles: 0, routes: 0 };
@@ -76,6 +78,7 @@ export class AppHost {
     const serial = state?.serial ?? 0;
     const hasDoors = status !== null && status.doors?.version === this.table?.version;
     this.status = status;
+    if (status !== null) this.#isStrict = status.strictPatterns?.includes(sandboxOf('')) ?? true;
     this.#applied = {
       doors: hasDoors ? serial : this.#applied.doors,
       roles: isRendered && status !== null ? serial : this.#applied.roles,
@@ -101,6 +104,7 @@ export class AppHost {
       ...this.#architectures,
       // A tree that does not answer starts again with the installed version.
       level: status === null || status.kills !== undefined ? 2 : undefined,
+      strict: this.#isStrict || undefined,
       problem,
       applied: this.#applied,
       instances:

@@ -26,6 +26,8 @@ export interface AppFacts {
   readonly architecture?: string | undefined;
   /** Another architecture whose programs it starts in an emulator. */
   readonly emulated?: string | undefined;
+  /** Its sandbox for apps does not allow the image mode. */
+  readonly strict?: true | undefined;
   /** Why it cannot start apps. */
   readonly problem: string | undefined;
   /** The newest serial of the state that is in effect in the tree's doors, its process configs and the router. */

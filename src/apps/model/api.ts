@@ -66,6 +66,8 @@ export interface AppsView {
   readonly outdated?: readonly string[];
   /** By host for apps. Null: the host has version 0.2.0. That version omits the field. */
   readonly architectures?: Readonly<Record<string, string | null>>;
+  /** The hosts for apps that do not allow the image mode. Version 0.2.0 omits it. */
+  readonly strict?: readonly string[];
   /** Also those of removed apps. Version 0.2.0 omits it. */
   readonly idleVolumes?: readonly IdleVolumeView[];
 }

@@ -15,6 +15,11 @@ export const appIdRanges = { first: 2 ** 30, count: 8192 } as const;
 /** The number of user ids, and of group ids, of each app. */
 export const appIdCount = 65_536;
 
+/** Ids that an app does not have become `nobody`, as in a user namespace. */
+export function appId(id: number): number {
+  return id < appIdCount ? id : 65_534;
+}
+
 /** The content of sandboxes/app@.yaml. */
 export function appSandboxText({ images, volumes, secretsKeyFile, routerPorts = [80, 443] }: AppSandbox): string {
   return `# What apps may do. lithos derives the sandbox app@NAME from this file.

@@ -49,6 +49,8 @@ export interface Program {
   readonly config: string;
   /** `amd64` or `arm64`, as its executable needs. Absent: unknown, or a release of version 0.2.0. */
   readonly architecture?: string;
+  /** Its container config selects the image mode. */
+  readonly imageMode?: true;
   /** Reserved bytes and cores. */
   readonly memory: number;
   readonly cpu: number;

@@ -28,6 +28,8 @@ export interface HostState {
   readonly level?: number;
   /** `architecture` of its facts. */
   readonly architecture?: string;
+  /** `strict` of its facts. */
+  readonly strict?: true;
   /** It is drained, and the operator has stopped the instances that cannot leave it. */
   readonly stopped?: true;
 }

@@ -12,6 +12,7 @@ import type { ProgramInput } from './program/input.ts';
 import { addJob, addProcess, addShell } from './program/program.ts';
 import { routingOf } from './routing.ts';
 import { Settings } from './settings.ts';
+import { keptBy } from './sources/mode.ts';
 import type { BuildContext } from './sources/source.ts';
 import { openSources, staticSource } from './sources/sources.ts';
 
@@ -47,7 +48,8 @@ export async function buildProject(context: BuildContext, settings: Settings): P
   };
   const packed = new Map<Draft, PackedImage>();
   const imageOf = (draft: Draft): PackedImage => {
-    const image = packed.get(draft) ?? pack(draft.tree, `the image of ${context.project.folder}`);
+    const image =
+      packed.get(draft) ?? pack(draft.tree, `the image of ${context.project.folder}`, keptBy(draft.source, context));
     packed.set(draft, image);
     return image;
   };
@@ -83,10 +85,11 @@ export async function buildProject(context: BuildContext, settings: Settings): P
   const prepare = prepareInput && addJob(prepareInput);
   const shellInput = main && (await taskOf('run', {}));
   const shell = shellInput && addShell(shellInput);
+  const served = drafts.served(mainDraft, Object.values(routing.static));
   return {
     content: {
       format: 1,
-      image: imageOf(mainDraft).id,
+      image: imageOf(served).id,
       processes: byName(processes),
       jobs: byName(jobs),
       ...(prepare ? { prepare: finished([prepareInput, prepare]) } : {}),

@@ -16,6 +16,9 @@ export type Choices = {
   /** Certificates in PEM. Empty: the usual roots. */
   readonly acmeRoots: string;
   readonly sshUser: string;
+  readonly imageMode: boolean;
+  /** Ports and ranges such as `1024-19999`. */
+  readonly publishPorts: readonly string[];
 };
 
 /** The values go into files that root writes, and they may come from another host. */
@@ -28,10 +31,17 @@ export const isChoice: Readonly<Record<keyof Choices, (value: unknown) => boolea
     value === 'off' || (typeof value === 'string' && value.startsWith('https://') && URL.canParse(value)),
   acmeRoots: (value) => typeof value === 'string',
   sshUser: (value) => typeof value === 'string' && /^[a-z][a-z0-9_-]{0,30}$/.test(value),
+  imageMode: (value) => typeof value === 'boolean',
+  publishPorts: (value) => Array.isArray(value) && value.every(isPortRange),
 };
 
 function isPort(value: unknown): boolean {
   return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= 65_535;
+}
+
+function isPortRange(value: unknown): boolean {
+  const [, first, last = first] = (typeof value === 'string' && /^([1-9]\d*)(?:-([1-9]\d*))?$/.exec(value)) || [];
+  return isPort(Number(first)) && isPort(Number(last)) && Number(first) <= Number(last);
 }
 
 function isNetwork(value: unknown): boolean {

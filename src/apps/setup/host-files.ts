@@ -1,15 +1,17 @@
-import { closeSync, existsSync, fchownSync, lstatSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, fchownSync, lstatSync, openSync } from 'node:fs';
 import { join } from 'node:path';
-import { stringify } from 'yaml';
+import { parseDocument, stringify } from 'yaml';
+import { readTextFile } from '../../base/text-file.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { loadMaster, type MasterConfig } from '../../lithos/config/master.ts';
 import { publicLineOf } from '../../ssh/private-key.ts';
 import { readMetadata } from '../../verwalter/configuration/metadata.ts';
-import { appSandboxText } from '../model/app-sandbox.ts';
+import { appIdCount, appSandboxText } from '../model/app-sandbox.ts';
 import { type HostSettings, hostSettingsOf } from '../model/host-settings.ts';
 import { installRouter } from '../router/install.ts';
 import { ensureFile, ensureFolder, ensureText, type Owner } from './files.ts';
 import { type AppKeys, keyFileOf, writeAppKeys } from './keys.ts';
+import { type Grants, withValues, writePattern } from './pattern-file.ts';
 
 /** The first three are options of the agent. */
 export interface HostFolders {
@@ -23,7 +25,14 @@ export interface HostFolders {
 export interface HostSetup extends HostFolders, Pick<HostSettings, 'router' | 'acme'> {
   readonly keys: AppKeys;
   readonly agent: Owner;
+  /** For a new sandbox. */
+  readonly grants?: Grants;
+  /** These also change an existing sandbox. */
+  readonly given?: Partial<Grants>;
 }
+
+/** The ports exclude those of the system, of doors, and those that Linux gives to outgoing connections. */
+export const usualGrants: Grants = { imageMode: true, publishPorts: ['1024-19999', '25000-32767'] };
 
 export const installedDataDir = '/var/lib/stellwerk';
 
@@ -42,7 +51,7 @@ export function masterOf(file: string): MasterConfig {
  * to the sandbox pattern and the share configs.
  */
 export function writeHostFiles(setup: HostSetup): boolean {
-  const { configDir, syncDir, dataDir, keys, agent, router, acme } = setup;
+  const { configDir, syncDir, dataDir, keys, agent, router, acme, grants = usualGrants, given = {} } = setup;
   const master = masterOf(setup.lithosMaster);
   const [secretsKeyFile, deployKeyFile] = [keyFileOf(configDir, 'secrets'), keyFileOf(configDir, 'deploy')];
   const deployKey = publicLineOf(keys.deploy, deployKeyFile);
@@ -57,12 +66,18 @@ export function writeHostFiles(setup: HostSetup): boolean {
   const { images, volumes, state } = settings;
   ensureFolder(volumes, 0o755);
   ensureFolder(state, 0o750, agent);
+  const patternOf = ({ images, volumes, router }: HostSettings): string =>
+    appSandboxText({ images, volumes, secretsKeyFile, ...(router && { routerPorts: [router.http, router.https] }) });
+  const before = readHostSettings(configDir);
+  const texts = { wanted: patternOf(settings), before: before && patternOf(before) };
   const changes = [
     writeAppKeys(configDir, keys),
     ensureText(join(syncDir, 'keys', 'stellwerk-hosts.key'), `${deployKey}\n`),
     writeShare('apps', images, state, setup),
     writeShare('releases', join(configDir, 'runtime', 'releases'), state, setup),
-    writePattern(join(master.sandboxesDir, 'app@.yaml'), secretsKeyFile, settings, readHostSettings(configDir)),
+    // Before the sandbox, so that a host that offers the image mode accepts its images.
+    (given.imageMode ?? grants.imageMode) && allowOwners(join(syncDir, 'configs', 'apps.yaml')),
+    writePattern(join(master.sandboxesDir, 'app@.yaml'), texts, grants, given),
   ];
   installRouter({ master, settings, imageDir: join(dataDir, 'router'), agent });
   // This file comes last, because it tells the scheduler that the host is ready.
@@ -70,16 +85,13 @@ export function writeHostFiles(setup: HostSetup): boolean {
   return ensureText(join(configDir, 'machine', 'apps.yaml'), text) || changes.includes(true);
 }
 
-function writePattern(
-  file: string,
-  secretsKeyFile: string,
-  settings: HostSettings,
-  before: HostSettings | null,
-): boolean {
-  const textOf = ({ images, volumes, router }: HostSettings): string =>
-    appSandboxText({ images, volumes, secretsKeyFile, ...(router && { routerPorts: [router.http, router.https] }) });
-  const isEdited = existsSync(file) && (before === null || readFileSync(file, 'utf8') !== textOf(before));
-  return !isEdited && ensureText(file, textOf(settings));
+/** Images of the image mode keep their owners. */
+function allowOwners(file: string): boolean {
+  const text = readTextFile(file);
+  return (
+    !parseDocument(text).has('owners') &&
+    ensureText(file, withValues(text, file, [[['owners'], [`0-${appIdCount - 1}`]]]))
+  );
 }
 
 function writeShare(name: string, directory: string, state: string, { syncDir, agent }: HostSetup): boolean {

@@ -2,7 +2,6 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Overview } from '../../agent/overview/api.ts';
 import type { ActionAnswer, AppAction, AppsView, AppView, HostsAction, UsageView } from '../../apps/model/api.ts';
-import type { BuildContext } from '../../apps/project/sources/source.ts';
 import { workOn } from '../../base/at-once.ts';
 import { backoffMs } from '../../base/backoff.ts';
 import { accepted, type ClientReply, errorOf } from '../../client/agent.ts';
@@ -130,12 +129,4 @@ export async function withUsage(
   const usage = new Map<string, UsageView | null>();
   await workOn(apps, 4, async ({ name }) => void usage.set(name, await usageOf(cluster, name, seconds)));
   return apps.map((app) => ({ ...app, usage: usage.get(app.name) ?? null }));
-}
-
-/** What a build must know about the hosts for apps. */
-export async function hostsForBuild(
-  cluster: Pick<Cluster, 'get' | 'targets'>,
-): Promise<Pick<BuildContext, 'outdatedHosts' | 'hostArchitectures'>> {
-  const { outdated, architectures = {} } = await appsView(cluster);
-  return { outdatedHosts: outdated ?? cluster.targets().slice(0, 1), hostArchitectures: Object.values(architectures) };
 }

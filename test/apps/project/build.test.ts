@@ -107,12 +107,14 @@ jobs: {j: {run: server, at: "@daily"}}`);
 describe('an OCI image', () => {
   beforeEach(writeDatabase);
 
-  it('runs as the owner of its data, with its port and writable runtime folders', async () => {
-    const { content, configOf, warnings, files } = await build('image: ../db.tar\nvolumes: {/var/lib/db: data}');
+  it('runs in the strict mode as the owner of its data, with its port and writable runtime folders', async () => {
+    const { content, configOf, warnings, files } = await build(
+      'image: ../db.tar\nread-only: true\nvolumes: {/var/lib/db: data}',
+    );
     const config = configOf(content.processes.web);
     expect(config).toMatchObject({ executable: '/usr/bin/start', arguments: ['db'], userId: 999, groupId: 998 });
     expect([...config.volumes.keys()]).toEqual(['/var/lib/db', '/tmp', '/var/tmp', '/run/db']);
-    expect([content.processes.web?.port, content.shell, warnings]).toEqual([5432, undefined, []]);
+    expect([content.processes.web?.port, configOf(content.shell).idle, warnings]).toEqual([5432, true, []]);
     expect(files.map(({ path, mode }) => `${path} ${mode.toString(8)}`)).toEqual(
       expect.arrayContaining(['/usr/bin/start 755', '/etc/resolv.conf 644']),
     );
@@ -208,8 +210,8 @@ describe('the program of an image', () => {
     ['a volume elsewhere', { User: 'ada' }, '/home/adam', '/tmp'],
     ['a volume elsewhere and the home /', {}, '/data', '/tmp'],
     ['a variable of the image', { User: 'ada', Env: ['HOME=/opt'] }, '/home/ada', '/opt'],
-  ])('gets its HOME from %s', async (_, config, point, home) => {
-    expect((await built(config, `volumes: {${point}: data}`)).web.environ.get('HOME')).toBe(home);
+  ])('gets its HOME in the strict mode from %s', async (_, config, point, home) => {
+    expect((await built(config, `read-only: true\nvolumes: {${point}: data}`)).web.environ.get('HOME')).toBe(home);
   });
 
   it('is stopped with the signal of the manifest, else of its config, else of the image', async () => {
@@ -243,7 +245,9 @@ describe('the program of an image', () => {
   });
 
   it('has the image id of version 0.2.0 unless it needs something new, so that it keeps running', async () => {
-    const { content } = await built({ User: 'ada', StopSignal: 'SIGTERM' }, 'volumes: {/data: data}');
+    await built({ User: 'ada', StopSignal: 'SIGTERM' });
+    const upgraded = { withoutImageMode: { hosts: ['web1'], isInUse: false } };
+    const { content } = await build('image: ./image.tar\nvolumes: {/data: data}', [], [], upgraded);
     expect(content.processes.web?.image).toBe('1d7c8b38f8c5a2366e25');
     expect(JSON.stringify(content)).not.toMatch(/stop[A-Z]|ownAddresses/);
   });

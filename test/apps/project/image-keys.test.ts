@@ -39,10 +39,7 @@ describe('args', () => {
 
   it('does not reach prepare or the shell', async () => {
     const { content, configOf } = await buildDb('args: [a]\nprepare: start migrate');
-    expect([configOf(content.prepare).arguments, configOf(content.shell).arguments]).toEqual([
-      ['migrate'],
-      ['2000000000'],
-    ]);
+    expect([configOf(content.prepare).arguments, configOf(content.shell).arguments]).toEqual([['migrate'], []]);
   });
 });
 

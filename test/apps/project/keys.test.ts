@@ -26,11 +26,13 @@ const sections = [
   { prefix: 'processes.web.', keys: processKeys, manifestWith: (web: object) => ({ processes: { web } }) },
   { prefix: 'jobs.clean.', keys: jobKeys, manifestWith: (keys: object) => ({ jobs: { clean: { ...job, ...keys } } }) },
 ];
+/** Other keys without which a key has no effect. */
+const needs: Readonly<Record<string, object>> = { init: { 'read-only': false } };
 const cases = sections.flatMap(({ prefix, keys, manifestWith }) =>
   [...byPath(keys)].map(([path, { example }]) => ({
     path: prefix + path,
-    without: manifestWith({}),
-    withKey: manifestWith(nested(path, example)),
+    without: manifestWith({ ...needs[path] }),
+    withKey: manifestWith({ ...needs[path], ...nested(path, example) }),
   })),
 );
 

@@ -1,4 +1,5 @@
 // Writes a project into a temporary folder, and builds it.
+
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -8,6 +9,7 @@ import { buildProject } from '../../../src/apps/project/build.ts';
 import { BuildCache } from '../../../src/apps/project/cache.ts';
 import { projectAt } from '../../../src/apps/project/locate.ts';
 import { Settings } from '../../../src/apps/project/settings.ts';
+import type { BuildContext } from '../../../src/apps/project/sources/source.ts';
 import { settingsLines } from '../../../src/cli/apps/deploy/plan-text.ts';
 import { type ContainerConfig, readContainer } from '../../../src/lithos/config/container.ts';
 import { readIndex } from '../../../src/sync/image/index-text.ts';
@@ -38,6 +40,7 @@ export async function build(
   manifest = '',
   outdatedHosts: readonly string[] = [],
   hostArchitectures: readonly (string | null)[] = [],
+  more: Partial<BuildContext> = {},
 ) {
   write({ 'stellwerk.yaml': manifest });
   const [warnings, settings, cache] = [[] as string[], new Settings(), new BuildCache({ XDG_CACHE_HOME: top })];
@@ -48,6 +51,7 @@ export async function build(
     hostArchitectures,
     tell() {},
     warn: (text: string) => warnings.push(text),
+    ...more,
   };
   const { content, images } = await buildProject(context, settings);
   const open = (image?: string) => {
@@ -63,7 +67,7 @@ export async function build(
   };
   const { files } = open(content.image);
   const work = files.flatMap(({ path }) => /^\/work\/(.*)/.exec(Buffer.from(path, 'latin1').toString())?.[1] ?? []);
-  return { content, warnings, configOf, files, work, settings: settings.all, plan: settingsLines(settings.all) };
+  return { content, open, warnings, configOf, files, work, settings: settings.all, plan: settingsLines(settings.all) };
 }
 
 export const lithosImage = {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { configWelcome, readWelcome } from '../../../src/agent/invitations/welcome.ts';
+import { appSandboxText } from '../../../src/apps/model/app-sandbox.ts';
 import { choicesIn, writeChoices } from '../../../src/apps/setup/choices.ts';
 import { ensureFolder, ensureText } from '../../../src/apps/setup/files.ts';
 import { type HostSetup, readHostSettings, writeHostFiles } from '../../../src/apps/setup/host-files.ts';
@@ -15,6 +16,7 @@ import { chooseKeys, refuseOtherKeys } from '../../../src/cli/host/setup/app-key
 import { withAppOptions } from '../../../src/cli/host/setup/app-options.ts';
 import { mergeChoices } from '../../../src/cli/host/setup/apps.ts';
 import { authorizedKeys } from '../../../src/cli/host/setup/ssh-keys.ts';
+import { loadSandbox } from '../../../src/lithos/config/sandbox.ts';
 import { generateKey } from '../../../src/ssh/private-key.ts';
 import { keyText } from '../../../src/ssh/public-key.ts';
 import { signText } from '../../../src/ssh/signature.ts';
@@ -70,6 +72,42 @@ describe('the files of a host', () => {
     expect(writeHostFiles(host)).toBe(true);
     for (const file of edited) expect(host.text(file)).toContain('# ours');
     expect(existsSync(host.path('sandboxes/stellwerk-router.yaml'))).toBe(false);
+  });
+
+  const sandboxOf = (host: { path(below: string): string }) => {
+    const loaded = loadSandbox(host.path('sandboxes/app@.yaml'));
+    if (loaded.kind === 'refused') throw new Error(JSON.stringify(loaded.problems));
+    return [loaded.value.allowImageMode, loaded.value.doorNetwork?.publishPorts.map(({ first }) => first)];
+  };
+
+  it('allow the image mode and published ports in a new cluster', () => {
+    const host = writtenHost();
+    expect(sandboxOf(host)).toEqual([true, [1024, 25_000]]);
+    expect(loadShares(host)[0]?.share?.owners).toEqual([{ first: 0, last: 65_535 }]);
+    writeHostFiles({ ...host, router: { ...router, http: 8080 } });
+    expect(sandboxOf(host)).toEqual([true, [1024, 25_000]]);
+  });
+
+  it.each(['', '# ours\n'])('of version 0.2.0 with the edit %j allow more only by an option', (edit) => {
+    const host = writtenHost();
+    const { images, volumes } = readHostSettings(host.configDir)!;
+    const released = appSandboxText({ images, volumes, secretsKeyFile: host.path('config/secrets.key') }) + edit;
+    ensureText(host.path('sandboxes/app@.yaml'), released);
+    ensureText(host.path('sync/configs/apps.yaml'), host.text('sync/configs/apps.yaml').replace(/^owners.*\n/m, ''));
+    const earlier = { http: 80 };
+    // Other hosts of the cluster may allow more already.
+    expect(writeHostFiles({ ...host, grants: mergeChoices({}, earlier, mergeChoices({}, null)) })).toBe(false);
+    expect(host.text('sandboxes/app@.yaml')).toBe(released);
+    writeHostFiles({ ...host, given: { imageMode: true } });
+    expect([sandboxOf(host), loadShares(host)[0]?.share?.owners.at(-1)?.last]).toEqual([[true, []], 65_535]);
+    writeHostFiles({ ...host, given: { imageMode: false, publishPorts: ['25'] } });
+    expect(sandboxOf(host)).toEqual([false, [25]]);
+    expect(host.text('sandboxes/app@.yaml')).toContain(edit);
+  });
+
+  it('allow a joining host only what its cluster allows', () => {
+    expect(mergeChoices({}, null, { http: 80 })).toMatchObject({ imageMode: false, publishPorts: [] });
+    expect(mergeChoices({}, null, mergeChoices({}, null))).toMatchObject({ imageMode: true });
   });
 
   it('keep a replaced key, and are not replaced by a damaged one', () => {

@@ -48,6 +48,9 @@ function place.obstacle(app, program, host)
   if needed and own and needed ~= own and needed ~= host.facts.emulated then
     found[#found + 1] = ('its processor is %s, but the program is built for %s'):format(own, needed)
   end
+  if program.imageMode and (host.facts.strict or not host.facts.level) then
+    found[#found + 1] = 'does not allow the image mode: run stellwerk setup --image-mode there'
+  end
   for label, value in pairs(program.labels) do
     if host.labels[label] ~= value then found[#found + 1] = ('label %s is %s, not %s'):format(label, host.labels[label] or 'unset', value) end
   end

@@ -64,7 +64,7 @@ function rounds.begin(input)
     -- A host that has not reported to this leader keeps its router.
     if host.facts or known and not host.has_reported then
       local facts = host.facts or known
-      state.hosts[name], count = { id = host.id, address = facts.address, router = facts.router, level = facts.level, architecture = facts.architecture, stopped = host.stopped }, count + 1
+      state.hosts[name], count = { id = host.id, address = facts.address, router = facts.router, level = facts.level, architecture = facts.architecture, strict = facts.strict, stopped = host.stopped }, count + 1
     end
   end
   return setmetatable({

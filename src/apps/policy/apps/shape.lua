@@ -46,6 +46,7 @@ local function program(fields)
   fields.stopWithinMs, fields.ownAddresses = optional(duration), optional(list(text '^[%w_]+$'))
   fields.architecture = optional(name)
   fields.environTemplates = optional(map(text '^[^=%c]+$', text('', 65536)))
+  fields.imageMode = optional(function(value) return value ~= true and '' or nil end)
   fields.volumes = fields.volumes or function(value) return value ~= nil and '' or nil end
   return record(fields)
 end

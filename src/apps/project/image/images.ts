@@ -1,8 +1,9 @@
+import { isBelow } from '../../../config/paths.ts';
 import type { Declared } from '../manifest/manifest.ts';
 import type { BuildContext, Source } from '../sources/source.ts';
 import { addMounts } from './mounts.ts';
 import { isHidden, projectFiles } from './project-files.ts';
-import { type Items, Tree } from './tree.ts';
+import { type Items, Tree, toBytes } from './tree.ts';
 
 export interface Draft {
   readonly source: Source;
@@ -28,9 +29,21 @@ export class Drafts {
    * Programs with the same root and mounts share an image. One that is `apart` gets its own, which changes only with it.
    */
   of(source: Source, apart: Declared | null, program: Declared | null): Draft {
-    const key = JSON.stringify([source.title, apart?.name, [...(program?.keys.mounts ?? [])]]);
+    const key = JSON.stringify([source.title, source.mode, apart?.name, [...(program?.keys.mounts ?? [])]]);
     const draft = this.#drafts.get(key) ?? this.#compose(source, apart, program);
     this.#drafts.set(key, draft);
+    return draft;
+  }
+
+  /** The image from which the router serves these folders of `main`. It cannot read an image with owners. */
+  served(main: Draft, folders: readonly string[]): Draft {
+    if (main.source.mode !== 'image' || folders.length === 0) return main;
+    const wanted = folders.map(toBytes);
+    const items = [...main.tree.items].filter(([path]) =>
+      wanted.some((folder) => isBelow(path, folder) || isBelow(folder, path)),
+    );
+    const draft: Draft = { ...main, source: { ...main.source, mode: 'strict' }, tree: new Tree(items) };
+    this.#drafts.set('served', draft);
     return draft;
   }
 
@@ -47,7 +60,7 @@ export class Drafts {
     if (program !== null) addMounts(this.#context, program, tree);
     if (kind !== 'static') {
       for (const path of ['/dev', '/proc', '/sys']) tree.makeFolder(path);
-      for (const path of ['/etc/hosts', '/etc/resolv.conf'])
+      for (const path of ['/etc/hosts', '/etc/resolv.conf', ...(source.mode === 'image' ? ['/etc/hostname'] : [])])
         if (tree.items.get(path)?.kind !== 'file') tree.write(path, '');
     }
     return { source, tree, files: kind === 'lithos' ? root : files };

@@ -4,6 +4,7 @@ import { closing } from '../../../sync/image/files.ts';
 import { type Entry, mostEntries, writeIndex } from '../../../sync/image/index-text.ts';
 import { type Chunk, sizeOf } from '../../../sync/image/layout.ts';
 import type { Scan } from '../../../sync/push/scan.ts';
+import { appId } from '../../model/app-sandbox.ts';
 import type { FileItem, Item, Tree } from './tree.ts';
 
 export interface PackedImage {
@@ -14,10 +15,22 @@ export interface PackedImage {
 
 const idLength = 20;
 
+/** What an image keeps of the attributes of its items. Hosts of version 0.2.0 accept only `nothing`. */
+export type Kept = 'nothing' | 'hard links' | 'all';
+
 /** Computes the index of a tree for an upload. `title` names the image in messages. */
-export function pack({ items }: Tree, title: string): PackedImage {
+export function pack({ items }: Tree, title: string, kept: Kept = 'nothing'): PackedImage {
   if (items.size > mostEntries) throw new Error(`${title} has more than ${mostEntries} files and folders`);
-  const entries = [...items.keys()].sort().map((path) => entryOf(path, items.get(path) as Item));
+  const firstNames = new Map<number, string>();
+  const entries = [...items.keys()].sort().map((path): Entry => {
+    const item = items.get(path) as Item;
+    const entry = kept === 'all' ? withAttributes(entryOf(path, item), item) : entryOf(path, item);
+    const inode = kept !== 'nothing' && item.kind === 'file' ? item.attributes?.inode : undefined;
+    const target = inode === undefined ? undefined : firstNames.get(inode);
+    if (target !== undefined) return { kind: 'hard-link', path, uid: entry.uid, gid: entry.gid, target };
+    if (inode !== undefined) firstNames.set(inode, path);
+    return entry;
+  });
   const files = entries.filter((entry) => entry.kind === 'file');
   const index = writeIndex(entries);
   const id = digestOf(index);
@@ -37,13 +50,23 @@ export function pack({ items }: Tree, title: string): PackedImage {
   return { id: id.slice(0, idLength), scan };
 }
 
-/** Each host maps the users of an app to other ids, so files belong to root and all users may read them. */
+/** Without an id-mapped mount, the users of an app have other ids than its image, so files belong to root and all users may read them. */
 function entryOf(path: string, item: Item): Entry {
   if (item.kind === 'link') return { kind: 'link', path, uid: 0, gid: 0, target: item.target };
   if (item.kind === 'folder') return { kind: 'folder', path, uid: 0, gid: 0, mode: 0o755, mtime: 0 };
   const { size, digests, isExecutable } = item;
   const mtime = item.mtime ?? timeOfContent(digests);
   return { kind: 'file', path, uid: 0, gid: 0, mode: isExecutable ? 0o755 : 0o644, mtime, size, digests };
+}
+
+/** Set-id bits are dropped: they have no effect with no_new_privs, and must not reach the disk of a host. */
+function withAttributes(entry: Entry, { attributes }: Item): Entry {
+  // On the disk, the owners are users of the host, who must not reach the files. The container's root has its own mode.
+  if (entry.kind === 'folder' && entry.path === '/') return { ...entry, mode: 0o700 };
+  if (attributes === undefined) return entry;
+  const { uid, gid, mode, mtime } = attributes;
+  const owned = { ...entry, uid: appId(uid), gid: appId(gid) };
+  return 'mode' in owned ? { ...owned, mode: mode & 0o1777, mtime } : owned;
 }
 
 /**

@@ -4,7 +4,22 @@ import { digestOf } from '../../../native/sync.ts';
 import { closing } from '../../../sync/image/files.ts';
 import { chunkBytes } from '../../../sync/image/index-text.ts';
 
-export interface FileItem {
+/** What an OCI image states about an entry. Only the image mode uses it. */
+export interface Attributes {
+  readonly uid: number;
+  readonly gid: number;
+  readonly mode: number;
+  /** Seconds since the epoch. */
+  readonly mtime: number;
+  /** Equal for the names of a file that has several. */
+  readonly inode?: number;
+}
+
+interface Attributed {
+  readonly attributes?: Attributes;
+}
+
+export interface FileItem extends Attributed {
   readonly kind: 'file';
   readonly isExecutable: boolean;
   /** Null: derived from the content. */
@@ -15,7 +30,9 @@ export interface FileItem {
   readonly content: string | Buffer;
 }
 
-export type Item = FileItem | { readonly kind: 'folder' } | { readonly kind: 'link'; readonly target: string };
+export type Item =
+  | FileItem
+  | (Attributed & ({ readonly kind: 'folder' } | { readonly kind: 'link'; readonly target: string }));
 
 /** By absolute path. As in the index of an image, each character of a path or link target is one byte. */
 export type Items = readonly (readonly [path: string, item: Item])[];
@@ -74,9 +91,9 @@ export class Tree {
   }
 
   /** Creates missing folders, and returns the path without links. */
-  makeFolder(path: string): string {
+  makeFolder(path: string, attributes?: Attributes): string {
     const real = this.resolve(path);
-    this.#put(toBytes(real), { kind: 'folder' });
+    this.#put(toBytes(real), { kind: 'folder', ...(attributes && { attributes }) });
     return real;
   }
 
@@ -106,6 +123,7 @@ export class Tree {
     if (old === undefined) this.#put(posix.dirname(path), { kind: 'folder' });
     else if ((old.kind === 'folder') !== (item.kind === 'folder'))
       throw new Error(`${fromBytes(path)} is a ${old.kind} in the image, but must become a ${item.kind}`);
-    this.items.set(path, item);
+    // A folder keeps its attributes when something is added to it.
+    if (old === undefined || item.kind !== 'folder' || item.attributes !== undefined) this.items.set(path, item);
   }
 }

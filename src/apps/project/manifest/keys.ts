@@ -2,7 +2,7 @@
 // manual follow from this file. Run `npm run generate` after a change.
 
 import { list, mapping } from '../../../config/record.ts';
-import { checked, integer, oneOf, text } from '../../../config/schema.ts';
+import { boolean, checked, integer, oneOf, text } from '../../../config/schema.ts';
 import { signalName, sigterm, stopSignal } from '../../../config/signal.ts';
 import { environment, run } from '../../../vagga/config/common.ts';
 import { mostInstances, usualStopMs } from '../../model/release.ts';
@@ -53,6 +53,21 @@ export const programKeys = {
     inheritedBy: 'jobs',
     description: '`USER` or `USER:GROUP`, as numbers or as names in the image.',
     example: '1000:1000',
+  }),
+  'read-only': key({
+    type: boolean,
+    default: null,
+    defaultText: '`false` with `image`, else `true`',
+    inheritedBy: 'all',
+    description: 'Selects the strict mode instead of the [image mode](images.md).',
+    example: 'false',
+  }),
+  init: key({
+    type: boolean,
+    default: false,
+    inheritedBy: 'jobs',
+    description: 'In the image mode, runs the program below an init instead of as [process 1](images.md#process-1).',
+    example: 'true',
   }),
   config: key({
     type: values.innerPath,

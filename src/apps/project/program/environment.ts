@@ -1,5 +1,7 @@
 // Decides the environment variables of a program.
+
 import type { Volume } from '../../../lithos/config/container.ts';
+import { homeFolder } from '../../../oci/user.ts';
 import { defaultPath } from '../../../vagga/run/environment.ts';
 import type { ReleaseProcess } from '../../model/release.ts';
 import type { Ids } from '../sources/source.ts';
@@ -17,6 +19,10 @@ export function homeOf(
   volumes: ReadonlyMap<string, Volume>,
 ): readonly (readonly [name: string, value: string])[] {
   if (environ.has('HOME')) return [];
+  if (source.mode === 'image') {
+    const home = homeFolder(uid, tree.read('/etc/passwd')?.toString() ?? '');
+    return [['HOME', settings.below('environ').pick('HOME', [[home, '/etc/passwd of the image']], home)]];
+  }
   // An image for root has its data in the home of root, although the program starts as another user.
   const uids =
     !declared.keys.user && own.userId === null && source.namedUser !== undefined ? [uid, source.namedUser] : [uid];

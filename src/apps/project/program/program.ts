@@ -18,6 +18,7 @@ import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-lin
 import { configText, readOwnConfig } from './container-config.ts';
 import { environTemplates } from './environ-templates.ts';
 import { environOf, homeOf, refuseSubstitution } from './environment.ts';
+import { configPathOf, imageModeKeys } from './image-mode.ts';
 import type { ProgramDraft, ProgramInput } from './input.ts';
 import { ownAddresses } from './own-addresses.ts';
 import { publishOf } from './publish.ts';
@@ -70,11 +71,14 @@ export function addJob(program: ProgramInput): Unpacked<Program> {
   return addContainer(inputOf(program), { port: 'none', run: null, usesSignal: !program.declared.keys.run });
 }
 
-/** Null: the image has no program that can wait. */
+/** Null: the image has no program that can wait, and hosts of version 0.2.0 need one. */
 export function addShell(program: ProgramInput): Unpacked<Program> | null {
   const input = inputOf(program);
   const place = placeOf(input, environOf(input, 'none'));
-  const run = waitingPrograms.find((each) => 'words' in commandLineOf(each, place));
+  // With one of these, the image of an earlier version keeps its id, and its processes keep running.
+  const programs = input.source.mode === 'image' ? [] : waitingPrograms;
+  const waiting = programs.find((each) => 'words' in commandLineOf(each, place));
+  const run = waiting ?? (input.outdatedHosts.length === 0 ? 'idle' : undefined);
   return run === undefined ? null : addContainer(input, { port: 'none', run, usesSignal: false });
 }
 
@@ -98,8 +102,8 @@ function inputOf(program: ProgramInput): ProgramDraft {
 
 interface Purpose {
   readonly port: ReleaseProcess['port'];
-  /** Replaces the program. */
-  readonly run: Run | null;
+  /** Replaces the program. `idle`: the container has none. */
+  readonly run: Run | 'idle' | null;
   /** Whether the stop signal of the source applies. */
   readonly usesSignal: boolean;
 }
@@ -113,7 +117,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal }: Purpose): 
   if (keys.files) choose('files');
   const environ = environOf(input, port);
   const place = placeOf(input, environ);
-  const [executable = '', ...args] = wordsOf(input, run, place);
+  const [executable = '', ...args] = run === 'idle' ? ['/'] : wordsOf(input, run, place);
   const memory = choose('memory', [[own.memoryLimit, own.file]]);
   const cpuLimit = choose('cpu-limit', [[own.cpuLimit, own.file]]);
   const cpu = choose('cpu', [], Math.min(processKeys.cpu.default, cpuLimit ?? Number.POSITIVE_INFINITY));
@@ -131,7 +135,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal }: Purpose): 
   const volumes = volumesOf(input, user, memory);
   const home = homeOf(input, environ, user, volumes);
   const stopping = stoppingOf(input, usesSignal);
-  const config = `/config/${declared.name}.yaml`;
+  const config = configPathOf(input);
   const values = {
     executable,
     arguments: args,
@@ -146,6 +150,8 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal }: Purpose): 
     'kill-timeout': stopping.withinMs / 1000,
     // Without the usual value, the image of an earlier version keeps its id, and its processes keep running.
     'stop-signal': stopping.signal === sigterm ? undefined : signalName(stopping.signal),
+    ...imageModeKeys(input, user),
+    ...(run === 'idle' && { idle: true }),
   };
   const text = configText(own, values, volumes);
   const { problems } = readContainer(own.file || config, Buffer.from(text));
@@ -154,9 +160,10 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal }: Purpose): 
   const reaches = choose('reaches');
   const labels = choose('place.labels');
   const addresses = ownAddresses(input);
-  const architecture = architectureOf(tree, executable);
+  const architecture = architectureOf(tree, run === 'idle' ? '/bin/sh' : executable);
   return {
     ...(architecture === undefined ? {} : { architecture }),
+    ...(source.mode === 'image' && { imageMode: true }),
     ...{ config, memory, cpu, reaches, labels: Object.fromEntries(labels) },
     ...(stopping.withinMs > usualStopMs ? { stopWithinMs: stopping.withinMs } : {}),
     ...(addresses.length > 0 ? { ownAddresses: addresses } : {}),

@@ -17,7 +17,13 @@ export function volumesOf(
     const value = { path: `/volumes/${name}`, mkdir: true, mode: 0o700, user, group };
     volumes.set(tree.makeFolder(path), { tag: 'Persistent', value });
   }
-  for (const path of ['/tmp', '/var/tmp', ...(source.data ?? []), ...(source.scratch ?? [])]) {
+  // The root of an OCI image in the image mode is writable where its author intended.
+  const isWritable = source.mode === 'image' && source.kind === 'oci';
+  if (isWritable) {
+    if (tree.find('/tmp') === undefined) tree.makeFolder('/tmp', { uid: 0, gid: 0, mode: 0o1777, mtime: 0 });
+    for (const path of source.data ?? []) if (tree.find(path) === undefined) tree.makeFolder(path);
+  }
+  for (const path of isWritable ? [] : ['/tmp', '/var/tmp', ...(source.data ?? []), ...(source.scratch ?? [])]) {
     const real = tree.resolve(path);
     // A new file system has no mount points in it.
     if ([...volumes.keys(), '/dev'].some((other) => overlap(real, other)) || tree.find(real)?.kind === 'file') continue;

@@ -8,6 +8,13 @@ export interface BuildContext {
   readonly cache: BuildCache;
   /** Hosts that run version 0.2.0. A release must not use what they lack. */
   readonly outdatedHosts: readonly string[];
+  /** Absent: all hosts allow the image mode. */
+  readonly withoutImageMode?: {
+    /** Those whose sandbox does not allow it. */
+    readonly hosts: readonly string[];
+    /** The release that serves has the image mode. */
+    readonly isInUse: boolean;
+  };
   /** One for each host. Null: the host does not report it. */
   readonly hostArchitectures: readonly (string | null)[];
   /** Reports the progress of a long step. */
@@ -28,6 +35,8 @@ export interface Source {
   /** Names the origin of the values below. */
   readonly origin: string;
   readonly root: Items;
+  /** Absent: strict, without `read-only` in the manifest. */
+  readonly mode?: 'image' | 'strict';
   readonly command?: string;
   readonly run?: Run;
   /** The part of `run` that `args` keeps. Absent: all of it. */
@@ -37,6 +46,8 @@ export interface Source {
   readonly environ?: ReadonlyMap<string, string>;
   readonly workdir?: string;
   readonly user?: Ids;
+  /** `User` of an OCI image. */
+  readonly userText?: string;
   /** The user that the origin names, if the program starts as another one. */
   readonly namedUser?: number;
   readonly port?: number;

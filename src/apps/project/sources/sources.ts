@@ -4,6 +4,7 @@ import { readFolder } from '../image/read-folder.ts';
 import type { Items } from '../image/tree.ts';
 import { kindOfFolder, lithosConfigs } from '../locate.ts';
 import type { Declared } from '../manifest/manifest.ts';
+import { modeChooser } from './mode.ts';
 import type { BuildContext, Source } from './source.ts';
 
 export const staticSource: Source = { kind: 'static', title: 'static files', origin: 'index.html', root: [] };
@@ -23,13 +24,14 @@ export function openSources(context: BuildContext): (program: Declared) => Promi
   const images = new Map<string, Source>();
   let vagga: ((program: Declared) => Promise<Source>) | undefined;
   let root: Items | undefined;
-  return async (program) => {
+  const modeOf = modeChooser(context);
+  const open = async (program: Declared, mode: Source['mode']): Promise<Source> => {
     const { image, command, volumes } = program.keys;
     if (image) {
       const { ociSource } = await import('./oci.ts');
       const mountPoints = [...(volumes?.keys() ?? [])];
-      const key = `${image} ${mountPoints}`;
-      const source = images.get(key) ?? (await ociSource(context, image, mountPoints));
+      const key = `${image} ${mode} ${mountPoints}`;
+      const source = images.get(key) ?? (await ociSource(context, image, mode === 'image' ? null : mountPoints));
       images.set(key, source);
       return source;
     }
@@ -46,5 +48,9 @@ export function openSources(context: BuildContext): (program: Declared) => Promi
     const name = [program.name, 'web', ...(names.length === 1 ? names : [])].find((each) => names.includes(each));
     const title = 'the folder as a lithos image';
     return { kind, title, origin: title, root, ...(name === undefined ? {} : { config: `/config/${name}.yaml` }) };
+  };
+  return async (program) => {
+    const mode = modeOf(program);
+    return { ...(await open(program, mode)), ...(mode && { mode }) };
   };
 }

@@ -13,8 +13,9 @@ import { accepted } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { parseReference } from '../../../oci/reference.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
-import { appView, hostsForBuild, patiently } from '../requests.ts';
+import { appView, patiently } from '../requests.ts';
 import { buildText, historyText } from './changes.ts';
+import { hostsForBuild } from './hosts.ts';
 import { decisionLines, settingsLines } from './plan-text.ts';
 import { send, signerOf } from './send.ts';
 import { onRelease, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
@@ -102,7 +103,7 @@ async function deployProject(
   const startMs = performance.now();
   const cache = new BuildCache(process.env);
   const tell = (text: string): void => report.progress('build', text);
-  const hosts = await hostsForBuild(cluster);
+  const hosts = await hostsForBuild(session);
   const warn = (text: string): void => report.warn(text);
   const built = await buildProject({ project, cache, ...hosts, tell, warn }, settings);
   const release: Release = {

@@ -23,6 +23,17 @@ export function withAppOptions(command: Command): Command {
       (text: string) => checked('acme', text, 'a URL that begins with https://, or "off"'),
     )
     .option('--acme-roots <file>', 'PEM certificates with which to verify the server of --acme', roots)
+    .option(
+      '--image-mode',
+      'let apps run with a writable root, and as root of their own ids (default in a new cluster)',
+    )
+    .option('--no-image-mode', 'undo --image-mode; apps that use it cannot start here any more')
+    .option(
+      '--publish-ports <ranges>',
+      'ports that apps may publish, or "none" (default in a new cluster: 1024-19999,25000-32767)',
+      (text: string) =>
+        checked('publishPorts', text === 'none' ? [] : text.split(','), 'ports and ranges, such as 25,1024-19999'),
+    )
     .option('--ssh-user <name>', 'account to create for deployments through ssh (default: deploy)', (text: string) =>
       checked('sshUser', text, 'lower-case letters, digits, _ and -'),
     );

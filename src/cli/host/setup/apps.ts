@@ -6,8 +6,9 @@ import type { AppsView } from '../../../apps/model/api.ts';
 import { type Choices, readChoices, writeChoices } from '../../../apps/setup/choices.ts';
 import { ensureText } from '../../../apps/setup/files.ts';
 import { findProgram } from '../../../apps/setup/find-program.ts';
-import { installedDataDir, readHostSettings, writeHostFiles } from '../../../apps/setup/host-files.ts';
+import { installedDataDir, readHostSettings, usualGrants, writeHostFiles } from '../../../apps/setup/host-files.ts';
 import { readAppKeys } from '../../../apps/setup/keys.ts';
+import type { Grants } from '../../../apps/setup/pattern-file.ts';
 import type { AgentClient } from '../../../client/agent.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { sendAction } from '../../apps/requests.ts';
@@ -25,7 +26,11 @@ const defaults: Choices = {
   acme: publicAuthority,
   acmeRoots: '',
   sshUser: 'deploy',
+  ...usualGrants,
 };
+
+/** What the choices of version 0.2.0 mean. An upgrade must not widen a sandbox. */
+const noGrants: Grants = { imageMode: false, publishPorts: [] };
 
 export interface AppsSetup {
   readonly given: Partial<Choices>;
@@ -41,7 +46,12 @@ export function mergeChoices(
   earlier: Partial<Choices> | null,
   cluster?: Partial<Choices>,
 ): Choices {
-  const before = { ...defaults, ...cluster, router: true, ...earlier };
+  const before = {
+    ...defaults,
+    ...(cluster && { ...noGrants, ...cluster }),
+    router: true,
+    ...(earlier && { ...noGrants, ...earlier }),
+  };
   // Roots belong to one authority.
   const acmeRoots = (given.acme ?? before.acme) === before.acme ? before.acmeRoots : '';
   const choices = { ...before, acmeRoots, ...given };
@@ -71,7 +81,7 @@ export async function setUpApps(options: AgentOptions, { given, joined, askPeers
   const changes = [
     acmeRoots !== '' && ensureText(roots, acmeRoots),
     writeHostFiles({
-      ...{ configDir, syncDir, lithosMaster, dataDir: installedDataDir, keys, agent },
+      ...{ configDir, syncDir, lithosMaster, dataDir: installedDataDir, keys, agent, grants: choices, given },
       ...(nginx !== null && { router: { nginx, http, https, trusted_proxies: trustedProxy } }),
       ...(acme !== 'off' && { acme: { url: acme, ...(acmeRoots !== '' && { roots }) } }),
     }),

@@ -1,0 +1,35 @@
+// The keys of a container config that the image mode needs.
+import { groupsOf } from '../../../oci/user.ts';
+import { appId } from '../../model/app-sandbox.ts';
+import type { Ids } from '../sources/source.ts';
+import type { ProgramDraft } from './input.ts';
+
+/** In the image mode, /config belongs to the image: many have their volume there. */
+export function configPathOf({ declared, source }: ProgramDraft): string {
+  return `${source.mode === 'image' ? '/.stellwerk' : '/config'}/${declared.name}.yaml`;
+}
+
+/** A value of undefined removes the key from the user's config. */
+export function imageModeKeys(input: ProgramDraft, user: Ids): Readonly<Record<string, unknown>> {
+  const { source, own, choose, declared, project } = input;
+  const isImageMode = source.mode === 'image';
+  if (source.kind === 'oci' || source.mode !== undefined) choose('read-only', [], !isImageMode);
+  if (own.imageMode && !isImageMode)
+    throw project.manifest.errorAt(
+      declared.pathOf('config'),
+      `${own.file} has image-mode; set read-only: false instead`,
+    );
+  if (!isImageMode) return {};
+  return {
+    'image-mode': true,
+    init: choose('init', [[own.init || null, own.file]]) || undefined,
+    'supplementary-groups': [...new Set([user[1], ...memberships(input, user), ...own.supplementaryGroups])],
+  };
+}
+
+/** As in Docker, a user that is given with a group has no other groups. */
+function memberships({ source, tree, declared }: ProgramDraft, [uid]: Ids): readonly number[] {
+  if ((declared.keys.user ?? source.userText)?.includes(':')) return [];
+  const read = (file: string): string => tree.read(file)?.toString() ?? '';
+  return groupsOf(uid, read('/etc/passwd'), read('/etc/group')).map(appId);
+}
