@@ -18,6 +18,8 @@ const program: Complete<Program> = {
   stopWithinMs: 30_000,
   ownAddresses: ['DB_HOST'],
   environTemplates: { URL: `http://\${WEB_HOST}/` },
+  volumes: ['data'],
+  user: 1000,
 };
 
 const web: Complete<ReleaseProcess> = {
@@ -27,7 +29,7 @@ const web: Complete<ReleaseProcess> = {
   check: '/',
   checkCommand: { words: ['/bin/ready'], intervalMs: 30_000, timeoutMs: 30_000, retries: 3, ofImage: true },
   publish: [{ protocol: 'tcp', port: 2222, target: 22 }],
-  volumes: ['data'],
+  after: ['db'],
   update: { watchMs: 10_000, readyWithinMs: 60_000, drainMs: 30_000, order: 'stop-first' },
 };
 
@@ -38,7 +40,7 @@ const release: Complete<Release> = {
   commit: 'c0ffee',
   note: 'Add a cart',
   image: 'a1',
-  processes: { web },
+  processes: { web, db: { ...web, after: [] } },
   prepare: program,
   jobs: { clean: { ...program, at: '@daily' } },
   shell: program,
@@ -74,6 +76,8 @@ const processEffects: Readonly<Record<keyof ReleaseProcess, Effect>> = {
   checkCommand: 'replaces',
   publish: 'keeps',
   volumes: 'through the image',
+  user: 'through the image',
+  after: 'keeps',
   update: 'keeps',
 };
 

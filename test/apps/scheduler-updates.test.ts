@@ -131,7 +131,7 @@ describe('an update', { timeout: 60_000 }, () => {
 
   it('refuses a job that would make later rounds fail', async () => {
     const shop = new Shop(1);
-    const report = { ...programOf('a'), at: '@daily', volumes: 5 };
+    const report = { ...programOf('a'), at: '@daily', volumes: 5 as never };
     expect(await shop.round(shop.upload(releaseOf('a', { jobs: { report } })))).toEqual([
       { error: 'The release is invalid at "jobs.report.volumes".' },
     ]);

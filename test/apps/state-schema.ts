@@ -46,6 +46,8 @@ const programFields: Fields<Program> = {
   imageMode: flag,
   ownAddresses: optional(list(text)),
   environTemplates: optional(table(text)),
+  volumes: optional(list(text)),
+  user: optional(number),
 };
 
 const releaseProcess = record<ReleaseProcess>({
@@ -58,6 +60,7 @@ const releaseProcess = record<ReleaseProcess>({
   ),
   publish: optional(list(record({ protocol: oneOf('tcp', 'udp'), port: number, target: number }))),
   volumes: list(text),
+  after: optional(list(text)),
   update: record({
     watchMs: number,
     readyWithinMs: number,
@@ -146,6 +149,7 @@ const instance = record<InstanceState>({
   leaving: optional(record<At<InstanceState, 'leaving'>>({ ...markFields, part: oneOf('doors', 'routes') })),
   stopping: optional(mark),
   held: flag,
+  waits_for: optional(text),
   pending: optional(mark),
   on_leader: flag,
   expires: optional(number),

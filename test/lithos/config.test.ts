@@ -53,7 +53,7 @@ describe('the keys of the configuration files', () => {
     );
     expect(Object.keys(containerSchema.fields).sort()).toEqual(
       names(`${specified.container} stop-signal memory-high cpu-limit pids-limit io-weight restart-timeout-max
-        image-mode overlay-size init idle supplementary-groups`),
+        image-mode overlay-size init idle supplementary-groups shared-volumes`),
     );
   });
 

@@ -64,6 +64,10 @@ export interface Program {
   readonly ownAddresses?: readonly string[];
   /** Variables in whose values the scheduler replaces `${PROCESS_HOST}` and `${PROCESS_PORT}`. */
   readonly environTemplates?: Readonly<Record<string, string>>;
+  /** Names of its volumes. Version 0.2.0 accepts them only for a process. */
+  readonly volumes?: readonly string[];
+  /** Its user id in the container. Absent: it has no volumes, or a release of version 0.2.0. */
+  readonly user?: number;
 }
 
 export interface CheckCommand {
@@ -94,8 +98,9 @@ export interface ReleaseProcess extends Program {
   readonly checkCommand?: CheckCommand;
   /** Ports of the routing hosts that lead to it. */
   readonly publish?: readonly PublishedPort[];
-  /** Names of its volumes. */
   readonly volumes: readonly string[];
+  /** Processes of the release that must be ready before an instance starts. */
+  readonly after?: readonly string[];
   readonly update: {
     readonly watchMs: number;
     readonly readyWithinMs: number;

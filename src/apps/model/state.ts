@@ -146,8 +146,10 @@ export interface InstanceState {
   readonly replace?: true;
   readonly leaving?: Mark & { readonly part: 'doors' | 'routes' };
   readonly stopping?: Mark;
-  /** It starts when its host has confirmed its volumes. */
+  /** It starts when its host has confirmed its volumes, and `waits_for` is absent. */
   readonly held?: true;
+  /** A process of its key `after` that is not ready. */
+  readonly waits_for?: string;
   /** A job or `prepare` starts only when all hosts know it, so that a new leader does not start it again. */
   readonly pending?: Mark;
   /** It was placed on the leader, which may have started it before the other hosts knew. */
@@ -201,7 +203,10 @@ export function volumesOf(
   app: AppState,
   { process, release }: Pick<InstanceState, 'process' | 'release'>,
 ): readonly string[] {
-  return specOf(app, release)?.processes[process]?.volumes ?? [];
+  const spec = specOf(app, release);
+  // Processes and jobs have different names, and none is named `prepare` or `run`.
+  const task = process === 'prepare' ? spec?.prepare : process === 'run' ? spec?.shell : spec?.jobs[process];
+  return (spec?.processes[process] ?? task)?.volumes ?? [];
 }
 
 export function containerName(app: string, lithosProcess: string): string {

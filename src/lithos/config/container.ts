@@ -105,6 +105,17 @@ export const volumeSchema = tagged({
 
 export type Volume = ValueOf<typeof volumeSchema>;
 
+const sharedVolume = record('a shared volume', {
+  // Other container configs, which must name this one too.
+  with: optional(list(plainAbsolutePath), []),
+  // A Job or Command may have the volume beside any other container.
+  guest: optional(boolean, false),
+  // The files do not follow the user of this container.
+  'keeps-owner': optional(boolean, false),
+});
+
+export type SharedVolume = ValueOf<typeof sharedVolume>;
+
 /** The types of variables. */
 export const variableSchema = tagged({
   TcpPort: record('a TCP port variable', { activation: optional(nullable(oneOf(['systemd'])), null) }),
@@ -169,6 +180,8 @@ export const containerSchema = record('container config', {
   interactive: optional(boolean, false),
   'stdout-stderr-file': optional(nullable(plainAbsolutePath), null),
   volumes: optional(mapping(plainAbsolutePath, volumeSchema), new Map<string, Volume>()),
+  // Extension: exceptions to `exclusive-volumes`, by the name of the folder in `volumes-dir`.
+  'shared-volumes': optional(mapping(text, sharedVolume), new Map<string, SharedVolume>()),
   'resolv-conf': optional(record('resolv-conf', oneFile), { mount: null, copyFromHost: true }),
   'hosts-file': optional(
     record('hosts-file', {

@@ -1,4 +1,5 @@
 import actions from '../../apps/policy/apps/actions.lua';
+import after from '../../apps/policy/apps/after.lua';
 import doors from '../../apps/policy/apps/doors.lua';
 import handover from '../../apps/policy/apps/handover.lua';
 import instances from '../../apps/policy/apps/instances.lua';
@@ -16,6 +17,7 @@ import roles from '../../apps/policy/apps/roles.lua';
 import round from '../../apps/policy/apps/round.lua';
 import router from '../../apps/policy/apps/router.lua';
 import shape from '../../apps/policy/apps/shape.lua';
+import sharing from '../../apps/policy/apps/sharing.lua';
 import update from '../../apps/policy/apps/update.lua';
 import verdict from '../../apps/policy/apps/verdict.lua';
 import volumes from '../../apps/policy/apps/volumes.lua';
@@ -45,6 +47,7 @@ import toolbox from './lib/toolbox.lua';
 
 const appSteps = {
   actions,
+  after,
   doors,
   handover,
   instances,
@@ -62,6 +65,7 @@ const appSteps = {
   round,
   router,
   shape,
+  sharing,
   update,
   verdict,
   volumes,

@@ -1,4 +1,5 @@
 --- Validates a release. Its author controls one app, and must not be able to make the rounds fail for all.
+local after = require 'stellwerk/apps/after'
 local cron = require 'stellwerk/cron'
 local shape = {}
 
@@ -47,7 +48,7 @@ local function program(fields)
   fields.architecture = optional(name)
   fields.environTemplates = optional(map(text '^[^=%c]+$', text('', 65536)))
   fields.imageMode = optional(function(value) return value ~= true and '' or nil end)
-  fields.volumes = fields.volumes or function(value) return value ~= nil and '' or nil end
+  fields.volumes, fields.user = fields.volumes or optional(list(id)), optional(whole(0, 1 << 32))
   return record(fields)
 end
 
@@ -65,6 +66,7 @@ local release = record {
       ofImage = function(value) return value ~= nil and value ~= true and '' or nil end }),
     publish = optional(list(record { protocol = either(text '^tcp$', text '^udp$'), port = whole(1, 65535), target = whole(1, 65535) })),
     volumes = list(id),
+    after = optional(list(name)),
     update = record { watchMs = duration, readyWithinMs = duration, drainMs = duration, order = name },
   }),
   prepare = optional(program {}),
@@ -87,7 +89,12 @@ function shape.problem(spec)
   end
   for process in pairs(spec.processes) do
     if spec.jobs[process] or process == 'prepare' or process == 'run' then return 'processes.' .. process end
+    for _, other in ipairs(spec.processes[process].after or {}) do
+      if not spec.processes[other] then return ('processes.%s.after'):format(process) end
+    end
   end
+  local _, cyclic = after.order(spec.processes)
+  if cyclic then return ('processes.%s.after'):format(cyclic) end
   if spec.jobs.prepare or spec.jobs.run then return 'jobs' end
   return nil
 end
