@@ -151,6 +151,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       host: host.problems,
       router: router.problems(),
       state: peers.leadership().role === 'leader' ? state() : null,
+      held: state(),
     }),
   };
 }

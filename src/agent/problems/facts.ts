@@ -109,4 +109,6 @@ export interface AppsFacts {
   readonly router: readonly string[];
   /** Null unless this node leads. */
   readonly state: AppsState | null;
+  /** The state in the schedule that this node holds, also if it does not lead. */
+  readonly held?: AppsState | null;
 }

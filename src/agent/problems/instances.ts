@@ -1,3 +1,7 @@
+import { endText as appEndText } from '../../apps/host/instance-facts.ts';
+import { hintsFor } from '../../apps/model/hints.ts';
+import { appContainerOf, programIn } from '../../apps/model/programs.ts';
+import type { AppsState } from '../../apps/model/state.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { ContainerEnd } from '../../lithos/tree/status.ts';
 import type { ContainerFacts } from './facts.ts';
@@ -9,14 +13,23 @@ const startMs = 30_000;
 const downMs = 5_000;
 
 /** Processes whose instances fail or do not run, one finding for each. */
-export function instanceFindings(containers: readonly ContainerFacts[], nowMs: number): readonly Finding[] {
+export function instanceFindings(
+  containers: readonly ContainerFacts[],
+  nowMs: number,
+  apps: AppsState | null = null,
+): readonly Finding[] {
   return [...groupBy(containers, ({ sandbox, process }) => `${sandbox}/${process}`)].flatMap(([name, all]) => [
-    ...failing(name, all, nowMs),
+    ...failing(name, all, nowMs, apps),
     ...missing(name, all, nowMs),
   ]);
 }
 
-function failing(name: string, all: readonly ContainerFacts[], nowMs: number): readonly Finding[] {
+function failing(
+  name: string,
+  all: readonly ContainerFacts[],
+  nowMs: number,
+  apps: AppsState | null,
+): readonly Finding[] {
   const found = all.flatMap((container) => {
     const since = failingSince(container, nowMs);
     return since === null ? [] : [{ container, since }];
@@ -38,7 +51,7 @@ function failing(name: string, all: readonly ContainerFacts[], nowMs: number): r
       instance: container.name,
       sinceMs: Math.min(...found.map(({ since }) => since)),
       output: container.lastOutput ?? [],
-      advice: adviceFor(container.lastEnd, name),
+      advice: appHints(container, apps).join(' ') || adviceFor(container.lastEnd, name),
     },
   ];
 }
@@ -71,6 +84,24 @@ function endText(end: ContainerEnd | null): string {
   if (end.oomKilled) return 'it needs more memory than its memory-limit';
   if (end.signal !== null) return `ended by signal ${end.signal}`;
   return end.exitCode === null ? 'it was killed' : `exit code ${end.exitCode}`;
+}
+
+function appHints(
+  { sandbox, process, lastEnd, lastOutput = [] }: ContainerFacts,
+  apps: AppsState | null,
+): readonly string[] {
+  const found = appContainerOf(apps, sandbox, process);
+  if (found === null) return [];
+  const { app, name, release } = found;
+  const processes = Object.keys(release?.processes ?? {});
+  return hintsFor({
+    app,
+    name,
+    end: appEndText(lastEnd),
+    output: lastOutput,
+    program: programIn(release, name),
+    processes,
+  });
 }
 
 function adviceFor(end: ContainerEnd | null, name: string): string {

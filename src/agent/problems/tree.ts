@@ -7,9 +7,10 @@ import type { Finding } from './problem.ts';
 /** A tree that starts again in place answers within a second. */
 const silentMs = 5_000;
 
-type Facts = Pick<NodeFacts, 'tree' | 'version' | 'nowMs' | 'verwalter'>;
+type Facts = Pick<NodeFacts, 'tree' | 'version' | 'nowMs' | 'verwalter' | 'apps'>;
 
-export function treeFindings({ tree, version, nowMs, verwalter }: Facts): readonly Finding[] {
+export function treeFindings({ tree, version, nowMs, verwalter, apps }: Facts): readonly Finding[] {
+  const held = apps?.held ?? null;
   const roleOf = (sandbox: string | null | undefined): string | null =>
     verwalter.roles.find(({ sandboxes }) => sandboxes.some((each) => each === sandbox))?.role ?? null;
   switch (tree.kind) {
@@ -19,7 +20,7 @@ export function treeFindings({ tree, version, nowMs, verwalter }: Facts): readon
       return [treeSilent(tree.reason)];
     case 'answers':
       return [
-        ...[...instanceFindings(tree.containers, nowMs), ...killFindings(tree.kills ?? [])].map((each) => ({
+        ...[...instanceFindings(tree.containers, nowMs, held), ...killFindings(tree.kills ?? [])].map((each) => ({
           ...each,
           role: roleOf(each.sandbox),
         })),

@@ -99,7 +99,8 @@ function reachablePorts(listens: readonly string[]): readonly number[] {
   return [...new Set(reachable.map((addr) => addr.port))].sort((a, b) => a - b);
 }
 
-function endText(end: ContainerEnd | null): string {
+/** The rest of a sentence that begins with "has ended". */
+export function endText(end: ContainerEnd | null): string {
   if (end?.failure) return `before its start: ${end.failure.message}`;
   if (end?.oomKilled) return 'at its memory limit';
   if (end?.signal) return `by signal ${end.signal}`;

@@ -1,4 +1,5 @@
 import type { UpdateView } from '../../../src/apps/model/api.ts';
+import { isRepeated } from '../../../src/apps/model/steps.ts';
 import { containerLogHref } from '../container-log/address.ts';
 import { formatDuration } from '../format.ts';
 import { Link } from '../link.tsx';
@@ -14,6 +15,7 @@ const outcomes: Readonly<Record<UpdateView['outcome'], string>> = {
 /** The steps of the newest update. */
 export function Update({ update: { release, outcome, steps, failure }, now }: { update: UpdateView; now: number }) {
   const failed = failure === null ? undefined : steps.findLast(({ name }) => name !== 'back');
+  const shown = steps.filter((step, index) => step.to === undefined || !isRepeated(step, index, steps));
   return (
     <section class="app-update" aria-label="Update">
       <div class="bar">
@@ -27,7 +29,7 @@ export function Update({ update: { release, outcome, steps, failure }, now }: { 
         )}
       </div>
       <ol class="pipeline">
-        {steps.map((step, index) => (
+        {shown.map((step, index) => (
           <li key={index} class={step === failed ? 'failed' : step.to === undefined ? 'current' : 'done'}>
             <p>
               <b>{step.name}</b> <span class="muted">{formatDuration((step.to ?? now) - step.from)}</span>

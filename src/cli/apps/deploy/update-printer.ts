@@ -1,6 +1,10 @@
 import { type LogAnswer, type LogLine, mostLines } from '../../../agent/logs/api.ts';
 import type { AppView, UpdateStep, UpdateView } from '../../../apps/model/api.ts';
+import { hintsFor } from '../../../apps/model/hints.ts';
 import { parseInstance } from '../../../apps/model/names.ts';
+import { programIn } from '../../../apps/model/programs.ts';
+import type { Release } from '../../../apps/model/release.ts';
+import { isRepeated } from '../../../apps/model/steps.ts';
 import type { AgentClient } from '../../../client/agent.ts';
 import { accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
@@ -23,7 +27,7 @@ export class UpdatePrinter {
   readonly #report: Report;
   #printedSteps = 0;
   #prepare: Container | undefined;
-  #prepareLog = { lines: 0, readMs: 0 };
+  #prepareLog: { readonly lines: readonly LogLine[]; readonly readMs: number } = { lines: [], readMs: 0 };
 
   constructor(client: Pick<AgentClient, 'get'>, app: string, report: Report) {
     this.#client = client;
@@ -37,7 +41,7 @@ export class UpdatePrinter {
     for (const step of steps.slice(this.#printedSteps)) {
       if (step.name === 'prepare') await this.#printPrepare(step);
       if (step.to === undefined) return this.#report.progress(step.name, step.text);
-      this.#report.step(step.name, step.text, step.to - step.from);
+      if (!isRepeated(step, this.#printedSteps, steps)) this.#report.step(step.name, step.text, step.to - step.from);
       this.#printedSteps += 1;
     }
   }
@@ -45,9 +49,9 @@ export class UpdatePrinter {
   async #printPrepare({ to }: UpdateStep): Promise<void> {
     if (this.#prepare === undefined || (to === undefined && performance.now() - this.#prepareLog.readMs < logEveryMs))
       return;
-    const fresh = (await this.#logOf(this.#prepare, mostLines)).lines.slice(this.#prepareLog.lines);
+    const fresh = (await this.#logOf(this.#prepare, mostLines)).lines.slice(this.#prepareLog.lines.length);
     this.#report.log(fresh);
-    this.#prepareLog = { lines: this.#prepareLog.lines + fresh.length, readMs: performance.now() };
+    this.#prepareLog = { lines: [...this.#prepareLog.lines, ...fresh], readMs: performance.now() };
   }
 
   /** A missing log must not hide the result. */
@@ -72,17 +76,20 @@ export class UpdatePrinter {
       return missing.length === 0 ? exits.fine : exits.partly;
     }
     const verdict = `r${release} was not deployed`;
-    const isLogPrinted = this.#prepareLog.lines > 0 && failure?.container === this.#prepare?.container;
-    if (isLogPrinted) end(`${verdict}: prepare has failed. Its output is above.`);
-    else if (failure?.container !== undefined) {
-      await this.#printFailure(verdict, { ...failure, container: failure.container });
-      end(`All of it:  stellwerk logs ${app} --release r${release}`);
+    if (failure?.container !== undefined) {
+      const failed = { ...failure, container: failure.container };
+      const isLogPrinted = this.#prepareLog.lines.length > 0 && failed.container === this.#prepare?.container;
+      const lines = isLogPrinted ? this.#prepareLog.lines.slice(-lastLines) : await this.#printFailure(verdict, failed);
+      await this.#printHints(release, failed, lines);
+      if (isLogPrinted) end(`${verdict}: prepare has failed. Its output is above.`);
+      else end(`All of it:  stellwerk logs ${app} --release r${release}`);
     } else if (successor !== null) end(`${verdict}: r${successor.release} by ${successor.by} has replaced it.`);
     else end(`${verdict}: ${failure?.text ?? outcome}`);
     return exits.notFine;
   }
 
-  async #printFailure(verdict: string, failed: Container): Promise<void> {
+  /** Returns the lines that it has printed. */
+  async #printFailure(verdict: string, failed: Container): Promise<readonly LogLine[]> {
     const { lines, notes } = await this.#logOf(failed, lastLines);
     const who = `${this.#app}/${processOf(failed)}${failed.host === undefined ? '' : ` on ${failed.host}`}`;
     const silence = notes[0] === undefined ? 'wrote nothing.' : `has no readable log: ${notes[0].text}`;
@@ -90,6 +97,27 @@ export class UpdatePrinter {
       `${verdict}. ${who} ${lines.length > 0 ? 'wrote last:' : silence}`,
     ]);
     this.#report.log(lines);
+    return lines;
+  }
+
+  async #printHints(
+    number: number,
+    failed: Container & { readonly text: string },
+    lines: readonly LogLine[],
+  ): Promise<void> {
+    // Without the release, the hints are only less specific.
+    const reply = await this.#client.get(`/v1/apps/${this.#app}/releases/${number}`).catch(() => null);
+    const release = reply?.status === 200 ? (reply.value as Release) : undefined;
+    const name = processOf(failed);
+    const hints = hintsFor({
+      app: this.#app,
+      name,
+      end: failed.text,
+      output: lines.map(({ text }) => text),
+      program: programIn(release, name),
+      processes: Object.keys(release?.processes ?? {}),
+    });
+    for (const text of hints) this.#report.print({ kind: 'hint', text }, [`hint: ${text}`]);
   }
 }
 

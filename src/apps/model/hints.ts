@@ -1,0 +1,188 @@
+// Derives from a failed start the keys of stellwerk.yaml that may fix it.
+import { stripVTControlCharacters } from 'node:util';
+import { formatBytes } from '../../base/quantities.ts';
+
+/** The part of a release's program that hints depend on. */
+export interface HintedProgram {
+  readonly memory: number;
+  readonly imageMode?: true;
+  readonly after?: readonly string[];
+}
+
+export interface FailedStart {
+  readonly app: string;
+  /** A process, a job or `prepare`. */
+  readonly name: string;
+  /** What the host or the scheduler says about the instance: `has ended 3 times with code 1`. */
+  readonly end: string;
+  /** The last lines of the program. */
+  readonly output: readonly string[];
+  /** Undefined: the release is not available. */
+  readonly program: HintedProgram | undefined;
+  /** The names of all processes of the release. */
+  readonly processes: readonly string[];
+}
+
+/** `match` is that of the pattern. Null: the rule does not apply after all. */
+type Rule = readonly [pattern: RegExp, hint: (failed: FailedStart, match: RegExpExecArray) => string | null];
+
+/** More would hide the cause among the harmless errors that programs print. */
+const mostHints = 3;
+/** Limits the time for matching a line. */
+const mostLineLength = 1_000;
+
+const variable = '([A-Z][A-Z\\d]*(?:_[A-Z\\d]+)+)';
+const shellVariable = '([A-Z_][A-Z\\d_]*)';
+
+/** The first rule that matches a line applies to it. */
+const outputRules: readonly Rule[] = [
+  [/read-only file system|\bEROFS\b/i, readOnly],
+  [
+    /(?:shared memory|\/dev\/shm).*no space left on device|no space left on device.*\/dev\/shm/i,
+    () => 'The shared memory is full. Raise shm.',
+  ],
+  [/no space left on device|\bENOSPC\b/i, noSpace],
+  [/heap out of memory|OutOfMemoryError|\bMemoryError\b|cannot allocate memory/i, outOfMemory],
+  [
+    /(?:can't|cannot) fork|\bfork\b.*temporarily unavailable|can't start new thread|pthread_create.*(?:EAGAIN|temporarily unavailable)|spawn.* EAGAIN/i,
+    () =>
+      'The program has reached the limit of processes and threads. Start fewer workers, or raise pids-limit in the sandbox app@ of the hosts.',
+  ],
+  [
+    /cannot be run as root|"root" execution of .* is not permitted|(?:not|n't|refus\w+ to) (?:be )?(?:run|start)\w* (?:this \w+ )?as root/i,
+    () => 'The program refuses to run as root. Set user to another user of the image.',
+  ],
+  [
+    /could not look up effective user ID|uid not found|unknown uid/i,
+    () => 'The user has no entry in /etc/passwd. Set user to a name that the image has.',
+  ],
+  [/\b(?:bind|listen)\b.*(?:permission denied|\bEACCES\b)/i, lowPort],
+  // Databases and SSH refuse a login with the same words.
+  [/permission denied (?:for |to |\(publickey)/i, () => null],
+  [/permission denied|operation not permitted|\bEACCES\b|\bEPERM\b/i, notPermitted],
+  [
+    /exec format error/i,
+    () =>
+      "A program is built for another processor, or a script lacks its #! line. Build the image for the hosts' architecture.",
+  ],
+  [/(?:error while loading shared libraries:|Error loading shared library) ([^\s:]+)/, missingLibrary],
+  [/execve: (\S+): no such file or directory/i, missingInterpreter],
+  [/([^\s:]+): (?:cannot execute: required file not found|\S+ bad interpreter)/, missingInterpreter],
+  [/\benv: (?:can't execute )?['‘]?([^\s:'’]+)['’]?: No such file/, missingProgram],
+  [/(?:^|: )([^\s:]+): (?:command )?not found$/, missingProgram],
+  [new RegExp(`(?:must|need to|[Pp]lease) (?:specify|set|define|provide) (?:one of |the |an? )?${variable}`), unset],
+  [/^\s*- ([A-Z][A-Z\d]*_ROOT_PASSWORD)$/, unset],
+  [new RegExp(`\\b${shellVariable}: (?:unbound variable|parameter (?:null or )?not set)`), unset],
+  [new RegExp(`(?:KeyError: |key not found: )['"]${variable}['"]`), unset],
+  [
+    new RegExp(
+      `\\b${variable}['"\`]? (?:\\w+ ){0,2}?(?:(?:is )?not (?:set|defined)|must be set|is (?:required|missing))`,
+    ),
+    unset,
+  ],
+  [/connection refused|\bECONNREFUSED\b|couldn't connect to server/i, refused],
+];
+
+const endRules: readonly Rule[] = [
+  [/at its memory limit/, outOfMemory],
+  [
+    /listens only on (?:(?:127\.[\d.]+|\[::1\]):\d+, )+and/,
+    () =>
+      'Nothing outside the container can reach localhost. Make the program listen on 0.0.0.0, usually with args or environ.',
+  ],
+  [/listens only on .*0\.0\.0\.0:\d+$/, () => 'Set port to the port on which the program listens.'],
+  [
+    /does not listen on any port/,
+    () =>
+      'If the program is no server, set http: none and remove port. If it needs more time, raise update.ready-within.',
+  ],
+  [
+    /GET \S+ fails with (?:HPE_|ECONNRESET)/,
+    () => 'The program does not answer in HTTP on this port. Set http: none, or set port to its HTTP port.',
+  ],
+  [/GET \S+ answers 5/, () => 'If this path is expected to fail, set check to another path or to tcp.'],
+  [
+    /the HEALTHCHECK of the image/,
+    () => 'Set check to replace the HEALTHCHECK, or raise update.ready-within if the program needs more time.',
+  ],
+  [/its check: the command did not end/, () => 'If the command needs more time, raise check.timeout.'],
+  [
+    /times with code 0$/,
+    () => 'A process must keep running in the foreground. Turn off its daemon mode with args or run, or make it a job.',
+  ],
+];
+
+/** Complete sentences, the most likely cause first. */
+export function hintsFor(failed: FailedStart): readonly string[] {
+  const apply = (rules: readonly Rule[], text: string): readonly string[] => {
+    for (const [pattern, hint] of rules) {
+      const match = pattern.exec(stripVTControlCharacters(text.slice(0, mostLineLength)).trimEnd());
+      if (match !== null) return [hint(failed, match) ?? []].flat();
+    }
+    return [];
+  };
+  // The errors of a check are not those of the program, but the error of a start is.
+  const lines = failed.end.includes('before its start') ? [failed.end] : failed.output.toReversed();
+  const hints = lines.flatMap((line) => apply(outputRules, line));
+  const ofEnd = apply(endRules, failed.end);
+  // The kernel's verdict is certain. Otherwise the output usually has the reason for the end.
+  const all = failed.end.includes('at its memory limit') ? [...ofEnd, ...hints] : [...hints, ...ofEnd];
+  return [...new Set(all)].slice(0, mostHints);
+}
+
+function readOnly({ program }: FailedStart): string {
+  return program?.imageMode
+    ? 'The program writes to a path that is always read-only, such as one of mounts or /sys. For data, use volumes.'
+    : 'The program writes to its image, which is read-only. Set read-only: false, or add the folder to volumes to keep its data.';
+}
+
+function noSpace({ program }: FailedStart): string {
+  const limit = program?.imageMode ? `3/4 of memory (${formatBytes(program.memory)})` : 'a part of memory';
+  return `Files outside of volumes may use only ${limit}. Raise memory, or add the folder to volumes. If it is a volume, the disk of the host is full.`;
+}
+
+function outOfMemory({ program }: FailedStart): string {
+  const files = program?.imageMode ? ' Files that it writes outside of volumes count as memory.' : '';
+  return `The program needs more memory. Raise memory${program ? `, which is ${formatBytes(program.memory)}` : ''}.${files}`;
+}
+
+function lowPort({ program }: FailedStart): string {
+  const other = program?.imageMode ? 'user: root' : 'read-only: false and user: root';
+  return `The user may not listen there. Configure a port from 1024 or a writable path, or set ${other}.`;
+}
+
+function notPermitted({ program }: FailedStart): string {
+  return program?.imageMode
+    ? 'The user of the program lacks a permission. Set user to the owner of the files, or to root. Even root cannot mount, create devices or change the network.'
+    : 'The program runs without privileges. Set user to the owner of the files, or set read-only: false if it must start as root.';
+}
+
+function missingLibrary(_: FailedStart, [, name]: RegExpExecArray): string {
+  return `The image lacks the library ${name}. Install it there, or link the program statically.`;
+}
+
+function missingInterpreter(_: FailedStart, [, name]: RegExpExecArray): string {
+  return `The image lacks the interpreter or the dynamic loader of ${name}. In a script, check the #! line, also for Windows line ends.`;
+}
+
+function missingProgram(_: FailedStart, [, name]: RegExpExecArray): string {
+  return `The image lacks ${name} or its interpreter. Install it there, or correct run, args or PATH in environ.`;
+}
+
+function unset({ app }: FailedStart, [, name]: RegExpExecArray): string {
+  return `The program needs the variable ${name}. Set it in environ, or with \`stellwerk secret ${app} ${name}\`.`;
+}
+
+function refused({ name, processes, program }: FailedStart, { input: line }: RegExpExecArray): string | null {
+  const others = processes.filter((each) => each !== name);
+  if (others.length === 0) return null;
+  const words = line.split(/[^\w-]+/);
+  const target = others.find((each) => words.includes(each)) ?? (others.length === 1 ? others[0] : undefined);
+  if (/localhost|127\.0\.0\.1|::1\b/.test(line))
+    return `localhost is the program's own container. Connect to another process by its name, such as ${target ?? others[0]}.`;
+  if (target !== undefined && program?.after?.includes(target))
+    return `${target} was ready but has refused the connection. Check the port, and that ${target} listens on 0.0.0.0.`;
+  // `prepare` and jobs have no key `after`.
+  if (!processes.includes(name)) return null;
+  return `If the program needs ${target ?? 'another process'} at its start, set after: [${target ?? 'PROCESS'}].`;
+}

@@ -1,0 +1,135 @@
+import { expect, it } from 'vitest';
+import { instanceFindings } from '../../src/agent/problems/instances.ts';
+import { type FailedStart, hintsFor } from '../../src/apps/model/hints.ts';
+import type { AppsState } from '../../src/apps/model/state.ts';
+
+const memory = 64 * 1024 ** 2;
+const inImageMode = { program: { memory, imageMode: true } } as const;
+
+function hints(output: readonly string[], more: Partial<FailedStart> = {}): readonly string[] {
+  const usual = { app: 'shop', name: 'web', end: 'has ended 3 times with code 1', processes: ['web', 'db'] };
+  return hintsFor({ ...usual, output, program: { memory }, ...more });
+}
+
+/** Lines of busybox, dash, bash, Python, Node.js, Ruby, PHP, Java, nginx, PostgreSQL and entry points, by their hint. */
+const messages: Readonly<Record<string, readonly string[]>> = {
+  'read-only: false, or add the folder to volumes': [
+    "sh: can't create /srv/a: Read-only file system",
+    "OSError: [Errno 30] Read-only file system: '/srv/a'",
+    "Error: EROFS: read-only file system, open '/srv/a'",
+    '2026/12/26 15:52:49 [emerg] 1#1: open() "/run/nginx.pid" failed (30: Read-only file system)',
+  ],
+  'Raise memory, or add the folder to volumes': [
+    'sh: write error: No space left on device',
+    'Error: ENOSPC: no space left on device, write',
+    'initdb: error: could not write file "/data/PG_VERSION": No space left on device',
+  ],
+  'Raise shm': [
+    'FATAL:  could not resize shared memory segment "/PostgreSQL.40" to 26976 bytes: No space left on device',
+  ],
+  'Raise memory, which is 64 MiB': [
+    'FATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory',
+  ],
+  'Set user to the owner': [
+    "PermissionError: [Errno 13] Permission denied: '/srv/a'",
+    'PHP Warning:  file_put_contents(/srv/a): Failed to open stream: Permission denied in /a.php on line 1',
+    'chown: /data: Operation not permitted',
+    'setpriv: setresuid failed: Operation not permitted',
+  ],
+  'a port from 1024': ['httpd: bind: Permission denied'],
+  'refuses to run as root': ['initdb: error: cannot be run as root'],
+  'no entry in /etc/passwd': ['initdb: could not look up effective user ID 4321: user does not exist'],
+  'another processor': ['bash: line 1: /app: cannot execute binary file: Exec format error'],
+  'lacks the library libcrypt.so.1': [
+    '/bin/nginx: error while loading shared libraries: libcrypt.so.1: cannot open shared object file: No such file or directory',
+  ],
+  'interpreter or the dynamic loader of ./start': ['bash: line 1: ./start: cannot execute: required file not found'],
+  'The image lacks ruby ': [
+    '/usr/bin/env: ‘ruby’: No such file or directory',
+    'bash: line 1: ruby: command not found',
+    'dash: 1: ruby: not found',
+  ],
+  'stellwerk secret shop POSTGRES_PASSWORD`': [
+    '       You must specify POSTGRES_PASSWORD to a non-empty value for the',
+  ],
+  'variable MYSQL_ROOT_PASSWORD.': [
+    '  You need to specify one of MYSQL_ROOT_PASSWORD, MYSQL_ALLOW_EMPTY_PASSWORD and MYSQL_RANDOM_ROOT_PASSWORD',
+    '    - MYSQL_ROOT_PASSWORD',
+  ],
+  'variable API_KEY. Set it in environ': [
+    "KeyError: 'API_KEY'",
+    `-e:1:in \`fetch': key not found: "API_KEY" (KeyError)`,
+    'bash: line 1: API_KEY: unbound variable',
+    'bash: line 1: API_KEY: parameter null or not set',
+    'dash: 1: API_KEY: parameter not set or null',
+    '\x1b[31menvironment variable "API_KEY" is not set\x1b[0m',
+  ],
+  'set after: [db]': ['ConnectionRefusedError: [Errno 111] Connection refused'],
+  'by its name, such as db': [
+    'Error: connect ECONNREFUSED 127.0.0.1:5432',
+    'psql: error: connection to server at "127.0.0.1", port 5432 failed: Connection refused',
+    "curl: (7) Failed to connect to 127.0.0.1 port 5432 after 0 ms: Couldn't connect to server",
+  ],
+  'pids-limit': [
+    "sh: can't fork: Resource temporarily unavailable",
+    'dash: 0: Cannot fork',
+    "RuntimeError: can't start new thread",
+    '[0.021s][warning][os,thread] Failed to start thread "GC Thread#0" - pthread_create failed (EAGAIN) for attributes',
+  ],
+};
+
+it.each(Object.entries(messages))('hints at "%s"', (hint, lines) => {
+  for (const line of lines) expect(hints([line]), line).toEqual([expect.stringContaining(hint)]);
+});
+
+it.each([
+  "httpd: can't change directory to '/work/missing': No such file or directory",
+  'ERROR:  permission denied for table orders',
+  "KeyError: 'name'",
+  'GET /favicon.ico 404 Not Found',
+])('has no hint for %j', (line) => expect(hints([line])).toEqual([]));
+
+it.each([
+  ['has ended 3 times at its memory limit', 'Raise memory'],
+  ['has ended 3 times with code 0', 'foreground'],
+  ['has ended 3 times before its start: execute: execve: /bin/app: exec format error', 'another processor'],
+  ['has ended 3 times before its start: execute: execve: /start: no such file or directory', 'loader of /start'],
+  ['it listens only on 127.0.0.1:3000, [::1]:3000, and must listen on 0.0.0.0:3000', 'can reach localhost'],
+  ['it listens only on 0.0.0.0:81, and must listen on 0.0.0.0:80', 'Set port'],
+  ['it does not listen on any port', 'http: none'],
+  ['it fails its check: GET / fails with HPE_INVALID_CONSTANT', 'does not answer in HTTP'],
+  ['it fails its check: the HEALTHCHECK of the image ended with code 1: Connection refused', 'Set check'],
+  ['it fails its check: the command did not end within 5 s', 'check.timeout'],
+])('explains the end %j', (end, hint) => expect(hints([], { end })).toEqual([expect.stringContaining(hint)]));
+
+it('does not advise the image mode to a program that has it', () => {
+  const lines = ['a: Read-only file system', 'b: Permission denied', 'c: No space left on device'];
+  const all = hints(lines, inImageMode);
+  expect(all.join()).not.toContain('read-only: false');
+  expect(all).toEqual(['3/4 of memory (64 MiB)', 'Set user', 'mounts'].map((text) => expect.stringContaining(text)));
+});
+
+it('advises after only where it can help', () => {
+  const refused = ['psql: error: connection to server at "db" (10.82.0.1), port 5432 failed: Connection refused'];
+  expect(hints(refused, { processes: ['web', 'cache', 'db'] })[0]).toContain('after: [db]');
+  expect(hints(refused, { program: { memory, after: ['db'] } })[0]).toContain('db listens on 0.0.0.0');
+  expect(hints(refused, { processes: ['web'] })).toEqual([]);
+  expect(hints(refused, { name: 'prepare' })).toEqual([]);
+});
+
+it('puts the memory limit first, then the last errors, and gives each hint once', () => {
+  const lines = ['sh: a: not found', 'b: Read-only file system', 'c: Permission denied', 'd: Permission denied'];
+  expect(hints(lines, { end: 'has ended at its memory limit' })).toEqual(
+    ['Raise memory', 'Set user', 'which is read-only'].map((text) => expect.stringContaining(text)),
+  );
+});
+
+it('is the advice for an instance of an app that keeps failing', () => {
+  const lastEnd = { atMs: 1, exitCode: null, signal: 9, failure: null, oomKilled: true, memoryPressure: null };
+  const run = { phase: 'waiting', startedAtMs: null, restarts: 3, nextStartAtMs: 9, lastEnd } as const;
+  const state = { apps: { shop: { specs: { r2: { processes: { web: { memory } } } } } } } as unknown as AppsState;
+  const adviceOf = (sandbox: string) =>
+    instanceFindings([{ ...run, name: 'any', sandbox, process: 'web-r2-0' }], 9, state)[0]?.advice;
+  expect(adviceOf('app@shop')).toBe('The program needs more memory. Raise memory, which is 64 MiB.');
+  expect(adviceOf('site')).toContain('memory-limit in the container config');
+});
