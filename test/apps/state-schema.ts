@@ -141,6 +141,7 @@ const instance = record<InstanceState>({
   ready: flag,
   was_ready: flag,
   port: optional(number),
+  ports: optional(list(text)),
   detail: optional(text),
   failing: optional(number),
   shut: optional(number),
@@ -208,6 +209,7 @@ const app = record<AppState>({
   processes: table(process),
   jobs: table(job),
   doors: table(number),
+  side_doors: optional(table(number)),
   scaled: table(record<Each<AppState['scaled']>>({ count: number, by: text, manifest: optional(number) })),
   volumes: table(text),
   identities: optional(table(volume)),
@@ -232,5 +234,6 @@ export const validateAppsState = validator(
     domain: optional(text),
     serial: number,
     wake: optional(number),
+    side_door: optional(number),
   }),
 );

@@ -182,7 +182,7 @@ describe('network files', () => {
   it('are updated in place when the host files change', () => {
     const from = host.write('resolv.conf', 'nameserver 10.0.0.1\n# a long comment\n');
     const copy = { kind: 'file', path: join(host.dir, 'copy'), copyFrom: from, append: '', mode: 0o644 } as const;
-    const running = [{ preparations: [copy] }];
+    const running = [{ name: 'box/web.0', preparations: [copy] }];
     expect(prepareInstance({ preparations: [copy] })).toBeNull();
     const follow = fileFollower();
     follow(running);

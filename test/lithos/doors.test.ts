@@ -24,9 +24,9 @@ describe('the door network', () => {
     expect(findPort(lease, [on(lease.address, 80), on(lease.address, 80)])).toBe(80);
   });
 
-  it('does not choose between two ports, but keeps that of an open door', () => {
+  it('chooses the lowest of several ports, but keeps that of an open door', () => {
     const both = [on('0.0.0.0', 81), on('0.0.0.0', 80)];
-    expect([findPort({ ...lease, port: 80 }, both), findPort(open, both)]).toEqual([null, 80]);
+    expect([findPort({ ...lease, port: 81 }, both), findPort({ ...open, port: 81 }, both)]).toEqual([80, 81]);
   });
 
   it('skips used addresses when it starts over, and reuses names of links', () => {

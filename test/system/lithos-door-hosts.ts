@@ -75,7 +75,9 @@ export async function doorHosts() {
 
   async function placeOf(number: number): Promise<Place> {
     const [program = '', ...within] = network.within(number);
-    const holder = launch(program, ...within, 'sh', '-ec', 'echo 0 >/proc/sys/net/ipv4/ip_forward; echo up; exec cat');
+    // With a limit on ICMP, a refused UDP client would sometimes get no answer.
+    const script = 'cd /proc/sys/net/ipv4; echo 0 >ip_forward; echo 0 >icmp_ratemask; echo up; exec cat';
+    const holder = launch(program, ...within, 'sh', '-ec', script);
     await holder.prints('up');
     return { pid: holder.child.pid ?? null };
   }
@@ -117,9 +119,12 @@ function doorHost(place: Place, address: string): DoorHost {
   const host = lithosHost(0, { within: ['nsenter', '-t', `${place.pid}`, '-n'] });
   const path = (...parts: readonly string[]): string => join(host.dir, ...parts);
   const pattern = appSandboxText({ images: path('apps'), volumes: path('volumes'), secretsKeyFile: path('key') });
+  const publishing = pattern
+    .replace(/^ {2}publish-ports:.*\n/m, '')
+    .replace('door-network:\n', '$&  publish-ports: [2000-2999]\n');
   const more = `readonly-paths: {/usr: /usr}\nexecutable-paths: [/usr]\nresolv-conf: ${path('resolv.conf')}\n`;
   // All processes of an app have the same container config here, and so the same volume.
-  writeFileSync(path('sandboxes/app@.yaml'), `${pattern}${more}exclusive-volumes: false\n`);
+  writeFileSync(path('sandboxes/app@.yaml'), `${publishing}${more}exclusive-volumes: false\n`);
   for (const file of ['resolv.conf', 'images/app/etc/resolv.conf', 'images/app/etc/hosts'])
     writeFileSync(path(file), '');
   mkdirSync(path('images/app/data'));

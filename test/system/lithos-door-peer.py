@@ -1,9 +1,9 @@
 """Servers and clients for the tests of doors. A server greets with its name and the client's address, then echoes."""
-import errno, json, os, socket, sys, threading, time
+import errno, json, os, signal, socket, sys, threading, time
 
 
 def address(text):
-    host, port = text.rsplit(':', 1)
+    host, port = text.removesuffix('/udp').rsplit(':', 1)
     return host, int(port)
 
 
@@ -22,11 +22,28 @@ def accept(server):
         threading.Thread(target=talk, args=server.accept()).start()
 
 
+def answer(server):
+    while True:
+        peer = server.recvfrom(99)[1]
+        server.sendto(f"{os.environ.get('WHO', 'host')} {peer[0]} {peer[1]}".encode(), peer)
+
+
+def listen(place):
+    if not place.endswith('/udp'):
+        return threading.Thread(target=accept, args=[socket.create_server(address(place))])
+    server = socket.socket(type=socket.SOCK_DGRAM)
+    server.bind(address(place))
+    return threading.Thread(target=answer, args=[server])
+
+
 def serve(*places):
-    for server in [socket.create_server(address(each)) for each in places or os.environ['LISTEN'].split()]:
-        threading.Thread(target=accept, args=[server]).start()
+    """Opens the ports of LATER after SIGUSR1."""
+    signal.signal(signal.SIGUSR1, lambda *_: [listen(each).start() for each in os.environ['LATER'].split()])
+    for thread in [listen(each) for each in places or os.environ['LISTEN'].split()]:
+        thread.start()
     print('listens', flush=True)
-    threading.Event().wait()
+    while True:
+        signal.pause()
 
 
 def resolve(place):
@@ -40,8 +57,27 @@ def resolve(place):
         server.sendto(query[:2] + bytes.fromhex('8180 0001 0001 0000 0000') + query[12:] + record, peer)
 
 
+def datagram(place, source_port=0, timeout=10):
+    with socket.socket(type=socket.SOCK_DGRAM) as client:
+        client.settimeout(timeout)
+        client.bind(('', int(source_port)))
+        client.connect(address(place))
+        client.send(b'hello')
+        return client.recv(99).decode()
+
+
+def flow(place, source_port):
+    """All calls with the same arguments belong to one tracked flow."""
+    try:
+        print(datagram(place, source_port, 2))
+    except OSError as error:
+        print(errno.errorcode.get(error.errno, 'timeout'))
+
+
 def greeting(place, closer='client', timeout=10):
     try:
+        if place.endswith('/udp'):
+            return datagram(place, timeout=timeout)
         with socket.create_connection(address(place), timeout) as client:
             text = client.recv(99).decode()
             if closer == 'server':

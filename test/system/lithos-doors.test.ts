@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { type DoorTable, repeatableSource } from '../../src/lithos/doors/api.ts';
+import { type DoorTable, type NamedPort, type Publication, repeatableSource } from '../../src/lithos/doors/api.ts';
 import { sealSecret } from '../../src/lithos/secrets/secret.ts';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
 import { lives } from '../support/lithos-host.ts';
@@ -28,6 +28,40 @@ function putDoors(host: DoorHost, count: number, more: Partial<DoorTable> = {}):
     { port: 20_012, sandbox: 'app@blog', name: 'api', remote: {} },
   ];
   return host.client().putDoors({ version: 'v1', address: host.address, hosts: [other], doors, ...more });
+}
+
+const dbPorts = '0.0.0.0:5432 0.0.0.0:9187 0.0.0.0:5353/udp';
+const db = { door: { port: 20_013 }, environ: { LISTEN: dbPorts } };
+
+/** Tells a host about the process db of the shop, with its own containers and the number of those on the other host. */
+function putDb(host: DoorHost, local: readonly string[], count: number, more: Partial<DoorTable> = {}): Promise<void> {
+  const remote = { [(host === a ? b : a).address]: count };
+  const ports: readonly NamedPort[] = [
+    { protocol: 'tcp', port: 5432, door: 20_013, remote },
+    { protocol: 'tcp', port: 9187, door: 24_001, remote },
+    { protocol: 'udp', port: 5353, door: 24_002, remote },
+  ];
+  const process = { sandbox: 'app@shop', name: 'db' };
+  return putDoors(host, 0, {
+    doors: [{ ...process, port: 20_013, remote }],
+    names: [{ ...process, local: local.map((name) => `app@shop/${name}.0`), ports }],
+    ...more,
+  });
+}
+
+/** The address of a name in the hosts file of a container. */
+function addressOf({ pid }: ContainerStatus, name: string): string | undefined {
+  const lines = readFileSync(`/proc/${pid}/root/etc/hosts`, 'utf8').split('\n');
+  return lines.map((line) => line.split(' ')).find((words) => words.includes(name))?.[0];
+}
+
+/** Who answers a UDP client that always uses the same port. */
+function flow(from: Parameters<typeof client>[0], address: string): string | undefined {
+  return client(from, 'flow', address, '40000').split(' ')[0];
+}
+
+function isServing({ network }: ContainerStatus): boolean {
+  return network?.isServing === true && network.ports?.includes('5353/udp') === true;
 }
 
 async function hold(from: DoorHost | ContainerStatus, who: string, ...source: string[]): Promise<Background> {
@@ -111,6 +145,117 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
     ]);
     // A program of the host listens on the port of this shut door.
     expect(ask(b, '10.82.0.1:20012', '10.9.0.101:20012')).toEqual([refused, refused]);
+  });
+
+  it('leads a name to all ports of local and remote instances, also without a tree', async () => {
+    await a.app('shop', { web: {}, db1: db });
+    await b.app('shop', { db2: db });
+    const [web, db1] = await Promise.all([
+      a.instance('shop/web', ({ pid }) => pid),
+      a.instance('shop/db1', isServing),
+      b.instance('shop/db2', isServing),
+    ]);
+    expect(db1.network).toMatchObject({ port: 5432, ports: ['5353/udp', '5432/tcp', '9187/tcp'] });
+    expect(addressOf(web, 'db')).toBeUndefined();
+    await Promise.all([putDb(a, ['db1'], 1), putDb(b, ['db2'], 1)]);
+    const address = addressOf(web, 'db');
+    const twice = (from: ContainerStatus) =>
+      ['5432', '9187', '5353/udp'].map((port) => ask(from, `${address}:${port}`, `${address}:${port}`).toSorted());
+    const both = Array(3).fill(['db1', 'db2']);
+    expect([twice(web), twice(db1)]).toEqual([both, both]);
+    expect(ask(web, `${address}:81`, `${address}:81/udp`)).toEqual([refused, refused]);
+    await a.endTree('SIGKILL');
+    expect(twice(web)).toEqual(both);
+    await a.start();
+    expect([addressOf(web, 'db'), twice(web)]).toEqual([address, both]);
+
+    expect(flow(web, `${address}:5353`)).toBe('db1');
+    await putDb(a, [], 1);
+    expect(flow(web, `${address}:5353`)).toBe('db2');
+    await putDb(a, [], 1, { lost: [b.address] });
+    expect(flow(web, `${address}:5353`)).toBe(refused);
+  });
+
+  it('keeps names and side doors from other apps and from strangers', async () => {
+    await a.app('shop', { web: {}, db1: db });
+    await a.app('blog', { api: { reaches: ['10.0.0.0/8'] } });
+    await b.app('shop', { db2: db });
+    const [web, api] = await Promise.all([
+      a.instance('shop/web', ({ pid }) => pid),
+      a.instance('blog/api', ({ pid }) => pid),
+      a.instance('shop/db1', isServing),
+      b.instance('shop/db2', isServing),
+    ]);
+    await Promise.all([putDb(a, ['db1'], 1), putDb(b, ['db2'], 1)]);
+    const byName = ['9187', '9187', '5353/udp', '5353/udp'].map((port) => `${addressOf(web, 'db')}:${port}`);
+    const sideDoors = ['10.82.0.1', a.address, b.address].flatMap((host) => [`${host}:24001`, `${host}:24002/udp`]);
+    expect(addressOf(api, 'db.shop')).toBeUndefined();
+    expect(new Set(ask(api, ...byName, ...sideDoors))).toEqual(new Set([refused]));
+    expect(ask(net.world, `${b.address}:24001`, `${b.address}:24002/udp`)).toEqual([refused, refused]);
+
+    await a.app('blog', { api: { reaches: ['app@shop/db'] } });
+    expect([addressOf(api, 'db'), addressOf(api, 'db.shop')]).toEqual([undefined, addressOf(web, 'db')]);
+    expect(ask(api, ...byName).toSorted()).toEqual(['db1', 'db1', 'db2', 'db2']);
+    await putDb(a, [], 1);
+    const [who, , port] = client(web, 'flow', `${addressOf(web, 'db')}:5353`, '24002').split(' ');
+    expect([who, Number(port) >= 32_768]).toEqual(['db2', true]);
+  });
+
+  it('leads a name to a program without a door while it is ready, and to ports that open late', async () => {
+    await b.app('shop', { web: {}, db1: { environ: { LISTEN: '0.0.0.0:5353/udp', LATER: '0.0.0.0:51820/udp' } } });
+    const [web, db1] = await Promise.all([b.instance('shop/web', ({ pid }) => pid), b.instance('shop/db1', isServing)]);
+    await putDb(b, ['db1'], 0);
+    const answerAt = (port: number) => ask(web, `${addressOf(web, 'db')}:${port}/udp`)[0];
+    const judged = async (pid: number | null, ok: boolean) => {
+      await b.client().putChecks({});
+      await b.client().putReadiness({ [db1.name]: { pid: pid ?? 0, ok } });
+      return answerAt(5353);
+    };
+    expect([await judged(db1.pid, false), await judged(1, true), await judged(db1.pid, true)]).toEqual([
+      refused,
+      refused,
+      'db1',
+    ]);
+    expect(answerAt(51_820)).toBe(refused);
+    process.kill(db1.pid ?? Number.NaN, 'SIGUSR1');
+    await until(() => answerAt(51_820) === 'db1');
+  });
+
+  it('publishes ports that the sandbox allows and no program of the host uses', async () => {
+    const of = { sandbox: 'app@shop', name: 'db' };
+    const published: readonly Publication[] = [
+      { ...of, protocol: 'tcp', port: 2432, target: 5432 },
+      { ...of, protocol: 'tcp', port: 2187, target: 9187 },
+      { ...of, protocol: 'udp', port: 2353, target: 5353 },
+      { ...of, protocol: 'tcp', port: 80, target: 5432 },
+    ];
+    const answers = (from: Parameters<typeof client>[0], { address }: DoorHost) =>
+      (JSON.parse(client(from, 'ask', `${address}:2432`, `${address}:2187`, `${address}:2353/udp`)) as string[]).map(
+        (answer) => answer.split(' ').slice(0, 2).join(' '),
+      );
+    await a.app('shop', { db1: db });
+    await a.instance('shop/db1', isServing);
+    expect(flow(net.world, `${b.address}:2353`)).toBe(refused);
+    await Promise.all([putDb(a, ['db1'], 0, { published }), putDb(b, [], 1, { published })]);
+    expect(answers(net.world, a)).toEqual(Array(3).fill('db1 10.9.0.100'));
+    expect(answers(net.world, b)).toEqual(Array(3).fill(`db1 ${b.address}`));
+    expect(answers(b, b)).toEqual(Array(3).fill(`db1 ${b.address}`));
+    expect(flow(net.world, `${b.address}:2353`)).toBe('db1');
+    expect(ask(net.world, `${b.address}:80`)).toEqual(['host']);
+
+    const own = net.background(b, 'serve', '0.0.0.0:2432', '0.0.0.0:2353/udp');
+    const { publishing } = await b.until('conflicts', (status) => status.publishing?.used.length === 2 && status);
+    expect(publishing?.problems).toEqual([
+      expect.stringMatching(/^2432\/tcp of app@shop\/db is not published, because a program of the host uses it/),
+      expect.stringMatching(/^2353\/udp /),
+      expect.stringMatching(/^80\/tcp .* not in door-network.publish-ports/),
+    ]);
+    expect([...ask(net.world, `${b.address}:2432`), flow(net.world, `${b.address}:2353`)]).toEqual(['host', 'host']);
+    own.child.kill();
+    await until(() => flow(net.world, `${b.address}:2353`) === 'db1');
+    await b.endTree('SIGKILL');
+    expect(ask(net.world, `${b.address}:2187`)).toEqual(['db1']);
+    await b.start();
   });
 
   it('opens more connections than there are ports, whichever side closes first', async () => {

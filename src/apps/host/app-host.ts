@@ -16,9 +16,10 @@ import { hostArchitectures } from './architecture.ts';
 import { Checker } from './checker.ts';
 import { checkMetrics, containerFacts, type LocalInstance, localInstances, tendDoors } from './containers.ts';
 import { doorTable } from './door-table.ts';
-import type { AppFacts, RequestCounts } from './facts.ts';
+import type { AppFacts, InstanceFacts, RequestCounts } from './facts.ts';
 import { imageFacts, keepLists } from './images.ts';
 import type { KeepFileWriter } from './keep-files.ts';
+import { publishingFacts, readinessChanges, withPorts } from './port-facts.ts';
 import { probe } from './probe.ts';
 import { HostVolumes } from './volumes.ts';
 
@@ -90,13 +91,19 @@ export class AppHost {
     const volumes = status?.checksVolumes
       ? await this.#volumes.pass(this.#options.tree(), { state: confirmed, hostId: peers.self.id, hash, status, nowMs })
       : undefined;
-    this.problems = [status && problem, failure, ...(volumes?.problems ?? [])].filter(
-      (text) => typeof text === 'string',
-    );
+    const renderErrors = new Map(isRendered ? roles.map(({ role, error }) => [role, error]) : []);
+    const instances =
+      status &&
+      withPorts(containerFacts(this.#locals, status, this.#checker, renderErrors, nowMs), this.#locals, status);
+    const untold = instances && (await this.#tellReadiness(instances, status).catch((error: Error) => error.message));
+    this.problems = [
+      ...[status && problem, failure, untold],
+      ...(volumes?.problems ?? []),
+      ...(status?.publishing?.problems ?? []),
+    ].filter((text) => typeof text === 'string');
 
     // Instances without volumes would look like the report of an older tree, which checks no identities.
     const lacksVolumes = volumes !== undefined && volumes.copies === undefined;
-    const renderErrors = new Map(isRendered ? roles.map(({ role, error }) => [role, error]) : []);
     const others = (status?.containers ?? []).filter(({ sandbox }) => appOfSandbox(sandbox) === null);
     const facts: AppFacts = {
       address: splitAddr(peers.self.addr)?.host ?? '',
@@ -105,12 +112,10 @@ export class AppHost {
       // A tree that does not answer starts again with the installed version.
       level: status === null || status.kills !== undefined ? 2 : undefined,
       strict: this.#isStrict || undefined,
+      publishing: publishingFacts(status, settings.router),
       problem,
       applied: this.#applied,
-      instances:
-        status === null || lacksVolumes
-          ? undefined
-          : containerFacts(this.#locals, status, this.#checker, renderErrors, nowMs),
+      instances: instances === null || lacksVolumes ? undefined : instances,
       volumes: volumes?.copies,
       requests: this.#requests(state, nowMs),
       ...imageFacts(this.#options.sync()),
@@ -156,6 +161,11 @@ export class AppHost {
     } catch (error) {
       return { status: null, problem: `lithos: ${(error as Error).message}` };
     }
+  }
+
+  async #tellReadiness(instances: Readonly<Record<string, InstanceFacts>>, status: TreeStatus): Promise<void> {
+    const changes = readinessChanges(instances, this.#locals, status);
+    if (Object.keys(changes).length > 0) await this.#options.tree().putReadiness(changes);
   }
 
   async #clean(state: AppsState, settings: HostSettings): Promise<void> {

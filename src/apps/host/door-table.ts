@@ -3,6 +3,7 @@ import { hashText } from '../../base/canonical-json.ts';
 import type { Door, DoorTable } from '../../lithos/doors/api.ts';
 import { sandboxOf } from '../model/names.ts';
 import { type AppState, type AppsState, appsOf, type InstanceState } from '../model/state.ts';
+import { namedProcesses, publications } from './name-table.ts';
 
 /** Only the agent of a lost host may have ended. Requests that are under way there get this long. */
 const resetAfterMs = 1_500;
@@ -17,17 +18,31 @@ export function doorTable(
   const others = new Map(
     Object.entries(state.hosts).filter(([name, { address }]) => name !== hostname && isIPv4(address)),
   );
-  const doors = appsOf(state).flatMap((app) =>
-    Object.entries(app.doors).map(([name, port]): Door => {
-      const remote: Record<string, number> = {};
-      for (const { host } of behindDoor(app, name, dead)) {
-        const address = others.get(host)?.address;
-        if (address !== undefined) remote[address] = (remote[address] ?? 0) + 1;
-      }
-      return { port, sandbox: sandboxOf(app.name), name, remote };
-    }),
+  function remote(instances: readonly InstanceState[]): Door['remote'] {
+    const counts: Record<string, number> = {};
+    for (const { host } of instances) {
+      const address = others.get(host)?.address;
+      if (address !== undefined) counts[address] = (counts[address] ?? 0) + 1;
+    }
+    return counts;
+  }
+  const apps = appsOf(state);
+  const doors = apps.flatMap((app) =>
+    Object.entries(app.doors).map(
+      ([name, port]): Door => ({
+        port,
+        sandbox: sandboxOf(app.name),
+        name,
+        remote: remote(serving(app, name, dead, (each) => each.port)),
+      }),
+    ),
   );
-  const used = new Set(doors.flatMap(({ remote }) => Object.keys(remote)));
+  const names = namedProcesses(apps, {
+    hostname,
+    remote,
+    serving: (app, name) => serving(app, name, dead, (each) => each.port ?? each.ports),
+  });
+  const used = new Set([...doors, ...names.flatMap(({ ports }) => ports)].flatMap((each) => Object.keys(each.remote)));
   const own = state.hosts[hostname]?.address ?? '';
   const table = {
     ...(isIPv4(own) ? { address: own } : {}),
@@ -36,15 +51,22 @@ export function doorTable(
       nowMs - (dead.get(name) ?? nowMs) >= resetAfterMs && !used.has(address) ? [address] : [],
     ),
     doors,
+    names,
+    published: state.hosts[hostname]?.router === undefined ? [] : publications(apps),
   };
   return { version: hashText(JSON.stringify(table)), ...table };
 }
 
-function behindDoor(app: AppState, process: string, dead: ReadonlyMap<string, number>): readonly InstanceState[] {
+function serving(
+  app: AppState,
+  process: string,
+  dead: ReadonlyMap<string, number>,
+  listens: (instance: InstanceState) => unknown,
+): readonly InstanceState[] {
   const all = Object.values(app.instances).filter(
     (each) => each.process === process && !each.kind && each.leaving?.part !== 'doors' && !each.stopping,
   );
-  const ready = all.filter((each) => each.ready && each.port && !each.shut && !dead.has(each.host));
+  const ready = all.filter((each) => each.ready && listens(each) && !each.shut && !dead.has(each.host));
   // Containers outlive their agent, and restart without a leader. Trying them is better than refusing.
   return ready.length > 0 ? ready : all.filter((each) => each.was_ready);
 }

@@ -1,5 +1,6 @@
 // `input.hosts[HOSTNAME]` of the scheduler. Absent fields are nil in Lua.
 
+import type { PublishingStatus } from '../../lithos/doors/api.ts';
 import type { VolumeCopy } from '../../lithos/volumes/record.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
@@ -28,6 +29,8 @@ export interface AppFacts {
   readonly emulated?: string | undefined;
   /** Its sandbox for apps does not allow the image mode. */
   readonly strict?: true | undefined;
+  /** The ports that apps may publish, and those in use. Absent without a router, or while the tree does not answer. */
+  readonly publishing?: Pick<PublishingStatus, 'allowed' | 'used'> | undefined;
   /** Why it cannot start apps. */
   readonly problem: string | undefined;
   /** The newest serial of the state that is in effect in the tree's doors, its process configs and the router. */
@@ -52,6 +55,8 @@ export interface InstanceFacts {
   /** It gets requests, or has no port and runs. */
   readonly ready?: true | undefined;
   readonly port?: number | undefined;
+  /** The other ports of a ready instance, as `53/udp`. */
+  readonly ports?: readonly string[];
   /** What is wrong, as the rest of a sentence about the instance. */
   readonly detail?: string | undefined;
   /** It was ready, and has failed three checks in a row. */

@@ -17,6 +17,8 @@ export interface AppsState {
   readonly serial: number;
   /** When the scheduler wants its next round. */
   readonly wake?: number;
+  /** The number that a side door got last. */
+  readonly side_door?: number;
 }
 
 export interface HostState {
@@ -70,6 +72,8 @@ export interface AppState {
   readonly processes: Table<ProcessState>;
   readonly jobs: Table<JobState>;
   readonly doors: Table<number>;
+  /** The numbers for the `ports` of instances, by `PROCESS:PORT/PROTOCOL`. */
+  readonly side_doors?: Table<number>;
   readonly scaled: Table<{ readonly count: number; readonly by: string; readonly manifest?: number }>;
   /** The host of each volume. */
   readonly volumes: Table<string>;
@@ -137,6 +141,8 @@ export interface InstanceState {
   readonly ready?: true;
   readonly was_ready?: true;
   readonly port?: number;
+  /** The other ports that it had when it was last ready, as `53/udp`. */
+  readonly ports?: readonly string[];
   readonly detail?: string;
   readonly failing?: number;
   /** Since when it fails its check while others pass. */

@@ -66,7 +66,7 @@ export function planNetworkFiles(
 }
 
 /** Puts the address that the tree has given to an instance into its hosts file. */
-export function withAddress(instance: DesiredInstance, address: string | null): DesiredInstance {
+export function withAddress<T extends Pick<DesiredInstance, 'preparations'>>(instance: T, address: string | null): T {
   if (address === null) return instance;
   const preparations = instance.preparations.map((each) =>
     each.kind === 'file' ? { ...each, append: each.append.replaceAll(`${noAddress} `, `${address} `) } : each,

@@ -1,4 +1,5 @@
 // What the agent and the tree tell each other about doors.
+import type { NumberRange } from '../../config/ids.ts';
 
 /** Apps and the router connect to this address. Connections go to all ready instances of the cluster in turn. */
 export const doorAddress = '10.82.0.1';
@@ -27,6 +28,40 @@ export interface DoorTable {
   /** Those of `hosts` that are down. Connections that doors have led there are aborted. */
   readonly lost?: readonly string[];
   readonly doors: readonly Door[];
+  /** Version 0.2.0 neither sends nor reads this and `published`. */
+  readonly names?: readonly NamedProcess[];
+  /** Of several entries for one port, the first one with a ready instance applies. */
+  readonly published?: readonly Publication[];
+}
+
+export type Protocol = 'tcp' | 'udp';
+
+export interface Port {
+  readonly protocol: Protocol;
+  readonly port: number;
+}
+
+/** A process that containers reach by its name, on the ports on which it listens. */
+export interface NamedProcess {
+  readonly sandbox: string;
+  readonly name: string;
+  /** The names of its containers on this host. */
+  readonly local: readonly string[];
+  readonly ports: readonly NamedPort[];
+}
+
+export interface NamedPort extends Port {
+  /** The number at which hosts accept this port from each other. Unless it is in `doors`, it is a side door. */
+  readonly door: number;
+  /** The number of ready instances that listen on the port, by the address of another host. */
+  readonly remote: Readonly<Record<string, number>>;
+}
+
+/** A port of this host that leads to the port `target` of a process in `names`. */
+export interface Publication extends Port {
+  readonly sandbox: string;
+  readonly name: string;
+  readonly target: number;
 }
 
 export interface Door {
@@ -41,6 +76,8 @@ export interface Door {
 /**
  * PUT /v1/checks of tree.sock, by the name of the container. A verdict applies only to the run with this pid. A door
  * without a verdict stays as it is. If no request has arrived for 6 s, listening is enough to open a door.
+ *
+ * PUT /v1/readiness has the same form. It is for containers without a port behind a door, which have only a name.
  */
 export type CheckVerdicts = Readonly<Record<string, { readonly pid: number; readonly ok: boolean }>>;
 
@@ -49,8 +86,12 @@ export interface InstanceNetwork {
   readonly address: string;
   /** All listening TCP sockets, as `0.0.0.0:3000` or `[::1]:3000`. */
   readonly listens: readonly string[];
-  /** The port behind the door. Null until the program listens on the configured port, or on exactly one reachable port. */
+  /** The port behind the door: the configured one, or else the lowest reachable one. Null until the program listens. */
   readonly port: number | null;
+  /** The reachable TCP and UDP ports, as `53/udp`. Version 0.2.0 omits this and `isServing`. */
+  readonly ports?: readonly string[];
+  /** Its name leads to it. */
+  readonly isServing?: boolean;
   readonly door: 'shut' | 'open' | 'draining';
   /** The number of refused outgoing connections by `ADDRESS:PORT`. */
   readonly refused: Readonly<Record<string, number>>;
@@ -62,4 +103,14 @@ export interface DoorsStatus {
   readonly version: string | null;
   /** Why doors do not work on this host. */
   readonly problem: string | null;
+}
+
+/** `publishing` of the tree's status. Present together with `doors`, except in version 0.2.0. */
+export interface PublishingStatus {
+  /** `publish-ports` without the ports of doors, by pattern, and by sandbox where that differs. Absent: none. */
+  readonly allowed: Readonly<Record<string, readonly NumberRange[]>>;
+  /** Those of these ports on which programs of the host listen, as `53/udp`. */
+  readonly used: readonly string[];
+  /** Why ports of the table are not published. */
+  readonly problems: readonly string[];
 }

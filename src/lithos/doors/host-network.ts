@@ -1,19 +1,27 @@
 import { networkInterfaces } from 'node:os';
-import { translatedPeer } from '../netlink/conntrack.ts';
+import { isLoopback } from '../../base/address.ts';
+import { forgetUdpFlows, translatedPeer } from '../netlink/conntrack.ts';
 import { ensureBridge, removeLink } from '../netlink/links.ts';
 import { type NftTable, nftTable } from '../netlink/nft-table.ts';
 import { type Netlink, openNetlink, withNetlink } from '../netlink/socket.ts';
 import { abortSocket, tcpSockets } from '../netlink/tcp-sockets.ts';
+import type { Port } from './api.ts';
 import { reuseWaitingPorts } from './forwarding.ts';
 import { containerNetwork, contains, gatewayAddresses, gatewayInterface } from './networks.ts';
+import { openPorts } from './ports.ts';
+import { isStaleFlow, type UdpTargets } from './routes.ts';
 
 /** The kernel's part of the door network. It keeps working without a tree. */
 export interface HostNetwork extends NftTable {
   /**
-   * Aborts the connections that doors have led to these hosts, from this host and from `containers`. A client that
+   * Aborts the connections that doors and names have led to these hosts, from this host and from `containers`. A client that
    * waits for an answer sends no packet that the filter could refuse.
    */
   abortConnections(hosts: ReadonlySet<string>, containers: readonly Netlink[]): void;
+  /** Lets the current rules decide again on the UDP flows whose target is no longer valid. */
+  redirectFlows(before: UdpTargets, after: UdpTargets): void;
+  /** The ports on which programs of the host listen, except on loopback. */
+  usedPorts(): readonly Port[];
 }
 
 /** Throws if this host cannot have the network. */
@@ -38,11 +46,18 @@ export function openHostNetwork(): HostNetwork {
       withNetlink('sockets', (own) => {
         for (const network of [own, ...containers]) {
           for (const socket of tcpSockets(network, 'connected')) {
-            const target = gatewayAddresses.includes(socket.peer.host) ? translatedPeer(netfilter, socket) : null;
+            const target = contains(containerNetwork, socket.peer.host) ? translatedPeer(netfilter, socket) : null;
             if (target !== null && hosts.has(target)) abortSocket(network, socket);
           }
         }
       }),
+    redirectFlows(before, after) {
+      const all = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
+      const own = new Set(all.map(({ address }) => address));
+      forgetUdpFlows(netfilter, (flow) => isStaleFlow(flow, before, after, own));
+    },
+    usedPorts: () =>
+      withNetlink('sockets', (own) => openPorts(own, tcpSockets(own, 'listening'), (address) => !isLoopback(address))),
     remove() {
       removeLink(gatewayInterface);
       table.remove();

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { DesiredInstance } from '../instance/desired.ts';
-import type { CheckVerdicts } from './api.ts';
-import { freePlace, type Lease, noRun, shouldOpen } from './lease.ts';
+import type { CheckVerdicts, DoorTable } from './api.ts';
+import { freePlace, type Lease, noRun, shouldBeReady, shouldOpen } from './lease.ts';
+import { type NameAddresses, placeNames } from './names.ts';
 import type { SavedDoors } from './saved.ts';
 import type { NetworkWish } from './wish.ts';
 
@@ -17,13 +18,15 @@ export interface LeaseTable {
   /** Null while no agent checks. */
   judge(verdicts: CheckVerdicts | null): void;
   hasAgent(): boolean;
-  saved(): Pick<SavedDoors, 'leases' | 'cursor' | 'hasAgent'>;
+  /** Gives an address to each name that a container can reach, and frees the others. */
+  placeNames(table: DoorTable | null): NameAddresses;
+  saved(): Pick<SavedDoors, 'leases' | 'cursor' | 'names' | 'hasAgent'>;
 }
 
 /** `changed` is called when `saved()` differs from before. */
 export function leaseTable(saved: SavedDoors, changed: () => void): LeaseTable {
   const leases = new Map(saved.leases.map((lease) => [lease.name, lease]));
-  let { cursor } = saved;
+  let { cursor, names } = saved;
   let verdicts: CheckVerdicts | null = saved.hasAgent ? {} : null;
   const all = (): readonly Lease[] => [...leases.values()];
 
@@ -31,7 +34,7 @@ export function leaseTable(saved: SavedDoors, changed: () => void): LeaseTable {
     const before = leases.get(name);
     if (before === undefined) return;
     const next = { ...before, ...change };
-    const after = { ...next, isOpen: shouldOpen(next, verdicts) };
+    const after = { ...next, isOpen: shouldOpen(next, verdicts), isReady: shouldBeReady(next, verdicts !== null) };
     leases.set(name, after);
     if (!isDeepStrictEqual(before, after)) changed();
   }
@@ -40,7 +43,7 @@ export function leaseTable(saved: SavedDoors, changed: () => void): LeaseTable {
     get: (name) => leases.get(name),
     all,
     grant({ name, sandbox }, wish) {
-      const place = leases.get(name) ?? freePlace(all(), cursor);
+      const place = leases.get(name) ?? freePlace(all(), cursor, Object.values(names));
       if ('cursor' in place) cursor = place.cursor;
       const lease = { name, sandbox, address: place.address, link: place.link, wish, isAlive: true, ...noRun };
       leases.set(name, lease);
@@ -57,6 +60,10 @@ export function leaseTable(saved: SavedDoors, changed: () => void): LeaseTable {
       for (const name of leases.keys()) update(name, {});
     },
     hasAgent: () => verdicts !== null,
-    saved: () => ({ leases: all(), cursor, hasAgent: verdicts !== null }),
+    placeNames(table) {
+      names = placeNames(names, all(), table);
+      return names;
+    },
+    saved: () => ({ leases: all(), cursor, names, hasAgent: verdicts !== null }),
   };
 }

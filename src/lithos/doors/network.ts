@@ -5,10 +5,17 @@ import type { TreeLog } from '../logs/tree-log.ts';
 import type { Count } from '../netlink/nft-table.ts';
 import type { Instance } from '../supervise/state.ts';
 import { BadRequest } from '../tree/bad-request.ts';
-import { type CheckVerdicts, type DoorsStatus, type DoorTable, doorAddress, type InstanceNetwork } from './api.ts';
-import type { Lease } from './lease.ts';
+import {
+  type CheckVerdicts,
+  type DoorsStatus,
+  type DoorTable,
+  doorAddress,
+  type InstanceNetwork,
+  type PublishingStatus,
+} from './api.ts';
+import { isServing, type Lease, portsOf } from './lease.ts';
 import { leaseTable } from './lease-table.ts';
-import { packetFilter } from './packet-filter.ts';
+import { type PacketFilter, packetFilter } from './packet-filter.ts';
 import { drainLookMs, programWatch } from './programs.ts';
 import type { Run } from './run.ts';
 import { readSavedDoors } from './saved.ts';
@@ -22,7 +29,7 @@ export interface DoorNetworkOptions {
 }
 
 /** Connects the leases to running programs, the agent and the kernel. */
-export interface DoorNetwork {
+export interface DoorNetwork extends Pick<PacketFilter, 'allow' | 'namesOf'> {
   /** The host stays untouched until this is called. */
   enable(): void;
   /** Call before each start. Returns words for the knot's plan. Throws unless the container will be isolated. */
@@ -33,9 +40,10 @@ export interface DoorNetwork {
   drain(name: string): number | null;
   putDoors(table: DoorTable): void;
   putChecks(verdicts: CheckVerdicts): void;
+  putReadiness(verdicts: CheckVerdicts): void;
   addressOf(name: string): string | null;
   statusOf(name: string): { readonly network?: InstanceNetwork };
-  status(): { readonly doors?: DoorsStatus };
+  status(): { readonly doors?: DoorsStatus; readonly publishing?: PublishingStatus };
   /** Undoes the changes to the host. Call when all containers have exited. */
   remove(): void;
   close(): void;
@@ -115,6 +123,7 @@ export function doorNetwork({ runtimeDir, log, nowMs, drained }: DoorNetworkOpti
     },
     drain(name) {
       const [lease, run] = [leases.get(name), programs.get(name)];
+      if (lease?.wish.door === null) leases.update(name, { isReady: false });
       if (lease === undefined || lease.wish.door === null || run === undefined) return null;
       const drainUntilMs = lease.drainUntilMs ?? nowMs() + lease.wish.door.drainMs;
       leases.update(name, { drainUntilMs });
@@ -135,13 +144,21 @@ export function doorNetwork({ runtimeDir, log, nowMs, drained }: DoorNetworkOpti
       leases.judge(verdicts);
       if (isEnabled) filter.write();
     },
+    putReadiness(verdicts) {
+      for (const [name, { pid, ok }] of Object.entries(verdicts)) {
+        if (leases.get(name)?.pid === pid) leases.update(name, { isReady: ok });
+      }
+      if (isEnabled) filter.write();
+    },
+    allow: filter.allow,
+    namesOf: filter.namesOf,
     addressOf: (name) => leases.get(name)?.address ?? null,
     statusOf(name) {
       const lease = leases.get(name);
       if (lease === undefined) return {};
       return { network: instanceNetwork(lease, programs.get(name), filter.refusedOf(lease.address)) };
     },
-    status: () => (isEnabled ? { doors: filter.status() } : {}),
+    status: () => (isEnabled ? { doors: filter.status(), publishing: filter.publishing() } : {}),
     remove: () => attempt(filter.remove),
     close() {
       isEnabled = false;
@@ -157,6 +174,8 @@ function instanceNetwork(lease: Lease, run: Run | undefined, refused: readonly C
     address: lease.address,
     listens: [...listens].sort().slice(0, mostListed),
     port: lease.port,
+    ports: portsOf(lease),
+    isServing: isServing(lease),
     door: lease.drainUntilMs !== null ? 'draining' : lease.isOpen ? 'open' : 'shut',
     refused: Object.fromEntries(refused.slice(0, mostListed).map(({ asked, packets }) => [asked, packets])),
   };

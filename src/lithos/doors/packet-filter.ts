@@ -4,12 +4,16 @@ import { readIfThere } from '../instance/state-dirs.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
 import type { Count } from '../netlink/nft-table.ts';
 import type { Netlink } from '../netlink/socket.ts';
-import type { DoorsStatus, DoorTable } from './api.ts';
+import type { DoorsStatus, DoorTable, PublishingStatus } from './api.ts';
 import { enableForwarding, findUplinks, restoreForwarding } from './forwarding.ts';
 import { type HostNetwork, openHostNetwork } from './host-network.ts';
 import type { LeaseTable } from './lease-table.ts';
+import { type HostsEntry, hostsEntries } from './names.ts';
+import { lastingPorts, type Sightings, sightingsAfter } from './ports.ts';
+import { allowedAfter, judgePublications, type LoadedPorts, type Publishing, publishablePorts } from './publishing.ts';
 import { resolversOf } from './resolvers.ts';
-import { liveHosts, refusedSet, rulesetOf } from './ruleset.ts';
+import { liveHosts, routesOf, type UdpTargets, udpTargets } from './routes.ts';
+import { refusedSet, rulesetOf } from './ruleset.ts';
 import { type SavedDoors, saveDoors } from './saved.ts';
 import { stalledWatch } from './stalled.ts';
 
@@ -17,7 +21,7 @@ export interface PacketFilterOptions {
   /** doors.json */
   readonly file: string;
   readonly saved: SavedDoors;
-  readonly leases: Pick<LeaseTable, 'all' | 'saved'>;
+  readonly leases: Pick<LeaseTable, 'all' | 'saved' | 'placeNames'>;
   readonly log: Pick<TreeLog, 'warn' | 'error'>;
 }
 
@@ -30,19 +34,31 @@ export interface PacketFilter {
   writeOrThrow(): void;
   /** Returns the hosts that were live in the previous table, but are not in this one. */
   setTable(table: DoorTable): ReadonlySet<string>;
+  allow(ports: LoadedPorts): void;
+  /** The names that a container can use. The same list is returned until the next `write`. */
+  namesOf(container: string): readonly HostsEntry[];
   abortConnections(hosts: ReadonlySet<string>, containers: readonly Netlink[]): void;
   /** Notices what others have changed, such as a reload of the firewall that has removed all tables. */
   inspect(): void;
   /** The refused connections of a container at the last `inspect`, the most frequent first. */
   refusedOf(address: string): readonly Count[];
   status(): DoorsStatus;
+  publishing(): PublishingStatus;
   /** Undoes the changes to the host. */
   remove(): void;
   close(): void;
 }
 
+const noNames: readonly HostsEntry[] = [];
+
 export function packetFilter({ file, saved, leases, log }: PacketFilterOptions): PacketFilter {
-  let { table, uplinks } = saved;
+  let { table, uplinks, allowed } = saved;
+  let names: ReadonlyMap<string, readonly HostsEntry[]> = new Map();
+  let sightings: Sightings = new Map();
+  let used: readonly string[] = [];
+  let publishing: Publishing = { accepted: [], problems: [] };
+  /** `isApplied`: all tracked flows have followed these targets. */
+  let udp: { readonly targets: UdpTargets; readonly isApplied: boolean } = { targets: new Map(), isApplied: false };
   let resolvers: ReadonlyMap<string, readonly string[]> = new Map();
   let refused: ReadonlyMap<string, readonly Count[]> = new Map();
   let host: HostNetwork | null = null;
@@ -56,14 +72,40 @@ export function packetFilter({ file, saved, leases, log }: PacketFilterOptions):
     return new Map([...files].map((each) => [each, resolversOf(each, (path) => readIfThere(path) ?? '')]));
   }
 
+  /** A program of the host keeps its port, even if it starts after the port was published. */
+  function currentPublishing(network: HostNetwork): Publishing {
+    const isAllowed = Object.values(allowed).some((ranges) => ranges.length > 0);
+    sightings = sightingsAfter(sightings, isAllowed ? network.usedPorts() : [], performance.now());
+    used = publishablePorts(allowed, lastingPorts(sightings, performance.now()));
+    return judgePublications(table?.published ?? [], allowed, [...sightings.keys()]);
+  }
+
+  /** A failure must not stop the starts of containers, which are isolated without this. */
+  function redirectFlows(network: HostNetwork, targets: UdpTargets): void {
+    const before = udp;
+    udp = { targets, isApplied: true };
+    if (before.targets.size + targets.size === 0) return;
+    if (before.isApplied && isDeepStrictEqual(before.targets, targets)) return;
+    try {
+      network.redirectFlows(before.targets, targets);
+    } catch (error) {
+      log.warn(`door-network: ${(error as Error).message}`);
+    }
+  }
+
   function write(): void {
     if (!isChanged) return;
     try {
       host ??= openHostNetwork();
       resolvers = currentResolvers();
       uplinks = findUplinks(uplinks);
-      host.apply(rulesetOf({ table, uplinks, leases: leases.all(), resolvers }));
-      saveDoors(file, { table, uplinks, ...leases.saved() });
+      publishing = currentPublishing(host);
+      const input = { table, leases: leases.all(), addresses: leases.placeNames(table) };
+      const routes = routesOf({ ...input, published: publishing.accepted });
+      names = new Map(input.leases.map((lease) => [lease.name, hostsEntries(lease, table, input.addresses)]));
+      host.apply(rulesetOf({ ...input, uplinks, resolvers, routes }));
+      redirectFlows(host, udpTargets(routes));
+      saveDoors(file, { table, uplinks, allowed, ...leases.saved() });
       enableForwarding(uplinks, links());
       watchStalled(table?.doors.some(({ remote }) => Object.keys(remote).length > 0) === true);
       isChanged = false;
@@ -91,11 +133,21 @@ export function packetFilter({ file, saved, leases, log }: PacketFilterOptions):
       table = next;
       return gone;
     },
+    allow(ports) {
+      const before = allowed;
+      allowed = allowedAfter(before, ports);
+      isChanged ||= !isDeepStrictEqual(before, allowed);
+    },
+    namesOf: (container) => names.get(container) ?? noNames,
     abortConnections: (hosts, containers) => host?.abortConnections(hosts, containers),
     inspect() {
       if (host === null || status.problem !== null) return;
+      const isCurrent = host.isCurrent();
+      // Flows that began while the rules were missing are not translated.
+      if (!isCurrent) udp = { ...udp, isApplied: false };
       isChanged ||=
-        !host.isCurrent() ||
+        !isCurrent ||
+        !isDeepStrictEqual(publishing, currentPublishing(host)) ||
         !isDeepStrictEqual(uplinks, findUplinks(uplinks)) ||
         !isDeepStrictEqual(resolvers, currentResolvers());
       if (!isChanged) enableForwarding(uplinks, links());
@@ -104,11 +156,12 @@ export function packetFilter({ file, saved, leases, log }: PacketFilterOptions):
     },
     refusedOf: (address) => refused.get(address) ?? [],
     status: () => status,
+    publishing: () => ({ allowed, used, problems: publishing.problems }),
     remove() {
       if (host === null) return;
       restoreForwarding(uplinks);
       host.remove();
-      saveDoors(file, { ...leases.saved(), table, leases: [], uplinks: [] });
+      saveDoors(file, { ...leases.saved(), table, allowed, leases: [], uplinks: [] });
     },
     close: () => watchStalled(false),
   };

@@ -1,8 +1,10 @@
+import { isDeepStrictEqual } from 'node:util';
 import { isLoopback } from '../../base/address.ts';
 import { tcpSockets } from '../netlink/tcp-sockets.ts';
 import type { Instance } from '../supervise/state.ts';
-import { findPort, type Lease, noRun } from './lease.ts';
+import { findPort, isReachable, type Lease, noRun, portsOf } from './lease.ts';
 import type { LeaseTable } from './lease-table.ts';
+import { lastingPorts, openPorts, sightingsAfter } from './ports.ts';
 import { type Run, watchRun } from './run.ts';
 
 export interface ProgramWatchOptions {
@@ -14,7 +16,7 @@ export interface ProgramWatchOptions {
   readonly drained: (name: string) => void;
 }
 
-/** Finds the port of each running program, and notices when a draining one has no connections left. */
+/** Finds the ports of each running program, and notices when a draining one has no connections left. */
 export interface ProgramWatch {
   get(name: string): Run | undefined;
   all(): readonly Run[];
@@ -29,6 +31,8 @@ export const drainLookMs = 100;
 const shortestLookMs = 20;
 /** A program that has no port yet is examined again after this part of its age. */
 const lookShare = 1 / 30;
+/** Of one container. Each port causes rules on all hosts. */
+const mostPorts = 100;
 
 export function programWatch({ leases, nowMs, exited, drained }: ProgramWatchOptions): ProgramWatch {
   const runs = new Map<string, Run>();
@@ -36,17 +40,26 @@ export function programWatch({ leases, nowMs, exited, drained }: ProgramWatchOpt
   function lookForPort(lease: Lease, run: Run, now: number, idleAtMs: number): void {
     run.lookAtMs = idleAtMs;
     run.listening = tcpSockets(run.sockets, 'listening');
-    leases.update(lease.name, { port: findPort(lease, run.listening) });
-    if (lease.wish.door === null || leases.get(lease.name)?.isOpen) return;
-    run.lookAtMs = Math.min(idleAtMs, now + Math.max(shortestLookMs, (now - run.sinceMs) * lookShare));
+    // An earlier tree has already waited for the ports of the lease.
+    const before = run.sightings ?? new Map(lease.ports.map((text) => [text, Number.NEGATIVE_INFINITY]));
+    const open = openPorts(run.sockets, run.listening, (address) => isReachable(lease, address));
+    run.sightings = sightingsAfter(before, open, now);
+    const ports = lastingPorts(run.sightings, now).slice(0, mostPorts);
+    if (!isDeepStrictEqual(ports, lease.ports)) run.changedMs = now;
+    leases.update(lease.name, { port: findPort(lease, run.listening), ports });
+    const isAwaited = lease.wish.door !== null && !leases.get(lease.name)?.isOpen;
+    // A program that has just opened a port often opens more.
+    const pauseMs = Math.min(now - run.changedMs, isAwaited ? (now - run.sinceMs) * lookShare : idleAtMs - now);
+    run.lookAtMs = Math.min(idleAtMs, now + Math.max(shortestLookMs, pauseMs));
   }
 
-  function lookForConnections({ name, port }: Lease, run: Run, untilMs: number): void {
+  function lookForConnections(lease: Lease, run: Run, untilMs: number): void {
     run.lookAtMs = performance.now() + drainLookMs;
     const connections = nowMs() < untilMs ? tcpSockets(run.sockets, 'connected') : [];
-    if (connections.some(({ local, peer }) => local.port === port && !isLoopback(peer.host))) return;
+    const ports = portsOf(lease);
+    if (connections.some(({ local, peer }) => ports.includes(`${local.port}/tcp`) && !isLoopback(peer.host))) return;
     run.lookAtMs = Number.POSITIVE_INFINITY;
-    drained(name);
+    drained(lease.name);
   }
 
   function ended(name: string, run: Run): void {

@@ -1,7 +1,17 @@
 // Validates what the agent sends. It has fewer privileges than the tree.
 import { isIP, isIPv4 } from 'node:net';
+import { namePattern, sandboxNamePattern } from '../config/common.ts';
 import { BadRequest } from '../tree/bad-request.ts';
-import { type CheckVerdicts, type Door, type DoorTable, doorPorts } from './api.ts';
+import {
+  type CheckVerdicts,
+  type Door,
+  type DoorTable,
+  doorPorts,
+  type NamedPort,
+  type NamedProcess,
+  type Port,
+  type Publication,
+} from './api.ts';
 import { containerNetwork, contains } from './networks.ts';
 
 function expect(holds: boolean, key: string, what: string): asserts holds {
@@ -28,25 +38,83 @@ function hostsOf(values: readonly unknown[], key: string): readonly string[] {
   });
 }
 
+function listOf<T>(value: unknown, key: string, read: (each: unknown, key: string) => T): readonly T[] {
+  expect(Array.isArray(value), key, 'a list');
+  return value.map((each, index) => read(each, `${key}[${index}]`));
+}
+
+function remoteOf(value: unknown, key: string): Door['remote'] {
+  const counts = Object.entries(fieldsOf(value, key));
+  return Object.fromEntries(counts.map(([host, count]) => [host, integerOf(count, key, 0, 65_535)]));
+}
+
+function textOf(value: unknown, key: string): string {
+  expect(typeof value === 'string', key, 'a text');
+  return value;
+}
+
+/** These names are written into hosts files. */
+function processOf(value: unknown, key: string): Pick<NamedProcess, 'sandbox' | 'name'> {
+  const fields = fieldsOf(value, key);
+  const [sandbox, name] = [textOf(fields.sandbox, `${key}.sandbox`), textOf(fields.name, `${key}.name`)];
+  expect(sandboxNamePattern.test(sandbox) && namePattern.test(name), key, 'names of letters, digits, _ and -');
+  return { sandbox, name };
+}
+
+function portOf(value: unknown, key: string): Port {
+  const { protocol, port } = fieldsOf(value, key);
+  expect(protocol === 'tcp' || protocol === 'udp', `${key}.protocol`, 'tcp or udp');
+  return { protocol, port: integerOf(port, `${key}.port`, 1, 65_535) };
+}
+
+function namedPortOf(value: unknown, key: string): NamedPort {
+  const { door, remote } = fieldsOf(value, key);
+  return {
+    ...portOf(value, key),
+    door: integerOf(door, `${key}.door`, doorPorts.first, doorPorts.last),
+    remote: remoteOf(remote, `${key}.remote`),
+  };
+}
+
+function namedProcessOf(value: unknown, key: string): NamedProcess {
+  const { local, ports } = fieldsOf(value, key);
+  return {
+    ...processOf(value, key),
+    local: listOf(local, `${key}.local`, textOf),
+    ports: listOf(ports, `${key}.ports`, namedPortOf),
+  };
+}
+
+function publicationOf(value: unknown, key: string): Publication {
+  const target = integerOf(fieldsOf(value, key).target, `${key}.target`, 1, 65_535);
+  return { ...processOf(value, key), ...portOf(value, key), target };
+}
+
 function doorOf(value: unknown, index: number): Door {
   const key = `doors[${index}]`;
   const { port, sandbox, name, remote } = fieldsOf(value, key);
   expect(typeof sandbox === 'string' && typeof name === 'string', key, 'a sandbox and a name');
-  const counts = Object.entries(fieldsOf(remote, `${key}.remote`));
   return {
     port: integerOf(port, `${key}.port`, doorPorts.first, doorPorts.last),
     sandbox,
     name,
-    remote: Object.fromEntries(counts.map(([host, count]) => [host, integerOf(count, `${key}.remote`, 0, 65_535)])),
+    remote: remoteOf(remote, `${key}.remote`),
   };
 }
 
 export function parseDoorTable(value: unknown): DoorTable {
-  const { version, address, hosts, lost = [], doors } = fieldsOf(value, 'table');
+  const { version, address, hosts, lost = [], doors, names = [], published = [] } = fieldsOf(value, 'table');
   expect(typeof version === 'string', 'version', 'a text');
   expect(Array.isArray(hosts) && Array.isArray(lost) && Array.isArray(doors), 'hosts, lost, doors', 'lists');
   const [own] = hostsOf(address === undefined ? [] : [address], 'address');
-  const table = { version, hosts: hostsOf(hosts, 'hosts'), lost: hostsOf(lost, 'lost'), doors: doors.map(doorOf) };
+  const table = {
+    version,
+    hosts: hostsOf(hosts, 'hosts'),
+    lost: hostsOf(lost, 'lost'),
+    doors: doors.map(doorOf),
+    names: listOf(names, 'names', namedProcessOf),
+    published: listOf(published, 'published', publicationOf),
+  };
   return own === undefined ? table : { ...table, address: own };
 }
 

@@ -2,17 +2,33 @@
 import { groupBy } from '../../base/group-by.ts';
 import type { Chain, Ruleset } from '../netlink/nft-table.ts';
 import type { Rule, Term } from '../netlink/nft-terms.ts';
-import { type Door, type DoorTable, doorAddress, doorPorts, fallbackAddresses } from './api.ts';
+import { type Door, type DoorTable, doorAddress, fallbackAddresses } from './api.ts';
 import type { Uplink } from './forwarding.ts';
 import type { Lease } from './lease.ts';
+import { type NameAddresses, reachedBy } from './names.ts';
+import { closedNetworks, containerNetwork, gatewayAddresses, gatewayInterface, gatewayNetwork } from './networks.ts';
+import { forwardPublished, passedOn, routeChains, toPort } from './route-chains.ts';
+import { liveHosts, noRoutes, type Routes, remoteTargets, type Target } from './routes.ts';
 import {
-  closedNetworks,
-  containerNetwork,
-  gatewayAddresses,
-  gatewayInterface,
-  gatewayNetwork,
-  linkPrefix,
-} from './networks.ts';
+  accept,
+  anyDoor,
+  asked,
+  askedPort,
+  destination,
+  drop,
+  established,
+  fromContainer,
+  fromInitiator,
+  gone,
+  goto,
+  inTurn,
+  source,
+  tcp,
+  toContainer,
+  toThisHost,
+  translated,
+  udp,
+} from './rules.ts';
 
 export interface RulesetInput {
   readonly table: DoorTable | null;
@@ -20,54 +36,21 @@ export interface RulesetInput {
   /** By the path of a resolv.conf. */
   readonly resolvers: ReadonlyMap<string, readonly string[]>;
   readonly uplinks: readonly Uplink[];
+  readonly addresses?: NameAddresses;
+  readonly routes?: Routes;
 }
 
 export const refusedSet = { name: 'refused', size: 4096, timeoutMs: 3_600_000 } as const;
 
-interface Target {
-  readonly address: string;
-  readonly port: number;
-  readonly weight: number;
-}
-
-const tcp: Term = { kind: 'tcp' };
-const udp: Term = { kind: 'udp' };
-const accept: Term = { kind: 'accept' };
-const drop: Term = { kind: 'drop' };
-const established: Term = { kind: 'established' };
-const translated: Term = { kind: 'translated' };
-const toThisHost: Term = { kind: 'to-this-host' };
-const fromContainer: Term = { kind: 'from', name: `${linkPrefix}*` };
-const toContainer: Term = { kind: 'to', name: `${linkPrefix}*` };
-const anyDoor: Term = { kind: 'asked-port', ...doorPorts };
 const dnsPort = 53;
-
-function source(within: string): Term {
-  return { kind: 'source', within };
-}
-
-function destination(within: string): Term {
-  return { kind: 'destination', within };
-}
-
-function asked(within: string): Term {
-  return { kind: 'asked', within };
-}
-
-function askedPort(port: number): Term {
-  return { kind: 'asked-port', first: port, last: port };
-}
-
-function goto(chain: string): Term {
-  return { kind: 'goto', chain };
-}
-
-export function liveHosts(table: DoorTable | null): readonly string[] {
-  return table?.hosts.filter((host) => !table.lost?.includes(host)) ?? [];
-}
+/**
+ * The source ports of UDP to other hosts. If a container could send from the number of a side door, the answers of its
+ * own process on another host could enter that door.
+ */
+const udpSourcePorts = { first: 32_768, last: 65_535 } as const;
 
 export function rulesetOf(input: RulesetInput): Ruleset {
-  const { table, resolvers, uplinks } = input;
+  const { table, resolvers, uplinks, addresses = {}, routes = noRoutes } = input;
   const leases = input.leases.filter(({ isAlive }) => isAlive);
   const hosts = liveHosts(table);
   const doors = doorsOf(input);
@@ -79,11 +62,12 @@ export function rulesetOf(input: RulesetInput): Ruleset {
       alive: [...gatewayAddresses, ...hosts, ...leases.map(({ address }) => address)],
     },
     chains: [
-      ...translationChains(leases, toDoorOfHost, table?.address),
-      ...doorChains(doors, leases, new Set(hosts)),
+      ...translationChains(leases, toDoorOfHost, table?.address, routes),
+      ...doorChains(doors, leases, new Set(hosts), routes),
+      ...routeChains(routes),
       ...resolverChains(leases, resolvers),
-      ...filterChains(toDoorOfHost, uplinks),
-      ...isolationChains(leases, doors),
+      ...filterChains(toDoorOfHost, uplinks, routes),
+      ...isolationChains(leases, doors, (lease) => reachedBy(lease, table).flatMap((key) => addresses[key] ?? [])),
     ],
   };
 }
@@ -98,10 +82,23 @@ function doorsOf({ table, leases }: RulesetInput): readonly Door[] {
   return [...doors.values()];
 }
 
-function translationChains(leases: readonly Lease[], toDoorOfHost: Rule, own: string | undefined): readonly Chain[] {
+function translationChains(
+  leases: readonly Lease[],
+  toDoorOfHost: Rule,
+  own: string | undefined,
+  { published }: Routes,
+): readonly Chain[] {
   const toDoor = [destination(gatewayNetwork), tcp, anyDoor, goto('doors')];
   const leaves: Rule = [source(containerNetwork), { kind: 'destination', within: containerNetwork, not: true }];
   const masquerade: Term = { kind: 'masquerade' };
+  const asThisHost = own === undefined ? masquerade : ({ kind: 'snat', address: own } as const);
+  const withPorts: Term =
+    own === undefined
+      ? { kind: 'masquerade', ports: udpSourcePorts }
+      : { kind: 'snat', address: own, ports: udpSourcePorts };
+  const notTo = (within: string): Term => ({ kind: 'destination', within, not: true });
+  const toPublished: readonly Rule[] =
+    published.length === 0 ? [] : [[toThisHost, notTo('127.0.0.0/8'), notTo(containerNetwork), goto('published')]];
   return [
     {
       name: 'nat-prerouting',
@@ -115,10 +112,12 @@ function translationChains(leases: readonly Lease[], toDoorOfHost: Rule, own: st
           askedPort(dnsPort),
           goto('dns'),
         ]),
-        [tcp, anyDoor, ...toDoorOfHost, goto('doors')],
+        [fromContainer, destination(containerNetwork), goto('names')],
+        ...[tcp, udp].map((each) => [each, anyDoor, ...toDoorOfHost, goto('doors')]),
+        ...toPublished,
       ],
     },
-    { name: 'nat-output', hook: { type: 'nat', at: 'output', priority: -101 }, rules: [toDoor] },
+    { name: 'nat-output', hook: { type: 'nat', at: 'output', priority: -101 }, rules: [toDoor, ...toPublished] },
     {
       name: 'nat-input',
       hook: { type: 'nat', at: 'input', priority: 99 },
@@ -129,7 +128,9 @@ function translationChains(leases: readonly Lease[], toDoorOfHost: Rule, own: st
       name: 'nat-postrouting',
       hook: { type: 'nat', at: 'postrouting', priority: 99 },
       rules: [
-        ...(own === undefined ? [] : [[...leaves, destination('@hosts'), { kind: 'snat', address: own } as const]]),
+        [...leaves, destination('@hosts'), udp, withPorts],
+        [...leaves, destination('@hosts'), asThisHost],
+        ...published.map((route) => [...passedOn(route), route.protocol === 'udp' ? withPorts : asThisHost]),
         [...leaves, masquerade],
         [fromContainer, goto('hairpin')],
       ],
@@ -139,31 +140,46 @@ function translationChains(leases: readonly Lease[], toDoorOfHost: Rule, own: st
   ];
 }
 
-function doorChains(doors: readonly Door[], leases: readonly Lease[], hosts: ReadonlySet<string>): readonly Chain[] {
+function doorChains(
+  doors: readonly Door[],
+  leases: readonly Lease[],
+  hosts: ReadonlySet<string>,
+  { sideDoors }: Routes,
+): readonly Chain[] {
   const behind = groupBy(leases, ({ sandbox, wish }) => `${sandbox} ${wish.door?.port}`);
   const chains = doors.map((door): Chain => {
     const local = (behind.get(`${door.sandbox} ${door.port}`) ?? []).flatMap(({ address, port, isOpen }) =>
       isOpen && port !== null ? [{ address, port, weight: 1 }] : [],
     );
-    const remote = Object.entries(door.remote)
-      .filter(([address, weight]) => weight > 0 && hosts.has(address))
-      .map(([address, weight]) => ({ address, port: door.port, weight }));
+    const remote = remoteTargets(door.remote, door.port, hosts);
     const [second, third] = fallbacks(local, remote);
     return {
       name: `door-${door.port}`,
       rules: [
-        ...inTurn(destination(doorAddress), [...local, ...remote]),
-        ...inTurn(destination(fallbackAddresses[0]), second),
-        ...inTurn(destination(fallbackAddresses[1]), third),
-        ...inTurn(source('@hosts'), local),
+        ...inTurn([destination(doorAddress), tcp], [...local, ...remote]),
+        ...inTurn([destination(fallbackAddresses[0]), tcp], second),
+        ...inTurn([destination(fallbackAddresses[1]), tcp], third),
+        ...inTurn([source('@hosts'), tcp], local),
       ],
     };
   });
   return [
     ...chains,
-    { name: 'doors', rules: doors.map(({ port }) => [tcp, askedPort(port), goto(`door-${port}`)]) },
+    {
+      name: 'doors',
+      rules: [
+        ...doors.map(({ port }) => [tcp, askedPort(port), goto(`door-${port}`)]),
+        [source('@hosts'), goto('side-doors')],
+      ],
+    },
     // Otherwise a program of the host that listens on this port would get the connections of a shut door.
-    { name: 'shut', rules: doors.map(({ port }) => [tcp, askedPort(port), goto('refuse')]) },
+    {
+      name: 'shut',
+      rules: [
+        ...doors.map(({ port }) => [tcp, askedPort(port), goto('refuse')]),
+        ...sideDoors.map((each) => [...toPort(each), goto('refuse')]),
+      ],
+    },
   ];
 }
 
@@ -173,16 +189,6 @@ function fallbacks(local: readonly Target[], remote: readonly Target[]): [readon
   const all = [...local, ...remote];
   const half = Math.ceil(all.length / 2);
   return all.length < 2 ? [all, all] : [all.slice(0, half), all.slice(half)];
-}
-
-/** Each rule takes its share of what the rules before it have left. */
-function inTurn(match: Term, targets: readonly Target[]): readonly Rule[] {
-  let left = targets.reduce((sum, { weight }) => sum + weight, 0);
-  return targets.map(({ address, port, weight }) => {
-    const turn: Rule = weight === left ? [] : [{ kind: 'turn', share: weight, of: left }];
-    left -= weight;
-    return [match, tcp, ...turn, { kind: 'dnat', address, port }];
-  });
 }
 
 function resolverChains(leases: readonly Lease[], resolvers: RulesetInput['resolvers']): readonly Chain[] {
@@ -202,11 +208,10 @@ function resolverChains(leases: readonly Lease[], resolvers: RulesetInput['resol
   ];
 }
 
-function filterChains(toDoorOfHost: Rule, uplinks: readonly Uplink[]): readonly Chain[] {
+function filterChains(toDoorOfHost: Rule, uplinks: readonly Uplink[], routes: Routes): readonly Chain[] {
   const refuse = goto('refuse');
-  const gone: Term = { kind: 'destination', within: '@alive', not: true };
   // Also covers a new connection that inherits the tracking entry of an earlier attempt from the same port.
-  const toGoneTarget: Rule = [asked(gatewayNetwork), tcp, anyDoor, { kind: 'from-initiator' }, gone, refuse];
+  const toGoneTarget: Rule = [asked(gatewayNetwork), tcp, anyDoor, fromInitiator, gone, refuse];
   const toGoneContainer: Rule = [destination(containerNetwork), gone, refuse];
   return [
     {
@@ -217,7 +222,7 @@ function filterChains(toDoorOfHost: Rule, uplinks: readonly Uplink[]): readonly 
         [fromContainer, goto('containers')],
         [destination(containerNetwork), { kind: 'from', name: 'lo', not: true }, refuse],
         [tcp, anyDoor, destination(gatewayNetwork), goto('shut')],
-        [tcp, anyDoor, ...toDoorOfHost, goto('shut')],
+        ...[tcp, udp].map((each) => [each, anyDoor, ...toDoorOfHost, goto('shut')]),
       ],
     },
     {
@@ -231,12 +236,16 @@ function filterChains(toDoorOfHost: Rule, uplinks: readonly Uplink[]): readonly 
       rules: [
         toGoneTarget,
         toGoneContainer,
+        [asked(containerNetwork), { kind: 'asked', within: gatewayNetwork, not: true }, fromInitiator, gone, refuse],
         [{ kind: 'to', name: gatewayInterface }, refuse],
         [fromContainer, established, accept],
         [toContainer, established, accept],
         [fromContainer, goto('containers')],
         [toContainer, translated, accept],
         [toContainer, refuse],
+        ...forwardPublished(routes),
+        // The answers from other hosts, and the connections of a port that is no longer published.
+        [translated, established, accept],
         // With br_netfilter, frames within a bridge pass this hook too.
         ...uplinks.map(
           ({ name, isBridge }): Rule =>
@@ -249,7 +258,11 @@ function filterChains(toDoorOfHost: Rule, uplinks: readonly Uplink[]): readonly 
 }
 
 /** Decide on the connections that containers open. */
-function isolationChains(leases: readonly Lease[], doors: readonly Door[]): readonly Chain[] {
+function isolationChains(
+  leases: readonly Lease[],
+  doors: readonly Door[],
+  namesOf: (lease: Lease) => readonly string[],
+): readonly Chain[] {
   const forbid = goto('forbid');
   const count: Term = { kind: 'count', set: refusedSet.name };
   return [
@@ -261,12 +274,12 @@ function isolationChains(leases: readonly Lease[], doors: readonly Door[]): read
         [tcp, { kind: 'not-syn' }, goto('refuse')],
         ...[udp, tcp].map((each) => [asked(gatewayNetwork), each, askedPort(dnsPort), accept]),
         // The other host would see this host as the source and open any door.
-        [asked('@hosts'), tcp, anyDoor, forbid],
+        ...[tcp, udp].map((each) => [asked('@hosts'), each, anyDoor, forbid]),
         ...leases.map(({ link, address }): Rule => [{ kind: 'from', name: link }, source(address), goto(link)]),
         [goto('refuse')],
       ],
     },
-    ...leases.map((lease) => ({ name: lease.link, rules: permissions(lease, doors) })),
+    ...leases.map((lease) => ({ name: lease.link, rules: permissions(lease, doors, namesOf(lease)) })),
     { name: 'enter', rules: [[translated, accept], [goto('refuse')]] },
     {
       name: 'internet',
@@ -276,12 +289,14 @@ function isolationChains(leases: readonly Lease[], doors: readonly Door[]): read
   ];
 }
 
-function permissions({ sandbox, wish }: Lease, doors: readonly Door[]): readonly Rule[] {
+/** `names` has the addresses of the names that the container may use. */
+function permissions({ sandbox, wish }: Lease, doors: readonly Door[], names: readonly string[]): readonly Rule[] {
   const named = (door: Door): boolean => wish.doors.length > 0 && wish.doors.includes(`${door.sandbox}/${door.name}`);
   return [
     ...doors
       .filter((door) => door.sandbox === sandbox || named(door))
       .map(({ port }) => [asked(gatewayNetwork), tcp, askedPort(port), goto('enter')]),
+    ...names.map((address) => [asked(address), goto('enter')]),
     ...wish.hostPorts.flatMap((range) =>
       [toThisHost, asked('@hosts')].map((host): Rule => [tcp, { kind: 'asked-port', ...range }, host, accept]),
     ),

@@ -2,6 +2,7 @@ import { containerAddon, isFailure } from '../../native/container.ts';
 import { startTimeOf } from '../instance/process-identity.ts';
 import { type Netlink, openNetlink } from '../netlink/socket.ts';
 import type { TcpSocket } from '../netlink/tcp-sockets.ts';
+import type { Sightings } from './ports.ts';
 
 /** A running program that the door network watches. */
 export interface Run {
@@ -9,6 +10,10 @@ export interface Run {
   readonly sockets: Netlink;
   readonly sinceMs: number;
   listening: readonly TcpSocket[];
+  /** Null before the first look. */
+  sightings: Sightings | null;
+  /** When its ports last changed. */
+  changedMs: number;
   lookAtMs: number;
 }
 
@@ -26,7 +31,8 @@ export function watchRun(
   try {
     // The pid may have been reused.
     if (startTimeOf(pid) !== startTime) throw new Error('exited');
-    const run: Run = { sockets: openNetlink('sockets', pid), sinceMs: performance.now(), listening: [], lookAtMs: 0 };
+    const [sockets, sinceMs] = [openNetlink('sockets', pid), performance.now()];
+    const run: Run = { sockets, sinceMs, listening: [], sightings: null, changedMs: sinceMs, lookAtMs: 0 };
     void addon.waitPidfd(pidfd).then(() => {
       addon.closeFd(pidfd);
       exited(run);

@@ -3,7 +3,9 @@ import { replaceFile } from '../../base/replace-file.ts';
 import { readStoredFile } from '../../base/stored-file.ts';
 import type { DoorTable } from './api.ts';
 import type { Uplink } from './forwarding.ts';
-import type { Lease } from './lease.ts';
+import { type Lease, noRun } from './lease.ts';
+import type { NameAddresses } from './names.ts';
+import type { AllowedPorts } from './publishing.ts';
 
 /** doors.json of runtime-dir: what the next tree needs to write the same packet filter. */
 export interface SavedDoors {
@@ -11,21 +13,33 @@ export interface SavedDoors {
   readonly leases: readonly Lease[];
   /** See freePlace. */
   readonly cursor: number;
+  readonly names: NameAddresses;
+  readonly allowed: AllowedPorts;
   readonly uplinks: readonly Uplink[];
   readonly hasAgent: boolean;
 }
 
 const format = 1;
+const nothing: SavedDoors = {
+  table: null,
+  leases: [],
+  cursor: 0,
+  names: {},
+  allowed: {},
+  uplinks: [],
+  hasAgent: false,
+};
 
 export function readSavedDoors(path: string, log: (line: string) => void): SavedDoors {
   // The first tree after the start of the host finds no file.
-  return readStoredFile(path, parseDoors, log) ?? { table: null, leases: [], cursor: 0, uplinks: [], hasAgent: false };
+  return readStoredFile(path, parseDoors, log) ?? nothing;
 }
 
 function parseDoors(bytes: Buffer): SavedDoors {
   const saved = parseJson(`${bytes}`) as unknown as SavedDoors & { readonly format: unknown };
   if (saved.format !== format) throw new Error(`its format has the unknown version ${JSON.stringify(saved.format)}`);
-  return saved;
+  // Version 0.2.0 writes neither names nor ports.
+  return { ...nothing, ...saved, leases: saved.leases.map((lease) => ({ ...noRun, ...lease })) };
 }
 
 export function saveDoors(path: string, saved: SavedDoors): void {

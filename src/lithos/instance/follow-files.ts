@@ -1,4 +1,9 @@
 import { closeSync, ftruncateSync, openSync, readFileSync, statSync, writeSync } from 'node:fs';
+import { basename } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { withAddress } from '../config/network-files.ts';
+import { type HostsEntry, withHostsEntries } from '../doors/names.ts';
+import type { DoorNetwork } from '../doors/network.ts';
 import { withGatewayResolvers } from '../doors/resolvers.ts';
 import type { DesiredInstance, Preparation } from './desired.ts';
 
@@ -27,24 +32,46 @@ function readHostFile(path: string): string {
   }
 }
 
+type Instance = Pick<DesiredInstance, 'name' | 'preparations'>;
+type Network = Pick<DoorNetwork, 'addressOf' | 'namesOf'>;
+
+const noNetwork: Network = { addressOf: () => null, namesOf: () => [] };
+
+interface Copy {
+  readonly file: FilePreparation;
+  readonly names: readonly HostsEntry[];
+}
+
+function copiesOf(instance: Instance, network: Network): readonly Copy[] {
+  return withAddress(instance, network.addressOf(instance.name)).preparations.flatMap((file) =>
+    file.kind === 'file' ? { file, names: basename(file.path) === 'hosts' ? network.namesOf(instance.name) : [] } : [],
+  );
+}
+
+/** Adds the names of the door network to the hosts file of an instance that is about to start. */
+export function writeNames(instance: Instance, network: Network): void {
+  for (const copy of copiesOf(instance, network)) if (copy.names.length > 0) update(copy);
+}
+
 /**
  * Updates the copies of host files that running containers have mounted, such as resolv.conf after a network change.
- * Call it periodically. It reads files only if their originals have changed.
+ * Call it periodically. It reads files only if their originals or the names of the door network have changed.
  */
-export function fileFollower(): (running: readonly Pick<DesiredInstance, 'preparations'>[]) => void {
-  let seen: ReadonlyMap<string, string> = new Map();
+export function fileFollower(network = noNetwork): (running: readonly Instance[]) => void {
+  let seen: ReadonlyMap<string, { readonly original: string | undefined; readonly names: Copy['names'] }> = new Map();
   return (running) => {
-    const copies = running.flatMap(({ preparations }) =>
-      preparations.filter((each): each is FilePreparation => each.kind === 'file' && each.copyFrom !== null),
-    );
-    const sources = new Set(copies.map(({ copyFrom }) => copyFrom ?? ''));
-    const now = new Map([...sources].map((source) => [source, identityOf(source)] as const));
+    const copies = running.flatMap((instance) => copiesOf(instance, network));
+    const sources = new Set(copies.flatMap(({ file }) => file.copyFrom ?? []));
+    const originals = new Map([...sources].map((source) => [source, identityOf(source)] as const));
     const before = seen;
-    seen = now;
+    seen = new Map(
+      copies.map(({ file, names }) => [file.path, { original: originals.get(file.copyFrom ?? ''), names }]),
+    );
     for (const copy of copies) {
-      const source = copy.copyFrom ?? '';
+      const [last, original] = [before.get(copy.file.path), seen.get(copy.file.path)?.original];
       // A file that is being replaced will exist again at the next check.
-      if (now.get(source) !== '' && now.get(source) !== before.get(source)) update(copy);
+      const hasNewOriginal = original !== '' && original !== last?.original;
+      if (hasNewOriginal || !isDeepStrictEqual(copy.names, last?.names ?? [])) update(copy);
     }
   };
 }
@@ -55,11 +82,11 @@ function identityOf(path: string): string {
 }
 
 /** Writes in place, because the container's mount refers to the inode and not to the name. */
-function update(copy: FilePreparation): void {
+function update({ file, names }: Copy): void {
   try {
-    const text = contentOf(copy);
-    if (readFileSync(copy.path, 'utf8') === text) return;
-    const fd = openSync(copy.path, 'r+');
+    const text = withHostsEntries(contentOf(file), names);
+    if (readFileSync(file.path, 'utf8') === text) return;
+    const fd = openSync(file.path, 'r+');
     try {
       ftruncateSync(fd, writeSync(fd, text, 0));
     } finally {

@@ -1,9 +1,25 @@
 // Constants are from linux/netfilter/nfnetlink_conntrack.h.
-import { addressBytes, attribute, bigEndian, ipv4Family, message, tcpProtocol, valueAt } from './message.ts';
+import type { Addr } from '../../base/address.ts';
+import {
+  addressBytes,
+  attribute,
+  bigEndian,
+  flags,
+  hostWord,
+  ipv4Family,
+  message,
+  tcpProtocol,
+  udpProtocol,
+  valueAt,
+} from './message.ts';
 import type { Netlink } from './socket.ts';
 import type { TcpSocket } from './tcp-sockets.ts';
 
 const getEntry = 0x101;
+const deleteEntry = 0x102;
+/** CTA_FILTER, CTA_FILTER_ORIG_FLAGS, and the flag that compares the protocol. */
+const filter = { attribute: 25, original: 1, protocolFlag: 1 << 3 } as const;
+const header = Buffer.of(ipv4Family, 0, 0, 0);
 const tuples = { original: 1, reply: 2 } as const;
 const parts = { ip: 1, protocol: 2 } as const;
 const ip = { source: 1, destination: 2 } as const;
@@ -22,8 +38,35 @@ export function translatedPeer(netfilter: Netlink, { local, peer }: TcpSocket): 
       attribute(protocol.destination, bigEndian(peer.port, 2)),
     ]),
   ]);
-  const [entry] = netfilter.ask('find a connection', message(getEntry, 0, Buffer.of(ipv4Family, 0, 0, 0), tuple), [
-    'ENOENT',
-  ]);
+  const [entry] = netfilter.ask('find a connection', message(getEntry, 0, header, tuple), ['ENOENT']);
   return entry === undefined ? null : valueAt(entry.subarray(4), tuples.reply, parts.ip, ip.source).join('.');
+}
+
+export interface UdpFlow {
+  /** The destination before and after translation. */
+  readonly asked: Addr;
+  readonly target: Addr;
+}
+
+/** Deletes tracked UDP flows, so that the rules decide again on their next packet. */
+export function forgetUdpFlows(netfilter: Netlink, isStale: (flow: UdpFlow) => boolean): void {
+  const onlyUdp = [
+    attribute(tuples.original, [attribute(parts.protocol, [attribute(protocol.number, Buffer.of(udpProtocol))])]),
+    attribute(filter.attribute, [attribute(filter.original, hostWord(filter.protocolFlag))]),
+  ];
+  for (const entry of netfilter.ask('list UDP flows', message(getEntry, flags.dump, header, ...onlyUdp))) {
+    const [original, reply] = [valueAt(entry.subarray(4), tuples.original), valueAt(entry.subarray(4), tuples.reply)];
+    // Kernels before 5.8 ignore the filter.
+    if (valueAt(original, parts.protocol, protocol.number)[0] !== udpProtocol) continue;
+    if (!isStale({ asked: endOf(original, 'destination'), target: endOf(reply, 'source') })) continue;
+    const asked = message(deleteEntry, 0, header, attribute(tuples.original, [original]));
+    netfilter.ask('delete a UDP flow', asked, ['ENOENT']);
+  }
+}
+
+function endOf(tuple: Buffer, end: 'source' | 'destination'): Addr {
+  return {
+    host: valueAt(tuple, parts.ip, ip[end]).join('.'),
+    port: valueAt(tuple, parts.protocol, protocol[end]).readUInt16BE(),
+  };
 }

@@ -1,6 +1,16 @@
 // Rules of nf_tables as data, and their encoding. Constants are from linux/netfilter/nf_tables.h.
+import type { NumberRange } from '../../config/ids.ts';
 import { maskOf, parseNetwork } from '../doors/networks.ts';
-import { addressBytes, attribute, bigEndian, hostWord, ipv4Family, tcpProtocol, type Value } from './message.ts';
+import {
+  addressBytes,
+  attribute,
+  bigEndian,
+  hostWord,
+  ipv4Family,
+  tcpProtocol,
+  udpProtocol,
+  type Value,
+} from './message.ts';
 
 /** `asked` is the destination of the connection before translation. */
 type AddressField = 'source' | 'destination' | 'asked';
@@ -17,9 +27,12 @@ export type Term =
   | { readonly kind: 'turn'; readonly share: number; readonly of: number }
   /** Counts in a set by source, asked address and asked port. */
   | { readonly kind: 'count'; readonly set: string }
-  | { readonly kind: 'dnat' | 'snat'; readonly address: string; readonly port?: number }
+  | { readonly kind: 'dnat'; readonly address: string; readonly port?: number }
+  /** With `ports`, a source port outside that range is replaced too. */
+  | { readonly kind: 'snat'; readonly address: string; readonly ports?: NumberRange }
+  | { readonly kind: 'masquerade'; readonly ports?: NumberRange }
   | { readonly kind: 'goto'; readonly chain: string }
-  | { readonly kind: 'accept' | 'drop' | 'reset' | 'unreachable' | 'masquerade' };
+  | { readonly kind: 'accept' | 'drop' | 'reset' | 'unreachable' };
 
 export type Rule = readonly Term[];
 
@@ -30,7 +43,6 @@ const verdicts = { drop: 0, accept: 1, goto: -4 } as const;
 const metaKeys = { from: 6, to: 7, protocol: 16 } as const;
 const trackingKeys = { state: 0, direction: 1, status: 2, port: 12, address: 20 } as const;
 const trackingBits = { invalid: 0x1, established: 0x2 | 0x4, translated: 0x20 } as const;
-const udpProtocol = 17;
 
 /** The attributes of each expression, in the order of their numbers from 1. */
 const layouts = {
@@ -43,9 +55,9 @@ const layouts = {
   fib: ['target', 'result', 'flags'],
   immediate: ['target', 'data'],
   lookup: ['set', 'source', 'target', 'id', 'inverts'],
-  masq: [],
+  masq: ['flags', 'port', 'lastPort'],
   meta: ['target', 'key'],
-  nat: ['isDestination', 'family', 'address', 'lastAddress', 'port'],
+  nat: ['isDestination', 'family', 'address', 'lastAddress', 'port', 'lastPort'],
   numgen: ['target', 'modulus', 'isRandom'],
   payload: ['target', 'header', 'offset', 'length'],
   reject: ['isReset', 'icmpCode'],
@@ -95,12 +107,24 @@ function matchAddress(within: string, not: boolean): readonly Expression[] {
   return network.prefix === 32 ? [same] : [masked(bigEndian(maskOf(network.prefix), 4)), same];
 }
 
-function translate({ kind, address, port }: Term & { readonly kind: 'dnat' | 'snat' }): readonly Expression[] {
-  const load = expression('immediate', { target: register, data: data(addressBytes(address)) });
-  const fields = { isDestination: Number(kind === 'dnat'), family: ipv4Family, address: register };
-  if (port === undefined) return [load, expression('nat', fields)];
-  const loadPort = expression('immediate', { target: register + 1, data: data(bigEndian(port, 2)) });
-  return [load, loadPort, expression('nat', { ...fields, port: register + 1 })];
+function loadPort(target: number, port: number): Expression {
+  return expression('immediate', { target, data: data(bigEndian(port, 2)) });
+}
+
+const portRegisters = { port: register + 1, lastPort: register + 2 } as const;
+
+function loadPorts({ first, last }: NumberRange): readonly Expression[] {
+  return [loadPort(portRegisters.port, first), loadPort(portRegisters.lastPort, last)];
+}
+
+function translate(term: Term & { readonly kind: 'dnat' | 'snat' }): readonly Expression[] {
+  const load = expression('immediate', { target: register, data: data(addressBytes(term.address)) });
+  const fields = { isDestination: Number(term.kind === 'dnat'), family: ipv4Family, address: register };
+  if (term.kind === 'snat' && term.ports !== undefined)
+    return [load, ...loadPorts(term.ports), expression('nat', { ...fields, ...portRegisters })];
+  if (term.kind === 'dnat' && term.port !== undefined)
+    return [load, loadPort(portRegisters.port, term.port), expression('nat', { ...fields, port: portRegisters.port })];
+  return [load, expression('nat', fields)];
 }
 
 function verdict(kind: keyof typeof verdicts, ...more: readonly Buffer[]): Expression {
@@ -171,7 +195,8 @@ function expressionsOf(term: Term): readonly Expression[] {
       // ICMP_PORT_UNREACH, which a socket reports as ECONNREFUSED.
       return [expression('reject', { isReset: Number(term.kind === 'reset'), icmpCode: Buffer.of(3) })];
     case 'masquerade':
-      return [expression('masq', {})];
+      if (term.ports === undefined) return [expression('masq', {})];
+      return [...loadPorts(term.ports), expression('masq', portRegisters)];
     default:
       return term satisfies never;
   }

@@ -1,6 +1,17 @@
-// Lists and resets TCP sockets (sock_diag(7)). Each read of /proc/PID/net/tcp would walk all connections of the machine.
+// Lists TCP and UDP sockets, and resets TCP sockets (sock_diag(7)). Each read of /proc/PID/net/tcp would walk all
+// connections of the machine.
 import { type Addr, addressText } from '../../base/address.ts';
-import { addressBytes, attribute, flags, hostWord, ipv4Family, message, tcpProtocol, valueAt } from './message.ts';
+import {
+  addressBytes,
+  attribute,
+  flags,
+  hostWord,
+  ipv4Family,
+  message,
+  tcpProtocol,
+  udpProtocol,
+  valueAt,
+} from './message.ts';
 import type { Netlink } from './socket.ts';
 
 export interface TcpSocket {
@@ -22,6 +33,8 @@ const masks = {
   /** This side has not closed, or has unacknowledged data. */
   connected: Object.values(sending).reduce((mask, state) => mask | (1 << state), 0),
 };
+/** TCP_CLOSE, which is the state of a UDP socket without a peer. */
+const unconnectedMask = 1 << 7;
 const idBytes = 48;
 const answerBytes = 72;
 const ipv6OnlyAttribute = 11;
@@ -29,8 +42,8 @@ const filterAttribute = 1;
 const sourceCondition = 7;
 const retransmitTimer = 1;
 
-function request(family: number, mask: number, id: Buffer): Buffer {
-  return Buffer.concat([Buffer.of(family, tcpProtocol, 0, 0), hostWord(mask), id]);
+function request(family: number, mask: number, id: Buffer, protocol = tcpProtocol): Buffer {
+  return Buffer.concat([Buffer.of(family, protocol, 0, 0), hostWord(mask), id]);
 }
 
 /** One inet_diag_bc_op with an inet_diag_hostcond for any port. A jump beyond the end rejects the socket. */
@@ -45,14 +58,26 @@ export function tcpSockets(netlink: Netlink, which: keyof typeof masks, source?:
   const filters = source === undefined ? [] : [sourceFilter(source)];
   return (source === undefined ? [ipv4Family, ipv6Family] : [ipv4Family]).flatMap((family) => {
     const asked = message(types.byFamily, flags.dump, request(family, masks[which], Buffer.alloc(idBytes)), ...filters);
-    return netlink.ask('list sockets (kernel module tcp_diag)', asked).map((raw) => ({
-      local: { host: hostAt(raw, 8), port: raw.readUInt16BE(4) },
-      peer: { host: hostAt(raw, 24), port: raw.readUInt16BE(6) },
-      isIpv6Only: valueAt(raw.subarray(answerBytes), ipv6OnlyAttribute)[0] === 1,
-      timeouts: raw[2] === retransmitTimer ? raw.readUInt8(3) : 0,
-      raw,
-    }));
+    return netlink.ask('list sockets (kernel module tcp_diag)', asked).map(socketOf);
   });
+}
+
+/** The bound UDP sockets that accept packets from anywhere. Empty without the kernel module udp_diag. */
+export function udpSockets(netlink: Netlink): readonly TcpSocket[] {
+  return [ipv4Family, ipv6Family].flatMap((family) => {
+    const asked = request(family, unconnectedMask, Buffer.alloc(idBytes), udpProtocol);
+    return netlink.ask('list UDP sockets', message(types.byFamily, flags.dump, asked), ['ENOENT']).map(socketOf);
+  });
+}
+
+function socketOf(raw: Buffer): TcpSocket {
+  return {
+    local: { host: hostAt(raw, 8), port: raw.readUInt16BE(4) },
+    peer: { host: hostAt(raw, 24), port: raw.readUInt16BE(6) },
+    isIpv6Only: valueAt(raw.subarray(answerBytes), ipv6OnlyAttribute)[0] === 1,
+    timeouts: raw[2] === retransmitTimer ? raw.readUInt8(3) : 0,
+    raw,
+  };
 }
 
 function hostAt(raw: Buffer, at: number): string {

@@ -1,5 +1,4 @@
 import { errorText } from '../../base/error-text.ts';
-import { withAddress } from '../config/network-files.ts';
 import { fileFollower } from '../instance/follow-files.ts';
 import { logLimiter } from '../logs/log-limiter.ts';
 import type { MetricsFile } from '../tree/metrics.ts';
@@ -20,6 +19,8 @@ export interface Chores {
   tick(): void;
   /** The time until the next `tick` is due. */
   delayMs(): number;
+  /** Updates /etc/hosts and /etc/resolv.conf of the running containers. */
+  followFiles(): void;
   /** Writes the journal for the next tree. */
   remember(): void;
   /** Reopens all logs, including those of the knots. */
@@ -39,7 +40,7 @@ export function treeChores(options: ChoresOptions, shell: Shell, restarts: () =>
   const { master, log, nowMs } = options;
   const { state, configs, knots, leaves, network } = shell;
   const files = runtimeFiles(master.runtimeDir, options.metrics, options.node);
-  const followFiles = fileFollower();
+  const follow = fileFollower(network);
   const limitLogs = logLimiter(master, reopenLogs);
   let examineAtMs = 0;
   let orphans = 0;
@@ -52,10 +53,13 @@ export function treeChores(options: ChoresOptions, shell: Shell, restarts: () =>
     }
   }
 
+  function followFiles(): void {
+    follow([...state().instances.values()].flatMap(({ knot, desired }) => (knot && desired) ?? []));
+  }
+
   function examineInstances(): void {
     examineAtMs = performance.now() + examineMs;
-    const running = [...state().instances.values()].flatMap(({ knot, desired }) => (knot && desired) ?? []);
-    followFiles(running.map((each) => withAddress(each, network.addressOf(each.name))));
+    followFiles();
     knots.lookForOomKills();
     attempt('limit of logs', () => limitLogs(state()));
   }
@@ -91,5 +95,5 @@ export function treeChores(options: ChoresOptions, shell: Shell, restarts: () =>
     orphans = reapOrphans(new Set([...knots.all().map(({ pid }) => pid), ...options.otherChildren()]));
   }
 
-  return { tick, delayMs, remember, reopenLogs, reap };
+  return { tick, delayMs, followFiles, remember, reopenLogs, reap };
 }

@@ -2,6 +2,7 @@ import { errorText } from '../../base/error-text.ts';
 import type { MasterConfig } from '../config/master-config.ts';
 import type { DoorNetwork } from '../doors/network.ts';
 import type { DesiredInstance } from '../instance/desired.ts';
+import { writeNames } from '../instance/follow-files.ts';
 import { adoptKnot, alreadyRunning, type Knot, startKnot } from '../instance/knots.ts';
 import type { Listeners } from '../instance/listeners.ts';
 import { readyInstance } from '../instance/start.ts';
@@ -24,7 +25,7 @@ export interface KnotPoolOptions {
   readonly master: MasterConfig;
   readonly listeners: Listeners;
   readonly leaves: CgroupLeaves;
-  readonly network: Pick<DoorNetwork, 'admit' | 'addressOf'>;
+  readonly network: Pick<DoorNetwork, 'admit' | 'addressOf' | 'namesOf'>;
   readonly nowMs: () => number;
   readonly state: () => State;
   readonly dispatch: (event: Event) => void;
@@ -80,6 +81,7 @@ export function knotPool(options: KnotPoolOptions): KnotPool {
       fail(name, ready.message);
       return;
     }
+    writeNames(instance, network);
     const spawned = startKnot(ready.plan, instance.logFile, ready.fds, (exitCode) => ended(name, exitCode));
     if (spawned.kind === 'failed') {
       fail(name, spawned.message, 'spawn');

@@ -1,6 +1,8 @@
 import { errorText } from '../../base/error-text.ts';
+import type { LoadedConfigs } from '../config/load-desired.ts';
 import type { MasterConfig } from '../config/master-config.ts';
 import { type DoorNetwork, doorNetwork } from '../doors/network.ts';
+import type { LoadedPorts } from '../doors/publishing.ts';
 import { dropDefinition } from '../instance/definition.ts';
 import type { DesiredState } from '../instance/desired.ts';
 import type { Listeners } from '../instance/listeners.ts';
@@ -126,6 +128,7 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
   }
 
   function follow(desired: DesiredState, endedJobs: ReadonlyMap<string, ContainerEnd>): void {
+    network.allow(publishPorts(configs.loaded()));
     dispatch({ kind: 'configured', desired, endedJobs, nowMs: nowMs() });
     // A host can return after its volume has continued elsewhere, under the same name.
     for (const { name, phase, desired: wanted } of [...current.instances.values()]) {
@@ -149,4 +152,10 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
   }
 
   return { configs, knots, leaves, network, state, dispatch, closeUnwanted, close };
+}
+
+function publishPorts({ patterns, sandboxes, problems }: LoadedConfigs): LoadedPorts {
+  const all = [...patterns, ...sandboxes.map(({ name, config }) => [name, config] as const)];
+  const ranges = new Map(all.map(([name, config]) => [name, config && (config.doorNetwork?.publishPorts ?? [])]));
+  return { ranges, isComplete: problems.length === 0 };
 }

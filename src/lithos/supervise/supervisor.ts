@@ -18,7 +18,7 @@ import { type VolumeRequests, volumeRequests } from './volume-requests.ts';
 
 /** The operations that the socket and the signals of a tree request. */
 export interface Supervisor
-  extends Pick<DoorNetwork, 'putDoors' | 'putChecks'>,
+  extends Pick<DoorNetwork, 'putDoors' | 'putChecks' | 'putReadiness'>,
     Pick<Chores, 'remember' | 'reopenLogs' | 'reap'>,
     VolumeRequests {
   status(): TreeStatus;
@@ -70,8 +70,12 @@ export function supervisor(options: ChoresOptions): Supervisor {
     remember: chores.remember,
     reap: chores.reap,
     reopenLogs: chores.reopenLogs,
-    putDoors: network.putDoors,
+    putDoors(table) {
+      network.putDoors(table);
+      chores.followFiles();
+    },
     putChecks: network.putChecks,
+    putReadiness: network.putReadiness,
     entranceOf: (name) => entranceOf(state(), master.stateDir, name),
     start() {
       leaves.open();
@@ -108,6 +112,7 @@ export function supervisor(options: ChoresOptions): Supervisor {
       const before = snapshotOf(state());
       reloads += 1;
       configs.load(only);
+      chores.followFiles();
       const after = snapshotOf(state());
       const names = new Set([...before.keys(), ...after.keys()]);
       const changed = [...names].filter((name) => before.get(name) !== after.get(name)).sort();

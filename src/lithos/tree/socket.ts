@@ -15,6 +15,7 @@ export interface SocketHandlers {
   reload(only?: string): unknown;
   putDoors(table: DoorTable): void;
   putChecks(verdicts: CheckVerdicts): void;
+  putReadiness(verdicts: CheckVerdicts): void;
   volumes(): unknown;
   copies(): unknown;
   claimVolume(name: string, claim: VolumeClaim): void;
@@ -99,6 +100,7 @@ function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
     '/v1/shutdown': { POST: handlers.shutdown },
     '/v1/doors': { PUT: (body) => handlers.putDoors(parseDoorTable(jsonOf(body))) },
     '/v1/checks': { PUT: (body) => handlers.putChecks(parseVerdicts(jsonOf(body))) },
+    '/v1/readiness': { PUT: (body) => handlers.putReadiness(parseVerdicts(jsonOf(body))) },
     '/v1/volumes': { GET: handlers.volumes },
     '/v1/volumes/NAME': {
       PUT: (body) => handlers.claimVolume(name, parseClaim(jsonOf(body))),

@@ -1,4 +1,5 @@
 --- Gives each process with a port its door: a port number that is the same on all hosts and never changes.
+local ports = require 'stellwerk/apps/ports'
 local doors = {}
 
 local first_port, last_port = 20000, 24999
@@ -7,14 +8,14 @@ doors.count = last_port - first_port + 1
 doors.address = '10.82.0.1'
 
 function doors.assign(round)
-  local taken, missing = {}, {}
+  local taken, missing, free = {}, {}, doors.count
   for _, app in pairs(round.apps) do
     local before, seen = app.doors, {}
     app.doors = {}
     for _, spec in pairs(app.specs) do
       for name, process in pairs(spec.processes) do
         if process.port ~= 'none' and not seen[name] then
-          seen[name] = true
+          seen[name], free = true, free - 1
           local port = before[name]
           -- Two partitions may have assigned the same number.
           if port and not taken[port] then app.doors[name], taken[port] = port, true else table.insert(missing, { app, name }) end
@@ -22,6 +23,7 @@ function doors.assign(round)
       end
     end
   end
+  ports.assign(round, { first = first_port, count = doors.count, taken = taken, free = free })
   -- A router may still use a number that has just become free, so the search starts at a varying one.
   local offset = round.state.serial
   for _, each in ipairs(missing) do

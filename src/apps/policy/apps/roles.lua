@@ -23,6 +23,9 @@ local function process_config(app, instance)
   local addresses = {}
   for variable, value in pairs(program.environTemplates and environ or {}) do addresses[variable] = not spec.secrets[variable] and value end
   for variable, template in pairs(program.environTemplates or {}) do environ[variable] = template:gsub('%${([%w_]+)}', addresses) end
+  -- The tree learns the names from the door table too, but that may arrive after the container has started.
+  local reaches = func.map(program.reaches, reach)
+  for name in pairs(spec.processes) do reaches[#reaches + 1] = ('app@%s/%s'):format(app.name, name) end
   local has_door = not instance.kind and program.port ~= 'none'
   return {
     kind = instance.kind and 'Job',
@@ -30,7 +33,7 @@ local function process_config(app, instance)
     config = program.config,
     environ = environ,
     ['secret-environ'] = next(spec.secrets) and spec.secrets,
-    reaches = program.reaches[1] and func.map(program.reaches, reach),
+    reaches = reaches[1] and reaches,
     volumes = volumes.expected(app, program),
     door = has_door and { port = app.doors[instance.process], target = tonumber(program.port), drain = program.update.drainMs / 1000 } or nil,
   }

@@ -25,6 +25,7 @@ local function merged(parents)
       end
       for name, host in pairs(found.hosts) do state.hosts[name] = state.hosts[name] or host end
       state.serial, state.domain = math.max(state.serial, found.serial), state.domain or found.domain
+      state.side_door = state.side_door or found.side_door
     end
   end
   return func.copy(state)

@@ -1,4 +1,5 @@
 --- Maps domains and paths to doors and static files. The result is the role `router`.
+local publish = require 'stellwerk/apps/publish'
 local releases = require 'stellwerk/apps/releases'
 local router = {}
 
@@ -59,7 +60,7 @@ function router.conflict(round, app, spec)
       end
     end
   end
-  return nil
+  return publish.conflict(round, app, spec)
 end
 
 --- A process that has passed its volume on cannot answer any more. Its successor gets the requests if it has the route.

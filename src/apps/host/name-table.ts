@@ -1,0 +1,65 @@
+// The names and published ports in the door table of a host.
+import type { NamedPort, NamedProcess, Publication } from '../../lithos/doors/api.ts';
+import { parsePort } from '../../lithos/doors/ports.ts';
+import { sandboxOf } from '../model/names.ts';
+import { type AppState, containerName, type InstanceState, specOf } from '../model/state.ts';
+
+export interface NameTableInput {
+  readonly hostname: string;
+  /** The instances of a process that get connections. */
+  readonly serving: (app: AppState, process: string) => readonly InstanceState[];
+  /** Counts those on other hosts by address. */
+  readonly remote: (instances: readonly InstanceState[]) => NamedPort['remote'];
+}
+
+export function namedProcesses(apps: readonly AppState[], input: NameTableInput): readonly NamedProcess[] {
+  const doors = new Set(apps.flatMap((app) => Object.values(app.doors)));
+  return apps.flatMap((app) => {
+    const names = new Set(Object.values(app.specs).flatMap(({ processes }) => Object.keys(processes)));
+    // A leader of version 0.2.0 keeps the side doors without knowing them, and may give their numbers to doors.
+    const sideDoors = Object.entries(app.side_doors ?? {}).filter(([, number]) => !doors.has(number));
+    const local = Object.entries(app.instances).filter(
+      ([, { host, kind, stopping }]) => host === input.hostname && !kind && !stopping,
+    );
+    return [...names].sort().map((name) => ({
+      sandbox: sandboxOf(app.name),
+      name,
+      local: local.filter(([, { process }]) => process === name).map(([each]) => containerName(app.name, each)),
+      ports: namedPorts(app, name, sideDoors, input),
+    }));
+  });
+}
+
+function namedPorts(
+  app: AppState,
+  name: string,
+  sideDoors: readonly (readonly [key: string, number: number])[],
+  { serving, remote }: NameTableInput,
+): readonly NamedPort[] {
+  const [instances, door] = [serving(app, name), app.doors[name]];
+  // The port behind the door needs no side door, so it is also reachable on hosts with version 0.2.0.
+  const ofDoor = [...new Set(instances.flatMap(({ port }) => port ?? []))].flatMap((port): readonly NamedPort[] =>
+    door === undefined
+      ? []
+      : [{ protocol: 'tcp', port, door, remote: remote(instances.filter((each) => each.port === port)) }],
+  );
+  const others = sideDoors.flatMap(([key, number]) => {
+    const [process, text = ''] = key.split(':');
+    if (process !== name) return [];
+    return { ...parsePort(text), door: number, remote: remote(instances.filter(({ ports }) => ports?.includes(text))) };
+  });
+  return [...ofDoor, ...others];
+}
+
+/** The release that is being deployed comes second, because its instances take over before it serves. */
+export function publications(apps: readonly AppState[]): readonly Publication[] {
+  return apps.flatMap((app) => {
+    const [update] = app.updates;
+    const releases = new Set(
+      app.paused ? [] : [app.release, update?.outcome === 'running' ? update.release : undefined],
+    );
+    return [...releases]
+      .flatMap((release) => Object.entries(specOf(app, release)?.processes ?? {}))
+      .flatMap(([name, { publish = [] }]) => publish.map((each) => ({ ...each, sandbox: sandboxOf(app.name), name })));
+  });
+}

@@ -1,0 +1,50 @@
+// The chains of names, side doors and published ports. ruleset.ts connects them to the hooks.
+import type { Chain } from '../netlink/nft-table.ts';
+import type { Rule } from '../netlink/nft-terms.ts';
+import type { Port } from './api.ts';
+import type { NameRoutes, Route, Routes } from './routes.ts';
+import { accept, askedPort, destination, fromInitiator, gone, goto, inTurn, tcp, translated } from './rules.ts';
+
+export function toPort({ protocol, port }: Port): Rule {
+  return [{ kind: protocol }, askedPort(port)];
+}
+
+function nameChain({ address, routes, instances }: NameRoutes): Chain {
+  return {
+    name: `name-${address}`,
+    rules: [
+      ...routes.flatMap((route) => inTurn(toPort(route), [...route.local, ...route.remote])),
+      // The program may have opened the port since the tree last looked, or while no tree runs.
+      ...inTurn(
+        [tcp],
+        instances.map((each) => ({ address: each, weight: 1 })),
+      ),
+    ],
+  };
+}
+
+/** Only an instance on this host sees the address of the client, so other hosts are the second choice. */
+function preferLocal(route: Route): readonly Rule[] {
+  return inTurn(toPort(route), route.local.length > 0 ? route.local : route.remote);
+}
+
+export function routeChains({ names, sideDoors, published }: Routes): readonly Chain[] {
+  return [
+    ...names.map(nameChain),
+    { name: 'names', rules: names.map(({ address }) => [destination(address), goto(`name-${address}`)]) },
+    { name: 'side-doors', rules: sideDoors.flatMap(preferLocal) },
+    { name: 'published', rules: published.flatMap(preferLocal) },
+  ];
+}
+
+/** Matches what a published port has passed on to another host. */
+export function passedOn(route: Route): Rule {
+  return [translated, ...toPort(route), destination('@hosts')];
+}
+
+export function forwardPublished({ published }: Routes): readonly Rule[] {
+  return published.flatMap((route) => [
+    [...passedOn(route), fromInitiator, gone, goto('refuse')],
+    [...passedOn(route), accept],
+  ]);
+}

@@ -1,0 +1,139 @@
+// Decides where names, side doors and published ports lead.
+import type { Addr } from '../../base/address.ts';
+import { groupBy } from '../../base/group-by.ts';
+import type { DoorTable, NamedProcess, Port, Publication } from './api.ts';
+import { isServing, type Lease, portsOf } from './lease.ts';
+import type { NameAddresses } from './names.ts';
+import { parsePort, portText } from './ports.ts';
+
+export interface Target {
+  readonly address: string;
+  readonly port: number;
+  readonly weight: number;
+}
+
+export interface Route extends Port {
+  /** Containers. */
+  readonly local: readonly Target[];
+  /** Doors of other hosts. */
+  readonly remote: readonly Target[];
+}
+
+export interface NameRoutes {
+  readonly address: string;
+  readonly routes: readonly Route[];
+  /** The addresses of the ready instances on this host. */
+  readonly instances: readonly string[];
+}
+
+export interface Routes {
+  readonly names: readonly NameRoutes[];
+  readonly sideDoors: readonly Route[];
+  readonly published: readonly Route[];
+}
+
+export const noRoutes: Routes = { names: [], sideDoors: [], published: [] };
+
+export interface RoutesInput {
+  readonly table: DoorTable | null;
+  readonly leases: readonly Lease[];
+  readonly addresses: NameAddresses;
+  /** Those of the table that this host accepts. */
+  readonly published: readonly Publication[];
+}
+
+export function liveHosts(table: DoorTable | null): readonly string[] {
+  return table?.hosts.filter((host) => !table.lost?.includes(host)) ?? [];
+}
+
+/** The doors of the living hosts that have ready instances. */
+export function remoteTargets(
+  remote: Readonly<Record<string, number>>,
+  port: number,
+  hosts: ReadonlySet<string>,
+): readonly Target[] {
+  return Object.entries(remote)
+    .filter(([address, weight]) => weight > 0 && hosts.has(address))
+    .map(([address, weight]) => ({ address, port, weight }));
+}
+
+export function routesOf({ table, leases, addresses, published }: RoutesInput): Routes {
+  const hosts = new Set(liveHosts(table));
+  const serving = new Map(leases.filter(isServing).map((lease) => [lease.name, lease]));
+  const doors = new Set([
+    ...(table?.doors ?? []).map(({ port }) => port),
+    ...leases.map(({ wish }) => wish.door?.port),
+  ]);
+  const processes = new Map(table?.names?.map((each) => [`${each.sandbox}/${each.name}`, each]));
+
+  const instancesOf = ({ sandbox, local }: NamedProcess): readonly Lease[] =>
+    local.flatMap((name) => serving.get(name) ?? []).filter((lease) => lease.sandbox === sandbox);
+
+  function route(process: NamedProcess, { protocol, port }: Port): Route {
+    const local = instancesOf(process)
+      .filter((lease) => portsOf(lease).includes(portText({ protocol, port })))
+      .map(({ address }) => ({ address, port, weight: 1 }));
+    const remote = process.ports
+      .filter((each) => each.protocol === protocol && each.port === port)
+      .flatMap((each) => remoteTargets(each.remote, each.door, hosts));
+    return { protocol, port, local, remote };
+  }
+
+  function nameRoutes(process: NamedProcess, address: string): NameRoutes {
+    const instances = instancesOf(process);
+    const ports = new Set([...process.ports.map(portText), ...instances.flatMap(portsOf)]);
+    const routes = [...ports].map((text) => route(process, parsePort(text)));
+    return { address, routes, instances: instances.map((lease) => lease.address) };
+  }
+
+  function publishedRoute(alternatives: readonly Publication[]): readonly Route[] {
+    const routes = alternatives.flatMap(({ sandbox, name, protocol, port, target }) => {
+      const process = processes.get(`${sandbox}/${name}`);
+      return process === undefined ? [] : { ...route(process, { protocol, port: target }), port };
+    });
+    return routes.filter(({ local, remote }) => local.length + remote.length > 0).slice(0, 1);
+  }
+
+  return {
+    names: Object.entries(addresses).flatMap(([key, address]) => {
+      const process = processes.get(key);
+      return process === undefined ? [] : nameRoutes(process, address);
+    }),
+    sideDoors: [...processes.values()].flatMap((process) =>
+      process.ports
+        .filter(({ door }) => !doors.has(door))
+        .map((each) => ({ ...route(process, each), port: each.door, remote: [] })),
+    ),
+    published: [...groupBy(published, portText).values()].flatMap(publishedRoute),
+  };
+}
+
+/** The targets of UDP as `ADDRESS:PORT`, by the destination that clients use. Its address is empty for this host. */
+export type UdpTargets = ReadonlyMap<string, readonly string[]>;
+
+export function udpTargets({ names, sideDoors, published }: Routes): UdpTargets {
+  return new Map(
+    [...names, { address: '', routes: [...sideDoors, ...published] }].flatMap(({ address, routes }) =>
+      routes
+        .filter(({ protocol }) => protocol === 'udp')
+        .map(({ port, local, remote }) => [
+          `${address}:${port}`,
+          [...local, ...remote].map((target) => `${target.address}:${target.port}`),
+        ]),
+    ),
+  );
+}
+
+/**
+ * The kernel applies rules only to the first packet of a flow. A UDP client that keeps sending would therefore stay with
+ * an instance that has left, or with the host if it began before its port was published.
+ */
+export function isStaleFlow(
+  { asked, target }: { readonly asked: Addr; readonly target: Addr },
+  before: UdpTargets,
+  after: UdpTargets,
+  ownAddresses: ReadonlySet<string>,
+): boolean {
+  const key = `${ownAddresses.has(asked.host) ? '' : asked.host}:${asked.port}`;
+  return (before.has(key) || after.has(key)) && !after.get(key)?.includes(`${target.host}:${target.port}`);
+}
