@@ -623,6 +623,30 @@ describe('an exclusive volume', () => {
     expect(acts(play(wants(holder(name, false), holder(next.name, false))).effects)).toHaveLength(2);
   });
 
+  const sharer = (name: string, config: string, others: readonly string[], isGuest = false) => ({
+    ...wanted(`box/${name}.0`),
+    volumes: [
+      { path, isExclusive: true, expected: null, sharing: { config, with: others, isGuest, keepsOwner: false } },
+    ],
+  });
+  const web = sharer('web', 'web', ['worker']);
+
+  it.each([
+    ['configs that name each other', web, sharer('worker', 'worker', ['web']), 2],
+    ['a guest and any holder', next, sharer('run', 'run', [], true), 2],
+    ['any holder and a guest', sharer('run', 'run', [], true), next, 2],
+    ['configs of which one names the other', web, sharer('worker', 'worker', ['site']), 1],
+    ['a config that names one without sharing', web, next, 1],
+    ['two instances of one config', sharer('old', 'db', ['db']), sharer('new', 'db', ['db']), 1],
+  ])('is shared as the configs say: %s', (_, one, other, count) => {
+    expect(acts(play(wants(one, other)).effects)).toHaveLength(count);
+  });
+
+  it('is not given to a second instance because a guest has it too', () => {
+    const { effects } = play(wants(sharer('run', 'run', [], true), holder('box/old.0'), next));
+    expect(acts(effects)).toEqual(['start box/run.0', 'start box/old.0']);
+  });
+
   it('stays with an adopted container that has mounted a part of it', () => {
     const { knots } = found() as Event & { kind: 'found' };
     const adopted: Event = { kind: 'found', knots: [{ ...knots[0]!, holds: [`${path}/part`] }], nowMs: 0 };

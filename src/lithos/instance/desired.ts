@@ -1,5 +1,7 @@
 import type { ConfigProblem } from '../../config/problem.ts';
+import type { IdMapRow } from '../config/common.ts';
 import type { NetworkWish } from '../doors/wish.ts';
+import type { NextUser } from '../volumes/owners.ts';
 import type { ExpectedVolume } from '../volumes/record.ts';
 import type { TreeSocket } from './plan.ts';
 
@@ -42,7 +44,8 @@ export interface SecretEnvironment {
  *
  * - `file`: rewrites the file with the content of `copyFrom` (if any), followed by `append`.
  * - `mount-point`: creates an empty file in the image if it is missing.
- * - `base`: creates a folder that the operator has named, and its parents.
+ * - `base`: creates a folder that the operator has named, and its parents. With `onlyFor`, it closes the folder to
+ *   everyone but its owner and this group.
  * - `folder`: creates the folder and its parents below `base` if missing. With `fresh`, empties it first.
  * - `beneath`: checks that no container has planted a symbolic link between `base` and `path`.
  */
@@ -66,16 +69,37 @@ export type Preparation =
       readonly gid: number;
       readonly fresh: boolean;
     }
-  | { readonly kind: 'base'; readonly path: string }
+  | { readonly kind: 'base'; readonly path: string; readonly onlyFor?: number }
   | { readonly kind: 'beneath'; readonly base: string; readonly path: string };
+
+/** An entry of `shared-volumes`. */
+export interface VolumeSharing {
+  /** The path of the instance's own container config. */
+  readonly config: string;
+  readonly with: readonly string[];
+  readonly isGuest: boolean;
+  readonly keepsOwner: boolean;
+}
+
+/** What the preparation of a volume needs to know about a container. */
+export interface VolumeUse extends NextUser {
+  /** The image's folder at the mount point, as a path of the host. */
+  readonly source: string | null;
+  /** Empty: the files have the ids of the container. */
+  readonly uidMap: readonly IdMapRow[];
+  readonly gidMap: readonly IdMapRow[];
+}
 
 /** A folder in `volumes-dir` that an instance mounts, whole or in part. */
 export interface OwnVolume {
   readonly path: string;
-  /** The instance does not start while another one has the folder. */
+  /** The instance does not start while another one has the folder, except as `sharing` allows. */
   readonly isExclusive: boolean;
   /** Null: any folder will do, and a missing one is created. */
   readonly expected: ExpectedVolume | null;
+  readonly sharing?: VolumeSharing;
+  /** Absent: it mounts only a part of the folder. */
+  readonly use?: VolumeUse;
 }
 
 /** One container that is to run. */

@@ -1,4 +1,4 @@
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { replaceFile } from '../../base/replace-file.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
@@ -23,6 +23,12 @@ export function prepareInstance({ preparations }: Pick<DesiredInstance, 'prepara
   return null;
 }
 
+function close(folder: string, group: number): void {
+  const isShared = group !== 0 && process.getuid?.() === 0;
+  chmodSync(folder, isShared ? 0o710 : 0o700);
+  if (isShared) chownSync(folder, -1, group);
+}
+
 function prepare(preparation: Preparation): string | null {
   switch (preparation.kind) {
     case 'file': {
@@ -37,6 +43,7 @@ function prepare(preparation: Preparation): string | null {
       return null;
     case 'base':
       mkdirSync(preparation.path, { recursive: true, mode: 0o755 });
+      if (preparation.onlyFor !== undefined) close(preparation.path, preparation.onlyFor);
       return null;
     case 'folder': {
       const { base, path, mode, uid, gid, fresh } = preparation;

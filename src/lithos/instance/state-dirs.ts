@@ -5,7 +5,7 @@ import { entriesOf } from '../../base/folder-entries.ts';
 import { removeFile, replaceFile } from '../../base/replace-file.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import type { FoundKnot } from '../supervise/state.ts';
-import { writeDefinition } from './definition.ts';
+import { readDefinition, writeDefinition } from './definition.ts';
 import type { DesiredInstance } from './desired.ts';
 import { type KnotStatus, parseKnotStatus } from './knot-status.ts';
 import { startTimeOf } from './process-identity.ts';
@@ -106,15 +106,20 @@ export function findKnots(stateDir: string): Found {
 }
 
 /** A knot is alive if the process with its pid has the start time recorded in its status. */
-export function findKnot(stateDir: string, name: string): Pick<FoundKnot, 'knot' | 'status' | 'holds'> | null {
+export function findKnot(
+  stateDir: string,
+  name: string,
+): Pick<FoundKnot, 'knot' | 'status' | 'holds' | 'startedWith'> | null {
   const dir = stateDirOf(stateDir, name);
   const status = readStatus(dir);
   if (status === null || status.phase === 'ended' || startTimeOf(status.knotPid) !== status.knotStartTime) return null;
   const words = (readIfThere(join(dir, 'plan')) ?? '').split('\0');
   const killTimeoutMs = Number(planValues(words, 'kill-timeout-ms')[0] ?? usualKillTimeoutMs);
+  const holds = writableSources(words);
   return {
     status,
-    holds: writableSources(words),
+    holds,
+    startedWith: holds.length === 0 ? undefined : readDefinition(dir, name)?.volumes,
     knot: {
       pid: status.knotPid,
       instanceJson: readIfThere(join(dir, 'instance.json')) ?? '',

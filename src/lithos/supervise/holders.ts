@@ -1,18 +1,39 @@
 import { isBelow } from '../../config/paths.ts';
+import type { OwnVolume, VolumeSharing } from '../instance/desired.ts';
 import type { Instance, State } from './state.ts';
 
-/** The name of an instance that has mounted this folder for writing, or a part of it. */
-export function holderOf({ instances }: State, path: string): string | null {
-  for (const { name, holds } of instances.values()) if (holds.some((each) => isBelow(each, path))) return name;
-  return null;
+export interface Holder extends Pick<OwnVolume, 'sharing'> {
+  readonly name: string;
+}
+
+/** The instances that have mounted this folder for writing, or a part of it. */
+export function holdersOf({ instances }: State, path: string): readonly Holder[] {
+  const holders: Holder[] = [];
+  for (const { name, holds, startedWith } of instances.values()) {
+    if (!holds.some((each) => isBelow(each, path))) continue;
+    const sharing = startedWith?.find((each) => each.path === path)?.sharing;
+    holders.push({ name, ...(sharing && { sharing }) });
+  }
+  return holders;
+}
+
+export function holderOf(state: State, path: string): string | null {
+  return holdersOf(state, path)[0]?.name ?? null;
+}
+
+/** Only the container configs decide this. They are part of the images, which a scheduler cannot change. */
+export function mayShare(a: VolumeSharing | undefined, b: VolumeSharing | undefined): boolean {
+  if (a?.isGuest || b?.isGuest) return true;
+  if (a === undefined || b === undefined || a.config === b.config) return false;
+  return a.with.includes(b.config) && b.with.includes(a.config);
 }
 
 /** The instance that must end before this waiting one can have its exclusive volumes. */
 export function blockerOf(state: State, { phase, desired }: Instance): string | null {
   if (phase !== 'waiting') return null;
-  for (const { path, isExclusive } of desired?.volumes ?? []) {
-    const holder = isExclusive ? holderOf(state, path) : null;
-    if (holder !== null) return holder;
+  for (const { path, isExclusive, sharing } of desired?.volumes ?? []) {
+    const rival = isExclusive ? holdersOf(state, path).find((other) => !mayShare(sharing, other.sharing)) : undefined;
+    if (rival !== undefined) return rival.name;
   }
   return null;
 }

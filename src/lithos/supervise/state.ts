@@ -25,6 +25,8 @@ export interface Instance {
   readonly knot: LiveKnot | null;
   /** Folders of the host in which it may write, from the request for its start until its knot has ended. */
   readonly holds: readonly string[];
+  /** The volumes of the definition with which it has started. Without them, it shares none of `holds`. */
+  readonly startedWith?: DesiredInstance['volumes'];
   /** The program; null until the knot has reported it. */
   readonly program: { readonly pid: number; readonly startTime: number; readonly startedAtMs: number } | null;
   /** When the stop signal was sent, or at the latest will be after draining. It is sent once. */
@@ -92,6 +94,7 @@ export interface FoundKnot {
   readonly instance: number;
   readonly knot: LiveKnot;
   readonly holds: Instance['holds'];
+  readonly startedWith?: Instance['startedWith'];
   readonly status: KnotStatus;
 }
 

@@ -29,7 +29,7 @@ const sigterm = 15;
  * - Two starts of a name are at least its restart-timeout apart.
  * - A knot that runs the desired definition gets no signal.
  * - A Job is started at most once.
- * - An instance does not start while another one has one of its exclusive volumes.
+ * - An instance does not start while another one has one of its exclusive volumes, unless their configs share it.
  */
 export function step(state: State, event: Event): Step {
   switch (event.kind) {
@@ -134,7 +134,7 @@ function programOf(status: KnotStatus): Instance['program'] {
 function found(state: State, knots: readonly FoundKnot[], nowMs: number): Step {
   let next = state;
   const effects: Effect[] = [];
-  for (const { name, sandbox, process, instance, knot, holds, status } of knots) {
+  for (const { name, sandbox, process, instance, knot, holds, startedWith, status } of knots) {
     const known = state.instances.get(name);
     const before = known ?? state.remembered.get(name);
     const adopted: Instance = {
@@ -146,6 +146,7 @@ function found(state: State, knots: readonly FoundKnot[], nowMs: number): Step {
       phase: status.phase === 'running' ? 'running' : status.phase === 'stopping' ? 'stopping' : 'starting',
       knot,
       holds,
+      startedWith,
       program: programOf(status),
       stopSentAtMs: null,
       killSent: false,
@@ -431,6 +432,7 @@ function due(state: State, nowMs: number): Step {
       ...instance,
       phase: 'starting',
       holds: desired.volumes?.map(({ path }) => path) ?? [],
+      startedWith: desired.volumes,
       lastStartMs: nowMs,
       nextStartAtMs: null,
       restarts: instance.lastStartMs === null ? 0 : instance.restarts + 1,

@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import { syncFolder } from '../../base/replace-file.ts';
 import type { OwnVolume } from '../instance/desired.ts';
 import { BadRequest } from '../tree/bad-request.ts';
+import type { Ownership } from './owners.ts';
 import {
   copyOf,
   type ExpectedVolume,
@@ -12,6 +13,7 @@ import {
   recordPathOf,
   type VolumeCopy,
   type VolumeIdentity,
+  type VolumeRecord,
   volumeIdPattern,
   writeVolumeRecord,
 } from './record.ts';
@@ -72,9 +74,19 @@ export function claimVolume(path: string, claim: VolumeClaim, context: ClaimCont
   else if (decision === 'empty') removeEmptyFolder(path);
   if (record === 'unreadable') renameSync(recordPathOf(path), `${recordPathOf(path)}@${time}`);
   if (mkdirSync(dirname(path), { recursive: true, mode: 0o755 }) !== undefined) syncFolder(dirname(dirname(path)));
-  writeVolumeRecord(path, { id, generation, usedAtMs: context.nowMs, folder: inspectFolder(path)?.stamp ?? null });
+  const stamp = inspectFolder(path)?.stamp ?? null;
+  const isNew = decision === 'empty' || (claim.content === 'create' && folder?.isEmpty === true);
+  const content = isNew ? ({ fresh: true } as const) : contentOf(record);
+  writeVolumeRecord(path, { id, generation, usedAtMs: context.nowMs, folder: stamp, ...content });
   const text = `${path} is generation ${generation} of the volume ${id}`;
   return aside === null ? text : `${text}; its former files are in ${aside}`;
+}
+
+/** The fields that describe the files. They remain true for a copy of the folder. */
+function contentOf(record: VolumeRecord | 'unreadable' | null): Pick<VolumeRecord, keyof Ownership | 'fresh'> {
+  if (record === null || record === 'unreadable') return {};
+  const { id: _id, generation: _generation, usedAtMs: _used, folder: _folder, restored: _restored, ...rest } = record;
+  return rest;
 }
 
 function setAside(path: string, aside: string, { maySetAside }: ClaimContext): void {

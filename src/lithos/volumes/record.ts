@@ -4,6 +4,7 @@ import { lstatSync, opendirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { parseJson } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
+import type { Ownership } from './owners.ts';
 
 export interface VolumeIdentity {
   /** Chosen once, when the volume is created. */
@@ -17,13 +18,15 @@ export interface ExpectedVolume extends VolumeIdentity {
   readonly used?: number;
 }
 
-export interface VolumeRecord extends VolumeIdentity {
+export interface VolumeRecord extends VolumeIdentity, Ownership {
   /** The last start or end of a container with the volume. Each of them increases it. */
   readonly usedAtMs: number;
   /** The `stamp` of the folder. Null until the first start creates the folder. */
   readonly folder: string | null;
   /** Set by `stellwerk restore`: the folder is a complete copy, and the operator wants it. */
   readonly restored?: true;
+  /** The volume is new, and is still to get the files of an image. */
+  readonly fresh?: true;
 }
 
 export interface VolumeFolder {
@@ -73,7 +76,9 @@ export function readVolumeRecord(folder: string): VolumeRecord | 'unreadable' | 
     const read = parseJson(readFileSync(recordPathOf(folder), 'utf8')) as unknown as VolumeRecord;
     const hasNumbers = Number.isSafeInteger(read.generation) && Number.isSafeInteger(read.usedAtMs);
     const hasFolder = read.folder === null || typeof read.folder === 'string';
-    return typeof read.id === 'string' && hasNumbers && hasFolder ? read : 'unreadable';
+    const owners = [...(read.owner === undefined ? [] : [read.owner]), ...(read.former ?? [])];
+    const hasOwners = owners.every((ids) => ids.length === 2 && ids.every(Number.isSafeInteger));
+    return typeof read.id === 'string' && hasNumbers && hasFolder && hasOwners ? read : 'unreadable';
   } catch (error) {
     return isAbsent(error) ? null : 'unreadable';
   }

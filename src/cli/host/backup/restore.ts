@@ -24,7 +24,7 @@ import { unpackBackup } from './read.ts';
 import type { Services } from './services.ts';
 import { carriedOver, continueState, isStateFolder } from './state-folder.ts';
 import { isLeftByRestore, isThere, type Swap, swapAll, undoInterrupted } from './swap.ts';
-import { volumesDirOf } from './volumes.ts';
+import { appSandboxOn, volumesDirOf } from './volumes.ts';
 
 export interface RestoreOptions {
   readonly file: string;
@@ -102,6 +102,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<Restored> 
       claims.push(owners);
       return targetsOf(place, owners, options, stamp);
     });
+    for (const place of places) closeAppFolder(base, place);
     await unpack(targets, options);
     const stale = staleContainers(base, places);
     // The agent writes no volume. After the loss of a host, the cluster may need it for a majority.
@@ -129,6 +130,14 @@ export async function restoreBackup(options: RestoreOptions): Promise<Restored> 
   }
 }
 
+/** Keeps the users of the host away from set-id files of a volume until lithos does so at the next start. */
+function closeAppFolder(base: string, { to, volume }: Place): void {
+  if (volume === undefined || appSandboxOn(base, volume.app)?.allowImageMode === false) return;
+  const folder = join(base, to.slice(0, to.indexOf(`/${volume.app}/${volume.name}`)), volume.app);
+  mkdirSync(folder, { recursive: true });
+  if ((statSync(folder).mode & 0o007) !== 0) chmodSync(folder, 0o700);
+}
+
 async function unpack(targets: readonly Target[], options: RestoreOptions): Promise<void> {
   const { base } = options;
   for (const { restored, kept } of targets) {
@@ -147,7 +156,11 @@ function markRestored({ current, restored }: Target): void {
   let marked = text;
   try {
     const record = parseJson(text);
-    if (isObject(record)) marked = `${JSON.stringify({ ...record, restored: true })}\n`;
+    // This host's record says nothing about the owners of the restored files.
+    const unknown = isThere(restored)
+      ? {}
+      : { owner: undefined, hadRoot: undefined, former: undefined, fresh: undefined };
+    if (isObject(record)) marked = `${JSON.stringify({ ...record, ...unknown, restored: true })}\n`;
   } catch {
     // A damaged record must not block the data. The volume then waits for `stellwerk move`.
   }

@@ -1,0 +1,82 @@
+// What the copy into a new volume and the change of owners have in common. Both run as root in folders whose content
+// a container controls, so they reach every file through the descriptor of its folder.
+import { spawn } from 'node:child_process';
+import { constants } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+
+/** A user and a group. */
+export type Owner = readonly [uid: number, gid: number];
+
+export interface Work {
+  /** Throws if the start is no longer wanted. */
+  check(): void;
+  /** Writes the changes of an open file to the disk, now or in `finish`. */
+  flush(file: FileHandle): Promise<void>;
+  finish(volume: string): Promise<void>;
+}
+
+/** Each level keeps a descriptor of the tree open. */
+export const mostLevels = 256;
+
+/** For more files, syncfs(2) is faster than fsync(2), although it also waits for the writes of all other programs. */
+const fewFiles = 100;
+
+/** `children` has the pids of the programs that the work is waiting for. */
+export function startWork(isWanted: () => boolean, children = new Set<number>()): Work {
+  let files = 0;
+  return {
+    check() {
+      if (!isWanted()) throw new Error('the start was cancelled');
+    },
+    async flush(file) {
+      files += 1;
+      if (files <= fewFiles) await file.sync();
+    },
+    async finish(volume) {
+      if (files > fewFiles) await syncFileSystem(volume, children);
+      files = 0;
+    },
+  };
+}
+
+function syncFileSystem(path: string, children: Set<number>): Promise<void> {
+  const child = spawn('/bin/sync', ['-f', path], { stdio: 'ignore' });
+  const { pid = 0 } = child;
+  children.add(pid);
+  return new Promise<void>((resolve, reject) => {
+    child.on('error', reject);
+    child.on('exit', (code) => (code === 0 ? resolve() : reject(new Error('its disk cannot be written'))));
+  }).finally(() => children.delete(pid));
+}
+
+/** Names are bytes, which need not be UTF-8. */
+export function pathIn(folder: FileHandle, name: Buffer | string = ''): Buffer {
+  return Buffer.concat([Buffer.from(`/proc/self/fd/${folder.fd}/`), Buffer.from(name)]);
+}
+
+/** Fails if the last part of the path is a symbolic link. */
+export function withFolder<T>(path: Buffer | string, use: (folder: FileHandle) => Promise<T>): Promise<T> {
+  return withOpen(path, constants.O_RDONLY | constants.O_DIRECTORY, use);
+}
+
+/** Fails if the last part of the path is a symbolic link, and does not wait for the writer of a FIFO. */
+export async function withOpen<T>(
+  path: Buffer | string,
+  flags: number,
+  use: (file: FileHandle) => Promise<T>,
+): Promise<T> {
+  const file = await open(path, flags | constants.O_NOFOLLOW | constants.O_NONBLOCK, 0o600);
+  try {
+    return await use(file);
+  } finally {
+    await file.close();
+  }
+}
+
+/** For `catch`: the result is null for these error codes. */
+export function ignoring(...codes: readonly string[]): (error: NodeJS.ErrnoException) => null {
+  return (error) => {
+    if (codes.includes(error.code ?? '')) return null;
+    throw error;
+  };
+}
