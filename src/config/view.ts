@@ -4,7 +4,8 @@ import { isBelow, normalPath } from './paths.ts';
 /** The content of a mount point: a host folder, or a file system whose entries are not known in advance. */
 export type Mounted =
   | { readonly kind: 'bind'; readonly source: string; readonly exec: boolean }
-  | { readonly kind: 'made' };
+  /** `exec`: it may contain programs. */
+  | { readonly kind: 'made'; readonly exec?: boolean };
 
 /** The container's file system, as far as it can be predicted from the host's files. */
 export interface View {

@@ -319,7 +319,10 @@ function planInstance(
       },
       cgroupLeaf: `${sandboxName}:${leaf}.scope`,
       ...networkWish(context),
-      ...ownVolumes(sandboxName, sandbox.value, process, mounts.mounts),
+      ...ownVolumes(
+        { sandboxName, sandbox: sandbox.value, process, container: value, identity, imageRoot },
+        mounts.mounts,
+      ),
       ...(process.kind === 'Job' && recordsDir !== null ? { jobRecord: join(recordsDir, 'jobs', name) } : {}),
     },
   };

@@ -6,9 +6,10 @@ import type { ConfigProblem } from '../../config/problem.ts';
 import { type Mounted, type Resolved, resolveInView, type View } from '../../config/view.ts';
 import type { Mount } from '../../native/container.ts';
 import type { Preparation } from '../instance/desired.ts';
+import { mayWrite } from '../volumes/owners.ts';
 import { volumeOfRecord } from '../volumes/record.ts';
 import type { ContainerConfig, Volume } from './container.ts';
-import { type Identity, outside } from './identity.ts';
+import { hostIdsOf, type Identity, outside } from './identity.ts';
 import { type SandboxConfig, volumesPath } from './sandbox.ts';
 
 export interface MountPlan {
@@ -69,8 +70,8 @@ export function planMounts(context: MountContext): MountPlan {
     .sort(([a], [b]) => a.length - b.length);
   for (const [target, volume] of volumes) {
     const key = `volumes.${target}`;
-    const source = sourceOf(context, volume);
     const place = resolveInView(view, target);
+    const source = sourceOf(context, volume, place);
     if (place.kind === 'made' && unknown.has(place.mount)) continue;
     const isSound = !('problem' in source);
     const reason = isSound ? placeProblem(place, target, source) : source.problem;
@@ -107,13 +108,13 @@ function placeProblem(place: Resolved, target: string, source: Source): string |
   return place.stats.isDirectory() ? `mount point ${target} is a folder, but the volume is a file` : null;
 }
 
-function sourceOf(context: MountContext, volume: Volume): Source | { readonly problem: string } {
+function sourceOf(context: MountContext, volume: Volume, place: Resolved): Source | { readonly problem: string } {
   const { sandbox } = context;
   switch (volume.tag) {
     case 'Readonly':
       return hostSource(context, volume.value, [sandbox.value.readonlyPaths, sandbox.value.writablePaths], null);
     case 'Persistent':
-      return hostSource(context, volume.value.path, [sandbox.value.writablePaths], volume.value);
+      return hostSource(context, volume.value.path, [sandbox.value.writablePaths], { ...volume.value, place });
     case 'Tmpfs':
       return {
         mount: { kind: 'tmpfs', sizeBytes: volume.value.size, mode: volume.value.mode },
@@ -167,7 +168,7 @@ function hostSource(
   context: MountContext,
   virtual: string,
   maps: readonly ReadonlyMap<string, string>[],
-  persistent: (FolderWish & { readonly mkdir: boolean }) | null,
+  persistent: (FolderWish & { readonly mkdir: boolean; readonly place: Resolved }) | null,
 ): Source | { readonly problem: string } {
   const found = maps.map((map) => longestPrefix(map, virtual)).find((prefix) => prefix !== null);
   if (found === undefined || found === null) {
@@ -176,7 +177,7 @@ function hostSource(
   }
   const rest = virtual.slice(found.virtual === '/' ? 0 : found.virtual.length);
   if (persistent !== null && found.virtual === volumesPath && context.sandbox.value.volumesDir !== null) {
-    return ownVolume(context, found.host, rest);
+    return ownVolume(context, found.host, rest, persistent.place);
   }
   let base: string;
   try {
@@ -213,20 +214,36 @@ function hostSource(
   };
 }
 
-/** A folder in `volumes-dir`. Its first start creates it for the user of the container. */
-function ownVolume(context: MountContext, base: string, rest: string): Source | { readonly problem: string } {
+/** In the image mode, a new volume is like the image's folder, unless the program could not write to that. */
+function newVolume({ identity: { uid: user, gid: group }, container }: MountContext, place: Resolved): FolderWish {
+  if (!container.value.imageMode || place.kind !== 'found' || place.mount !== null) return { mode: 0o700, user, group };
+  const { uid, gid } = place.stats;
+  const mode = place.stats.mode & 0o1777;
+  const isUsable = mayWrite({ uid, gid, mode }, user, [group, ...container.value.supplementaryGroups]);
+  return isUsable ? { mode, user: uid, group: gid } : { mode: mode | 0o700, user, group };
+}
+
+/** A folder in `volumes-dir`. Its first start creates it. */
+function ownVolume(
+  context: MountContext,
+  base: string,
+  rest: string,
+  place: Resolved,
+): Source | { readonly problem: string } {
   if (rest.length < 2) return { problem: `expected ${volumesPath}/NAME` };
   if (volumeOfRecord(rest.slice(1)) !== null) return { problem: `${rest.slice(1)} is the record of a volume` };
   const source = join(base, rest);
-  const { uid: user, gid: group } = context.identity;
-  const folder = folderPreparation(context, { mode: 0o700, user, group }, base, source, false);
+  const folder = folderPreparation(context, newVolume(context, place), base, source, false);
   if ('problem' in folder) return folder;
   const idMapped = isIdMapped(context.sandbox.value, source);
+  const exec = context.sandbox.value.allowImageMode;
+  // Set-id files have no effect in a container, but would have on the host. Old kernels mount with the container's ids.
+  const access = exec ? { onlyFor: hostIdsOf(context.identity)[0]?.gid ?? 0 } : {};
   return {
-    mount: { kind: 'bind', source, readonly: false, exec: false, base, idMapped },
-    mounted: { kind: 'made' },
+    mount: { kind: 'bind', source, readonly: false, exec, base, idMapped },
+    mounted: { kind: 'made', exec },
     isFolder: true,
-    preparations: [{ kind: 'base', path: base }, folder],
+    preparations: [{ kind: 'base', path: base, ...access }, folder],
   };
 }
 

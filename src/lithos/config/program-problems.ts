@@ -40,14 +40,15 @@ export function viewProblems(
 function executableProblem(view: View, unknown: MountPlan['unknown'], executable: string): string | null {
   const program = resolveInView(view, executable);
   if (program.kind === 'refused') return program.reason;
-  if (program.kind === 'made')
-    return unknown.has(program.mount) ? null : `${executable} is in ${program.mount}, which is made at the start`;
+  if (program.kind === 'made') {
+    const mayExist = unknown.has(program.mount) || isExecutable(view, program.mount);
+    return mayExist ? null : `${executable} is in ${program.mount}, which is made at the start`;
+  }
   if (!program.stats.isFile() || (program.stats.mode & 0o111) === 0) return `${program.path} is not an executable file`;
   if (program.mount === null || isExecutable(view, program.mount)) return null;
   return `${program.path} is in the volume ${program.mount}, from which nothing may be executed; the sandbox's executable-paths can allow it`;
 }
 
 function isExecutable(view: View, mount: string): boolean {
-  const mounted = view.mounts.get(mount);
-  return mounted?.kind === 'bind' && mounted.exec;
+  return view.mounts.get(mount)?.exec === true;
 }

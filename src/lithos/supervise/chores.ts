@@ -92,7 +92,8 @@ export function treeChores(options: ChoresOptions, shell: Shell, restarts: () =>
   }
 
   function reap(): void {
-    orphans = reapOrphans(new Set([...knots.all().map(({ pid }) => pid), ...options.otherChildren()]));
+    const others = [...shell.starts.pids(), ...options.otherChildren()];
+    orphans = reapOrphans(new Set([...knots.all().map(({ pid }) => pid), ...others]));
   }
 
   return { tick, delayMs, followFiles, remember, reopenLogs, reap };

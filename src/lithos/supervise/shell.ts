@@ -18,6 +18,7 @@ import { type TreeConfigs, treeConfigs } from './configs.ts';
 import { type KnotPool, knotPool } from './knot-pool.ts';
 import { type Effect, type Event, initialState, type State } from './state.ts';
 import { step } from './step.ts';
+import { type VolumeStarts, volumeStarts } from './volume-starts.ts';
 
 export interface ShellOptions {
   readonly master: MasterConfig;
@@ -36,6 +37,7 @@ export interface Shell {
   readonly knots: KnotPool;
   readonly leaves: CgroupLeaves;
   readonly network: DoorNetwork;
+  readonly starts: VolumeStarts;
   state(): State;
   dispatch(event: Event): void;
   /** Closes the listening sockets with which no instance may be started any more. */
@@ -56,6 +58,7 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
   const leaves = cgroupLeaves(master, (text) => log.warn(text));
   const knots = knotPool({ master, listeners, leaves, network, nowMs, state, dispatch, exited: planTick });
   const configs = treeConfigs({ master, log, nowMs, state, enableDoors: network.enable, changed: follow });
+  const starts = volumeStarts({ log, nowMs, state, dispatch, isClosed: () => isClosed });
   const enqueue = slicedQueue(startSliceMs, () => performance.now());
   /** Events caused by effects are queued until all effects of the step are done. */
   const waiting: Event[] = [];
@@ -88,10 +91,12 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
   function perform(effect: Effect): void {
     switch (effect.kind) {
       case 'start':
-        enqueue(() => {
-          if (!isClosed) knots.start(effect.instance);
-          planTick();
-        });
+        starts.before(effect.instance, () =>
+          enqueue(() => {
+            if (!isClosed) knots.start(effect.instance);
+            planTick();
+          }),
+        );
         return;
       case 'stop':
         stop(effect.name);
@@ -151,7 +156,7 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
     network.close();
   }
 
-  return { configs, knots, leaves, network, state, dispatch, closeUnwanted, close };
+  return { configs, knots, leaves, network, starts, state, dispatch, closeUnwanted, close };
 }
 
 function publishPorts({ patterns, sandboxes, problems }: LoadedConfigs): LoadedPorts {
