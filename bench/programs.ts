@@ -12,6 +12,7 @@ const packages: Readonly<Record<string, string>> = {
   conmon: 'conmon',
   crun: 'crun',
   curl: 'curl',
+  docker: 'docker.io',
   etcd: 'etcd-server',
   ip: 'iproute2',
   'lua5.4': 'lua5.4',

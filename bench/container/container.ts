@@ -16,6 +16,7 @@ import { packageRoot } from '../../src/native/load.ts';
 import { itself, Peers } from '../peers.ts';
 import { messageOf, must, need } from '../programs.ts';
 import { type BenchRow, benchRow, failedRow, median } from '../row.ts';
+import { imageMode } from './image-mode.ts';
 import { manyContainers } from './many.ts';
 import {
   bubblewrapOnce,
@@ -51,6 +52,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
       ...(await part('start to exit, host network', () => compare(folder, bare, root, false))),
       ...(await part('start to exit, with network namespace', () => compare(folder, bare, root, true))),
       ...(await part('start to exit through knot', () => throughKnot(folder, root))),
+      ...(await part('start to exit in the image mode', () => imageMode(root))),
       ...(await part('parts of a start', () => parts(bare, root))),
       ...(await part(`${atOnce} at once`, () => burst(bare, root))),
       ...(await part('private memory per container', () => memory(folder, root))),

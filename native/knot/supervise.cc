@@ -159,6 +159,8 @@ private:
         output_.mark("Starting " + plan_.name);
       }
     }
+    // Otherwise kill(0, …) of the program would reach the init. A command needs the group of its terminal.
+    plan_.spec.ownSession = plan_.spec.overlayBytes && !plan_.foreground;
     auto started = start(plan_.spec);
     wipe(plan_.spec.env, plan_.spec.env.size() - open);
     return started;

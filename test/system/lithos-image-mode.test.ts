@@ -77,10 +77,10 @@ describe.skipIf(skipped(process.getuid?.() === 0, 'the image mode', 'needs root'
   });
 
   it.each([
-    ['', '1\n'],
-    ['init: true\n', '2\n'],
-  ])('with %j starts the program as process %j', async (more, pid) => {
-    expect(await outputOf('echo $$', more)).toBe(pid);
+    ['', 1],
+    ['init: true\n', 2],
+  ])('with %j starts the program as process %i, in its own session', async (more, pid) => {
+    expect(await outputOf('cut -d " " -f 1,5,6 /proc/$$/stat', more)).toBe(`${pid} ${pid} ${pid}\n`);
   });
 
   it('ends a program that has changed its user together with its knot', async () => {
