@@ -2,6 +2,7 @@
 
 #include "base/clock.hpp"
 #include "container/descriptors.hpp"
+#include "container/first_process.hpp"
 
 #include <cerrno>
 #include <ctime>
@@ -53,7 +54,11 @@ private:
     // Only these signals stop the container; others only concern the program.
     stopping_ = stopping_ || signal == SIGTERM || signal == SIGINT;
     if (!waiting()) {
-      kill(program_, signal == SIGTERM ? prepared_.spec.stopSignal : signal);
+      const int sent = signal == SIGTERM ? prepared_.spec.stopSignal : signal;
+      if (signal == SIGTERM && prepared_.spec.firstProcess && wouldEndBy(program_, sent)) {
+        endedBy_ = sent;
+      }
+      kill(program_, endedBy_ == 0 ? sent : SIGKILL);
     } else if (stopping_) {
       endLike(lastStatus_);
     }
@@ -67,7 +72,7 @@ private:
         continue;
       }
       if (!WIFSTOPPED(status)) {
-        programEnded(status);
+        programEnded(endedBy_ == 0 ? status : W_EXITCODE(0, endedBy_));
       } else if (write(prepared_.stopsWrite.get(), &status, sizeof status) < 0) {
         // The starter has ended, so nobody reads the status.
       }
@@ -102,6 +107,7 @@ private:
   const Prepared& prepared_;
   int program_;
   int lastStatus_ = 0;
+  int endedBy_ = 0; // the signal for which SIGKILL stands
   std::uint64_t startedMs_;
   bool stopping_ = false;
 };

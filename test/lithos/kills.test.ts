@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { killFindings } from '../../src/agent/problems/kills.ts';
-import type { AppsState } from '../../src/apps/model/state.ts';
 import { killsAfter, recentKills } from '../../src/lithos/tree/kills.ts';
 
 const knot = { pid: 1, instanceJson: '', killTimeoutMs: 10_000, normalExitCodes: [] };
@@ -38,11 +37,4 @@ it('is one problem for each process, in the terms of its configuration', () => {
     },
     { subject: 'site/cache', sinceMs: 7, advice: expect.stringContaining('kill-timeout in the container config') },
   ]);
-});
-
-it('advises an init only in the image mode, also after the release has been replaced', () => {
-  const processes = { web: { imageMode: true }, db: {} };
-  const state = { apps: { shop: { release: 2, specs: { r2: { processes } } } } } as unknown as AppsState;
-  const kills = ['web-r2-0', 'web-r1-0', 'db-r2-0'].map((name) => killsAfter([], stopped(name), killed, 7));
-  expect(kills.map((each) => killFindings(each, state)[0]?.advice.includes('init: true'))).toEqual([true, true, false]);
 });

@@ -93,10 +93,16 @@ describe.skipIf(skipped(process.getuid?.() === 0, 'the image mode', 'needs root'
     await until(() => !lives(container), { what: 'the program ends' });
   });
 
-  it('sends the stop signal to process 1', async () => {
-    await outputOf('trap "echo clean; exit" INT; echo end; while :; do sleep 0.05; done', 'stop-signal: SIGINT\n');
+  const waiting =
+    'import signal as s; s.signal(2, s.SIG_DFL); s.pthread_sigmask(0, [2]); print("end", flush=True); s.sigwait([2]); print("clean")';
+  it.each([
+    ['has a handler', 'trap "echo clean; exit" INT; echo end; while :; do sleep 0.05; done', /clean\n.*exit code 0/],
+    ['waits for the signal', `exec python3 -c '${waiting}'`, /clean\n.*exit code 0/],
+    ['has no handler', 'true', /end\n.*ended by signal 2/],
+  ])('stops a process 1 that %s without a timeout', async (_, script, end) => {
+    await outputOf(script, 'stop-signal: SIGINT\nkill-timeout: 600\n');
     await host.endTree('SIGTERM');
-    expect(host.output()).toContain('clean\n');
+    expect(host.output()).toMatch(end);
   });
 
   it('shows sync that the image is in use', async () => {

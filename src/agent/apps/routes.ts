@@ -35,7 +35,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       certificates: options.certificates,
       httpsPort: options.settings()?.router?.https ?? 443,
       volumeBytes: (host, volume) => notes.get(host)?.volumes[sandboxOf(app.name)]?.[volume] ?? null,
-      warnings: [...killWarnings(state, app.name, notes.values()), ...refusalWarnings(state, app.name, notes.values())],
+      warnings: [...killWarnings(app.name, notes.values()), ...refusalWarnings(state, app.name, notes.values())],
     });
     return { ...view, idleVolumes: idle.filter((volume) => volume.app === app.name) };
   }

@@ -1,12 +1,11 @@
 import { describeKill } from '../../apps/model/kill-text.ts';
-import type { AppsState } from '../../apps/model/state.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { Kill } from '../../lithos/tree/status.ts';
 import type { Finding } from './problem.ts';
 
 /** Processes whose instances were killed because they did not end in time, one finding for each. Oldest kill first. */
-export function killFindings(kills: readonly Kill[], apps: AppsState | null = null): readonly Finding[] {
-  const described = kills.map((kill) => ({ ...kill, ...describeKill(kill, apps) }));
+export function killFindings(kills: readonly Kill[]): readonly Finding[] {
+  const described = kills.map((kill) => ({ ...kill, ...describeKill(kill) }));
   return [...groupBy(described, ({ subject }) => subject).values()].flatMap((all) =>
     all.slice(-1).map(
       ({ name, sandbox, subject, text, advice, atMs }): Finding => ({

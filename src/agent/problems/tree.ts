@@ -20,7 +20,7 @@ export function treeFindings({ tree, version, nowMs, verwalter, apps }: Facts): 
       return [treeSilent(tree.reason)];
     case 'answers':
       return [
-        ...[...instanceFindings(tree.containers, nowMs, held), ...killFindings(tree.kills ?? [], held)].map((each) => ({
+        ...[...instanceFindings(tree.containers, nowMs, held), ...killFindings(tree.kills ?? [])].map((each) => ({
           ...each,
           role: roleOf(each.sandbox),
         })),

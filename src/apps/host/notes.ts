@@ -102,9 +102,9 @@ export function refusalWarnings(state: AppsState, app: string, notes: Iterable<H
 }
 
 /** The processes of an app that were killed recently because they did not end in time. */
-export function killWarnings(state: AppsState, app: string, notes: Iterable<HostNotes>): readonly string[] {
+export function killWarnings(app: string, notes: Iterable<HostNotes>): readonly string[] {
   const own = [...notes].flatMap(({ kills = [] }) => kills).filter(({ sandbox }) => appOfSandbox(sandbox) === app);
-  return [...new Set(own.map((kill) => describeKill(kill, state)).map(({ text, advice }) => `${text}. ${advice}`))];
+  return [...new Set(own.map(describeKill).map(({ text, advice }) => `${text}. ${advice}`))];
 }
 
 function reachesFor(state: AppsState, target: string): string | undefined {

@@ -1,26 +1,15 @@
 import { formatDuration } from '../../base/quantities.ts';
 import type { Kill } from '../../lithos/tree/status.ts';
-import type { HintedProgram } from './hints.ts';
 import { appOfSandbox, parseInstance } from './names.ts';
-import { appContainerOf, programIn } from './programs.ts';
-import type { AppsState } from './state.ts';
 
 /** Words a kill in the terms that the user knows: those of stellwerk.yaml for an app, otherwise those of lithos. */
-export function describeKill(
-  { sandbox, process, timeoutMs }: Kill,
-  state: AppsState | null,
-): Record<'subject' | 'text' | 'advice', string> {
+export function describeKill({ sandbox, process, timeoutMs }: Kill): Record<'subject' | 'text' | 'advice', string> {
   const app = appOfSandbox(sandbox);
   const subject = app === null ? `${sandbox}/${process}` : `${app}/${parseInstance(process)?.process ?? process}`;
   const keys = app === null ? 'kill-timeout in the container config' : 'stop-within in stellwerk.yaml';
-  const found = appContainerOf(state, sandbox, process);
-  const program: HintedProgram | undefined = programIn(found?.release, found?.name ?? '');
-  const asFirst = program?.imageMode
-    ? ' As process 1, a program ignores signals for which it has no handler; init: true makes them end it.'
-    : '';
   return {
     subject,
     text: `${subject} did not end within ${formatDuration(timeoutMs)} after its stop signal and was killed`,
-    advice: `It may have lost unsaved work. Set stop-signal or ${keys}.${asFirst}`,
+    advice: `It may have lost unsaved work. Set stop-signal or ${keys}.`,
   };
 }
