@@ -114,6 +114,8 @@ const endRules: readonly Rule[] = [
 
 /** Complete sentences, the most likely cause first. */
 export function hintsFor(failed: FailedStart): readonly string[] {
+  // The end already names its fix, and the errors in the output did not cause it.
+  if (failed.end.includes('in stellwerk.yaml')) return [];
   const apply = (rules: readonly Rule[], text: string): readonly string[] => {
     for (const [pattern, hint] of rules) {
       const match = pattern.exec(stripVTControlCharacters(text.slice(0, mostLineLength)).trimEnd());

@@ -8,6 +8,7 @@ import { fromBytes } from './image/tree.ts';
 import { appKeys } from './manifest/keys.ts';
 import { type Declared, routesOf } from './manifest/manifest.ts';
 import { routeText } from './manifest/values.ts';
+import { usualRoutes } from './program/exposed.ts';
 import type { Settings } from './settings.ts';
 import type { BuildContext } from './sources/source.ts';
 
@@ -18,7 +19,10 @@ export function routingOf(context: BuildContext, main: Draft, site: Declared | n
   const { keys, processes, originOf, errorAt } = context.project.manifest;
   const choose = chooser(appKeys, keys, originOf, settings);
   const routes = processes.flatMap((process): readonly ReleaseRoute[] =>
-    routesOf(process).map((route) => (process === site ? route : { ...route, process: process.name })),
+    // Only `web` has routes by default, and it is the main program.
+    process === site
+      ? routesOf(site)
+      : usualRoutes(process, main.source).map((route) => ({ ...route, process: process.name })),
   );
   const siteRoutes = site === null ? [] : routesOf(site);
   if (site !== null)

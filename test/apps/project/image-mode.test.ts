@@ -55,6 +55,19 @@ describe('an image in the image mode', () => {
     expect([config.imageMode, config.volumes.size]).toEqual([true, 0]);
   });
 
+  it.each([
+    [[22, 3000], '', 3000, 1],
+    [[80, 443], '', 80, 1],
+    [[80, 8080], '', 'find', 1],
+    [[22, 3000], 'http: none', 'find', 0],
+    [[5432], '', 5432, 0],
+    [[5432], 'http: /', 5432, 1],
+  ])('that exposes %j with %j has the port %j and %i routes', async (ports, manifest, port, routes) => {
+    const ExposedPorts = Object.fromEntries(ports.map((each) => [`${each}/tcp`, {}]));
+    const { web, content } = await built(manifest, { ExposedPorts });
+    expect([web?.port, content.routes.length]).toEqual([port, routes]);
+  });
+
   it('gives the router a public copy of its static folders', async () => {
     const { content, open, web } = await built('static: {/: /srv/www}');
     expect(content.image).not.toBe(web?.image);

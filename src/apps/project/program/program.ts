@@ -9,7 +9,7 @@ import { type Program, type ReleaseProcess, usualStopMs } from '../../model/rele
 import { chooser } from '../choose.ts';
 import { Tree } from '../image/tree.ts';
 import { processKeys } from '../manifest/keys.ts';
-import { errorOf, routesOf } from '../manifest/manifest.ts';
+import { errorOf } from '../manifest/manifest.ts';
 import { runText } from '../manifest/values.ts';
 import { type Candidate, Settings } from '../settings.ts';
 import { architectureOf } from './architecture.ts';
@@ -18,6 +18,7 @@ import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-lin
 import { configText, readOwnConfig } from './container-config.ts';
 import { environTemplates } from './environ-templates.ts';
 import { environOf, homeOf, refuseSubstitution } from './environment.ts';
+import { exposedPort, usualRoutes } from './exposed.ts';
 import { configPathOf, imageModeKeys } from './image-mode.ts';
 import type { ProgramDraft, ProgramInput } from './input.ts';
 import { ownAddresses } from './own-addresses.ts';
@@ -36,13 +37,14 @@ export function addProcess(program: ProgramInput): Unpacked<ReleaseProcess> {
   const input = inputOf(program);
   const { declared, source, settings, own, given, choose, project } = input;
   const { keys } = declared;
+  const usual = usualRoutes(declared, source);
   // The exposed port says nothing about another program, or about one that is told another port.
   const isChanged = keys.run || [keys, project.manifest.keys, own].some(({ environ }) => environ?.has('PORT'));
-  const exposed = isChanged || own.executable ? null : source.port;
+  const exposed = isChanged || own.executable ? null : exposedPort(source, usual.length > 0);
   const ports = [given('port', keys.port), [exposed, source.origin] as const];
   const container = addContainer(input, { port: keys.port ?? exposed ?? 'find', run: null, usesSignal: true });
   const port = settings.pick<ReleaseProcess['port']>('port', ports, 'find', (it) => (it === 'find' ? null : it));
-  const routes = choose('http', [], routesOf(declared));
+  const routes = choose('http', [], usual);
   // The plan already lists the variables.
   const place = placeOf(input, environOf({ ...input, settings: new Settings() }, port));
   const check = checkOf(input, { port, hasRoutes: routes.length > 0, place });

@@ -43,7 +43,7 @@ export async function ociSource(
   return {
     ...{ kind: 'oci', title, origin: title, root, data, entrypoint: config.Entrypoint ?? [] },
     ...(words.length === 0 ? {} : { run: { kind: 'words', words } }),
-    ...(ports.length === 1 ? { port: Number(ports[0]) } : {}),
+    exposed: [...new Set(ports.map(Number))],
     ...(config.WorkingDir ? { workdir: config.WorkingDir } : {}),
     ...(stopSignal === null || !config.StopSignal ? {} : { stopSignal }),
     healthcheck: config.Healthcheck,

@@ -50,7 +50,8 @@ export interface Source {
   readonly userText?: string;
   /** The user that the origin names, if the program starts as another one. */
   readonly namedUser?: number;
-  readonly port?: number;
+  /** TCP ports. */
+  readonly exposed?: readonly number[];
   readonly stopSignal?: number;
   /** `Healthcheck` of an OCI image, not validated. */
   readonly healthcheck?: unknown;
