@@ -44,7 +44,7 @@ export function addProcess(program: ProgramInput): Unpacked<ReleaseProcess> {
   const ports = [given('port', keys.port), [exposed, source.origin] as const];
   const container = addContainer(input, { port: keys.port ?? exposed ?? 'find', run: null, usesSignal: true });
   const port = settings.pick<ReleaseProcess['port']>('port', ports, 'find', (it) => (it === 'find' ? null : it));
-  const routes = choose('http', [], usual);
+  const routes = choose('http', [], [...usual]);
   // The plan already lists the variables.
   const place = placeOf(input, environOf({ ...input, settings: new Settings() }, port));
   const check = checkOf(input, { port, hasRoutes: routes.length > 0, place });
