@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest';
-import { type ClusterLogsOptions, clusterLogs } from '../../src/agent/logs/cluster-logs.ts';
+import { asking } from '../../src/agent/http-threads/asking.ts';
+import { urgentParameter } from '../../src/agent/http-threads/desk.ts';
+import { type ClusterLogsOptions, clusterLogs, peerLogsPath } from '../../src/agent/logs/cluster-logs.ts';
 import { parseLogName } from '../../src/agent/logs/name.ts';
+import type { HttpRequest } from '../../src/http/route.ts';
 
 const answer = (text: string) => ({
   lines: [{ time: 1, instance: 'web.0', text }],
@@ -33,5 +36,31 @@ it('waits for a busy host only if no other host is asked', async () => {
 });
 
 it('does not claim that a container is missing when its host has not answered', async () => {
-  expect(await lastLines('web2', 60_000)).toEqual({ error: 'web2: no logs: no answer in time' });
+  expect(await lastLines('web2', 60_000)).toEqual({ error: 'web2: no logs: no answer in time', isUnanswered: true });
+});
+
+it('passes a single request for a log to a busy control loop at once, but not those of followers', async () => {
+  const sent: string[] = [];
+  const front = asking({
+    ...{ atOnce: 1, share: 0.25, elsewhere: 10, most: 10, longestWaitMs: 10_000, mostKeptBytes: 0 },
+    post: (message) => message.kind === 'ask' && sent.push(message.request.principal),
+  });
+  const route = front.route({ method: 'POST', path: peerLogsPath, access: 'read', summary: '' }, 0, { shared: false });
+  const arrive = (principal: string, target: string): Promise<never> => {
+    const { pathname: path, searchParams: query } = new URL(target, 'http://web2');
+    void route.handle({ method: 'POST', path, query, principal } as HttpRequest);
+    return new Promise(() => {});
+  };
+  const logs = clusterLogs({
+    peers: { self: { hostname: 'web1' }, members: () => [{ hostname: 'web2', liveness: 'alive' }] },
+    http: { postJson: (_addr: string, target: string) => arrive('cluster', target) },
+  } as unknown as ClusterLogsOptions);
+  const question = { text: 'app@shop', name: parseLogName('app@shop')!, lines: 10, since: null, host: 'web2' };
+
+  // The first reader occupies the queue, and the second one may not pass it.
+  for (const reader of ['first', 'second']) void arrive(reader, `${peerLogsPath}?${urgentParameter}`);
+  logs.follow(question, { send() {}, refuse() {}, isBusy: () => false })();
+  expect(sent).toEqual(['first']);
+  void logs.last(question);
+  expect(sent).toEqual(['first', 'cluster']);
 });

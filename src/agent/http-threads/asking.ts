@@ -3,7 +3,7 @@ import type { Answer } from '../../http/answers/written-answer.ts';
 import type { OpenFile } from '../../http/files/open-file.ts';
 import type { PeerOutlet, PeerStream } from '../../http/peers/peer-streams.ts';
 import { type HttpRequest, problem, type Route, type Stream, type StreamSocket } from '../../http/route.ts';
-import { type Desk, type DeskOptions, desk, type Question, type Rank } from './desk.ts';
+import { type Desk, type DeskOptions, desk, type Question, type Rank, urgentParameter } from './desk.ts';
 import type { FromOwner, RouteFacts, StreamFacts, ToOwner } from './protocol.ts';
 import { sending, type Written } from './sending.ts';
 import { type Asked, type SharedAnswers, sharedAnswers } from './shared-answers.ts';
@@ -165,9 +165,10 @@ export function asking({ post, mostKeptBytes, ...deskOptions }: AskingOptions): 
       ...facts,
       async handle(request) {
         const changes = facts.method === 'POST' && facts.access !== 'read';
+        const isUrgentRead = request.principal === 'cluster' && request.query.has(urgentParameter);
         const how = {
           rank: rank ?? rankOf(request),
-          urgent: changes || facts.access === 'cluster' || rank === 'health',
+          urgent: changes || isUrgentRead || facts.access === 'cluster' || rank === 'health',
         };
         const { principal, onGone = () => {} } = request;
         const alone = async (): Promise<Reply> => {

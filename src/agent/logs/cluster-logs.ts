@@ -1,6 +1,7 @@
 import { appOfSandbox } from '../../apps/model/names.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import type { Peers } from '../../verwalter/ports.ts';
+import { urgentParameter } from '../http-threads/desk.ts';
 import { type LogAnswer, type LogLine, type LogNote, mostLines } from './api.ts';
 import { holdBack } from './hold-back.ts';
 import { type LogName, nearestNames } from './name.ts';
@@ -30,9 +31,15 @@ export interface LogReader {
   isBusy(): boolean;
 }
 
+export interface NoLog {
+  readonly error: string;
+  /** None of the hosts has answered, so the log may well exist. */
+  readonly isUnanswered: boolean;
+}
+
 export interface ClusterLogs {
   /** The last lines of all hosts, or an error if no host answers or knows the name. */
-  last(question: LogQuestion): Promise<LogAnswer | { readonly error: string }>;
+  last(question: LogQuestion): Promise<LogAnswer | NoLog>;
   /** Like `last`, then follows new lines. Returns a function that stops following. */
   follow(question: LogQuestion, reader: LogReader): () => void;
 }
@@ -68,7 +75,9 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
         hostname,
         async ask(question) {
           if (liveness === 'dead') throw new Error('the host is not reachable');
-          const answer = await http.postJson(addr, peerLogsPath, question, limitMs, mostAnswerBytes);
+          // A single request has already waited in the queue of this agent. Followers ask several times per second.
+          const path = question.follow ? peerLogsPath : `${peerLogsPath}?${urgentParameter}`;
+          const answer = await http.postJson(addr, path, question, limitMs, mostAnswerBytes);
           if (!isOwnAnswer(answer)) throw new Error('its answer is not understood');
           return answer;
         },
@@ -92,13 +101,13 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
     );
     const others = answers.flatMap(({ answer }) => answer?.others ?? []);
     const isKnown = answers.some(({ answer }) => answer !== null && answer.others === null);
-    return { answers, error: isKnown ? null : unknownName(question, others, answers) };
+    return { answers, noLog: isKnown ? null : whyNoLog(question, others, answers) };
   };
 
   return {
     async last(question) {
-      const { answers, error } = await first(question, false);
-      return error === null ? merged(answers, question.lines) : { error };
+      const { answers, noLog } = await first(question, false);
+      return noLog ?? merged(answers, question.lines);
     },
 
     follow(question, reader) {
@@ -157,9 +166,9 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
       };
 
       let timer: NodeJS.Timeout | undefined;
-      void first(question, true).then(({ answers, error }) => {
+      void first(question, true).then(({ answers, noLog }) => {
         if (over) return;
-        if (error !== null) return reader.refuse(error);
+        if (noLog !== null) return reader.refuse(noLog.error);
         for (const answered of answers) note(answered);
         reader.send(merged(waiting.splice(0), question.lines));
         timer = setInterval(round, isApp ? appMs : busyMs);
@@ -197,17 +206,19 @@ function merged(answers: readonly HostAnswer[], most: number): LogAnswer {
   return { lines: lines.slice(Math.max(0, lines.length - most)), notes: answers.flatMap(({ notes }) => notes) };
 }
 
-function unknownName({ text, host }: LogQuestion, others: readonly string[], answers: readonly HostAnswer[]): string {
+function whyNoLog({ text, host }: LogQuestion, others: readonly string[], answers: readonly HostAnswer[]): NoLog {
   const missing = answers.filter(({ answer }) => answer === null).map(({ host }) => host.hostname);
   if (missing.length > 0 && missing.length === answers.length) {
-    return answers.flatMap(({ notes }) => notes.map((note) => `${note.host}: ${note.text}`)).join('; ');
+    const reasons = answers.flatMap(({ notes }) => notes.map((note) => `${note.host}: ${note.text}`));
+    return { error: reasons.join('; '), isUnanswered: true };
   }
   const nearest = nearestNames(text, others);
-  return [
+  const parts = [
     `no container "${text}" on ${host ?? 'any host'}`,
     ...(nearest.length === 0 ? [] : [`the nearest names: ${nearest.join(', ')}`]),
     ...(missing.length === 0 ? [] : [`without an answer: ${missing.join(', ')}`]),
-  ].join('; ');
+  ];
+  return { error: parts.join('; '), isUnanswered: false };
 }
 
 function reasonOf(error: unknown): string {

@@ -1,9 +1,12 @@
-import { constants, lstatSync } from 'node:fs';
-import { type FileHandle, open } from 'node:fs/promises';
+import { closeSync, constants, fstatSync, lstatSync, openSync, read } from 'node:fs';
+import { promisify } from 'node:util';
 
 /**
  * Reads a log that consists of several files: PATH is the newest, PATH.1 the one before it, and so on. The writer
  * renames them at any time, so a file is identified by its inode.
+ *
+ * Only the reads are asynchronous, because only they may wait for the disk. Each asynchronous call needs another turn
+ * of the control loop, and on an overloaded host a turn takes seconds.
  */
 
 /** The position after the last line that was read. */
@@ -34,7 +37,7 @@ const mostBytes = 1024 * 1024;
 const mostFiles = 1001;
 
 interface OpenLog {
-  readonly handle: FileHandle;
+  readonly fd: number;
   readonly inode: number;
   readonly size: number;
 }
@@ -45,7 +48,7 @@ export async function lastLines(path: string, { lines: most, isTooOld, unfinishe
   let enough = false;
   const seen = new Set<number>();
   for (let number = 0; number < mostFiles && !enough; number++) {
-    const file = await openLog(path, number);
+    const file = openLog(path, number);
     if (file === null) break;
     try {
       // It was renamed after it had been read under its former name.
@@ -53,7 +56,7 @@ export async function lastLines(path: string, { lines: most, isTooOld, unfinishe
       seen.add(file.inode);
       for (let end = file.size; end > 0 && !enough; ) {
         const start = Math.max(0, end - blockBytes);
-        const block = await readAt(file.handle, start, end - start);
+        const block = await readAt(file.fd, start, end - start);
         if (place === null) {
           // The next call continues at the beginning of an unfinished line.
           const lineEnd = block.lastIndexOf(0x0a) + 1;
@@ -65,7 +68,7 @@ export async function lastLines(path: string, { lines: most, isTooOld, unfinishe
       }
       place ??= { inode: file.inode, offset: file.size };
     } finally {
-      await file.handle.close();
+      closeSync(file.fd);
     }
   }
   const found = text.toString('utf8').split('\n');
@@ -84,10 +87,10 @@ export async function nextLines(path: string, after: LogPlace | null): Promise<R
   const files: OpenLog[] = [];
   try {
     for (let number = 0; number < mostFiles; number++) {
-      const file = await openLog(path, number);
+      const file = openLog(path, number);
       if (file === null) break;
       if (files.some(({ inode }) => inode === file.inode)) {
-        await file.handle.close();
+        closeSync(file.fd);
         continue;
       }
       files.push(file);
@@ -98,7 +101,7 @@ export async function nextLines(path: string, after: LogPlace | null): Promise<R
     let budget = mostBytes;
     for (const [index, file] of files.toReversed().entries()) {
       const from = file.inode === place?.inode && place.offset <= file.size ? place.offset : 0;
-      const block = await readAt(file.handle, from, Math.min(budget, file.size - from));
+      const block = await readAt(file.fd, from, Math.min(budget, file.size - from));
       const isRead = from + block.length >= file.size;
       // The last line of a rotated file is final, and an overlong line must not block the reader.
       const isWhole = (isRead && index < files.length - 1) || (block.length === mostBytes && !block.includes(0x0a));
@@ -110,32 +113,32 @@ export async function nextLines(path: string, after: LogPlace | null): Promise<R
     }
     return { lines, place };
   } finally {
-    for (const { handle } of files) await handle.close();
+    for (const { fd } of files) closeSync(fd);
   }
 }
 
 /** Null: there is no such file. */
-async function openLog(path: string, number: number): Promise<OpenLog | null> {
+function openLog(path: string, number: number): OpenLog | null {
   const name = number === 0 ? path : `${path}.${number}`;
-  let handle: FileHandle;
+  let fd: number;
   try {
-    handle = await open(name, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    fd = openSync(name, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw error;
   }
-  const stat = await handle.stat();
-  if (stat.isFile()) return { handle, inode: stat.ino, size: stat.size };
-  await handle.close();
+  const stat = fstatSync(fd);
+  if (stat.isFile()) return { fd, inode: stat.ino, size: stat.size };
+  closeSync(fd);
   return null;
 }
 
 /** Returns fewer bytes if the file was truncated. */
-async function readAt(handle: FileHandle, offset: number, length: number): Promise<Buffer> {
+async function readAt(fd: number, offset: number, length: number): Promise<Buffer> {
   const block = Buffer.alloc(length);
   let got = 0;
   while (got < length) {
-    const { bytesRead } = await handle.read(block, got, length - got, offset + got);
+    const { bytesRead } = await promisify(read)(fd, block, got, length - got, offset + got);
     if (bytesRead === 0) break;
     got += bytesRead;
   }

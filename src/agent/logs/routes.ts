@@ -26,7 +26,7 @@ export function containerLogRoutes(logs: ClusterLogs, own: OwnLogs): readonly Ro
         const question = questionOf(params.name ?? '', query);
         if ('error' in question) return problem(400, question.error);
         const answer = await logs.last(question);
-        return 'error' in answer ? problem(404, answer.error) : json(answer);
+        return 'error' in answer ? problem(answer.isUnanswered ? 504 : 404, answer.error) : json(answer);
       }),
     },
     {

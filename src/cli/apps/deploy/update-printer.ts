@@ -8,6 +8,7 @@ import { isRepeated } from '../../../apps/model/steps.ts';
 import type { AgentClient } from '../../../client/agent.ts';
 import { accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
+import { patiently } from '../requests.ts';
 import { unplacedLines } from '../status-text.ts';
 import { type Report, seconds } from './report.ts';
 
@@ -19,6 +20,8 @@ interface Container {
 /** Enough for a stack trace. */
 const lastLines = 30;
 const logEveryMs = 1_000;
+/** For the final read of a log. A failed start often overloads its host, but a dead host must not hold up the result. */
+const logPatienceMs = 20_000;
 
 /** Prints what is new in the successive views of one update. */
 export class UpdatePrinter {
@@ -49,16 +52,19 @@ export class UpdatePrinter {
   async #printPrepare({ to }: UpdateStep): Promise<void> {
     if (this.#prepare === undefined || (to === undefined && performance.now() - this.#prepareLog.readMs < logEveryMs))
       return;
-    const fresh = (await this.#logOf(this.#prepare, mostLines)).lines.slice(this.#prepareLog.lines.length);
+    const fresh = (await this.#logOf(this.#prepare, mostLines, to === undefined ? 0 : logPatienceMs)).lines.slice(
+      this.#prepareLog.lines.length,
+    );
     this.#report.log(fresh);
     this.#prepareLog = { lines: [...this.#prepareLog.lines, ...fresh], readMs: performance.now() };
   }
 
   /** A missing log must not hide the result. */
-  async #logOf({ container, host }: Container, lines: number): Promise<LogAnswer> {
+  async #logOf({ container, host }: Container, lines: number, patienceMs: number): Promise<LogAnswer> {
     const query = new URLSearchParams({ lines: `${lines}`, ...(host === undefined ? {} : { host }) });
     try {
-      const answer = accepted(await this.#client.get(`/v1/logs/${container}?${query}`)) as LogAnswer;
+      const reply = await patiently(() => this.#client.get(`/v1/logs/${container}?${query}`), patienceMs);
+      const answer = accepted(reply) as LogAnswer;
       return { ...answer, lines: lastRun(answer.lines, container) };
     } catch (error) {
       return { lines: [], notes: [{ host: host ?? '', text: (error as Error).message }] };
@@ -90,7 +96,7 @@ export class UpdatePrinter {
 
   /** Returns the lines that it has printed. */
   async #printFailure(verdict: string, failed: Container): Promise<readonly LogLine[]> {
-    const { lines, notes } = await this.#logOf(failed, lastLines);
+    const { lines, notes } = await this.#logOf(failed, lastLines, logPatienceMs);
     const who = `${this.#app}/${processOf(failed)}${failed.host === undefined ? '' : ` on ${failed.host}`}`;
     const silence = notes[0] === undefined ? 'wrote nothing.' : `has no readable log: ${notes[0].text}`;
     this.#report.print({ kind: 'failure', ...failed }, [

@@ -1,0 +1,51 @@
+import { expect, it } from 'vitest';
+import type { AppView, UpdateStep, UpdateView } from '../../src/apps/model/api.ts';
+import type { Report } from '../../src/cli/apps/deploy/report.ts';
+import { UpdatePrinter } from '../../src/cli/apps/deploy/update-printer.ts';
+
+const view = { runs: [], urls: [] } as unknown as AppView;
+const container = 'app@shop/web-r2-0.0';
+
+/** `logReplies` are the statuses with which the agent answers successive requests for the log. */
+function printing(logReplies: number[] = []) {
+  const printed: string[] = [];
+  const lines = [{ time: 1, host: 'web2', instance: container, text: 'a: Read-only file system' }];
+  const get = async (path: string) => {
+    const status = (path.startsWith('/v1/logs/') && logReplies.shift()) || 404;
+    return { status, headers: {}, value: status === 200 ? { lines, notes: [] } : { error: 'none' } };
+  };
+  const report: Pick<Report, 'print' | 'step' | 'log'> = {
+    print: (_event, texts) => printed.push(...texts),
+    step: (name, text) => printed.push(`${name} ${text}`),
+    log: (all) => printed.push(...all.map(({ text }) => text)),
+  };
+  return { printed, printer: new UpdatePrinter({ get }, 'shop', report as Report) };
+}
+
+it('waits for a host that is too busy to send the log, and gives hints without the release', async () => {
+  const { printed, printer } = printing([504, 503, 200]);
+  const failure = { text: 'web on web2 has ended 3 times with code 1', container, host: 'web2' };
+  await printer.result(view, { id: 2, release: 2, outcome: 'failed', steps: [], failure, successor: null });
+  expect(printed).toEqual([
+    'r2 was not deployed. shop/web on web2 wrote last:',
+    'a: Read-only file system',
+    expect.stringMatching(/^hint: .*read-only: false/),
+    'All of it:  stellwerk logs shop --release r2',
+  ]);
+});
+
+it.each([
+  [
+    ['start 1 of 1', 'watch fine', 'start 1 of 1', 'serve it'],
+    ['start 1 of 1', 'watch fine', 'serve it'],
+  ],
+  [
+    ['start 1 of 2', 'watch fine', 'start 2 of 2'],
+    ['start 1 of 2', 'watch fine', 'start 2 of 2'],
+  ],
+])('prints the steps %j as %j', async (given, expected) => {
+  const { printed, printer } = printing();
+  const steps = given.map((line) => ({ name: line.slice(0, 5), text: line.slice(6), from: 0, to: 1 }) as UpdateStep);
+  await printer.steps(view, { release: 2, steps } as unknown as UpdateView);
+  expect(printed).toEqual(expected);
+});
