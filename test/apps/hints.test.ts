@@ -36,7 +36,6 @@ const messages: Readonly<Record<string, readonly string[]>> = {
     'chown: /data: Operation not permitted',
     'setpriv: setresuid failed: Operation not permitted',
   ],
-  'a port from 1024': ['httpd: bind: Permission denied'],
   'refuses to run as root': ['initdb: error: cannot be run as root'],
   'no entry in /etc/passwd': ['initdb: could not look up effective user ID 4321: user does not exist'],
   'another processor': ['bash: line 1: /app: cannot execute binary file: Exec format error'],
@@ -106,7 +105,9 @@ it('does not advise the image mode to a program that has it', () => {
   const lines = ['a: Read-only file system', 'b: Permission denied', 'c: No space left on device'];
   const all = hints(lines, inImageMode);
   expect(all.join()).not.toContain('read-only: false');
-  expect(all).toEqual(['3/4 of memory (64 MiB)', 'Set user', 'mounts'].map((text) => expect.stringContaining(text)));
+  expect(all).toEqual(
+    ['48 MiB, which is 3/4 of memory', 'Set user', 'mounts'].map((text) => expect.stringContaining(text)),
+  );
 });
 
 it('advises after only where it can help', () => {

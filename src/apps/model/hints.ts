@@ -56,7 +56,6 @@ const outputRules: readonly Rule[] = [
     /could not look up effective user ID|uid not found|unknown uid/i,
     () => 'The user has no entry in /etc/passwd. Set user to a name that the image has.',
   ],
-  [/\b(?:bind|listen)\b.*(?:permission denied|\bEACCES\b)/i, lowPort],
   // Databases and SSH refuse a login with the same words.
   [/permission denied (?:for |to |\(publickey)/i, () => null],
   [/permission denied|operation not permitted|\bEACCES\b|\bEPERM\b/i, notPermitted],
@@ -139,18 +138,15 @@ function readOnly({ program }: FailedStart): string {
 }
 
 function noSpace({ program }: FailedStart): string {
-  const limit = program?.imageMode ? `3/4 of memory (${formatBytes(program.memory)})` : 'a part of memory';
+  const limit = program?.imageMode
+    ? `${formatBytes(0.75 * program.memory)}, which is 3/4 of memory`
+    : 'a part of memory';
   return `Files outside of volumes may use only ${limit}. Raise memory, or add the folder to volumes. If it is a volume, the disk of the host is full.`;
 }
 
 function outOfMemory({ program }: FailedStart): string {
   const files = program?.imageMode ? ' Files that it writes outside of volumes count as memory.' : '';
   return `The program needs more memory. Raise memory${program ? `, which is ${formatBytes(program.memory)}` : ''}.${files}`;
-}
-
-function lowPort({ program }: FailedStart): string {
-  const other = program?.imageMode ? 'user: root' : 'read-only: false and user: root';
-  return `The user may not listen there. Configure a port from 1024 or a writable path, or set ${other}.`;
 }
 
 function notPermitted({ program }: FailedStart): string {
