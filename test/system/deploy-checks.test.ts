@@ -101,4 +101,16 @@ describe.skipIf(skipped(obstacle === null, 'checks and hints', obstacle ?? ''))(
     await succeed(run(['exec', '--', 'sh', '-c', ':']));
     for (const session of sessions) session.destroy();
   });
+
+  it('remembers across a restart of the agent that a process without a port has been ready', async ({ expect }) => {
+    const run = await project(
+      'once',
+      waits,
+      'port: none\ncheck: {run: busybox mkdir /tmp/once, every: 1h, retries: 1}',
+    );
+    await succeed(run(['deploy']));
+    await cluster.entry.restartAgent();
+    // An instance that has never passed would be starting instead.
+    await expect.poll(() => instanceOf('once'), patiently).toMatchObject({ state: 'failing' });
+  });
 });
