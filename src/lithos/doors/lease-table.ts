@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { DesiredInstance } from '../instance/desired.ts';
-import type { CheckVerdicts, DoorTable } from './api.ts';
+import type { CheckVerdicts } from './api.ts';
 import { freePlace, type Lease, noRun, shouldBeReady, shouldOpen } from './lease.ts';
-import { type NameAddresses, placeNames } from './names.ts';
+import { type NameAddresses, placeNames, type Reach } from './names.ts';
 import type { SavedDoors } from './saved.ts';
 import type { NetworkWish } from './wish.ts';
 
@@ -19,7 +19,7 @@ export interface LeaseTable {
   judge(verdicts: CheckVerdicts | null): void;
   hasAgent(): boolean;
   /** Gives an address to each name that a container can reach, and frees the others. */
-  placeNames(table: DoorTable | null): NameAddresses;
+  placeNames(reach: Reach): NameAddresses;
   saved(): Pick<SavedDoors, 'leases' | 'cursor' | 'names' | 'hasAgent'>;
 }
 
@@ -60,8 +60,8 @@ export function leaseTable(saved: SavedDoors, changed: () => void): LeaseTable {
       for (const name of leases.keys()) update(name, {});
     },
     hasAgent: () => verdicts !== null,
-    placeNames(table) {
-      names = placeNames(names, all(), table);
+    placeNames(reach) {
+      names = placeNames(names, reach);
       return names;
     },
     saved: () => ({ leases: all(), cursor, names, hasAgent: verdicts !== null }),

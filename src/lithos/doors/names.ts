@@ -1,5 +1,6 @@
 // The names by which containers reach processes, and the addresses of these names.
 import { createHash } from 'node:crypto';
+import { groupBy } from '../../base/group-by.ts';
 import type { DoorTable } from './api.ts';
 import { addressAt, addressCount, type Lease } from './lease.ts';
 
@@ -12,21 +13,29 @@ export interface HostsEntry {
   readonly names: readonly string[];
 }
 
-/** The processes that a container may connect to, as `SANDBOX/NAME`. */
-export function reachedBy({ sandbox, wish }: Pick<Lease, 'sandbox' | 'wish'>, table: DoorTable | null): string[] {
-  const own = (table?.names ?? []).filter((each) => each.sandbox === sandbox).map(({ name }) => `${sandbox}/${name}`);
-  return [...new Set([...own, ...wish.doors])];
+/** The processes that each container may connect to, as `SANDBOX/NAME`. */
+export type Reach = ReadonlyMap<Lease, readonly string[]>;
+
+export function reachOf(leases: readonly Lease[], table: DoorTable | null): Reach {
+  const processes = groupBy(table?.names ?? [], ({ sandbox }) => sandbox);
+  return new Map(
+    leases.map((lease) => {
+      const own = (processes.get(lease.sandbox) ?? []).map(({ sandbox, name }) => `${sandbox}/${name}`);
+      return [lease, [...new Set([...own, ...lease.wish.doors])]];
+    }),
+  );
 }
 
 /**
  * A name keeps its address, because programs such as nginx look it up only once. A new address follows from the name, so
  * that a process which is removed and added again usually gets the same one.
  */
-export function placeNames(before: NameAddresses, leases: readonly Lease[], table: DoorTable | null): NameAddresses {
-  const taken = new Set([...leases.map(({ address }) => address), ...Object.values(before)]);
-  const placed: Record<string, string> = {};
-  for (const key of new Set(leases.flatMap((lease) => reachedBy(lease, table)))) {
-    const address = before[key] ?? freeAddress(key, taken);
+export function placeNames(before: NameAddresses, reach: Reach): NameAddresses {
+  const wanted = new Set([...reach.values()].flat());
+  const taken = new Set([...[...reach.keys()].map(({ address }) => address), ...Object.values(before)]);
+  const placed = Object.fromEntries(Object.entries(before).filter(([key]) => wanted.has(key)));
+  for (const key of wanted) {
+    const address = placed[key] ?? freeAddress(key, taken);
     if (address === null) continue;
     placed[key] = address;
     taken.add(address);
@@ -43,13 +52,26 @@ function freeAddress(key: string, taken: ReadonlySet<string>): string | null {
   return null;
 }
 
+/** By the name of the container. New names come last, so that a program which is reading the file misses no other. */
+export function hostsEntries(reach: Reach, addresses: NameAddresses): ReadonlyMap<string, readonly HostsEntry[]> {
+  const ranks = new Map(Object.keys(addresses).map((key, index) => [key, index]));
+  return new Map(
+    [...reach].map(([lease, keys]) => [
+      lease.name,
+      keys
+        .toSorted((a, b) => (ranks.get(a) ?? 0) - (ranks.get(b) ?? 0))
+        .flatMap((key) =>
+          addresses[key] === undefined ? [] : { address: addresses[key], names: namesOf(key, lease) },
+        ),
+    ]),
+  );
+}
+
 /** `app@billing/api` is `api.billing`, and within its own sandbox also `api`. */
-export function hostsEntries(lease: Lease, table: DoorTable | null, addresses: NameAddresses): readonly HostsEntry[] {
-  return reachedBy(lease, table).flatMap((key) => {
-    const [address, [sandbox = '', name = '']] = [addresses[key], key.split('/')];
-    const short = sandbox === lease.sandbox && name !== 'localhost' ? [name] : [];
-    return address === undefined ? [] : { address, names: [...short, `${name}.${sandbox.replace(/^.*@/, '')}`] };
-  });
+function namesOf(key: string, lease: Lease): readonly string[] {
+  const [sandbox = '', name = ''] = key.split('/');
+  const short = sandbox === lease.sandbox && name !== 'localhost' ? [name] : [];
+  return [...short, `${name}.${sandbox.replace(/^.*@/, '')}`];
 }
 
 /** Also removes the names from other lines. Resolvers return all matches, and a host can have the name of a process. */

@@ -8,7 +8,7 @@ import type { DoorsStatus, DoorTable, PublishingStatus } from './api.ts';
 import { enableForwarding, findUplinks, restoreForwarding } from './forwarding.ts';
 import { type HostNetwork, openHostNetwork } from './host-network.ts';
 import type { LeaseTable } from './lease-table.ts';
-import { type HostsEntry, hostsEntries } from './names.ts';
+import { type HostsEntry, hostsEntries, reachOf } from './names.ts';
 import { lastingPorts, type Sightings, sightingsAfter } from './ports.ts';
 import { allowedAfter, judgePublications, type LoadedPorts, type Publishing, publishablePorts } from './publishing.ts';
 import { resolversOf } from './resolvers.ts';
@@ -35,7 +35,7 @@ export interface PacketFilter {
   /** Returns the hosts that were live in the previous table, but are not in this one. */
   setTable(table: DoorTable): ReadonlySet<string>;
   allow(ports: LoadedPorts): void;
-  /** The names that a container can use. The same list is returned until the next `write`. */
+  /** The names that a container can use. */
   namesOf(container: string): readonly HostsEntry[];
   abortConnections(hosts: ReadonlySet<string>, containers: readonly Netlink[]): void;
   /** Notices what others have changed, such as a reload of the firewall that has removed all tables. */
@@ -48,8 +48,6 @@ export interface PacketFilter {
   remove(): void;
   close(): void;
 }
-
-const noNames: readonly HostsEntry[] = [];
 
 export function packetFilter({ file, saved, leases, log }: PacketFilterOptions): PacketFilter {
   let { table, uplinks, allowed } = saved;
@@ -100,10 +98,12 @@ export function packetFilter({ file, saved, leases, log }: PacketFilterOptions):
       resolvers = currentResolvers();
       uplinks = findUplinks(uplinks);
       publishing = currentPublishing(host);
-      const input = { table, leases: leases.all(), addresses: leases.placeNames(table) };
-      const routes = routesOf({ ...input, published: publishing.accepted });
-      names = new Map(input.leases.map((lease) => [lease.name, hostsEntries(lease, table, input.addresses)]));
-      host.apply(rulesetOf({ ...input, uplinks, resolvers, routes }));
+      const all = leases.all();
+      const reach = reachOf(all, table);
+      const addresses = leases.placeNames(reach);
+      const routes = routesOf({ table, leases: all, addresses, published: publishing.accepted });
+      names = hostsEntries(reach, addresses);
+      host.apply(rulesetOf({ table, uplinks, leases: all, resolvers, names, routes }));
       redirectFlows(host, udpTargets(routes));
       saveDoors(file, { table, uplinks, allowed, ...leases.saved() });
       enableForwarding(uplinks, links());
@@ -138,7 +138,7 @@ export function packetFilter({ file, saved, leases, log }: PacketFilterOptions):
       allowed = allowedAfter(before, ports);
       isChanged ||= !isDeepStrictEqual(before, allowed);
     },
-    namesOf: (container) => names.get(container) ?? noNames,
+    namesOf: (container) => names.get(container) ?? [],
     abortConnections: (hosts, containers) => host?.abortConnections(hosts, containers),
     inspect() {
       if (host === null || status.problem !== null) return;

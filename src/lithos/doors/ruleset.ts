@@ -5,7 +5,7 @@ import type { Rule, Term } from '../netlink/nft-terms.ts';
 import { type Door, type DoorTable, doorAddress, fallbackAddresses } from './api.ts';
 import type { Uplink } from './forwarding.ts';
 import type { Lease } from './lease.ts';
-import { type NameAddresses, reachedBy } from './names.ts';
+import type { HostsEntry } from './names.ts';
 import { closedNetworks, containerNetwork, gatewayAddresses, gatewayInterface, gatewayNetwork } from './networks.ts';
 import { forwardPublished, passedOn, routeChains, toPort } from './route-chains.ts';
 import { liveHosts, noRoutes, type Routes, remoteTargets, type Target } from './routes.ts';
@@ -36,7 +36,8 @@ export interface RulesetInput {
   /** By the path of a resolv.conf. */
   readonly resolvers: ReadonlyMap<string, readonly string[]>;
   readonly uplinks: readonly Uplink[];
-  readonly addresses?: NameAddresses;
+  /** The names that each container may use. */
+  readonly names?: ReadonlyMap<string, readonly HostsEntry[]>;
   readonly routes?: Routes;
 }
 
@@ -50,7 +51,7 @@ const dnsPort = 53;
 const udpSourcePorts = { first: 32_768, last: 65_535 } as const;
 
 export function rulesetOf(input: RulesetInput): Ruleset {
-  const { table, resolvers, uplinks, addresses = {}, routes = noRoutes } = input;
+  const { table, resolvers, uplinks, names, routes = noRoutes } = input;
   const leases = input.leases.filter(({ isAlive }) => isAlive);
   const hosts = liveHosts(table);
   const doors = doorsOf(input);
@@ -67,7 +68,7 @@ export function rulesetOf(input: RulesetInput): Ruleset {
       ...routeChains(routes),
       ...resolverChains(leases, resolvers),
       ...filterChains(toDoorOfHost, uplinks, routes),
-      ...isolationChains(leases, doors, (lease) => reachedBy(lease, table).flatMap((key) => addresses[key] ?? [])),
+      ...isolationChains(leases, doors, names),
     ],
   };
 }
@@ -261,7 +262,7 @@ function filterChains(toDoorOfHost: Rule, uplinks: readonly Uplink[], routes: Ro
 function isolationChains(
   leases: readonly Lease[],
   doors: readonly Door[],
-  namesOf: (lease: Lease) => readonly string[],
+  names: RulesetInput['names'],
 ): readonly Chain[] {
   const forbid = goto('forbid');
   const count: Term = { kind: 'count', set: refusedSet.name };
@@ -279,7 +280,7 @@ function isolationChains(
         [goto('refuse')],
       ],
     },
-    ...leases.map((lease) => ({ name: lease.link, rules: permissions(lease, doors, namesOf(lease)) })),
+    ...leases.map((lease) => ({ name: lease.link, rules: permissions(lease, doors, names?.get(lease.name) ?? []) })),
     { name: 'enter', rules: [[translated, accept], [goto('refuse')]] },
     {
       name: 'internet',
@@ -289,14 +290,13 @@ function isolationChains(
   ];
 }
 
-/** `names` has the addresses of the names that the container may use. */
-function permissions({ sandbox, wish }: Lease, doors: readonly Door[], names: readonly string[]): readonly Rule[] {
+function permissions({ sandbox, wish }: Lease, doors: readonly Door[], names: readonly HostsEntry[]): readonly Rule[] {
   const named = (door: Door): boolean => wish.doors.length > 0 && wish.doors.includes(`${door.sandbox}/${door.name}`);
   return [
     ...doors
       .filter((door) => door.sandbox === sandbox || named(door))
       .map(({ port }) => [asked(gatewayNetwork), tcp, askedPort(port), goto('enter')]),
-    ...names.map((address) => [asked(address), goto('enter')]),
+    ...names.map(({ address }) => [asked(address), goto('enter')]),
     ...wish.hostPorts.flatMap((range) =>
       [toThisHost, asked('@hosts')].map((host): Rule => [tcp, { kind: 'asked-port', ...range }, host, accept]),
     ),

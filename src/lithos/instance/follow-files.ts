@@ -85,10 +85,13 @@ function identityOf(path: string): string {
 function update({ file, names }: Copy): void {
   try {
     const text = withHostsEntries(contentOf(file), names);
-    if (readFileSync(file.path, 'utf8') === text) return;
+    const old = readFileSync(file.path, 'utf8');
+    if (old === text) return;
     const fd = openSync(file.path, 'r+');
     try {
-      ftruncateSync(fd, writeSync(fd, text, 0));
+      // A program that reads between these calls must not find the rest of an old line.
+      writeSync(fd, text.padEnd(old.length, '\n'), 0);
+      ftruncateSync(fd, Buffer.byteLength(text));
     } finally {
       closeSync(fd);
     }

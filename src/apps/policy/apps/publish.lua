@@ -1,4 +1,5 @@
---- Decides whether a release can have the ports that it publishes.
+--- Decides whether a release can have the ports that it publishes, and describes them.
+local func = require 'stellwerk/func'
 local releases = require 'stellwerk/apps/releases'
 local publish = {}
 
@@ -6,6 +7,7 @@ local publish = {}
 ---@field text string `PORT/PROTOCOL`
 ---@field port integer
 ---@field process string
+---@field target string `PORT/PROTOCOL` in the container.
 
 ---@param spec table?
 ---@return Publication[]
@@ -13,7 +15,8 @@ local function publications(spec)
   local found = {}
   for name, process in pairs(spec and spec.processes or {}) do
     for _, each in ipairs(process.publish or {}) do
-      found[#found + 1] = { text = each.port .. '/' .. each.protocol, port = each.port, process = name }
+      local suffix = '/' .. each.protocol
+      found[#found + 1] = { text = each.port .. suffix, port = each.port, process = name, target = each.target .. suffix }
     end
   end
   return found
@@ -98,6 +101,28 @@ function publish.conflict(round, app, spec)
     seen[wish.text] = true
   end
   return nil
+end
+
+---@param app table
+---@param wish Publication
+---@return boolean
+local function is_listening(app, wish)
+  return #func.filter(func.values(app.instances), function(instance)
+    if instance.process ~= wish.process or instance.leaving then return false end
+    local others = func.filter(instance.ports or {}, function(port) return port == wish.target end)
+    return others[1] ~= nil or instance.port ~= nil and instance.port .. '/tcp' == wish.target
+  end) > 0
+end
+
+--- A text for each published port, for the last step of a deployment.
+---@param app table
+---@param spec table
+---@return string[]
+function publish.texts(app, spec)
+  return func.map(publications(spec), function(wish)
+    local note = is_listening(app, wish) and '' or (' (%s does not listen on %s yet)'):format(wish.process, wish.target)
+    return 'port ' .. wish.text .. note
+  end)
 end
 
 return publish
