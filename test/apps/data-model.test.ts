@@ -3,7 +3,7 @@ import { library } from '../../src/verwalter/scheduler/library.ts';
 import { type Defects, type Invariant, Violation } from './data-model/cluster.ts';
 import { playSequence } from './data-model/sequence.ts';
 
-/** The first 20 sequences find each of the defects below. */
+/** The first 20 sequences find most of the defects below, and the first 80 find all. */
 const sequences = Number(process.env.STELLWERK_MODEL_SEEDS ?? 20);
 const batch = 20;
 
@@ -27,35 +27,42 @@ describe('the data of apps under random edits, actions and faults', { timeout: 2
       'one writer',
       'stop-first follows the process',
       1,
-      edited(
-        'replace',
-        'instances.holder(app, goal.program)',
-        'false',
-        edited('volumes', 'or {}).busy then', 'or {}).never then'),
-      ),
+      edited('replace', 'instances.rival(app, goal)', 'false', edited('instances', 'or {}).busy', 'or {}).never')),
     ],
-    ['no lost write', 'hosts start with any folder', 0, { host: ['checks no identity'] }],
+    [
+      'one writer',
+      'processes of different releases share a volume',
+      1,
+      edited('sharing', 'name == other or not (', 'name == other or false and not ('),
+    ],
+    [
+      'sharers stay together',
+      'move takes only the volumes of one process',
+      17,
+      edited('move', 'program and sharing.group(spec, program)', 'program'),
+    ],
+    ['no lost write', 'hosts start with any folder', 3, { host: ['checks no identity'] }],
     [
       'no lost write',
       'move accepts any copy',
-      0,
+      5,
       edited('move', 'doubt and not button.data then', 'doubt then doubt = nil elseif false then'),
     ],
-    ['no lost write', 'move ignores later use', 14, edited('move', '>= original.used', '>= 0')],
-    ['a rename stops nothing', 'hosts render by name', 1, { host: ['renders by name'] }],
-    ['a rename stops nothing', 'the scheduler goes by name', 1, edited('round', 'renames.follow(state, hosts)', '')],
-    ['unused volumes are announced', 'a release is silent', 0, edited('leftovers', 'not kept[name] and', 'false and')],
+    ['no lost write', 'move ignores later use', 32, edited('move', '>= original.used', '>= 0')],
+    ['a rename stops nothing', 'hosts render by name', 5, { host: ['renders by name'] }],
+    ['a rename stops nothing', 'the scheduler goes by name', 5, edited('round', 'renames.follow(state, hosts)', '')],
+    ['unused volumes are announced', 'a release is silent', 1, edited('leftovers', 'not kept[name] and', 'false and')],
     ['idle data is listed', 'hosts list no folders', 0, { host: ['lists no copies'] }],
     [
       'status says why',
       'an instance is never released',
-      15,
+      74,
       edited('instances', 'then instance.held = nil end', 'then end'),
     ],
     [
       'its advice helps',
       'move changes nothing',
-      5,
+      10,
       edited('move', 'volumes.assign(round, app, name, host, claim)', ''),
     ],
   ])('finds a violation of "%s" if %s', async (invariant, _, first, defects) => {

@@ -92,7 +92,7 @@ function instanceViews(app: AppState, belongs: (instance: InstanceState) => bool
         host,
         release,
         state: stateOf(instance),
-        detail,
+        detail: instance.waits_for === undefined ? detail : `waits for ${instance.waits_for}`,
         reason,
         port,
         since,

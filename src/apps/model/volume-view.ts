@@ -91,7 +91,10 @@ function kindOf(app: AppState | undefined, name: string, host: string): IdleVolu
 function isUsed(app: AppState, volume: string): boolean {
   const [update] = app.updates;
   const releases = [app.release, update?.outcome === 'running' ? update.release : undefined];
-  const processes = releases.flatMap((release) => Object.values(specOf(app, release)?.processes ?? {}));
+  const programs = releases.flatMap((release) => {
+    const { processes = {}, jobs = {} } = specOf(app, release) ?? {};
+    return [...Object.values(processes), ...Object.values(jobs)];
+  });
   const held = Object.values(app.instances).flatMap((instance) => volumesOf(app, instance));
-  return held.includes(volume) || processes.some(({ volumes }) => volumes.includes(volume));
+  return held.includes(volume) || programs.some(({ volumes }) => volumes?.includes(volume));
 }

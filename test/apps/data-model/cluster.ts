@@ -5,6 +5,7 @@ import { type AppState, type AppsState, appsStateOf } from '../../../src/apps/mo
 import { idleVolumes, lostVolumes } from '../../../src/apps/model/volume-view.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import { type Random, seeded } from '../../../src/base/random.ts';
+import { mayShare } from '../../../src/lithos/supervise/holders.ts';
 import { runScheduler } from '../../../src/verwalter/scheduler/engine.ts';
 import { includedScheduler } from '../../../src/verwalter/scheduler/library.ts';
 import { validateAppsState } from '../state-schema.ts';
@@ -13,6 +14,7 @@ import { type Folder, Machine, type Mounted, type Surroundings } from './machine
 export type Invariant =
   | 'one writer'
   | 'no lost write'
+  | 'sharers stay together'
   | 'a rename stops nothing'
   | 'unused volumes are announced'
   | 'idle data is listed'
@@ -209,9 +211,12 @@ export class DataCluster implements Surroundings {
   }
 
   #write(machine: Machine): void {
-    const mounts = [...machine.containers.values()].flatMap((container) => container.mounts);
-    for (const { volume, folder, generation } of mounts) {
-      if (mounts.filter((each) => each.folder === folder).length > 1)
+    const mounts = [...machine.containers.values()].flatMap((container) =>
+      container.mounts.map((mount) => ({ ...mount, sharing: container.sharing[mount.volume] })),
+    );
+    for (const mount of mounts) {
+      const { volume, folder, generation, sharing } = mount;
+      if (mounts.some((each) => each !== mount && each.folder === folder && !mayShare(each.sharing, sharing)))
         throw new Violation('one writer', `${[...machine.containers.keys()]} on ${machine.name} share ${volume}`);
       folder.writes.push(++this.#count);
       const ledger = this.ledger(volume);

@@ -1,8 +1,9 @@
 // A host with a disk in memory. It uses the product's decisions about records, claims and names.
 import type { AppFacts } from '../../../src/apps/host/facts.ts';
 import { dueClaims } from '../../../src/apps/host/volumes.ts';
-import { appsStateOf, volumesOf } from '../../../src/apps/model/state.ts';
+import { appsStateOf, specOf, volumesOf } from '../../../src/apps/model/state.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
+import type { VolumeSharing } from '../../../src/lithos/instance/desired.ts';
 import { decideClaim, identityProblem } from '../../../src/lithos/volumes/identity.ts';
 import { copyOf, type VolumeCopy, type VolumeIdentity, type VolumeRecord } from '../../../src/lithos/volumes/record.ts';
 import { nameInSchedule, rolesOfNode } from '../../../src/verwalter/render/variables.ts';
@@ -30,6 +31,8 @@ export interface Mounted {
 export interface Container {
   readonly image: string;
   readonly mounts: readonly Mounted[];
+  /** By volume, as `deploy` writes it into the container config. */
+  readonly sharing: Readonly<Record<string, VolumeSharing>>;
   /** Rounds until it has ended. Null: it is not stopping. */
   endsIn: number | null;
 }
@@ -96,7 +99,7 @@ export class Machine {
   facts(): Partial<AppFacts> {
     const serial = appsStateOf(this.schedule)?.serial ?? 0;
     const instances = [...this.containers].map(([process, { image, endsIn }]) => {
-      if (process.startsWith('prepare')) return [`shop/${process}`, { result: { ok: true, text: '' } }];
+      if (/^(?:prepare|dump)-/.test(process)) return [`shop/${process}`, { result: { ok: true, text: '' } }];
       if (image.startsWith('bad')) return [`shop/${process}`, { fatal: true, detail: 'is broken' }];
       return [`shop/${process}`, endsIn === null ? { ready: true, port: 3000 } : {}];
     });
@@ -148,7 +151,16 @@ export class Machine {
   #start(process: string, { image, volumes: expected }: Configs[string]): void {
     if (this.isOld && expected !== undefined) throw new Error('version 0.2.0 refuses the key "volumes"');
     const app = appsStateOf(this.schedule)!.apps.shop!;
-    const volumes = volumesOf(app, app.instances[process]!);
+    const instance = app.instances[process]!;
+    const volumes = volumesOf(app, instance);
+    const processes = Object.entries(specOf(app, instance.release)!.processes);
+    const sharingOf = (volume: string): VolumeSharing => ({
+      config: instance.process,
+      with: processes.filter(([, each]) => each.volumes.includes(volume)).map(([name]) => name),
+      isGuest: instance.kind !== undefined,
+      keepsOwner: false,
+    });
+    const sharing = Object.fromEntries(volumes.map((volume) => [volume, sharingOf(volume)]));
     const isRefused = (volume: string) =>
       expected?.[volume] && identityProblem(volume, this.copyOf(volume), expected[volume]);
     if (volumes.some(isRefused) && !this.#world.defects.has('checks no identity')) return;
@@ -158,7 +170,7 @@ export class Machine {
       this.#noteUse(volume);
       return { volume, folder: entry.folder, generation: expected?.[volume]?.generation ?? 1 };
     });
-    this.containers.set(process, { image, mounts, endsIn: null });
+    this.containers.set(process, { image, mounts, sharing, endsIn: null });
     for (const mounted of mounts) this.#world.started(this, mounted);
   }
 

@@ -13,19 +13,26 @@ const processNames = ['db', 'pg', 'web'];
 const volumeNames = ['data', 'store'];
 const actionsPerSequence = 10;
 
-/** A process with volumes keeps its image while its volumes stay the same, like a database. */
+/** A process with volumes keeps its image while its volumes and their other users stay the same, like a database. */
 export function releaseFrom(manifest: Manifest, image: string, more: Partial<Release> = {}): Release {
   const update = { watchMs: 0, readyWithinMs: 60_000, drainMs: 30_000, order: 'start-first' } as const;
   const processes = Object.entries(manifest).map(([name, volumes]) => {
-    const own = volumes.length > 0 && name !== 'web' ? [name, ...volumes].join('-') : image;
+    const uses = volumes.flatMap((volume) => [volume, ...usersOf(manifest, volume).filter((each) => each !== name)]);
+    const own = volumes.length > 0 && name !== 'web' ? [name, ...uses].join('-') : image;
     return [name, processOf(own, { volumes, update, instances: 1 })];
   });
   const routes = manifest.web ? [{ path: '/', process: 'web' }] : [];
   return releaseOf(image, { processes: Object.fromEntries(processes), routes, ...more });
 }
 
+function usersOf(manifest: Manifest, volume: string): string[] {
+  return Object.keys(manifest)
+    .filter((name) => manifest[name]!.includes(volume))
+    .sort();
+}
+
 function volumesIn(release: Release | undefined): string[] {
-  return Object.values(release?.processes ?? {}).flatMap(({ volumes }) => volumes);
+  return Object.values({ ...release?.processes, ...release?.jobs }).flatMap(({ volumes = [] }) => volumes);
 }
 
 class Operator {
@@ -42,12 +49,15 @@ class Operator {
     this.cluster.story.push(`${text}  ${answer.error ?? answer.note ?? ''}`);
   }
 
-  /** Renames, adds or drops a process, or gives a volume to another process or to none. */
+  /** Renames, adds or drops a process, shares a volume, or gives it to another process or to none. */
   edit(): void {
     const { cluster } = this;
     const next: Record<string, readonly string[]> = { ...this.manifest };
     const [name, other, volume] = [cluster.pick(processNames), cluster.pick(processNames), cluster.pick(volumeNames)];
-    if (cluster.below(2) === 0) {
+    const kind = cluster.below(3);
+    if (kind === 2) {
+      next[name] = [...new Set([...(next[name] ?? []), volume])].sort();
+    } else if (kind === 0) {
       for (const each in next) next[each] = next[each]!.filter((used) => used !== volume);
       if (cluster.below(4) > 0) next[name] = [...(next[name] ?? []), volume].sort();
     } else {
@@ -77,8 +87,19 @@ class Operator {
   async deploy(): Promise<void> {
     const { cluster } = this;
     const image = cluster.unique(cluster.below(6) === 0 ? 'bad' : 'image');
-    const release = releaseFrom(this.manifest, image, cluster.below(3) === 0 ? { prepare: programOf(image) } : {});
-    this.tell(`deploy ${image} ${JSON.stringify(this.manifest)}`, await this.release(cluster.upload(release)));
+    const task = { ...programOf(image), volumes: this.manifest.web ?? [] };
+    const dump = { ...task, volumes: [cluster.pick(volumeNames)], at: '* * * * *' };
+    const more = {
+      ...(cluster.below(3) === 0 && { prepare: task }),
+      ...(cluster.below(4) === 0 && { jobs: { dump } }),
+    };
+    const { processes, ...rest } = releaseFrom(this.manifest, image, { ...more, shell: task });
+    const [first = '', second = ''] = [cluster.pick(processNames), cluster.pick(processNames)];
+    const waits = first !== second && first in processes && second in processes;
+    const order = waits ? { [first]: { ...processes[first]!, after: [second] } } : {};
+    const text = [JSON.stringify(this.manifest), ...Object.keys(more), waits ? `${first} after ${second}` : ''];
+    const release = { ...rest, processes: { ...processes, ...order } };
+    this.tell(`deploy ${image} ${text.join(' ')}`, await this.release(cluster.upload(release)));
   }
 
   copyOf(disk: Disk): Disk {
@@ -113,6 +134,11 @@ class Operator {
     },
     rollback: async () => this.tell('rollback', await this.release({ action: 'rollback' })),
     restart: async () => this.tell('restart', await this.cluster.round({ action: 'restart' })),
+    run: async () => this.tell('run', await this.cluster.round({ action: 'run' })),
+    minute: () => {
+      this.cluster.nowMs += 60_000;
+      this.tell('a minute passes');
+    },
     remove: async () => this.tell('remove', await this.cluster.round({ action: 'remove' })),
     drain: () => {
       const { name } = this.someHost();
@@ -131,9 +157,14 @@ class Operator {
       if (from === undefined || from === to) return;
       const order = cluster.pick(['stop copy', 'stop copy', 'copy stop', 'copy']);
       const stops = order.includes('stop');
+      const stopped = Object.keys(this.manifest).filter((name) => this.manifest[name]!.length > 0);
+      const scale = async (instances: number): Promise<void> => {
+        for (const name of stopped)
+          this.tell(`scale ${name}=${instances}`, await cluster.round({ action: 'scale', process: name, instances }));
+      };
       for (const step of order.split(' ')) {
         if (step === 'stop') {
-          this.tell(`scale ${process}=0`, await cluster.round({ action: 'scale', process, instances: 0 }));
+          await scale(0);
           if (cluster.below(4) > 0) await cluster.settle();
         } else {
           for (const [volume, entry] of this.copyOf(from.disk)) {
@@ -143,7 +174,7 @@ class Operator {
       }
       this.tell(`${order}: from ${from.name} to ${to.name}`);
       await this.move(process, to);
-      if (stops) await cluster.round({ action: 'scale', process, instances: 1 });
+      if (stops) await scale(1);
     },
     backup: () => {
       const host = this.someHost();
@@ -203,7 +234,7 @@ class Operator {
       if (host.link !== 'off') host.step(false);
       if (!isCalm) return;
       await cluster.settle();
-      for (const [process, container] of holders) {
+      for (const [process, container] of holders.filter(([each]) => !/^(?:run|dump)-/.test(each))) {
         if (host.containers.get(process) !== container) throw new Violation('a rename stops nothing', process);
       }
     },
@@ -227,8 +258,14 @@ class Operator {
       }
     }
     for (const process of this.stopped()) {
-      if (!lost.some((each) => each.process === process) && !app.processes[process]?.unplaced)
+      const waits = Object.values(app.instances).some((each) => each.process === process && each.waits_for);
+      if (!lost.some((each) => each.process === process) && !app.processes[process]?.unplaced && !waits)
         throw new Violation('status says why', process);
+    }
+    const serving = specOf(app, app.release);
+    for (const [name, { volumes = [] }] of Object.entries({ ...serving?.processes, ...serving?.jobs })) {
+      if (new Set(volumes.flatMap((volume) => app.volumes[volume] ?? [])).size > 1)
+        throw new Violation('sharers stay together', name);
     }
   }
 
@@ -284,6 +321,7 @@ export async function playSequence(seed: number, defects: Defects = {}): Promise
     'fault',
     'restore',
   ];
+  if (seed % 3 === 2) operator.manifest = { db: ['data'], web: ['data', 'store'] };
   try {
     await operator.release(cluster.upload(releaseFrom(operator.manifest, 'first')));
     await cluster.settle();

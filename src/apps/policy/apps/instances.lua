@@ -1,6 +1,7 @@
 --- The life of one instance: it starts, becomes ready, leaves the doors of all hosts, drains and ends.
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
+local sharing = require 'stellwerk/apps/sharing'
 local volumes = require 'stellwerk/apps/volumes'
 local instances = {}
 
@@ -15,6 +16,13 @@ function instances.program(app, instance)
   local spec, kind = releases.spec(app, instance.release), instance.kind
   if not kind then return spec.processes[instance.process] end
   return kind == 'job' and spec.jobs[instance.process] or kind == 'run' and spec.shell or spec.prepare
+end
+
+--- `prepare` and `run` reserve no room if they have volumes. They can run on only one host, which may be full.
+function instances.room(app, instance)
+  local program = instances.program(app, instance)
+  local is_bound = (instance.kind == 'prepare' or instance.kind == 'run') and (program.volumes or {})[1]
+  return is_bound and { memory = 0, cpu = 0 } or program
 end
 
 --- What its host reports about it, or nil.
@@ -32,6 +40,28 @@ local function free_index(app, process)
   return index
 end
 
+--- Whether a container has a volume of the instance, although the state knows no holder there. That happens if the host
+--- was away when the container was retired.
+local function has_stray_holder(round, app, instance)
+  for _, name in ipairs(instances.program(app, instance).volumes or {}) do
+    local is_stray = (volumes.copy_on(round:host(instance.host), app, name) or {}).busy
+    for _, other in pairs(is_stray and app.instances or {}) do
+      local has_started = other ~= instance and other.host == instance.host and not other.held
+      if has_started and volumes.shared({ volumes = { name } }, instances.program(app, other))[1] then is_stray = false end
+    end
+    if is_stray then return true end
+  end
+  return false
+end
+
+--- Whether the instance must not start yet. No data is written until the state knows that the volume exists. Otherwise
+--- it could be created a second time.
+local function is_held(round, app, instance)
+  local program = instances.program(app, instance)
+  return instance.waits_for ~= nil or not volumes.are_usable(app, program) or (place.home(app, program) or instance.host) ~= instance.host
+    or has_stray_holder(round, app, instance)
+end
+
 --- `instance` has `process`, `release` and `reason`. Its `kind` is absent, 'job', 'prepare' or 'run'.
 function instances.start(round, app, host, instance)
   -- lithos starts a job only once per name.
@@ -40,14 +70,21 @@ function instances.start(round, app, host, instance)
   instance.host, instance.since = host.name, round.now
   app.instances[instances.name(instance)] = instance
   local program = instances.program(app, instance)
-  place.reserve(host, program, 1)
+  place.reserve(host, instances.room(app, instance), 1)
   for _, volume in ipairs(program.volumes or {}) do
     if not app.volumes[volume] then volumes.assign(round, app, volume, host, 'create') end
   end
-  -- No data is written until the state knows that the volume exists. Otherwise it could be created a second time.
-  instance.held = not volumes.are_usable(app, program) or volumes.are_busy(host, app, program) or nil
-  round:note(app, ('%s starts on %s'):format(instances.name(instance), host.name))
+  instance.held = is_held(round, app, instance) or nil
+  local condition = instance.waits_for and (' when %s is ready'):format(instance.waits_for) or ''
+  round:note(app, ('%s starts on %s%s'):format(instances.name(instance), host.name, condition))
   return instance
+end
+
+--- Changes the process for which a new instance waits. Its time to become ready begins when there is none.
+function instances.await(round, app, instance, process)
+  instance.waits_for = process
+  if not process then instance.since = round.now end
+  instance.held = is_held(round, app, instance) or nil
 end
 
 --- It runs until all hosts have changed their 'doors', or their 'routes' if its process is no longer wanted.
@@ -60,26 +97,38 @@ function instances.retire(round, app, instance, part)
 end
 
 --- An instance that has a volume of the program, or nil. One on a lost host counts only while the volume is there.
-function instances.holder(app, program)
+--- With `counts`, only the instances for which it returns true count.
+function instances.holder(app, program, counts)
   for _, instance in pairs(program.volumes[1] and app.instances or {}) do
     local volume = volumes.shared(program, instances.program(app, instance))[1]
-    if volume and (not instance.lost or app.volumes[volume] == instance.host) then return instance end
+    if volume and (not instance.lost or app.volumes[volume] == instance.host) and (not counts or counts(instance)) then return instance end
   end
   return nil
+end
+
+--- An instance that must end before one of the goal starts, or nil. Jobs, `prepare` and `run` share volumes with all.
+function instances.rival(app, goal)
+  return instances.holder(app, goal.program, function(instance)
+    return not instance.kind and sharing.compete(releases.spec(app, instance.release), instance.process, goal.spec, goal.name)
+  end)
+end
+
+--- Whether a volume of the instance is lost or gets another folder.
+function instances.loses_volume(app, instance)
+  local program = instances.program(app, instance)
+  if instance.kind and (place.home(app, program) or instance.host) ~= instance.host then return true end
+  if volumes.are_usable(app, program) then return false end
+  -- A running program keeps its folder even if the path no longer leads to it.
+  if place.lost_volume(app, program) then return not instance.ready end
+  return not instance.held
 end
 
 --- Releases the instances whose volumes are confirmed. Retires those whose volumes are lost or get another folder.
 function instances.follow_volumes(round, app)
   for _, instance in pairs(next(app.volumes) and app.instances or {}) do
-    local program = instances.program(app, instance)
-    if volumes.are_usable(app, program) then
-      if not volumes.are_busy(round:host(instance.host), app, program) then instance.held = nil end
-    elseif place.lost_volume(app, program) then
-      -- A running program keeps its folder even if the path no longer leads to it.
-      if not instance.ready then instances.retire(round, app, instance) end
-    elseif not instance.held then
-      instances.retire(round, app, instance)
-    end
+    if instance.held and not instance.leaving and not is_held(round, app, instance) then instance.held = nil end
+    -- apps/jobs ends the others with a result.
+    if not instance.kind and instances.loses_volume(app, instance) then instances.retire(round, app, instance) end
   end
 end
 
@@ -107,7 +156,7 @@ function instances.observe(round, app)
     if is_gone then
       app.instances[name] = nil
     else
-      place.reserve(host, instances.program(app, instance), 1)
+      place.reserve(host, instances.room(app, instance), 1)
       if instance.leaving and not instance.stopping and instances.is_applied(round, instance.leaving) then
         instance.stopping = round:mark()
       end

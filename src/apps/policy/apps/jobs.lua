@@ -1,8 +1,10 @@
 --- Runs programs once: scheduled jobs, `prepare`, and the containers of `stellwerk run`.
 local cron = require 'stellwerk/cron'
+local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
+local sharing = require 'stellwerk/apps/sharing'
 local jobs = {}
 
 --- A program on a lost host may still run, so the next start waits this long for the host.
@@ -12,7 +14,10 @@ local lost_ms = 60000
 -- Otherwise the leader could start it and fail, and the next leader would start it again.
 function jobs.start(round, app, kind, name, release)
   local instance = { kind = kind, process = name, release = release }
-  local host, reason, lacks_image = place.choose(round, app, instances.program(app, instance), { { host = round.input.current_host } })
+  local program, room = func.copy(instances.program(app, instance)), instances.room(app, instance)
+  program.memory, program.cpu = room.memory, room.cpu
+  local demand = sharing.demand(app, releases.spec(app, release), program)
+  local host, reason, lacks_image = place.choose(round, app, demand, { { host = round.input.current_host } })
   if not host then return nil, reason, lacks_image end
   instance.reason, instance.pending = reason, kind ~= 'run' and round:mark() or nil
   instance.on_leader = host.name == round.input.current_host or nil
@@ -27,11 +32,12 @@ function jobs.running(app, name)
 end
 
 local function result_of(round, app, instance)
+  local facts = instances.facts(round, app, instance) or {}
+  if not facts.result and instances.loses_volume(app, instance) then return { ok = false, text = 'was stopped, because its volume is lost or has moved' } end
   if instance.lost then
     return round:reached(instance.lost + lost_ms) and { ok = false, text = 'has no result, because its host was lost' } or nil
   end
   if round:host(instance.host).stopped then return { ok = false, text = 'was stopped by a drain' } end
-  local facts = instances.facts(round, app, instance) or {}
   if facts.fatal then return { ok = false, text = facts.detail } end
   return facts.result and { ok = facts.result.ok, text = facts.result.text }
 end

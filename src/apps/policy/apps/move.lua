@@ -3,6 +3,7 @@ local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
+local sharing = require 'stellwerk/apps/sharing'
 local volumes = require 'stellwerk/apps/volumes'
 local move = {}
 
@@ -12,14 +13,15 @@ local move = {}
 ---@field data? 'copy'|'empty'|'any' Accepts doubtful copies, starts empty, or starts empty only where there is no copy.
 ---@field careful? boolean Refuses to leave the data behind on a living host.
 
---- The program that has the volumes. A volume that no serving process uses stands for itself.
+--- The programs that have the volumes, and all that share any with them. A volume that no serving program uses stands for itself.
 ---@param app table
 ---@param name any
 ---@return table?
 local function program_named(app, name)
   local spec = releases.spec(app, app.release)
-  local process = spec and (spec.processes[name] or spec.processes[volumes.users(spec)[name] or ''])
-  return process or app.volumes[name] and { volumes = { name }, image = '', labels = {}, memory = 0, cpu = 0 } or nil
+  local user = spec and (spec.processes[name] and name or volumes.users(spec)[name] or name)
+  local program = spec and (spec.processes[user] or (spec.jobs[user] or {}).volumes and spec.jobs[user])
+  return program and sharing.group(spec, program) or app.volumes[name] and { volumes = { name }, image = '', labels = {}, memory = 0, cpu = 0 } or nil
 end
 
 --- Whether a release of the running update combines one of these volumes with others. The move would separate them.
@@ -29,10 +31,7 @@ end
 local function is_regrouped(app, program)
   local update = releases.update(app)
   for _, number in ipairs(update and { update.release, update.from } or {}) do
-    for _, process in pairs(releases.spec(app, number).processes) do
-      local shared = #volumes.shared(process, program)
-      if shared > 0 and shared < #process.volumes then return true end
-    end
+    if #sharing.group(releases.spec(app, number), program).volumes > #program.volumes then return true end
   end
   return false
 end

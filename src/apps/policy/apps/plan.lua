@@ -8,6 +8,7 @@ local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local router = require 'stellwerk/apps/router'
 local shape = require 'stellwerk/apps/shape'
+local sharing = require 'stellwerk/apps/sharing'
 local wanted = require 'stellwerk/apps/wanted'
 local plan = {}
 
@@ -52,18 +53,20 @@ end
 local function predict(round, app, spec, processes)
   local free, problem = func.map(round.host_list, function(host) return { host.free_memory, host.free_cpu } end), nil
   local old = releases.spec(app, app.release)
-  for _, instance in pairs(app.instances) do place.reserve(round:host(instance.host), instances.program(app, instance), -1) end
+  for _, instance in pairs(app.instances) do place.reserve(round:host(instance.host), instances.room(app, instance), -1) end
   for name, process in pairs(spec.processes) do
     local placed, entry = {}, { name = name, memory = process.memory, cpu = process.cpu, hosts = {}, unplaced = json.null }
     entry.wanted, processes[#processes + 1] = wanted.count(round, app, spec, name), entry
+    local demand = sharing.demand(app, spec, process)
     while #placed < entry.wanted do
-      local host, reasons = place.choose(round, app, process, placed, true)
+      local host, reasons = place.choose(round, app, demand, placed, true)
       if not host then entry.unplaced = reasons break end
       place.reserve(host, process, 1)
+      for _, volume in ipairs(process.volumes) do app.volumes[volume] = host.name end
       placed[#placed + 1], entry.hosts[host.name] = { host = host.name }, (entry.hosts[host.name] or 0) + 1
     end
     if #placed == 0 and entry.wanted > 0 and not (old and releases.alike(old, spec, name)) then
-      problem = problem or ('%s/%s: %s'):format(app.name, name, place.text(process, entry.unplaced))
+      problem = problem or ('%s/%s: %s'):format(app.name, name, place.text(demand, entry.unplaced))
     end
   end
   for index, host in ipairs(round.host_list) do host.free_memory, host.free_cpu = table.unpack(free[index]) end
@@ -101,8 +104,9 @@ function plan.of(round, app, spec, bytes)
     -- Commands of version 0.2.0 print only the warnings.
     for _, text in ipairs(result.unused) do table.insert(result.warnings, text) end
     local planned, ambiguity = with_existing(round, app, spec, result.warnings)
+    local separation = sharing.separation(planned, spec)
     local no_place = predict(round, planned, spec, result.processes)
-    result.refusal = router.conflict(round, app, spec) or door_problem(round, spec) or ambiguity or no_place or pause_problem(round, app, spec)
+    result.refusal = router.conflict(round, app, spec) or door_problem(round, spec) or ambiguity or separation or no_place or pause_problem(round, app, spec)
       or disk_problem(round, bytes, result.warnings)
   end
   return result

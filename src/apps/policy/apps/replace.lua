@@ -1,10 +1,12 @@
 --- Starts and retires instances until each process matches its goal. Updates, scaling, restarts, drains and lost hosts
 -- follow one rule: an outdated instance leaves only when a ready one has taken its place.
+local after = require 'stellwerk/apps/after'
 local func = require 'stellwerk/func'
 local handover = require 'stellwerk/apps/handover'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
+local sharing = require 'stellwerk/apps/sharing'
 local volumes = require 'stellwerk/apps/volumes'
 local wanted = require 'stellwerk/apps/wanted'
 local replace = {}
@@ -67,13 +69,13 @@ end
 --- Starts instances until the list has `count`. Returns whether there was no room for one.
 local function fill(round, app, goal, list, count, report)
   while #list < count do
-    local host, reason, lacks_image = place.choose(round, app, goal.program, list)
+    local host, reason, lacks_image = place.choose(round, app, sharing.demand(app, goal.spec, goal.program), list)
     if not host then
       report.unplaced, report.lacks_image = reason, lacks_image
       return not lacks_image
     end
-    if instances.holder(app, goal.program) then return false end
-    list[#list + 1] = instances.start(round, app, host, { process = goal.name, release = goal.release, reason = reason })
+    if instances.rival(app, goal) then return false end
+    list[#list + 1] = instances.start(round, app, host, { process = goal.name, release = goal.release, reason = reason, waits_for = goal.waits_for })
   end
   return false
 end
@@ -99,7 +101,11 @@ end
 
 local function stop_first(round, app, goal, group, report)
   if #group.outdated > 0 then
-    local host, reasons, lacks_image = place.choose(round, app, goal.program, group.current)
+    if goal.awaits_image and count_of(group.outdated, 'ready') > 0 then
+      report.lacks_image = true
+      return
+    end
+    local host, reasons, lacks_image = place.choose(round, app, sharing.demand(app, goal.spec, goal.program), group.current)
     if not host and #group.current < goal.count and not in_the_way(round, app, goal, group.outdated) then
       report.unplaced, report.lacks_image = reasons, lacks_image
       return
@@ -145,9 +151,17 @@ end
 
 --- Whether the instance has a volume that its process gives up, and that another process waits for.
 local function blocks_volume(round, app, goals, instance)
-  local program, own = instances.program(app, instance), goals[instance.process]
-  local taker = handover.taker(round, app, goals, instance.process, program)
+  local own = goals[instance.process]
+  local taker = handover.taker(round, app, goals, instance.process, releases.spec(app, instance.release))
   return taker and not (own and own.count > 0 and volumes.shared(own.program, taker.program)[1])
+end
+
+--- Notes what a new instance of the goal has to wait for, and releases the instances that need not wait any longer.
+local function follow_after(round, app, goals, goal, list)
+  goal.waits_for = after.awaited(app, goals, goal)
+  for _, instance in ipairs(list) do
+    if instance.waits_for then instances.await(round, app, instance, goal.waits_for) end
+  end
 end
 
 --- Sets `app.processes` to `{ release, wanted, [unplaced, lacks_image, outdated, busy, successor] }` by process.
@@ -163,12 +177,19 @@ function replace.step(round, app)
     end
   end
   app.processes = {}
-  for name, goal in pairs(goals) do
+  local programs, update = {}, releases.update(app)
+  for name, goal in pairs(goals) do programs[name] = goal.program end
+  -- A waiting instance must not take the room of the one that it waits for.
+  for _, name in ipairs((after.order(programs))) do
+    local goal = goals[name]
     local all, report = by_process[name] or {}, { release = goal.release, wanted = goal.count, successor = goal.successor }
     judge_checks(round, app, all)
     spread_out(round, app, goal, all)
     local group = sorted(round, app, goal, all)
     trim(round, app, group, group.current, goal.count)
+    follow_after(round, app, goals, goal, group.current)
+    if goal.canary then follow_after(round, app, goals, goal.canary, group.canaries) end
+    goal.awaits_image = update and goal.release == update.release and goal.count > 0 and handover.awaits_image(round, app, goals, goal)
     local order = wanted.stops_first(goal.program) and stop_first or start_first
     order(round, app, goal, group, report)
     local lacks = #group.current < goal.count or goal.canary and #group.canaries == 0

@@ -7,6 +7,7 @@ local json = require 'stellwerk/json'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local router = require 'stellwerk/apps/router'
+local sharing = require 'stellwerk/apps/sharing'
 local verdict = require 'stellwerk/apps/verdict'
 local wanted = require 'stellwerk/apps/wanted'
 local updates = {}
@@ -65,6 +66,15 @@ function phases.backing(round, app, update)
   return is_ready and enter(round, update, 'prepare') or has_failed
 end
 
+--- An instance whose user is to lose a volume of `prepare`, or nil.
+local function former_holder(app, update)
+  local spec = releases.spec(app, update.release)
+  local user = sharing.former_user(releases.spec(app, update.from), spec)
+  return user and instances.holder(app, spec.prepare, function(instance)
+    return not instance.lost and sharing.delays_prepare(instances.program(app, instance), spec, user)
+  end)
+end
+
 function phases.prepare(round, app, update)
   local instance = app.instances[update.job or '']
   if round:reached(update.entered + prepare_ms) and not (instance and instance.result) then
@@ -73,6 +83,8 @@ function phases.prepare(round, app, update)
   end
   if not instance then
     if jobs.running(app, 'prepare') then return show(update, 'prepare', 'waits for that of an earlier release') end
+    local holder = former_holder(app, update)
+    if holder then return show(update, 'prepare', ('waits until %s has stopped, because its volume gets another owner'):format(holder.process)) end
     local started, reasons, lacks_image = jobs.start(round, app, 'prepare', 'prepare', update.release)
     if lacks_image then return show(update, 'prepare', 'waits for the image') end
     if not started then return fail(round, app, update, 'prepare', place.text(releases.spec(app, update.release).prepare, reasons)) end

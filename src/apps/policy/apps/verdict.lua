@@ -9,6 +9,8 @@ local verdict = {}
 local ends_at_start, ends_in_watch, unready_ms = 3, 2, 5000
 local least_requests, most_rise = 20, 0.02
 local image_ms, stop_ms = 600000, 30000
+--- How long an update waits for a process that `after` names, if no limit of that process applies.
+local after_ms = 600000
 
 --- The goals that the update has changed so far, each with its `instances`.
 local function new_goals(round, app, update)
@@ -46,27 +48,35 @@ function verdict.longest_stop_ms(app)
   return longest
 end
 
-local function of_goal(round, app, update, goal)
+--- `is_judged` has the processes whose own verdict ends a wait for them.
+local function of_goal(round, app, update, goal, is_judged)
   local limits, report = goal.program.update, app.processes[goal.name]
   local ready, hosts, port, newest = 0, {}, nil, update.entered
+  local awaited
   for _, instance in ipairs(goal.instances) do
     local failed, since = ended(round, app, update, instance, ends_at_start), math.max(instance.since, update.entered)
     if failed then return failed end
     hosts[instance.host], port, newest = true, instance.port or port, math.max(newest, since)
     if instance.ready and not instance.failing then
       ready = ready + 1
+    elseif instance.waits_for then
+      awaited = instance.waits_for
+      if not is_judged[awaited] and round:reached(since + after_ms) then
+        return { failure = ('%s has waited 10 minutes for %s, which is not ready'):format(goal.name, awaited) }
+      end
     elseif round:reached(since + limits.readyWithinMs) then
       return failure(instance, ('is not ready after %g s: it %s'):format(limits.readyWithinMs / 1000, instance.detail or 'has not started'))
     end
   end
   local is_complete = ready > 0 and goal.is_canary or (ready > 0 or goal.count == 0) and not report.busy and not goal.has_old
   local patience = report.lacks_image and image_ms or limits.readyWithinMs + (report.busy and limits.drainMs + stop_ms + verdict.longest_stop_ms(app) or 0)
-  if not is_complete and round:reached(newest + patience) then
+  if not is_complete and not awaited and round:reached(newest + patience) then
     return { failure = goal.name .. ': ' .. (report.unplaced and place.text(goal.program, report.unplaced) or 'its old instances do not stop') }
   end
   local text = ('%s: %d of %d ready'):format(goal.name, ready, wanted.count(round, app, goal.spec, goal.name))
   if next(hosts) then text = text .. ', on ' .. table.concat(func.keys(hosts), ', ') end
   if port and goal.program.port == 'find' then text = text .. '; it listens on port ' .. port end
+  if awaited then text = text .. '; it waits for ' .. awaited end
   return { is_done = is_complete and ready == #goal.instances, text = report.lacks_image and text .. '; it waits for the image' or text }
 end
 
@@ -82,8 +92,10 @@ end
 
 function verdict.of_start(round, app, update)
   local is_done, texts = true, {}
-  for _, goal in ipairs(new_goals(round, app, update)) do
-    local found = of_goal(round, app, update, goal)
+  local goals, is_judged = new_goals(round, app, update), {}
+  for _, goal in ipairs(goals) do is_judged[goal.name] = true end
+  for _, goal in ipairs(goals) do
+    local found = of_goal(round, app, update, goal, is_judged)
     if found.failure then return found end
     is_done, texts[#texts + 1] = is_done and found.is_done, found.text
   end
@@ -132,7 +144,7 @@ function verdict.of_watch(round, app, update)
   for _, goal in ipairs(new_goals(round, app, update)) do
     if goal.program.update.watchMs > 0 then
       -- The instance has lost its host, and another one starts.
-      local start = #func.filter(goal.instances, function(instance) return instance.was_ready end) == 0 and of_goal(round, app, update, goal)
+      local start = #func.filter(goal.instances, function(instance) return instance.was_ready end) == 0 and of_goal(round, app, update, goal, {})
       if start and not start.is_done then return start end
       for _, instance in ipairs(goal.instances) do
         local failed, name = ended(round, app, update, instance, ends_in_watch), instances.name(instance)

@@ -176,19 +176,6 @@ function volumes.are_usable(app, program)
   return true
 end
 
---- Whether a container on the host has a volume of the program. The state may not know that container any more, if
---- the host was away when it was retired.
----@param host table
----@param app table
----@param program table
----@return boolean
-function volumes.are_busy(host, app, program)
-  for _, name in ipairs(program.volumes or {}) do
-    if (volumes.copy_on(host, app, name) or {}).busy then return true end
-  end
-  return false
-end
-
 --- The key `volumes` of the process config. Trees that have not written a record yet may not know this key.
 ---@param app table
 ---@param program table
@@ -204,13 +191,15 @@ function volumes.expected(app, program)
   return next(expected) and expected or nil
 end
 
---- The process of a release that uses each volume.
+--- A process or job of a release that uses each volume.
 ---@param spec table?
 ---@return table<string, string>
 function volumes.users(spec)
   local users = {}
-  for name, process in pairs(spec and spec.processes or {}) do
-    for _, volume in ipairs(process.volumes) do users[volume] = name end
+  for _, programs in ipairs(spec and { spec.jobs, spec.processes } or {}) do
+    for name, program in pairs(programs) do
+      for _, volume in ipairs(program.volumes or {}) do users[volume] = name end
+    end
   end
   return users
 end
