@@ -1,10 +1,12 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { writeArchive } from '../apps/project/oci-archive.ts';
 import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import { type Host, stellwerk } from '../support/cluster/host.ts';
 import { skipped } from '../support/skipped.ts';
+import { isThorough } from '../support/thorough.ts';
 import { patiently } from './deployed-shop.ts';
 
 const reason = clusterObstacle();
@@ -150,5 +152,124 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
     await run(0, `move ledger/db ${host.name} --empty`);
     expect(log(host)).toEqual(['db starts']);
     expect((await cluster.app('ledger')).warnings).toEqual([]);
+  });
+
+  describe('with an image that has files at the mount point', () => {
+    const manifest = `image: ./image.tar
+tls: off
+memory: 32Mi
+volumes: { /data: files }
+update: { watch: 0s, drain: 0s }
+prepare: [/data/note, prepare]
+processes:
+  worker:
+    run: [/data/note, worker, httpd, -f, -p, "8081"]
+    memory: 32Mi
+    volumes: { /data: files }
+    update: { watch: 0s, drain: 0s }
+    after: web
+`;
+    const note = `#!/bin/sh -e
+trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
+    let cwd = '';
+    const wiki = (line: string) => run(0, line, cwd);
+    const hosts = async () => (await cluster.app('wiki')).processes.map(({ instances }) => instances[0]?.host);
+    const wikiHome = async () => cluster.host((await hosts())[0] ?? '');
+    const files = (host: Host, name = '') => join(host.path('data/volumes/wiki'), name);
+    const notes = async () =>
+      readFileSync(files(await wikiHome(), 'files/log'), 'utf8')
+        .trim()
+        .split('\n');
+
+    async function writeProject(uid: number, pages: number, more = ''): Promise<void> {
+      const libraries = spawnSync('ldd', ['/bin/busybox'], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
+      const own = { uid, gid: uid };
+      const config = { Cmd: ['/data/note', 'web', 'httpd', '-f', '-p', '8080', '-h', '/data'], User: `${uid}:${uid}` };
+      writeFileSync(join(cwd, 'stellwerk.yaml'), manifest + more);
+      await writeArchive(join(cwd, 'image.tar'), config, [
+        ...['/bin/busybox', ...libraries].map((name) => ({ name, mode: 0o755, content: readFileSync(name) })),
+        ...['sh', 'httpd', 'id'].map(
+          (name) => ({ name: `bin/${name}`, type: 'symlink', linkname: 'busybox' }) as const,
+        ),
+        { name: 'data', type: 'directory', mode: 0o750, ...own },
+        { name: 'data/note', mode: 0o700, content: note, ...own },
+        { name: 'data/index.html', mode: 0o600, content: `from the image of ${uid}`, ...own },
+        ...Array.from({ length: pages }, (_, index) => ({ name: `data/pages/${index}`, content: `${index}` })),
+      ]);
+    }
+
+    beforeAll(() => {
+      cwd = join(cluster.home, 'wiki');
+      mkdirSync(cwd);
+    });
+
+    it('fills the volume for prepare, runs programs in it, and starts its processes in order on one host', async () => {
+      await writeProject(1000, 3);
+      await wiki('deploy');
+      expect(await notes()).toEqual(['prepare as 1000', 'web as 1000', 'worker as 1000']);
+      const host = await wikiHome();
+      expect(await hosts()).toEqual([host.name, host.name]);
+      expect(await wiki('run -- busybox stat -c %n:%u:%a /data /data/index.html /data/pages/2')).toContain(
+        '/data:1000:750\n/data/index.html:1000:600\n/data/pages/2:0:644\n',
+      );
+      expect(statSync(files(host))).toMatchObject({ uid: 0, mode: 0o40710 });
+      expect(statSync(files(host)).gid).toBeGreaterThanOrEqual(2 ** 30);
+    });
+
+    it('gives the files to a new user before prepare, and back after a rollback', async () => {
+      await writeProject(1001, 3);
+      await wiki('deploy');
+      await wiki('rollback');
+      expect((await notes()).slice(3)).toEqual([
+        ...['prepare as 1001', 'web as 1001', 'worker as 1001'],
+        ...['web as 1000', 'worker as 1000'],
+      ]);
+      expect(await wiki('run -- busybox cat /data/index.html')).toContain('from the image of 1000');
+    });
+
+    it('lets a new tree share the volume with the containers that it has adopted', async () => {
+      const host = await wikiHome();
+      await host.kill('tree');
+      await host.start('tree');
+      await wiki('restart wiki/worker');
+      expect((await notes()).slice(8)).toEqual(['worker as 1000']);
+    });
+
+    it('moves all processes of the volume together', async () => {
+      const from = await wikiHome();
+      const to = cluster.hosts.find((each) => each !== from)!;
+      await wiki('scale wiki web=0 worker=0');
+      execFileSync('cp', ['-a', files(from), to.path('data/volumes/')]);
+      await wiki(`move wiki/worker ${to.name}`);
+      await wiki('scale wiki web=1 worker=1');
+      expect(await hosts()).toEqual([to.name, to.name]);
+      expect((await notes()).slice(8)).toEqual(['worker as 1000', 'web as 1000', 'worker as 1000']);
+    });
+
+    it.runIf(isThorough)(
+      'completes a copy after a power cut, and gives the volume to a job',
+      async () => {
+        await wiki('remove wiki --volumes');
+        const job = 'jobs: { dump: { run: [/data/note, job], at: "* * * * *", volumes: { /data: files } } }';
+        await writeProject(1000, 5_000, job);
+        await wiki('deploy');
+        const from = await wikiHome();
+        const to = cluster.hosts.find((each) => each !== from)!;
+        const moving = cluster.run(['move', 'wiki/web', to.name, '--empty', '--force']);
+        const isCopying = () => existsSync(files(to, 'files/.lithos-copying/pages/1'));
+        await expect.poll(isCopying, { ...patiently, interval: 5 }).toBe(true);
+        await to.tree.status();
+        await to.switchOff();
+        expect(isCopying()).toBe(true);
+        await to.switchOn();
+        await moving;
+        await expect
+          .poll(notes, { timeout: 150_000 })
+          .toEqual(expect.arrayContaining(['worker as 1000', 'job as 1000']));
+        expect(readdirSync(files(to, 'files'))).toEqual(['index.html', 'log', 'note', 'pages']);
+        expect(readdirSync(files(to, 'files/pages'))).toHaveLength(5_000);
+      },
+      400_000,
+    );
   });
 });

@@ -9,7 +9,8 @@ import { type Heir, inherit } from './manifest/inherit.ts';
 import { appKeys, processKeys } from './manifest/keys.ts';
 import { type Declared, has } from './manifest/manifest.ts';
 import type { ProgramInput } from './program/input.ts';
-import { addJob, addProcess, addShell } from './program/program.ts';
+import { addJob, addProcess, addShell, volumeMounts } from './program/program.ts';
+import { inheritedVolumes, refuseNewKeys, warnOfJob } from './program/sharing.ts';
 import { routingOf } from './routing.ts';
 import { Settings } from './settings.ts';
 import { keptBy } from './sources/mode.ts';
@@ -68,23 +69,29 @@ export async function buildProject(context: BuildContext, settings: Settings): P
   choose('files');
   const routing = routingOf(context, mainDraft, site, settings);
   choose('prepare');
-  const processes = [];
-  for (const process of daemons) {
-    const input = await inputOf(process, 'process', settings.below('processes', process.name));
-    processes.push([input, addProcess(input)] as const);
-  }
-  const jobs = [];
+  refuseNewKeys(context);
+  const processInputs: Input[] = [];
+  for (const each of daemons)
+    processInputs.push(await inputOf(each, 'process', settings.below('processes', each.name)));
+  const jobInputs: (readonly [Input, at: string])[] = [];
   for (const job of manifest.jobs) {
-    const input = await inputOf(job, 'job', settings.below('jobs', job.name));
-    input.settings.note('at', job.at, originOf(job.pathOf('at')));
-    jobs.push([input, { ...addJob(input), at: job.at }] as const);
+    warnOfJob(context, job, main);
+    jobInputs.push([await inputOf(job, 'job', settings.below('jobs', job.name)), job.at]);
   }
+  const inherited = main && inheritedVolumes(context, main, await sourceOf(main));
   const taskOf = (name: string, its: Declared['keys']): Promise<Input> =>
-    inputOf({ name, keys: its, pathOf: () => name }, 'job', new Settings());
+    inputOf({ name, keys: { ...its, ...inherited }, pathOf: () => name }, 'job', new Settings());
   const prepareInput = keys.prepare && (await taskOf('prepare', { run: keys.prepare }));
-  const prepare = prepareInput && addJob(prepareInput);
   const shellInput = main && (await taskOf('run', {}));
-  const shell = shellInput && addShell(shellInput);
+  const taskInputs = [...jobInputs.map(([input]) => input), prepareInput, shellInput].flatMap((each) => each ?? []);
+  const mounts = [...processInputs, ...taskInputs].flatMap((each) => volumeMounts(each, processInputs.includes(each)));
+  const processes = processInputs.map((input) => [input, addProcess(input, mounts)] as const);
+  const jobs = jobInputs.map(([input, at]) => {
+    input.settings.note('at', at, originOf(input.declared.pathOf('at')));
+    return [input, { ...addJob(input, mounts), at }] as const;
+  });
+  const prepare = prepareInput && addJob(prepareInput, mounts);
+  const shell = shellInput && addShell(shellInput, mounts);
   const served = drafts.served(mainDraft, Object.values(routing.static));
   return {
     content: {
@@ -122,6 +129,9 @@ function staticSite({ folder, manifest }: Project): Declared | null {
   const [web] = manifest.processes;
   const kind = kindOfFolder(folder) ?? (manifest.keys.static?.size ? 'static' : null);
   if (web?.name !== 'web' || web.keys.image || kind !== 'static') return null;
+  const waiting = manifest.processes.find(({ keys }) => keys.after?.includes('web'));
+  if (waiting)
+    throw manifest.errorAt(waiting.pathOf('after'), 'web is a static site, which runs no program; remove it');
   const key = namesOf(processKeys).find((each) => each !== 'http' && has(web.keys, each));
   const hasImage = [...manifest.processes, ...manifest.jobs].some(({ keys }) => keys.image);
   const task = hasImage ? undefined : (['prepare', 'jobs'] as const).find((each) => manifest.keys[each] !== null);

@@ -32,7 +32,23 @@ export async function move(
   const { revision, note } = await sendAction(cluster, app, action);
   if (note !== undefined) print({ app }, note);
   if (process === undefined) return exits.fine;
-  return settle(session, { app, revision, names: [process.name], deadline, isOld: (each) => each.host !== host });
+  return settle(session, {
+    app,
+    revision,
+    names: sharers(processes, process),
+    deadline,
+    isOld: (each) => each.host !== host,
+  });
+}
+
+/** The names of the process and of all that are connected to it by volumes. They move together. */
+function sharers(processes: readonly ProcessView[], process: ProcessView): readonly string[] {
+  const group = new Set([process]);
+  for (const { volumes } of group) {
+    const names = volumes.map(({ name }) => name);
+    for (const other of processes) if (other.volumes.some(({ name }) => names.includes(name))) group.add(other);
+  }
+  return [...group].map(({ name }) => name);
 }
 
 /** Returns false if the leader has version 0.2.0, which does not look at the data. */

@@ -72,13 +72,14 @@ describe('a lithos image', () => {
     expect(content.processes.web).toMatchObject({ instances: 1, check: '/', update: { order: 'stop-first' } });
   });
 
-  it('gives jobs, prepare and the shell the variables and permissions of web, but not its volumes', async () => {
+  it('gives jobs, prepare and the shell the variables and permissions of web, and all but jobs its volumes', async () => {
     const { content, configOf } = await build(`prepare: server migrate
 processes: {web: {environ: {A: b}, reaches: a/b, volumes: {/data: d}}, other: }
 jobs: {j: {run: server, at: "@daily"}}`);
     for (const program of [content.prepare, content.jobs.j, content.shell]) {
       expect(program).toMatchObject({ image: content.image, reaches: ['a/b'] });
-      expect([configOf(program).environ.get('A'), configOf(program).volumes.has('/data')]).toEqual(['b', false]);
+      expect(configOf(program).environ.get('A')).toBe('b');
+      expect(configOf(program).volumes.has('/data')).toBe(program !== content.jobs.j);
     }
     expect(content.processes.other).toMatchObject({ reaches: [], check: 'auto' });
   });

@@ -23,7 +23,7 @@ const job = { config: 'job.yaml', at: '@daily' };
 const jobConfig = { 'job.yaml': 'executable: /bin/server' };
 const sections = [
   { prefix: '', keys: appKeys, manifestWith: (keys: object) => keys },
-  { prefix: 'processes.web.', keys: processKeys, manifestWith: (web: object) => ({ processes: { web } }) },
+  { prefix: 'processes.web.', keys: processKeys, manifestWith: (web: object) => ({ processes: { web, db: {} } }) },
   { prefix: 'jobs.clean.', keys: jobKeys, manifestWith: (keys: object) => ({ jobs: { clean: { ...job, ...keys } } }) },
 ];
 /** Other keys without which a key has no effect. */

@@ -167,7 +167,7 @@ export const programKeys = {
   },
 } as const satisfies Readonly<Record<string, (Key | Group) & { readonly inheritedBy: InheritedBy }>>;
 
-/** Keys that jobs do not have. No program inherits them. */
+/** Keys that jobs lack or describe differently. Only `volumes` is inherited, by `prepare` and `stellwerk run`. */
 export const processOnlyKeys = {
   port: key({
     type: values.port,
@@ -198,8 +198,14 @@ export const processOnlyKeys = {
     type: mapping(values.mountPoint, values.volumeName),
     default: new Map<string, string>(),
     description:
-      'The names of persistent volumes by mount point. The process then has one instance and [stays on its host](volumes.md).',
+      'The names of persistent volumes by mount point. The process then has one instance and [stays on its host](volumes.md). Several processes may name the same volume.',
     example: '{/data: uploads}',
+  }),
+  after: key({
+    type: values.oneOrMore(values.processName),
+    default: null,
+    description: 'The processes of the app that must be ready before a new instance starts.',
+    example: '[db]',
   }),
   update: group('update', 'How instances are replaced.', {
     watch: key({
@@ -242,6 +248,11 @@ export const jobOnlyKeys = {
       'The start times in UTC: the five fields of crontab(5), `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`. Put the value in quotes.',
     example: '"0 4 * * *"',
   }),
+  volumes: {
+    ...processOnlyKeys.volumes,
+    description:
+      'The names of persistent volumes by mount point. The job then [runs on their host](volumes.md#jobs-prepare-and-run).',
+  },
 } as const;
 
 export const processKeys = { ...programKeys, ...processOnlyKeys } as const;

@@ -5,7 +5,11 @@ import { routeText } from './values.ts';
 export type Mistake = readonly [path: string, message: string];
 
 export function mistakesOf(manifest: Manifest): readonly Mistake[] {
-  return [...[...manifest.processes, ...manifest.jobs].flatMap(contradictions), ...conflicts(manifest)];
+  return [
+    ...[...manifest.processes, ...manifest.jobs].flatMap(contradictions),
+    ...conflicts(manifest),
+    ...wrongOrders(manifest),
+  ];
 }
 
 /** Between the keys of one program. */
@@ -24,20 +28,48 @@ function contradictions({ keys, pathOf }: Declared): readonly Mistake[] {
   return rules.filter(([applies]) => applies).map(([, key, message]) => [pathOf(key), message]);
 }
 
+/** In the key `after`. */
+function wrongOrders({ processes }: Manifest): readonly Mistake[] {
+  const awaited = new Map(processes.map(({ name, keys }) => [name, keys.after ?? []]));
+  return processes.flatMap(({ name, keys, pathOf }): readonly Mistake[] => {
+    const unknown = keys.after?.find((other) => !awaited.has(other));
+    if (unknown !== undefined)
+      return [[pathOf('after'), `there is no process ${unknown}; the app has ${[...awaited.keys()].join(', ')}`]];
+    const cycle = pathBetween(name, name, awaited, new Set());
+    return cycle === null ? [] : [[pathOf('after'), `${name} would wait for itself: ${cycle.join(' after ')}`]];
+  });
+}
+
+function pathBetween(
+  from: string,
+  to: string,
+  edges: ReadonlyMap<string, readonly string[]>,
+  seen: Set<string>,
+): readonly string[] | null {
+  seen.add(from);
+  for (const next of edges.get(from) ?? []) {
+    const rest = next === to ? [to] : seen.has(next) ? null : pathBetween(next, to, edges, seen);
+    if (rest !== null) return [from, ...rest];
+  }
+  return null;
+}
+
 /** Between programs. */
 function conflicts({ keys, processes, jobs }: Manifest): readonly Mistake[] {
   const mistakes: Mistake[] = [];
   const owners = new Map<string, string>();
-  const claim = (what: string, path: string): void => {
-    const owner = owners.get(what);
-    if (owner === undefined) owners.set(what, path);
+  const claim = (what: string, path: string, scope = ''): void => {
+    const owner = owners.get(`${scope} ${what}`);
+    if (owner === undefined) owners.set(`${scope} ${what}`, path);
     else mistakes.push([path, `${what} is already used by ${owner}`]);
   };
   for (const process of processes) {
-    const { name, keys, pathOf } = process;
+    const { name, pathOf } = process;
     claim(`the name ${name}`, `processes.${name}`);
-    for (const [point, volume] of keys.volumes ?? []) claim(`the volume ${volume}`, pathOf(`volumes.${point}`));
     for (const route of routesOf(process)) claim(`the address ${routeText(route)}`, pathOf('http'));
+  }
+  for (const { name, keys, pathOf } of [...processes, ...jobs]) {
+    for (const [point, volume] of keys.volumes ?? []) claim(`the volume ${volume}`, pathOf(`volumes.${point}`), name);
   }
   for (const domain of keys.redirects ?? []) claim(`the address ${domain}`, 'redirects');
   for (const { name, keys } of jobs) {

@@ -23,6 +23,7 @@ import { configPathOf, imageModeKeys } from './image-mode.ts';
 import type { ProgramDraft, ProgramInput } from './input.ts';
 import { ownAddresses } from './own-addresses.ts';
 import { publishOf } from './publish.ts';
+import { sharedVolumes, type VolumeMount, volumeMountsOf } from './sharing.ts';
 import { stoppingOf } from './stopping.ts';
 import { userOf } from './user.ts';
 import { checkData, volumesOf } from './volumes.ts';
@@ -33,7 +34,14 @@ export type Unpacked<T extends Program> = Omit<T, 'image'>;
 /** Each connection takes one, so the 1 024 of lithos are too few for a server. */
 const openFiles = 16_384;
 
-export function addProcess(program: ProgramInput): Unpacked<ReleaseProcess> {
+export function volumeMounts(program: ProgramInput, isProcess: boolean): readonly VolumeMount[] {
+  if (!program.declared.keys.volumes?.size) return [];
+  const input = inputOf({ ...program, settings: new Settings() });
+  return volumeMountsOf(input, userOf(input), isProcess);
+}
+
+/** `mounts` are those of all programs of the release. */
+export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]): Unpacked<ReleaseProcess> {
   const input = inputOf(program);
   const { declared, source, settings, own, given, choose, project } = input;
   const { keys } = declared;
@@ -42,7 +50,7 @@ export function addProcess(program: ProgramInput): Unpacked<ReleaseProcess> {
   const isChanged = keys.run || [keys, project.manifest.keys, own].some(({ environ }) => environ?.has('PORT'));
   const exposed = isChanged || own.executable ? null : exposedPort(source, usual.length > 0);
   const ports = [given('port', keys.port), [exposed, source.origin] as const];
-  const container = addContainer(input, { port: keys.port ?? exposed ?? 'find', run: null, usesSignal: true });
+  const container = addContainer(input, { port: keys.port ?? exposed ?? 'find', run: null, usesSignal: true, mounts });
   const port = settings.pick<ReleaseProcess['port']>('port', ports, 'find', (it) => (it === 'find' ? null : it));
   const routes = choose('http', [], [...usual]);
   // The plan already lists the variables.
@@ -56,6 +64,7 @@ export function addProcess(program: ProgramInput): Unpacked<ReleaseProcess> {
     drainMs: choose('update.drain'),
     order: volumes.length > 0 ? choose('update.order', [], 'stop-first') : choose('update.order'),
   };
+  const after = keys.after?.length ? choose('after') : null;
   checkData(input);
   return {
     ...container,
@@ -63,25 +72,28 @@ export function addProcess(program: ProgramInput): Unpacked<ReleaseProcess> {
     port,
     ...check.fields,
     volumes,
+    ...(after && { after }),
     update,
     ...publishOf(input),
   };
 }
 
-export function addJob(program: ProgramInput): Unpacked<Program> {
+export function addJob(program: ProgramInput, mounts: readonly VolumeMount[]): Unpacked<Program> {
+  const input = inputOf(program);
+  if (program.declared.keys.volumes) input.choose('volumes');
   // A job with a program of its own is not the server for which the image names its signal.
-  return addContainer(inputOf(program), { port: 'none', run: null, usesSignal: !program.declared.keys.run });
+  return addContainer(input, { port: 'none', run: null, usesSignal: !program.declared.keys.run, mounts });
 }
 
 /** Null: the image has no program that can wait, and hosts of version 0.2.0 need one. */
-export function addShell(program: ProgramInput): Unpacked<Program> | null {
+export function addShell(program: ProgramInput, mounts: readonly VolumeMount[]): Unpacked<Program> | null {
   const input = inputOf(program);
   const place = placeOf(input, environOf(input, 'none'));
   // With one of these, the image of an earlier version keeps its id, and its processes keep running.
   const programs = input.source.mode === 'image' ? [] : waitingPrograms;
   const waiting = programs.find((each) => 'words' in commandLineOf(each, place));
   const run = waiting ?? (input.outdatedHosts.length === 0 ? 'idle' : undefined);
-  return run === undefined ? null : addContainer(input, { port: 'none', run, usesSignal: false });
+  return run === undefined ? null : addContainer(input, { port: 'none', run, usesSignal: false, mounts });
 }
 
 function inputOf(program: ProgramInput): ProgramDraft {
@@ -108,9 +120,10 @@ interface Purpose {
   readonly run: Run | 'idle' | null;
   /** Whether the stop signal of the source applies. */
   readonly usesSignal: boolean;
+  readonly mounts: readonly VolumeMount[];
 }
 
-function addContainer(input: ProgramDraft, { port, run, usesSignal }: Purpose): Unpacked<Program> {
+function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Purpose): Unpacked<Program> {
   const { declared, source, tree, settings, own, choose } = input;
   const { keys } = declared;
   if (keys.image) choose('image');
@@ -152,6 +165,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal }: Purpose): 
     'kill-timeout': stopping.withinMs / 1000,
     // Without the usual value, the image of an earlier version keeps its id, and its processes keep running.
     'stop-signal': stopping.signal === sigterm ? undefined : signalName(stopping.signal),
+    'shared-volumes': sharedVolumes(declared.name, mounts),
     ...imageModeKeys(input, user),
     ...(run === 'idle' && { idle: true }),
   };
@@ -168,6 +182,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal }: Purpose): 
     ...(source.mode === 'image' && { imageMode: true }),
     ...{ config, memory, cpu, reaches, labels: Object.fromEntries(labels) },
     ...(stopping.withinMs > usualStopMs ? { stopWithinMs: stopping.withinMs } : {}),
+    ...(keys.volumes?.size ? { volumes: [...keys.volumes.values()], user: user[0] } : {}),
     ...(addresses.length > 0 ? { ownAddresses: addresses } : {}),
     ...environTemplates(input, environ, addresses),
   };

@@ -57,6 +57,14 @@ export function checkData({ declared, source, tree, own, project, warn }: Progra
       `${own.file} has a persistent volume; add volumes: {${path}: NAME}`,
     );
   }
-  for (const path of source.data?.filter(isLost) ?? [])
-    warn(`${declared.name} loses the content of ${path} at each restart. To keep it, add volumes: {${path}: NAME}.`);
+  // A container config that mounts something else at the path has decided about its content.
+  const settled = [...mounted, ...[...own.volumes.keys()].map((path) => tree.resolve(path))];
+  for (const path of source.data ?? []) {
+    const real = tree.resolve(path);
+    if (settled.some((other) => isBelow(real, other))) continue;
+    const parts = mounted.filter((other) => isBelow(other, real)).join(' and ');
+    const advice = parts ? `mount a volume at ${path} instead` : `add volumes: {${path}: NAME}`;
+    const rest = parts && `, except ${parts}`;
+    warn(`${declared.name} loses the content of ${path} at each restart${rest}. To keep it, ${advice}.`);
+  }
 }

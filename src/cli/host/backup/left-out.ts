@@ -42,10 +42,12 @@ function includeFor(base: string, dir: string, volume: string): string {
 
 function inUseNote(base: string, dir: string, volume: string): readonly string[] {
   const [app = ''] = volume.split('/');
-  return holdersOf(base, join(dir, volume)).map(
-    (holder) =>
-      `in use    the volume ${volume}, so its copy may be inconsistent. To stop its process first: ${stopCommand(app, holder)}`,
-  );
+  return holdersOf(base, join(dir, volume)).map((holder) => {
+    const command = stopCommand(base, app, holder);
+    const advice =
+      command === null ? `Repeat the backup when ${holder} has ended.` : `To stop its process first: ${command}`;
+    return `in use    the volume ${volume}, so its copy may be inconsistent. ${advice}`;
+  });
 }
 
 /** From the stored schedule, so that the agent need not run. */

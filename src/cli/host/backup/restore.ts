@@ -68,9 +68,11 @@ export function volumesInUse(base: string, places: readonly Place[]): readonly s
   return places.flatMap(({ to, volume }) => {
     if (volume === undefined) return [];
     const { app, name } = volume;
-    return holdersOf(base, to).map(
-      (holder) => `${holder} is running with the volume ${app}/${name}. Stop it first: ${stopCommand(app, holder)}`,
-    );
+    return holdersOf(base, to).map((holder) => {
+      const command = stopCommand(base, app, holder);
+      const advice = command === null ? 'Wait until it has ended.' : `Stop it first: ${command}`;
+      return `${holder} is running with the volume ${app}/${name}. ${advice}`;
+    });
   });
 }
 

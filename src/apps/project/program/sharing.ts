@@ -1,0 +1,96 @@
+// Decides which programs of a release may have a volume at once, and to whose user it belongs.
+import type { Declared } from '../manifest/manifest.ts';
+import type { BuildContext, Ids, Source } from '../sources/source.ts';
+import { configPathOf } from './image-mode.ts';
+import type { ProgramDraft } from './input.ts';
+
+export interface VolumeMount {
+  readonly volume: string;
+  readonly program: string;
+  readonly config: string;
+  readonly isProcess: boolean;
+  /** Programs with the same value would give the files to the same user. */
+  readonly owner: string;
+  /** False for root without a hint at the user as whom it continues. */
+  readonly needsOwner: boolean;
+}
+
+export function volumeMountsOf(input: ProgramDraft, user: Ids, isProcess: boolean): readonly VolumeMount[] {
+  const { declared, source, tree } = input;
+  return [...(declared.keys.volumes ?? [])].map(([path, volume]) => {
+    const { uid = 0, gid = 0 } = (source.mode === 'image' && tree.find(path)?.attributes) || {};
+    const owner = user[0] === 0 ? `root for ${uid}:${gid}` : user.join(':');
+    const needsOwner = user[0] !== 0 || uid !== 0;
+    return { volume, program: declared.name, config: configPathOf(input), isProcess, owner, needsOwner };
+  });
+}
+
+/**
+ * The key `shared-volumes` of a program's container config. Undefined if it shares nothing, so that its image keeps the
+ * id that version 0.2.0 gave it. `all` is in the order of the manifest.
+ */
+export function sharedVolumes(program: string, all: readonly VolumeMount[]): object | undefined {
+  const entries = all
+    .filter((own) => own.program === program)
+    .flatMap((own): readonly (readonly [string, object])[] => {
+      const users = all.filter(({ volume }) => volume === own.volume);
+      const processes = users.filter(({ isProcess }) => isProcess);
+      const first = processes.find(({ needsOwner }) => needsOwner) ?? users[0];
+      const ownership = first?.owner === own.owner ? {} : { 'keeps-owner': true };
+      if (!own.isProcess) return [[own.volume, { guest: true, ...ownership }]];
+      const others = processes.filter((each) => each !== own).map(({ config }) => config);
+      return others.length === 0 ? [] : [[own.volume, { with: others.sort(), ...ownership }]];
+    });
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
+/** Refuses what the manifest asks for and version 0.2.0 lacks. */
+export function refuseNewKeys({ project: { manifest }, outdatedHosts }: BuildContext): void {
+  if (outdatedHosts.length === 0) return;
+  const refuse = (path: string, what: string): never => {
+    const hosts = outdatedHosts.join(', ');
+    throw manifest.errorAt(path, `${what} needs a newer version of Stellwerk on ${hosts}; upgrade all hosts first`);
+  };
+  const seen = new Set<string>();
+  for (const { keys, pathOf } of manifest.processes) {
+    if (keys.after?.length) refuse(pathOf('after'), 'this key');
+    for (const [point, volume] of keys.volumes ?? []) {
+      if (seen.has(volume)) refuse(pathOf(`volumes.${point}`), 'a shared volume');
+      seen.add(volume);
+    }
+  }
+  for (const { keys, pathOf } of manifest.jobs) if (keys.volumes?.size) refuse(pathOf('volumes'), 'a volume of a job');
+}
+
+/** The volumes of the main program, which `prepare` and `stellwerk run` get. */
+export function inheritedVolumes(
+  { outdatedHosts, warn }: BuildContext,
+  main: Declared,
+  { kind, mode }: Source,
+): Declared['keys'] {
+  const { volumes } = main.keys;
+  if (!volumes?.size) return {};
+  // Until its user chooses a mode, an OCI image keeps the id that version 0.2.0 gave it, and so keeps running.
+  const isUndecided = kind === 'oci' && mode === undefined;
+  if (outdatedHosts.length === 0 && !isUndecided) return { volumes };
+  const fix =
+    outdatedHosts.length > 0
+      ? `Upgrade Stellwerk on ${outdatedHosts.join(', ')}`
+      : 'Allow the image mode or set read-only: true';
+  warn(`prepare and stellwerk run do not get the volumes of ${main.name}. ${fix}, then deploy again.`);
+  return {};
+}
+
+/** Such a job would find the image's folder in place of the data, and could report success. */
+export function warnOfJob(
+  { outdatedHosts, warn }: BuildContext,
+  { name, keys }: Declared,
+  main: Declared | null,
+): void {
+  const volumes = [...(main?.keys.volumes ?? [])].map(([path, volume]) => `${path}: ${volume}`);
+  if (keys.volumes || keys.image || volumes.length === 0 || outdatedHosts.length > 0) return;
+  warn(
+    `The job ${name} does not get the volumes of ${main?.name}. ` +
+      `If it needs them, add volumes: {${volumes.join(', ')}} to it; otherwise add volumes: {}.`,
+  );
+}

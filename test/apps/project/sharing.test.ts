@@ -1,0 +1,104 @@
+import { join } from 'node:path';
+import { beforeEach, describe, expect, it } from 'vitest';
+import type { Program } from '../../../src/apps/model/release.ts';
+import { writeArchive } from './oci-archive.ts';
+import { build, folder, useProjectFolder } from './project-folder.ts';
+
+useProjectFolder();
+
+beforeEach(() =>
+  writeArchive(join(folder, 'image.tar'), { Cmd: ['/bin/app'], Volumes: { '/var/lib/db/': {} } }, [
+    { name: 'bin/app', mode: 0o755, content: 'x' },
+    { name: 'var/lib/db', type: 'directory', mode: 0o700, uid: 999, gid: 999 },
+    { name: 'db', type: 'symlink', linkname: 'var/lib/db' },
+  ]),
+);
+
+const image = 'image: ./image.tar';
+const job = 'run: [/bin/app], at: "@daily"';
+
+async function built(manifest: string) {
+  const result = await build(`${image}\n${manifest}`);
+  const sharing = (program?: Program) => Object.fromEntries(result.configOf(program).sharedVolumes);
+  return { ...result, ...result.content, sharing };
+}
+
+describe('a shared volume', () => {
+  it('names the other processes in each config, and makes the rest guests', async () => {
+    const { processes, jobs, prepare, shell, sharing } = await built(`volumes: {/a: files, /b: own}
+prepare: [/bin/app]
+processes: {worker: {volumes: {/c: files}}}
+jobs: {dump: {${job}, volumes: {/a: files}}}`);
+    const files = (name: string) => ({
+      files: { with: [`/.stellwerk/${name}.yaml`], guest: false, keepsOwner: false },
+    });
+    expect([sharing(processes.web), sharing(processes.worker)]).toEqual([files('worker'), files('web')]);
+    const guest = { with: [], guest: true, keepsOwner: false };
+    expect([prepare, shell, jobs.dump].map(sharing)).toEqual([
+      { files: guest, own: guest },
+      { files: guest, own: guest },
+      { files: guest },
+    ]);
+    expect(prepare).toMatchObject({ volumes: ['files', 'own'], user: 0 });
+  });
+
+  it.each([
+    ['the first process', 'user: "1"', 'user: "2"', '/a', [false, true]],
+    ['both processes if they have one user', 'user: "1"', 'user: "1"', '/a', [false, false]],
+    ['a process that is not root', 'user: "0"', 'user: "2"', '/a', [true, false]],
+    ['root if its image has an owner for the folder', 'user: "0"', 'user: "2"', '/db', [false, true]],
+  ])('follows the user of %s', async (_, web, worker, path, keeps) => {
+    const { processes, sharing } = await built(
+      `${web}\nvolumes: {${path}: files}\nprocesses: {worker: {${worker}, volumes: {${path}: files}}}`,
+    );
+    expect([processes.web, processes.worker].map((each) => sharing(each).files?.keepsOwner)).toEqual(keeps);
+  });
+
+  it('does not change the image of a database when a job gets it', async () => {
+    const manifest = `processes: {db: {${image}, volumes: {/db: data}}}\n`;
+    const { processes } = await built(`${manifest}jobs: {dump: {${job}, user: "5", volumes: {/db: data}}}`);
+    expect(processes.db).toEqual((await built(manifest)).processes.db);
+  });
+
+  it('is not given to a job unasked, which gets a warning unless it declines', async () => {
+    const withJob = (keys: string) => built(`volumes: {/db: data}\njobs: {dump: {${job}, ${keys}}}`);
+    const { jobs, warnings } = await withJob('');
+    expect(jobs.dump).not.toHaveProperty('volumes');
+    expect(warnings).toEqual([expect.stringMatching(/job dump does not get.*add volumes: \{\/db: data\}/)]);
+    expect((await withJob('volumes: {}')).warnings).toEqual([]);
+  });
+});
+
+describe('with a host of version 0.2.0', () => {
+  it.each([
+    ['volumes: {/a: d}\nprocesses: {worker: {volumes: {/a: d}}}', /worker.volumes.\/a: a shared volume needs/],
+    [`jobs: {dump: {${job}, volumes: {/a: d}}}`, /dump.volumes: a volume of a job needs/],
+    ['after: db\nprocesses: {db: }', /after: this key needs a newer version of Stellwerk on web3/],
+  ])('the build refuses %j', async (manifest, message) => {
+    await expect(build(`${image}\n${manifest}`, ['web3'])).rejects.toThrow(message);
+  });
+
+  it('prepare has no volumes, and a warning says so', async () => {
+    const { content, warnings, configOf } = await build(`${image}\nvolumes: {/db: d}\nprepare: [/bin/app]`, ['web3']);
+    expect(content.prepare).not.toHaveProperty('volumes');
+    expect(configOf(content.prepare).sharedVolumes.size).toBe(0);
+    expect(warnings).toContainEqual(expect.stringMatching(/do not get the volumes of web. Upgrade Stellwerk on web3/));
+  });
+});
+
+describe('the VOLUME of an image', () => {
+  it.each(['/var/lib/db', '/var/lib', '/db'])('gets no warning with a volume at %s', async (path) => {
+    expect((await built(`volumes: {${path}: data}`)).warnings).toEqual([]);
+  });
+
+  it.each([
+    ['', /^web loses the content of \/var\/lib\/db\/ at each restart. To keep it, add volumes/],
+    ['volumes: {/var/lib/d: data}', /at each restart. To keep it, add volumes/],
+    [
+      'volumes: {/var/lib/db/16: data}',
+      /except \/var\/lib\/db\/16. To keep it, mount a volume at \/var\/lib\/db\/ instead/,
+    ],
+  ])('gets a warning with %j', async (manifest, warning) => {
+    expect((await built(manifest)).warnings).toEqual([expect.stringMatching(warning)]);
+  });
+});
