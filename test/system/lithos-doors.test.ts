@@ -196,9 +196,14 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
     await a.app('blog', { api: { reaches: ['app@shop/db'] } });
     expect([addressOf(api, 'db'), addressOf(api, 'db.shop')]).toEqual([undefined, addressOf(web, 'db')]);
     expect(ask(api, ...byName).toSorted()).toEqual(['db1', 'db1', 'db2', 'db2']);
-    await putDb(a, [], 1);
-    const [who, , port] = client(web, 'flow', `${addressOf(web, 'db')}:5353`, '24002').split(' ');
-    expect([who, Number(port) >= 32_768]).toEqual(['db2', true]);
+    for (const [address, sourcePort] of [
+      [a.address, '24002'],
+      [undefined, '24003'],
+    ] as const) {
+      await putDb(a, [], 1, { address } as Partial<DoorTable>);
+      const [who, , port] = client(web, 'flow', `${addressOf(web, 'db')}:5353`, sourcePort).split(' ');
+      expect([who, Number(port) >= 32_768]).toEqual(['db2', true]);
+    }
   });
 
   it('leads a name to a program without a door while it is ready, and to ports that open late', async () => {
@@ -234,7 +239,7 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
         (answer) => answer.split(' ').slice(0, 2).join(' '),
       );
     await a.app('shop', { db1: db });
-    await a.instance('shop/db1', isServing);
+    const db1 = await a.instance('shop/db1', isServing);
     expect(flow(net.world, `${b.address}:2353`)).toBe(refused);
     await Promise.all([putDb(a, ['db1'], 0, { published }), putDb(b, [], 1, { published })]);
     expect(answers(net.world, a)).toEqual(Array(3).fill('db1 10.9.0.100'));
@@ -242,6 +247,7 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
     expect(answers(b, b)).toEqual(Array(3).fill(`db1 ${b.address}`));
     expect(flow(net.world, `${b.address}:2353`)).toBe('db1');
     expect(ask(net.world, `${b.address}:80`)).toEqual(['host']);
+    expect(ask(db1, `${a.address}:2432`, `${b.address}:2432`)).toEqual([refused, refused]);
 
     const own = net.background(b, 'serve', '0.0.0.0:2432', '0.0.0.0:2353/udp');
     const { publishing } = await b.until('conflicts', (status) => status.publishing?.used.length === 2 && status);

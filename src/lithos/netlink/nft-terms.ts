@@ -111,6 +111,8 @@ function loadPort(target: number, port: number): Expression {
   return expression('immediate', { target, data: data(bigEndian(port, 2)) });
 }
 
+/** NF_NAT_RANGE_PROTO_SPECIFIED. The kernel sets it for `nat`, but not for `masq`. */
+const hasPortsFlag = 0x2;
 const portRegisters = { port: register + 1, lastPort: register + 2 } as const;
 
 function loadPorts({ first, last }: NumberRange): readonly Expression[] {
@@ -196,7 +198,7 @@ function expressionsOf(term: Term): readonly Expression[] {
       return [expression('reject', { isReset: Number(term.kind === 'reset'), icmpCode: Buffer.of(3) })];
     case 'masquerade':
       if (term.ports === undefined) return [expression('masq', {})];
-      return [...loadPorts(term.ports), expression('masq', portRegisters)];
+      return [...loadPorts(term.ports), expression('masq', { flags: hasPortsFlag, ...portRegisters })];
     default:
       return term satisfies never;
   }

@@ -111,8 +111,8 @@ function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
   return routes[name === '' ? route : `${route}NAME`];
 }
 
-/** Enough for all doors with 30 hosts each. */
-const mostBodyBytes = 4 * 1024 * 1024;
+/** Enough for all doors and their names with 30 hosts each. */
+const mostBodyBytes = 8 * 1024 * 1024;
 
 async function bodyOf(asked: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
