@@ -108,6 +108,13 @@ describe('a published port', () => {
     expect(await refusal(shop, [ssh])).toContain(text);
   });
 
+  it('is named at the end of the deployment, with a note if nothing listens on its target', async () => {
+    const update = await cluster().deploy(web('a', { publish: [{ ...ssh, port: 3333, target: 3000 }, ssh] }));
+    expect(update?.steps.at(-1)?.text).toBe(
+      'http://shop.test, port 3333/tcp, port 2222/tcp (web does not listen on 22/tcp yet)',
+    );
+  });
+
   it('is refused twice in a release, and without a routing host', async () => {
     const shop = cluster();
     expect(await refusal(shop, [ssh, ssh])).toBe('The release publishes 2222/tcp twice.');

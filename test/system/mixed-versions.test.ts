@@ -81,6 +81,17 @@ processes:
       expect(await run(checkout, host, append, written.at(-1))).toBe(written.join(''));
     }
 
+    /** Expects that each instance of web on the host reaches db by its name. */
+    async function expectName(host: Host): Promise<void> {
+      const { containers } = await host.tree.status();
+      const own = containers.filter(({ process }) => process.startsWith('web-'));
+      expect(own).not.toEqual([]);
+      for (const { pid } of own) {
+        const words = ['nsenter', '-t', `${pid}`, '-n', '-m', '-r', '/bin/wget', '-qO-', 'http://db:8080/'];
+        expect((await succeed(host.exec(words))).stdout).toBe('v1');
+      }
+    }
+
     function settled(): Promise<unknown> {
       return cluster.until('the end of the old instances', async () => {
         const { processes } = await cluster.app('shop');
@@ -146,6 +157,7 @@ processes:
     it('restart no container and lose no request when the first is upgraded', async () => {
       await undisturbed(() => cluster.host(1).installVersion(current));
       await expectReleased(cluster, false, true, true);
+      await expectName(cluster.host(1));
     });
 
     it('deploy and roll back with the new command under a leader of the released version', async () => {
@@ -158,6 +170,7 @@ processes:
         await letLead(cluster, cluster.host(2));
       });
       await expectReleased(cluster, false, false, true);
+      for (const number of [1, 2]) await expectName(cluster.host(number));
     });
 
     it('deploy and roll back with the released command and host under a new leader', async () => {
@@ -167,6 +180,7 @@ processes:
     it('restart no container and lose no request when the last is upgraded', async () => {
       await undisturbed(() => cluster.host(3).installVersion(current));
       await expectReleased(cluster, false, false, false);
+      for (const host of cluster.hosts) await expectName(host);
     });
 
     it('deploy after the upgrade, and roll back to the first release with its secret and its data', async () => {

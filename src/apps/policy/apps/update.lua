@@ -5,6 +5,7 @@ local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
 local json = require 'stellwerk/json'
 local place = require 'stellwerk/apps/place'
+local publish = require 'stellwerk/apps/publish'
 local releases = require 'stellwerk/apps/releases'
 local router = require 'stellwerk/apps/router'
 local sharing = require 'stellwerk/apps/sharing'
@@ -140,6 +141,7 @@ end
 function phases.serve(round, app, update)
   local urls = router.urls(round, app, releases.spec(app, update.release))
   local behind, applied = round:behind(update.mark, #urls > 0 and 'routes' or 'doors')
+  for _, port in ipairs(publish.texts(app, releases.spec(app, update.release))) do urls[#urls + 1] = port end
   local text = #urls > 0 and table.concat(urls, ', ') or 'no public address'
   show(update, 'serve', text)
   if (#behind > 0 or has_leftovers(app)) and not round:reached(update.entered + serve_ms) then return false end

@@ -60,6 +60,6 @@ function firstSteps({ address, port }: Place): readonly string[] {
   return [
     `  next host         stellwerk setup --join ${target}      it asks for the text that "stellwerk invite" prints here`,
     '  who may deploy    stellwerk allow anna anna.pub',
-    `  between hosts     open ${portsText(port)}; for apps also TCP ${port + 3} and 20000-24999`,
+    `  between hosts     open ${portsText(port)}; for apps also TCP ${port + 3}, and TCP and UDP 20000-24999`,
   ];
 }
