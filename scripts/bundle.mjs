@@ -80,6 +80,7 @@ export async function bundleProgram(outdir) {
         main: 'src/cli/main.ts',
         quickstart: 'src/quickstart/main.ts',
         'vagga-builder': 'src/vagga/build/builder.ts',
+        'vagga-dockerfile': 'src/vagga/dockerfile/build/worker.ts',
         'vagga-network-keeper': 'src/vagga/test-network/keeper.ts',
         'vagga-image': 'src/vagga/build/image/worker.ts',
         'vagga-store-worker': 'src/vagga/store/worker.ts',

@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <optional>
 #include <sys/mount.h>
+#include <sys/xattr.h>
 
 namespace stellwerk {
 namespace {
@@ -32,6 +33,16 @@ Result<Done> mountAt(const OverlayFolders& folders, const std::string& target) {
     return Failure::of("mount overlay", "fchdir", ".");
   }
   return done;
+}
+
+Napi::Value isOpaque(const Napi::CallbackInfo& info) {
+  if (info.Length() < 1 || !info[0].IsBuffer()) {
+    return refuse(info, "isOpaque: expected a path as a Buffer");
+  }
+  const auto bytes = info[0].As<Napi::Buffer<char>>();
+  const std::string path(bytes.Data(), bytes.Length());
+  char value = 0;
+  return Napi::Boolean::New(info.Env(), lgetxattr(path.c_str(), "user.overlay.opaque", &value, 1) == 1 && value == 'y');
 }
 
 Napi::Value mountOverlay(const Napi::CallbackInfo& info) {
@@ -98,6 +109,7 @@ Napi::Value measure(const Napi::CallbackInfo& info) {
 } // namespace
 
 void exportLayerCalls(Napi::Env env, Napi::Object exports) {
+  exports.Set("isOpaque", Napi::Function::New(env, isOpaque));
   exports.Set("mountOverlay", Napi::Function::New(env, mountOverlay));
   exports.Set("unmount", Napi::Function::New(env, unmount));
   exports.Set("mergeLayers", Napi::Function::New(env, merge));

@@ -330,6 +330,8 @@ export interface ContainerAddon {
    * at most 150. `upper` and `work` must be on the same file system, and `work` must be empty.
    */
   mountOverlay(lowers: readonly string[], upper: string, work: string, target: string): true | NativeFailure;
+  /** Whether a folder of an overlay's upper folder hides the lower ones. */
+  isOpaque(path: Buffer): boolean;
   unmount(target: string): true | NativeFailure;
   /** Fills the empty folder `target` with hard links to the merged content of overlay layers, uppermost first. */
   mergeLayers(layers: readonly string[], target: string): true | NativeFailure;

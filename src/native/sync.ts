@@ -3,6 +3,9 @@
 import type { NativeFailure } from './container.ts';
 import { loadAddon } from './load.ts';
 
+/** Files are hashed in chunks of this size. It is part of the format of an index. */
+export const chunkBytes = 256 * 1024;
+
 /** native/sync/listing.hpp describes the format. */
 export interface Listing {
   readonly entries: Buffer;

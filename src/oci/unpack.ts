@@ -8,7 +8,7 @@ import type { Source } from './source.ts';
 
 /** Unpacks a layer over the existing files and hashes it before and after decompression. `part` runs from 0 to 1. */
 export async function unpackLayer(
-  source: Source,
+  source: Pick<Source, 'open' | 'sizeOf'>,
   { name, digest, diffId }: Layer,
   context: LayerContext,
   part: (done: number) => void,

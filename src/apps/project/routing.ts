@@ -1,10 +1,10 @@
 import { posix } from 'node:path';
+import { fromBytes } from '../../base/byte-text.ts';
 import { isBelow } from '../../config/paths.ts';
 import type { Release, ReleaseRoute } from '../model/release.ts';
 import { chooser } from './choose.ts';
 import type { Draft } from './image/images.ts';
 import { projectFiles } from './image/project-files.ts';
-import { fromBytes } from './image/tree.ts';
 import { appKeys } from './manifest/keys.ts';
 import { type Declared, routesOf } from './manifest/manifest.ts';
 import { routeText } from './manifest/values.ts';

@@ -1,7 +1,6 @@
 import { closeSync, constants, openSync, readSync } from 'node:fs';
-import { digestOf, digestParts, openBeneath, readSpans } from '../../native/sync.ts';
+import { chunkBytes, digestOf, digestParts, openBeneath, readSpans } from '../../native/sync.ts';
 import { takeBuffer } from '../buffers.ts';
-import { chunkBytes } from './index-text.ts';
 import { type Chunk, sizeOf } from './layout.ts';
 
 /** `path` is a path of an index. */

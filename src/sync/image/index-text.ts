@@ -1,6 +1,5 @@
-import { digestOf } from '../../native/sync.ts';
+import { chunkBytes, digestOf } from '../../native/sync.ts';
 
-export const chunkBytes = 256 * 1024;
 export const mostEntries = 1_000_000;
 
 interface Named {

@@ -1,5 +1,5 @@
-import { digestOf } from '../../native/sync.ts';
-import { chunkBytes, type Entry, type FileEntry, InvalidIndex } from './index-text.ts';
+import { chunkBytes, digestOf } from '../../native/sync.ts';
+import { type Entry, type FileEntry, InvalidIndex } from './index-text.ts';
 
 const pieceBytes = 1024 * 1024;
 /** Limits the size of a request and the time that one piece of tiny files takes. */

@@ -1,5 +1,5 @@
 import type { Span } from '../../native/sync.ts';
-import { chunkBytes } from './index-text.ts';
+import { chunkBytes } from '../../native/sync.ts';
 
 export interface ChunkSpan<File> extends Span {
   readonly file: File;

@@ -15,13 +15,14 @@ import { groupBy } from '../../base/group-by.ts';
 import {
   adoptFiles,
   type BufferSpan,
+  chunkBytes,
   digestSpans,
   makeImageFolders,
   sealEntries,
   writeSpans,
 } from '../../native/sync.ts';
 import { areChunks, openFolder, pathIn, readChunks } from '../image/files.ts';
-import { chunkBytes, type Entry, type FileEntry, findContents } from '../image/index-text.ts';
+import { type Entry, type FileEntry, findContents } from '../image/index-text.ts';
 import { type Chunk, chunksOf, isHole, type Layout, type Place, sizeOf } from '../image/layout.ts';
 import { batchesOf, spansOf } from '../image/spans.ts';
 import type { Needs, PieceRef } from '../protocols.ts';

@@ -51,7 +51,7 @@ export type ImageEntry = {
       readonly size: number;
       /** Of its chunks, as in an index of sync. */
       readonly digests: readonly string[];
-      /** A file with the content that the user can read. */
+      /** A file with the content that the user can read, also as bytes. */
       readonly content: string;
       /** Present if the file has several names. */
       readonly inode?: number;

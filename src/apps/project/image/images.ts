@@ -1,9 +1,10 @@
+import { toBytes } from '../../../base/byte-text.ts';
 import { isBelow } from '../../../config/paths.ts';
 import type { Declared } from '../manifest/manifest.ts';
 import type { BuildContext, Source } from '../sources/source.ts';
 import { addMounts } from './mounts.ts';
 import { isHidden, projectFiles } from './project-files.ts';
-import { type Items, Tree, toBytes } from './tree.ts';
+import { type Items, Tree } from './tree.ts';
 
 export interface Draft {
   readonly source: Source;

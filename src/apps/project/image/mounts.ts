@@ -1,11 +1,12 @@
 // Copies files of the project into an image at the paths that `mounts` names.
 import { realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { toBytes } from '../../../base/byte-text.ts';
 import { errorText } from '../../../base/error-text.ts';
 import type { Declared } from '../manifest/manifest.ts';
 import type { BuildContext } from '../sources/source.ts';
 import { readFolder } from './read-folder.ts';
-import { type Items, type Tree, toBytes } from './tree.ts';
+import type { Items, Tree } from './tree.ts';
 
 export function addMounts({ project, cache }: BuildContext, { keys, pathOf }: Declared, tree: Tree): void {
   const read = (source: string): Items => {

@@ -1,10 +1,11 @@
 import picomatch from 'picomatch';
+import { fromBytes } from '../../../base/byte-text.ts';
 import { isBelow, normalPath } from '../../../config/paths.ts';
 import { gitFiles } from '../git.ts';
 import { manifestFile } from '../manifest/manifest.ts';
 import type { BuildContext } from '../sources/source.ts';
 import { type ReadOptions, readFolder } from './read-folder.ts';
-import { fromBytes, type Items } from './tree.ts';
+import type { Items } from './tree.ts';
 
 /** Never part of an image. Without the manifest, a changed count or address restarts nothing. */
 export function isToolFile(path: string): boolean {

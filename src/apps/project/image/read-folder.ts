@@ -1,8 +1,9 @@
 import { lstatSync, openSync, readdirSync, readlinkSync, type Stats } from 'node:fs';
+import { toBytes } from '../../../base/byte-text.ts';
+import { chunkBytes } from '../../../native/sync.ts';
 import { closing, digestAt } from '../../../sync/image/files.ts';
-import { chunkBytes } from '../../../sync/image/index-text.ts';
 import type { BuildCache } from '../cache.ts';
-import { type Item, type Items, toBytes } from './tree.ts';
+import type { Item, Items } from './tree.ts';
 
 type Digests = readonly string[];
 

@@ -1,8 +1,8 @@
 import { openSync, readFileSync, readSync } from 'node:fs';
 import { posix } from 'node:path';
-import { digestOf } from '../../../native/sync.ts';
+import { fromBytes, toBytes } from '../../../base/byte-text.ts';
+import { chunkBytes, digestOf } from '../../../native/sync.ts';
 import { closing } from '../../../sync/image/files.ts';
-import { chunkBytes } from '../../../sync/image/index-text.ts';
 
 /** What an OCI image states about an entry. Only the image mode uses it. */
 export interface Attributes {
@@ -36,14 +36,6 @@ export type Item =
 
 /** By absolute path. As in the index of an image, each character of a path or link target is one byte. */
 export type Items = readonly (readonly [path: string, item: Item])[];
-
-export function toBytes(text: string): string {
-  return Buffer.from(text).toString('latin1');
-}
-
-export function fromBytes(bytes: string): string {
-  return Buffer.from(bytes, 'latin1').toString();
-}
 
 /** The limit of Linux (path_resolution(7)). */
 const mostLinks = 40;

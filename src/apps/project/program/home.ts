@@ -1,7 +1,9 @@
 // Decides the value of HOME. Programs keep their data there, so it must lead to their volumes.
+
+import { fromBytes, toBytes } from '../../../base/byte-text.ts';
 import { isBelow } from '../../../config/paths.ts';
 import { homeFolder } from '../../../oci/user.ts';
-import { fromBytes, type Tree, toBytes } from '../image/tree.ts';
+import type { Tree } from '../image/tree.ts';
 
 /**
  * The home of the first user in which something is writable. Null: there is none. `writable` has the mount points of

@@ -1,7 +1,8 @@
 // Guesses what an OCI image needs in the strict mode, where it can neither write to its root nor change its user.
 import { posix } from 'node:path';
+import { fromBytes } from '../../../base/byte-text.ts';
 import { isBelow } from '../../../config/paths.ts';
-import { fromBytes, type Item, type Tree } from '../image/tree.ts';
+import type { Item, Tree } from '../image/tree.ts';
 import { type Ids, nobody, type Source } from './source.ts';
 
 /** `named` is the image's user. `dataFolders` has the mount points of volumes, and the image's own `Volumes`. */

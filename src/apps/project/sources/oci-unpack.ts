@@ -1,10 +1,11 @@
 // Unpacks an OCI image as an ordinary user. Owners and modes are recorded instead of applied.
 import { chmodSync, lstatSync } from 'node:fs';
+import { toBytes } from '../../../base/byte-text.ts';
 import type { LayerContext } from '../../../oci/layer.ts';
 import type { Image, ImageConfig } from '../../../oci/layout.ts';
 import type { OpenImage } from '../../../vagga/build/oci/open-image.ts';
 import { readFolder } from '../image/read-folder.ts';
-import { type Attributes, type Items, toBytes } from '../image/tree.ts';
+import type { Attributes, Items } from '../image/tree.ts';
 import type { BuildContext } from './source.ts';
 
 export interface Unpacked {

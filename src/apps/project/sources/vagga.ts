@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import { fromBytes } from '../../../base/byte-text.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { Refusal } from '../../../vagga/base/refusal.ts';
 import { containersOf } from '../../../vagga/build/ready.ts';
@@ -14,7 +15,7 @@ import type { IdMaps } from '../../../vagga/run/own-id-maps.ts';
 import { workFolder } from '../../../vagga/run/words.ts';
 import { ManifestError } from '../failure.ts';
 import { readFolder } from '../image/read-folder.ts';
-import { fromBytes, type Items } from '../image/tree.ts';
+import type { Items } from '../image/tree.ts';
 import type { Declared, Manifest } from '../manifest/manifest.ts';
 import type { BuildContext, Source } from './source.ts';
 

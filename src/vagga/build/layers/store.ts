@@ -206,6 +206,19 @@ export async function keepLayer(
   });
 }
 
+/** Gives a layer a further key. */
+export function addKey(store: LayerStore, key: string, name: string): Promise<void> {
+  const file = keyFile(store, key);
+  return withStore(store, () => replaceFile(file, name, { temporary: `${file}.${name}`, durable: false }));
+}
+
+/** The caller must be using the layer. */
+export function updateLayer(store: LayerStore, name: string, change: Partial<Layer>): void {
+  const file = layerFile(store, name);
+  const text = JSON.stringify({ ...readLayer(store, name), ...change });
+  replaceFile(file, text, { temporary: `${file}.${newName()}`, durable: false });
+}
+
 /** Removes these keys. Builds that already use their layers are not affected. */
 export function forgetKeys(store: LayerStore, keys: readonly string[]): Promise<void> {
   return withStore(store, () => {

@@ -1,0 +1,53 @@
+// Unpacks the archives of ADD.
+import { copyFileSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { recordedFolders } from '../../../oci/folders.ts';
+import { copyMatch, type Destination } from './copy-files.ts';
+import type { Overlays } from './overlays.ts';
+import { select } from './select.ts';
+
+const blockBytes = 512;
+
+/** False: the file is not a tar archive, compressed or plain. As in Docker, its name does not count. */
+export function unpackArchive(file: Buffer, to: Destination, path: string, overlays: Overlays): Promise<boolean> {
+  return overlays.scratch(async (scratch) => {
+    const [{ decompressed }, { applyLayer }] = await Promise.all([
+      import('../../build/tar.ts'),
+      import('../../../oci/layer.ts'),
+    ]);
+    const [archive, root] = [join(scratch, 'archive'), join(scratch, 'root')];
+    copyFileSync(file, archive);
+    if (!(await beginsWithHeader((await decompressed(archive)).stream))) return false;
+    mkdirSync(root);
+    const { stream, ended } = await decompressed(archive);
+    const [losses, folders] = [{ owners: 0, devices: 0, attributes: 0 }, recordedFolders(root)];
+    await applyLayer(stream, { root, isRoot: true, losses, folders, count() {} });
+    await ended;
+    folders.settle();
+    const [all] = select(root, { pattern: '/', ignore: '', excludes: [] });
+    copyMatch({ root, mayChange: false }, all!, { ...to, chmod: null }, path);
+    return true;
+  });
+}
+
+/** The checksum of a header is the sum of its bytes, with blanks in place of the checksum (tar(5)). */
+async function beginsWithHeader(stream: AsyncIterable<Buffer>): Promise<boolean> {
+  let head = Buffer.alloc(0);
+  try {
+    for await (const chunk of stream) {
+      head = Buffer.concat([head, chunk]);
+      if (head.length >= blockBytes) break;
+    }
+  } catch (error) {
+    // A damaged compressed file is an ordinary file. A missing decompressor must not change the result.
+    if (!(error as NodeJS.ErrnoException).code?.startsWith('Z_')) throw error;
+  }
+  if (head.length < blockBytes) return false;
+  const stated = Number.parseInt(head.toString('latin1', 148, 156), 8);
+  return (
+    head
+      .subarray(0, blockBytes)
+      .fill(' ', 148, 156)
+      .reduce((sum, byte) => sum + byte, 0) === stated
+  );
+}
