@@ -15,13 +15,21 @@ export function dockerfileIn(folder: string): string | null {
 /** `file` and `context` are relative to the project. Throws an error that names the path. */
 export function readDockerfile(project: string, file: string | null, context: string | null): DockerfileInput {
   const folder = resolve(project, context ?? '.');
-  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) throw new Error(`${context} is not a folder`);
+  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true)
+    throw new Error(`${context} is not a folder`);
   const path = file === null ? join(folder, dockerfileIn(folder) ?? 'Dockerfile') : resolve(project, file);
   const read = (each: string): string => {
     const bytes = readRegularFile(each);
     if (typeof bytes === 'string') throw new Error(`${relative(project, each)}: ${bytes}`);
     return decodeText(bytes);
   };
-  const rules = [`${path}.dockerignore`, join(folder, '.dockerignore'), join(folder, '.containerignore')].find(existsSync);
-  return { context: folder, file: relative(project, path), text: read(path), ignore: rules === undefined ? '' : read(rules) };
+  const rules = [`${path}.dockerignore`, join(folder, '.dockerignore'), join(folder, '.containerignore')].find(
+    existsSync,
+  );
+  return {
+    context: folder,
+    file: relative(project, path),
+    text: read(path),
+    ignore: rules === undefined ? '' : read(rules),
+  };
 }

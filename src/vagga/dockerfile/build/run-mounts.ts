@@ -10,6 +10,7 @@ import {
   realpathSync,
   rmdirSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -50,10 +51,24 @@ function bind(source: string, target: string, isWritable = false): Mount {
   return { kind: 'bind', source, target, readonly: !isWritable, exec: true };
 }
 
+/** A writable /dev, because scripts of here-documents are mounted below it. */
+function devices(folder: string): readonly Mount[] {
+  mkdirSync(folder);
+  const links = { fd: '/proc/self/fd', stdin: 'fd/0', stdout: 'fd/1', stderr: 'fd/2', ptmx: 'pts/ptmx' };
+  for (const [name, target] of Object.entries(links)) symlinkSync(target, join(folder, name));
+  const nodes = ['null', 'zero', 'full', 'random', 'urandom', 'tty'].map((name) => `/dev/${name}`);
+  return [
+    bind(folder, '/dev', true),
+    ...nodes.map((path) => ({ ...bind(path, path, true), devices: true })),
+    { kind: 'pts', target: '/dev/pts' },
+    { kind: 'tmpfs', target: '/dev/shm', sizeBytes: 64 * 2 ** 20, mode: 0o1777 },
+  ];
+}
+
 function usualMounts({ script }: Run, scratch: string): readonly Mount[] {
   const mounts: Mount[] = [
     { kind: 'proc', target: '/proc' },
-    { kind: 'dev', target: '/dev' },
+    ...devices(join(scratch, 'dev')),
     { kind: 'sys', target: '/sys' },
   ];
   // The program uses the network of the host, so it needs the same names.
@@ -103,7 +118,7 @@ async function withMountPoints(root: string, mounts: readonly Mount[], use: Use)
       if (outer !== undefined && outer.kind !== 'bind') continue;
       const top = outer?.source ?? root;
       const path = resolveIn(top, toBytes(mount.target.slice(outer?.target.length ?? 0)));
-      const isFile = mount.kind === 'bind' && statIn(mount.source, '')?.isFile() === true;
+      const isFile = mount.kind === 'bind' && statIn(mount.source, '')?.isDirectory() === false;
       for (const each of foldersTo(path).filter((it) => statIn(top, it) === undefined)) {
         if (each === path && isFile) writeFileSync(hostPath(top, each), '');
         else mkdirSync(hostPath(top, each));
