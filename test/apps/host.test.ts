@@ -48,6 +48,13 @@ it.each([
   ).toEqual(facts);
 });
 
+it('says that a start waits for the preparation of a volume', () => {
+  const container = { phase: 'starting', knotPid: null, lastEnd: null } as ContainerStatus;
+  const detailOf = (volumes: readonly string[]) =>
+    instanceFacts(container, { ...processOf('a', { volumes }), hasRoutes: true }, undefined, 0).detail;
+  expect([detailOf(['data']), detailOf([])]).toEqual([expect.stringContaining('its volume gets the files'), undefined]);
+});
+
 it('avoids a dead host without a leader, resets its connections later, and still admits it', async () => {
   const { state } = await shopWith(releaseOf('a'));
   const tableAt = (nowMs: number) => doorTable(state, 'h1', new Map([['h3', 0]]), nowMs);

@@ -48,6 +48,8 @@ export function instanceFacts(
   if (container.waitsFor) return { detail: `waits for ${container.waitsFor}, which still has its volume` };
   if (phase === 'ended') return { result: { ok: lastEnd?.exitCode === 0, text: `ended ${endText(lastEnd)}` } };
   const ends = lastEnd === null ? {} : { ends: restarts + Number(phase === 'waiting'), last_end: endText(lastEnd) };
+  if (phase === 'starting' && container.knotPid === null && process?.volumes.length)
+    return { ...ends, detail: 'waits while its volume gets the files of the image or another owner' };
   if (phase !== 'running') return { ...ends, detail: lastEnd === null ? undefined : `has ended ${endText(lastEnd)}` };
   if (process === undefined) return { ready: true };
 
