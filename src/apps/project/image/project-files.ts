@@ -4,6 +4,7 @@ import { isBelow, normalPath } from '../../../config/paths.ts';
 import { gitFiles } from '../git.ts';
 import { manifestFile } from '../manifest/manifest.ts';
 import type { BuildContext } from '../sources/source.ts';
+import { someOf, warnOfIncompleteFiles } from './incomplete.ts';
 import { type ReadOptions, readFolder } from './read-folder.ts';
 import type { Items } from './tree.ts';
 
@@ -19,6 +20,16 @@ export function isHidden(path: string): boolean {
 /** The files for /work. `patterns` is the value of `files`, and `key` its path in the manifest. */
 export function projectFiles(context: BuildContext, patterns: readonly string[] | null, key: string): Items {
   if (patterns?.length === 0) return [];
+  const items = selectedFiles(context, patterns, key);
+  warnOfIncompleteFiles(
+    context.project.folder,
+    items.map(([path]) => path),
+    context.warn,
+  );
+  return items;
+}
+
+function selectedFiles(context: BuildContext, patterns: readonly string[] | null, key: string): Items {
   const { folder, manifest } = context.project;
   const rules = (patterns ?? []).map(ruleOf);
   const included = rules.filter(({ excludes }) => !excludes);
@@ -67,9 +78,6 @@ function versionedFiles({ project, warn }: BuildContext): readonly string[] {
   const tracked = gitFiles(project.folder, 'tracked');
   const untracked = gitFiles(project.folder, 'untracked').filter((path) => path !== manifestFile);
   if (tracked.length === 0) return untracked;
-  if (untracked.length > 0) {
-    const more = untracked.length > 3 ? ` and ${untracked.length - 3} more` : '';
-    warn(`Not tracked by git, and therefore left out: ${untracked.slice(0, 3).map(fromBytes).join(', ')}${more}.`);
-  }
+  if (untracked.length > 0) warn(`Not tracked by git, and therefore left out: ${someOf(untracked.map(fromBytes))}.`);
   return tracked;
 }

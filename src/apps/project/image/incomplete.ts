@@ -1,0 +1,72 @@
+// Finds files that stand for content which a release does not get.
+import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
+import { dirname, join, posix, relative } from 'node:path';
+import { isBelow } from '../../../config/paths.ts';
+import { fromBytes, toBytes } from './tree.ts';
+
+/** The sizes of a pointer file of Git LFS. */
+const pointerBytes = { least: 126, most: 1023 };
+const pointerText = /^version https:\/\/git-lfs\.github\.com\/spec\/v1\r?\n(?:.*\r?\n)*?oid sha256:[\da-f]{64}\r?\n/;
+
+/** `a, b, c and 2 more` */
+export function someOf(names: readonly string[]): string {
+  return `${names.slice(0, 3).join(', ')}${names.length > 3 ? ` and ${names.length - 3} more` : ''}`;
+}
+
+/**
+ * Warns of submodules without content, pointers of Git LFS, and links whose target is not sent. `paths` are the files,
+ * links and folders that are sent. Each begins with a slash, is relative to `folder`, and has one character per byte.
+ */
+export function warnOfIncompleteFiles(folder: string, paths: readonly string[], warn: (text: string) => void): void {
+  const top = realpathSync(folder);
+  const submodules = submodulesOf(top);
+  const empty: string[] = [];
+  const pointers: string[] = [];
+  const links: string[] = [];
+  for (const path of new Set(paths)) {
+    const place = Buffer.from(toBytes(top) + path, 'latin1');
+    const stats = lstatSync(place, { throwIfNoEntry: false });
+    const name = fromBytes(path.slice(1));
+    if (stats?.isDirectory()) {
+      if (submodules.has(name) && readdirSync(place).every((each) => each === '.git')) empty.push(name);
+    } else if (stats?.isSymbolicLink()) {
+      const target = readlinkSync(place);
+      if (leadsOutside(top, name, target, paths)) links.push(`${name} -> ${target}`);
+    } else if (stats?.isFile() && stats.size >= pointerBytes.least && stats.size <= pointerBytes.most) {
+      if (pointerText.test(readFileSync(place, 'latin1'))) pointers.push(name);
+    }
+  }
+  if (empty.length > 0)
+    warn(`Submodules without content: ${someOf(empty)}. Fetch them:  git submodule update --init --recursive`);
+  if (pointers.length > 0)
+    warn(`Pointers of Git LFS instead of the files: ${someOf(pointers)}. Fetch the files:  git lfs pull`);
+  if (links.length > 0)
+    warn(`Links whose target is not deployed: ${someOf(links)}. Replace each with a copy, or deploy its target, too.`);
+}
+
+/** Relative to `top`. Reads `.gitmodules`, so it also works in a downloaded archive of a repository. */
+function submodulesOf(top: string): ReadonlySet<string> {
+  const names = new Set<string>();
+  const add = (folder: string): void => {
+    const file = join(folder, '.gitmodules');
+    if (!lstatSync(file, { throwIfNoEntry: false })?.isFile()) return;
+    for (const [, path = ''] of readFileSync(file, 'utf8').matchAll(/^\s*path\s*=\s*"?(.*?)"?\s*$/gm)) {
+      const inner = join(folder, path);
+      names.add(relative(top, inner));
+      if (inner.length > folder.length && isBelow(inner, top) && existsSync(`${inner}/`)) add(inner);
+    }
+  };
+  for (let folder = top; ; folder = dirname(folder)) {
+    add(folder);
+    if (folder === dirname(folder) || existsSync(join(folder, '.git'))) return names;
+  }
+}
+
+function leadsOutside(top: string, name: string, target: string, paths: readonly string[]): boolean {
+  // An absolute link to something that this machine lacks is meant for the container, such as one to a volume.
+  if (posix.isAbsolute(target)) return !/^\/(?:dev|proc)\//.test(target) && existsSync(target);
+  if (/^\.\.(?:\/|$)/.test(posix.join(posix.dirname(name), target))) return true;
+  if (!existsSync(join(top, name))) return false;
+  const real = toBytes(`/${relative(top, realpathSync(join(top, name)))}`);
+  return !paths.some((path) => isBelow(path, real));
+}
