@@ -1,8 +1,9 @@
 // Finds files that stand for content which a release does not get.
+
 import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { dirname, join, posix, relative } from 'node:path';
+import { fromBytes, toBytes } from '../../../base/byte-text.ts';
 import { isBelow } from '../../../config/paths.ts';
-import { fromBytes, toBytes } from './tree.ts';
 
 /** The sizes of a pointer file of Git LFS. */
 const pointerBytes = { least: 126, most: 1023 };
