@@ -16,6 +16,8 @@ export interface BuildRequest {
   readonly platform: string | null;
   /** Runs all steps, also those that are cached. */
   readonly force: boolean;
+  /** A tag keeps the meaning that it had in the last build, so its registry is not asked. */
+  readonly keepsTags?: boolean;
   /** Has the place of the cache, and the proxies. */
   readonly env: NodeJS.ProcessEnv;
   onEvent(event: BuildEvent): void;

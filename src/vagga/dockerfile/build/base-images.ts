@@ -35,7 +35,7 @@ export class BaseImages {
 
   async #ask(name: string, platform: string, memory: string): Promise<Image> {
     const last = lastResolved(memory);
-    if (last !== null && name.includes('@sha256:')) return last;
+    if (last !== null && (name.includes('@sha256:') || this.#request.keepsTags)) return last;
     try {
       const image = await this.#open(
         name,

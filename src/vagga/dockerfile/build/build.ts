@@ -22,10 +22,22 @@ export function dockerfileCache(env: NodeJS.ProcessEnv): string {
 }
 
 /** Throws a DockerfileError for a mistake in the file, and for a step that fails. */
-export async function buildDockerfile(
+export function buildDockerfile(
   request: BuildRequest,
   policy: CollectPolicy = collectPolicy({ layersMaxAge: null, layersMaxSize: null }),
 ): Promise<BuiltImage> {
+  return withPlan(request, policy, async (plan, layers, bases) => {
+    const top = await buildStages(plan, bases, layers, request);
+    return { id: hashOf([top, plan.config]), config: plan.config, layers: await layers.listed(top) };
+  });
+}
+
+/** Plans a build, and keeps the cache open while `use` runs. */
+export async function withPlan<T>(
+  request: BuildRequest,
+  policy: CollectPolicy,
+  use: (plan: Plan, layers: Layers, bases: BaseImages) => Promise<T>,
+): Promise<T> {
   const warn = (text: string): void => request.onEvent({ kind: 'warning', text });
   const maps = maximumIdMaps();
   if ('problem' in maps) throw new Error(maps.problem);
@@ -43,8 +55,7 @@ export async function buildDockerfile(
       resolveImage: (name, platform) => bases.resolve(name, platform),
     });
     for (const text of plan.warnings) warn(text);
-    const top = await buildStages(plan, bases, layers, request);
-    return { id: hashOf([top, plan.config]), config: plan.config, layers: await layers.listed(top) };
+    return await use(plan, layers, bases);
   } finally {
     await layers.close(policy).catch((error) => warn(`The cache in ${cache} was not cleaned: ${errorText(error)}`));
   }
