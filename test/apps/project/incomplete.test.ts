@@ -3,7 +3,7 @@ import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { warnOfIncompleteFiles } from '../../../src/apps/project/image/incomplete.ts';
-import { toBytes } from '../../../src/apps/project/image/tree.ts';
+import { toBytes } from '../../../src/base/byte-text.ts';
 import { build, folder, top, useProjectFolder, write } from './project-folder.ts';
 
 useProjectFolder();
