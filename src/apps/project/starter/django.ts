@@ -1,0 +1,86 @@
+// Django. The settings of a new project only work for development, so the image has a module that overrides them.
+import { codeOf, existing, type Files } from './files.ts';
+import { type Lines, type Recipe, storageNotes } from './recipe.ts';
+
+export interface Django {
+  readonly title: string;
+  readonly start: string;
+  /** Follows the installation. */
+  readonly dockerfile: Lines;
+  readonly ignore: Lines;
+  readonly recipe: Pick<Recipe, 'prepare' | 'static' | 'volumes' | 'postgres' | 'notes'>;
+}
+
+export function django(files: Files, uses: (name: string) => boolean, hasPostgresDriver: boolean): Django | null {
+  const named = files.text('manage.py').match(/DJANGO_SETTINGS_MODULE["'],\s*["']([\w.]+)["']/)?.[1];
+  if (named === undefined) return null;
+  const { module, code } = settingsOf(files, named);
+  const wsgi = code.match(/^WSGI_APPLICATION *= *["']([\w.]+)\.(\w+)["']/m);
+  const application = wsgi ? `${wsgi[1]}:${wsgi[2]}` : `${named.split('.')[0]}.wsgi`;
+  const postgres = hasPostgresDriver && /DATABASE_URL|dj_database_url|env\.db(?:_url)?\(/.test(code);
+  const hasSqlite = !postgres && code.includes('sqlite');
+  const hasUploads = /^MEDIA_ROOT\b/m.test(code);
+  const hasStatic = code.includes('django.contrib.staticfiles');
+  const staticPath = code.match(/^STATIC_URL *= *["']\/?([\w/-]+?)\/?["']/m)?.[1];
+  const hasWeakKey = /^SECRET_KEY *= *["']/m.test(code);
+  // Settings that require variables must also load during the build, which has no secrets.
+  const placeholders = [...new Set(code.match(/\b\w*SECRET_KEY(?=["'])/g))].map((name) => `${name}=build `).join('');
+  return {
+    title: 'Django',
+    start: `gunicorn --bind 0.0.0.0:$PORT --threads 4 ${application}`,
+    dockerfile: [
+      `COPY <<'EOF' deploy_settings.py`,
+      (hasSqlite || hasWeakKey) && 'import os',
+      `from ${module} import *`,
+      'DEBUG = False',
+      'ALLOWED_HOSTS = ["*"]  # The router forwards only the domains of the app.',
+      'SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")',
+      hasWeakKey && 'SECRET_KEY = os.environ.get("SECRET_KEY", SECRET_KEY)',
+      hasStatic && 'STATIC_ROOT = "/app/staticfiles"',
+      hasUploads && 'MEDIA_ROOT = "/data/media"',
+      hasSqlite && 'for _database in DATABASES.values():',
+      hasSqlite && '    if "sqlite" in _database.get("ENGINE", ""):',
+      hasSqlite && '        _database["NAME"] = "/data/" + os.path.basename(_database["NAME"])',
+      // Without DEBUG, Django only sends errors by mail.
+      !/^LOGGING\b/m.test(code) &&
+        'LOGGING = {"version": 1, "disable_existing_loggers": False, "root": {"handlers": ["console"]},\n' +
+          '           "handlers": {"console": {"class": "logging.StreamHandler"}}}',
+      'EOF',
+      'ENV DJANGO_SETTINGS_MODULE=deploy_settings',
+      hasStatic &&
+        `RUN ${placeholders}${postgres ? 'DATABASE_URL=postgres://build/build ' : ''}python manage.py collectstatic --noinput`,
+    ],
+    ignore: ['**/*.sqlite3', 'staticfiles', hasUploads && 'media'],
+    recipe: {
+      prepare: /\bDATABASES\b/.test(code) ? 'python manage.py migrate --noinput' : undefined,
+      postgres,
+      ...(hasStatic && staticPath && !uses('whitenoise') && { static: { [`/${staticPath}`]: '/app/staticfiles' } }),
+      ...((hasSqlite || hasUploads) && { volumes: { '/data': 'data' } }),
+      notes: [
+        `The image overrides ${module} with DEBUG = False and other settings for production.`,
+        hasWeakKey && 'SECRET_KEY is in the source code. Replace it with "stellwerk secret SECRET_KEY".',
+        hasSqlite && 'The SQLite database is kept in the volume data. It starts empty.',
+        hasUploads && 'Uploads are kept in the volume data. Without DEBUG, the app needs its own view to serve them.',
+        ...storageNotes({ sqlite: false, uploads: false, postgres: hasPostgresDriver && !postgres }),
+      ],
+    },
+  };
+}
+
+/** manage.py often names the settings for development, beside which a package has those for production. */
+function settingsOf(files: Files, named: string): { readonly module: string; readonly code: string } {
+  const path = named.replaceAll('.', '/');
+  const folder = files.has(`${path}/__init__.py`) ? path : path.match(/^(.*\bsettings)\/\w+$/)?.[1];
+  if (folder === undefined) return { module: named, code: codeOf(files, `${path}.py`) };
+  const inFolder = (...names: readonly string[]) =>
+    existing(
+      files,
+      names.map((name) => `${folder}/${name}.py`),
+    );
+  const [chosen = `${path}.py`] = inFolder('production', 'prod');
+  const parts = [chosen, ...inFolder('__init__', 'base', 'common')];
+  return {
+    module: chosen.replace(/\.py$/, '').replaceAll('/', '.'),
+    code: parts.map((each) => codeOf(files, each)).join('\n'),
+  };
+}

@@ -1,0 +1,48 @@
+// The view of a project folder on which the starters decide.
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { readTextFile } from '../../../base/text-file.ts';
+import { ManifestError } from '../failure.ts';
+
+/** Paths are relative to the project. */
+export interface Files {
+  /** Whether a file or folder exists. */
+  has(path: string): boolean;
+  /** Empty if the path is not a file. Lines end with LF. */
+  text(path: string): string;
+  /** Sorted names. Empty if the path is not a folder. */
+  list(path: string): readonly string[];
+}
+
+export function filesIn(folder: string): Files {
+  const stat = (path: string) => {
+    try {
+      return statSync(join(folder, path));
+    } catch {
+      return undefined;
+    }
+  };
+  return {
+    has: (path) => stat(path) !== undefined,
+    text: (path) => (stat(path)?.isFile() ? readTextFile(join(folder, path)).replaceAll('\r\n', '\n') : ''),
+    list: (path) => (stat(path)?.isDirectory() ? readdirSync(join(folder, path)).sort() : []),
+  };
+}
+
+export function existing(files: Files, paths: readonly string[]): readonly string[] {
+  return paths.filter((path) => files.has(path));
+}
+
+/** The text without the lines that begin with `#`. */
+export function codeOf(files: Files, path: string): string {
+  return files.text(path).replace(/^[ \t]*#.*\n?/gm, '');
+}
+
+/** An empty object if the file is missing. Throws a ManifestError. */
+export function jsonOf<T extends object>(files: Files, path: string): Partial<T> {
+  try {
+    return { ...JSON.parse(files.text(path) || '{}') };
+  } catch (error) {
+    throw new ManifestError(`${path} is not valid JSON: ${(error as Error).message}`);
+  }
+}

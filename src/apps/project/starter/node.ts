@@ -1,0 +1,93 @@
+// Node.js servers. site.ts has the projects that only build static files.
+import { existing, type Files } from './files.ts';
+import { configOf, dependsOn, type NodePackages, nodePackages } from './node-packages.ts';
+import { mainCommand, type Procfile } from './procfile.ts';
+import { cachedRun, cmd, type Recipe, storageNotes } from './recipe.ts';
+import { site } from './site.ts';
+
+/** Servers for development and previews, and servers of static files. */
+const notForProduction =
+  /(?:^|[\s;&])(?:vite|parcel|ng serve|(?:next|nuxt|nuxi|astro|remix|react-router|vitepress) (?:dev|preview)|next$|(?:react-scripts|craco|docusaurus) start|gatsby (?:develop|serve)|(?:webpack|vue-cli-service) serve|webpack-dev-server|eleventy|http-server|live-server|(?<!run )serve(?= -| dist| build| out|$))(?:\s|$)/;
+
+/** Frameworks with a server: the package that shows it, a title, and the command for production. */
+const frameworks = [
+  ['next', 'Next.js', 'next start'],
+  ['nuxt', 'Nuxt', 'node .output/server/index.mjs'],
+  ['@sveltejs/adapter-node', 'SvelteKit', 'node build'],
+  ['@astrojs/node', 'Astro', 'node dist/server/entry.mjs'],
+  ['@nestjs/core', 'NestJS', 'node dist/main'],
+] as const;
+
+export function node(files: Files, procfile: Procfile): Recipe | null {
+  if (!files.has('package.json')) return null;
+  const packages = nodePackages(files);
+  const [, title = 'Node.js', usual] = frameworks.find(([name]) => dependsOn(packages, name)) ?? [];
+  const exportsSite = /\boutput:\s*["']export["']/.test(configOf(files, 'next'));
+  const declared = mainCommand(procfile) ?? (exportsSite ? undefined : (startScript(packages) ?? usual));
+  if (declared !== undefined) return server(files, procfile, packages, title, declared);
+  const entries = ['server.js', 'server.mjs', packages.json.main ?? 'index.js', 'app.js', 'index.mjs'];
+  const [entry] = existing(files, entries);
+  const serves = dependsOn(packages, 'express', 'fastify', 'koa', 'hono') && entry !== undefined;
+  const built = serves ? null : site(files, packages);
+  // Beside index.html, a script is probably for the browser.
+  if (built !== null || entry === undefined || (!serves && files.has('index.html'))) return built;
+  return server(files, procfile, packages, title, `node ${entry}`);
+}
+
+/** Package managers do not forward the stop signal reliably, so the script runs without them where it can. */
+function startScript({ json: { scripts = {} }, manager }: NodePackages): string | undefined {
+  const name = ['start:prod', 'start'].find((each) => typeof scripts[each] === 'string');
+  const script = scripts[name ?? '']?.trim();
+  if (script === undefined || notForProduction.test(script.replace(/\b(?:vite|parcel) build/g, ''))) return undefined;
+  if (scripts[`pre${name}`] !== undefined || script.includes('npm_')) return `${manager} run ${name}`;
+  return script.replace(/^nodemon (?=\S+$)/, 'node ');
+}
+
+function server(files: Files, procfile: Procfile, packages: NodePackages, title: string, start: string): Recipe {
+  const { json, manager, setup, prune } = packages;
+  const isNext = title === 'Next.js';
+  const commands = [start, procfile.release, ...procfile.processes.values()].join(' ');
+  const scripts = Object.entries(json.scripts ?? {}).filter(([name]) => commands.split(' ').includes(name));
+  const used = [commands, ...scripts.map(([, script]) => script)].join(' ');
+  const needsDevelopmentPackages =
+    // Next.js loads TypeScript to read such a config.
+    files.has('next.config.ts') ||
+    Object.keys(json.devDependencies ?? {}).some((name) =>
+      used.split(/[\s=/]/).includes(name.replace(/^@nestjs\/cli$/, 'nest').replace(/-cli$/, '')),
+    );
+  const hasPublicVariables = ['.env', '.env.production', '.env.local'].some((path) =>
+    /^NEXT_PUBLIC_/m.test(files.text(path)),
+  );
+  return {
+    title: `${title} with ${manager}`,
+    dockerfile: [
+      `FROM ${packages.image} AS build`,
+      ...setup,
+      'WORKDIR /app',
+      ...packages.install,
+      json.scripts?.build !== undefined && cachedRun(isNext ? ['/app/.next/cache'] : [], `${manager} run build`),
+      prune !== undefined && json.devDependencies !== undefined && !needsDevelopmentPackages && `RUN ${prune}`,
+      '',
+      `FROM node:${packages.version}-slim`,
+      ...(used.includes(`${manager} `) ? setup : []),
+      'ENV NODE_ENV=production HOST=0.0.0.0 PORT=8080 PATH=/app/node_modules/.bin:$PATH',
+      'COPY --from=build --chown=node:node /app /app',
+      'WORKDIR /app',
+      'USER node',
+      cmd(start),
+    ],
+    ignore: [...packages.ignore, isNext && '.next', ...(title === 'Nuxt' ? ['.nuxt', '.output'] : [])],
+    notes: [
+      ...packages.notes,
+      hasPublicVariables &&
+        'The build does not read .env files. Set NEXT_PUBLIC_ variables with ENV in the Dockerfile.',
+      ...storageNotes({
+        sqlite:
+          dependsOn(packages, 'sqlite3', 'better-sqlite3', '@libsql/client') ||
+          files.text('prisma/schema.prisma').includes('"sqlite"'),
+        uploads: dependsOn(packages, 'multer', 'formidable', 'express-fileupload'),
+        postgres: dependsOn(packages, 'pg', 'postgres'),
+      }),
+    ],
+  };
+}

@@ -1,0 +1,176 @@
+// PHP under Apache, with or without Composer.
+import { posix } from 'node:path';
+import { codeOf, existing, type Files, jsonOf } from './files.ts';
+import { nodePackages } from './node-packages.ts';
+import type { Procfile } from './procfile.ts';
+import { aptInstall, cachedRun, cmd, type Lines, present, type Recipe } from './recipe.ts';
+import { pinnedVersion, seriesIn } from './versions.ts';
+
+/** The default first. */
+const series = ['8.4', '8.5', '8.3', '8.2', '8.1'] as const;
+
+/** Extensions that the image can compile but does not contain, with the Debian packages that they need. */
+const extensions: Readonly<Record<string, string | false>> = {
+  bcmath: false,
+  calendar: false,
+  exif: false,
+  gd: 'libpng-dev',
+  gmp: 'libgmp-dev',
+  intl: 'libicu-dev',
+  mysqli: false,
+  pcntl: false,
+  pdo_mysql: false,
+  pdo_pgsql: 'libpq-dev',
+  pgsql: 'libpq-dev',
+  soap: 'libxml2-dev',
+  sockets: false,
+  xsl: 'libxslt1-dev',
+  zip: 'libzip-dev',
+};
+
+interface Package {
+  readonly require?: Readonly<Record<string, string>>;
+}
+
+interface ComposerJson extends Package {
+  readonly config: { readonly platform?: { readonly php?: string } };
+}
+
+export function php(files: Files, procfile: Procfile): Recipe | null {
+  const hasComposer = files.has('composer.json');
+  const web = procfile.processes.get('web');
+  // These scripts belong to Heroku's runtime. Their last argument is the document root.
+  const script = web?.match(/heroku-php-(?:apache2|nginx)(?: +-[a-zA-Z] +\S+)*(?: +([\w./-]+))?/);
+  const [index] = existing(files, ['public/index.php', 'web/index.php', 'public_html/index.php', 'index.php']);
+  const folder = script ? (script[1] ?? '.') : index && posix.dirname(index);
+  if (folder === undefined) return null;
+  const root = posix.resolve('/app', folder);
+  const json = jsonOf<ComposerJson>(files, 'composer.json');
+  const locked = jsonOf<{ packages: readonly Package[] }>(files, 'composer.lock').packages ?? [];
+  const app = files.has('artisan') ? laravel(files) : undefined;
+  const isSymfony = json.require?.['symfony/framework-bundle'] !== undefined;
+  const needed = Object.keys(extensions).filter(
+    (name) => name === app?.driver || [json, ...locked].some((each) => each.require?.[`ext-${name}`] !== undefined),
+  );
+  const version =
+    pinnedVersion(files, ['.php-version'], 'php') ?? seriesIn(json.config?.platform?.php ?? json.require?.php, series);
+  const assets = app && files.has('package.json') ? nodePackages(files) : undefined;
+  const buildsAssets = assets?.json.scripts?.build !== undefined;
+  return {
+    title: app ? 'Laravel' : isSymfony ? 'Symfony' : hasComposer ? 'PHP with Composer' : 'PHP',
+    notes: [
+      'Each restart discards the files that the app has written, such as uploads and sessions. ' +
+        'To keep a folder, name it in stellwerk.yaml: "volumes: {/app/uploads: uploads}".',
+      root === '/app' && 'All files of the project are public. To limit this, move index.php into the folder public.',
+    ],
+    ...app?.recipe,
+    dockerfile: [
+      `FROM php:${version}-apache${buildsAssets ? ' AS app' : ''}`,
+      aptInstall([hasComposer && 'unzip', ...needed.map((name) => extensions[name])]),
+      needed.length > 0 && `RUN docker-php-ext-install ${needed.join(' ')}`,
+      ...apache(root, hasComposer && !files.has(`${folder}/.htaccess`)),
+      `ENV ${present(['PORT=80', app?.environ, isSymfony && 'APP_ENV=prod']).join(' ')}`,
+      'WORKDIR /app',
+      ...(hasComposer ? composer(files, isSymfony) : ['COPY --chown=www-data:www-data . .']),
+      ...(app?.dockerfile ?? []),
+      web !== undefined && !script && cmd(web),
+      ...(assets && buildsAssets
+        ? [
+            '',
+            `FROM ${assets.image} AS assets`,
+            ...assets.setup,
+            'WORKDIR /app',
+            ...assets.install,
+            'COPY --from=app /app/vendor vendor',
+            `RUN ${assets.manager} run build`,
+            '',
+            'FROM app',
+            'COPY --from=assets /app/public public',
+          ]
+        : []),
+    ],
+    ignore: [
+      ...(hasComposer ? ['vendor', 'auth.json'] : []),
+      ...(assets?.ignore ?? ['**/node_modules']),
+      isSymfony && 'var',
+      ...(app?.ignore ?? []),
+    ],
+  };
+}
+
+function apache(root: string, hasFrontController: boolean): Lines {
+  return [
+    `COPY <<'EOF' /etc/apache2/sites-available/000-default.conf`,
+    `DocumentRoot ${root}`,
+    'SetEnvIf X-Forwarded-Proto ^https$ HTTPS=on',
+    `<Directory ${root}>`,
+    '  AllowOverride All',
+    '  Require all granted',
+    hasFrontController && '  FallbackResource /index.php',
+    '</Directory>',
+    'EOF',
+    `RUN a2enmod rewrite && echo 'Listen \${PORT}' > /etc/apache2/ports.conf \\`,
+    '    && cp "$PHP_INI_DIR/php.ini-production" "$PHP_INI_DIR/php.ini" \\',
+    // The settings for production leave $_ENV empty.
+    `    && echo 'variables_order = EGPCS' > "$PHP_INI_DIR/conf.d/environment.ini"`,
+  ];
+}
+
+function composer(files: Files, isSymfony: boolean): Lines {
+  const install = (options: string): string =>
+    cachedRun(['/root/.cache/composer'], `composer install --no-dev ${options}`);
+  const needsSources = /"type":\s*"path"/.test(files.text('composer.json'));
+  return [
+    'COPY --from=composer:2 /usr/bin/composer /usr/local/bin/',
+    'ENV COMPOSER_ALLOW_SUPERUSER=1 COMPOSER_CACHE_DIR=/root/.cache/composer',
+    !needsSources && `COPY ${existing(files, ['composer.json', 'composer.lock']).join(' ')} ./`,
+    !needsSources && install('--no-scripts --no-autoloader'),
+    'COPY --chown=www-data:www-data . .',
+    // Symfony does not start without this file.
+    isSymfony && 'RUN touch .env && install -d -o www-data -g www-data var',
+    install(`--optimize-autoloader${isSymfony ? ' && chown -R www-data:www-data var' : ''}`),
+  ];
+}
+
+interface Laravel {
+  /** The extension for its database. */
+  readonly driver: string | undefined;
+  readonly environ: string;
+  readonly dockerfile: Lines;
+  readonly ignore: Lines;
+  readonly recipe: Pick<Recipe, 'prepare' | 'secrets' | 'volumes' | 'notes'>;
+}
+
+function laravel(files: Files): Laravel {
+  const connection = codeOf(files, '.env.example').match(/^DB_CONNECTION=(\w+)/m)?.[1] ?? 'sqlite';
+  const database = '/app/storage/app/database.sqlite';
+  const hasSqlite = connection === 'sqlite';
+  return {
+    driver: { mysql: 'pdo_mysql', mariadb: 'pdo_mysql', pgsql: 'pdo_pgsql' }[connection],
+    environ: `APP_ENV=production LOG_CHANNEL=stderr DB_CONNECTION=${connection}${hasSqlite ? ` DB_DATABASE=${database}` : ''}`,
+    dockerfile: [
+      `RUN mkdir -p storage/app/public ${hasSqlite ? `&& touch ${database} ` : ''}\\`,
+      '    && ln -sfn ../storage/app/public public/storage && chown -R www-data:www-data storage',
+      'USER www-data',
+      'VOLUME /app/storage/app',
+    ],
+    ignore: [
+      'storage/app',
+      'storage/logs/*.log',
+      'bootstrap/cache/*.php',
+      '**/*.sqlite',
+      'public/hot',
+      'public/storage',
+    ],
+    recipe: {
+      prepare: 'php artisan migrate --force',
+      secrets: ['APP_KEY'],
+      volumes: { '/app/storage/app': 'storage' },
+      notes: [
+        'Laravel needs a key: "echo base64:$(openssl rand -base64 32) | stellwerk secret APP_KEY".',
+        `The volume storage keeps uploads${hasSqlite ? ' and the SQLite database' : ''}. It starts empty.`,
+        !hasSqlite && 'Set DB_HOST, DB_DATABASE, DB_USERNAME and DB_PASSWORD with "stellwerk secret".',
+      ],
+    },
+  };
+}

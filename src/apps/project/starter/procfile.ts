@@ -1,0 +1,46 @@
+// Converts a Procfile, which has one `NAME: COMMAND` per line.
+import { ManifestError } from '../failure.ts';
+import { type Files, filesIn } from './files.ts';
+import { manifestText } from './manifest-text.ts';
+
+export interface Procfile {
+  /** Command lines by process name. Empty without a Procfile. */
+  readonly processes: ReadonlyMap<string, string>;
+  readonly release: string | undefined;
+}
+
+/** By convention, these lines are for interactive use. As processes, they would end at once and fail the release. */
+const interactive = ['console', 'rake'];
+
+/** The text of a stellwerk.yaml, or null if no Procfile names a program. Throws a ManifestError. */
+export function procfileManifest(folder: string): string | null {
+  const { processes, release } = procfileOf(filesIn(folder));
+  if (processes.size === 0 && release === undefined) return null;
+  return manifestText({
+    ...(release !== undefined && { prepare: release }),
+    ...(processes.size > 0 && { processes: Object.fromEntries([...processes].map(([name, run]) => [name, { run }])) }),
+  });
+}
+
+/** Throws a ManifestError. */
+export function procfileOf(files: Files): Procfile {
+  const processes = new Map<string, string>();
+  for (const [index, line] of files.text('Procfile').split('\n').entries()) {
+    if (/^\s*(?:#|\/\/|$)/.test(line)) continue;
+    const [, written, command] = line.trim().match(/^([a-z][\w-]*)\s*:\s*(.+)$/i) ?? [];
+    const place = `Procfile:${index + 1}`;
+    if (written === undefined || command === undefined)
+      throw new ManifestError(`${place}: expected NAME: COMMAND, such as "web: node server.js"`);
+    const name = written.toLowerCase().replaceAll('_', '-');
+    if (processes.has(name)) throw new ManifestError(`${place}: ${name} is defined twice; remove one of the lines`);
+    processes.set(name, command);
+  }
+  const release = processes.get('release');
+  for (const name of ['release', ...interactive]) processes.delete(name);
+  return { processes, release };
+}
+
+/** The program of the image: that of `web`, or else of the first process. */
+export function mainCommand({ processes }: Procfile): string | undefined {
+  return processes.get('web') ?? [...processes.values()][0];
+}

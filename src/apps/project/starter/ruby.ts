@@ -1,0 +1,123 @@
+// Rails and other Rack applications.
+import { codeOf, type Files } from './files.ts';
+import { nodePackages } from './node-packages.ts';
+import { mainCommand, type Procfile } from './procfile.ts';
+import { addUser, aptInstall, cachedRun, cmd, type Lines, type Recipe, storageNotes } from './recipe.ts';
+import { pinnedVersion, seriesIn } from './versions.ts';
+
+/** The default first. */
+const series = ['3.4', '4.0', '3.3', '3.2'] as const;
+
+/** Gems with the Debian packages that they need during the build and at run time. */
+const libraries = [
+  ['pg', 'libpq-dev', 'libpq5'],
+  ['mysql2', 'default-libmysqlclient-dev', 'libmariadb3'],
+  ['sqlite3', 'libsqlite3-dev', 'libsqlite3-0'],
+  ['image_processing', 'libvips', 'libvips'],
+] as const;
+
+type Uses = (gem: string) => boolean;
+
+export function ruby(files: Files, procfile: Procfile): Recipe | null {
+  if (!files.has('Gemfile')) return null;
+  const gemfile = codeOf(files, 'Gemfile');
+  const uses: Uses = (gem) => new RegExp(`^\\s*gem[ (]+["']${gem}["']`, 'm').test(gemfile);
+  const app = files.has('config/application.rb') && files.has('config.ru') ? rails(files, uses) : undefined;
+  const rack = uses('puma') ? 'puma --bind tcp://0.0.0.0:$PORT' : 'rackup --host 0.0.0.0 --port $PORT';
+  const start = mainCommand(procfile) ?? app?.start ?? (files.has('config.ru') ? `bundle exec ${rack}` : undefined);
+  if (start === undefined) return null;
+  const isLocked = files.has('Gemfile.lock');
+  const needed = libraries.filter(([gem]) => uses(gem));
+  const inputs = ['Gemfile', 'Gemfile.lock', '.ruby-version', '.tool-versions'].filter((path) => files.has(path));
+  const needsSources = /^\s*(?:gemspec|eval_gemfile)|\bpath:/m.test(gemfile) || files.has('vendor/cache');
+  const install = cachedRun(['/root/.bundle/cache'], 'BUNDLE_GLOBAL_GEM_CACHE=1 bundle install');
+  return {
+    title: app ? 'Rails' : 'Ruby',
+    notes: storageNotes({ sqlite: uses('sqlite3'), uploads: false, postgres: uses('pg') }),
+    ...app?.recipe,
+    dockerfile: [
+      `FROM ruby:${versionOf(files, gemfile)}-slim AS base`,
+      aptInstall(needed.map(([, , atRunTime]) => atRunTime)),
+      `ENV ${app?.environ ?? 'RACK_ENV=production APP_ENV=production'} PORT=8080`,
+      `ENV BUNDLE_WITHOUT=development:test${isLocked ? ' BUNDLE_FROZEN=1' : ''}`,
+      'WORKDIR /app',
+      '',
+      'FROM base AS build',
+      aptInstall(['build-essential git libyaml-dev pkg-config', ...needed.map(([, toBuild]) => toBuild)]),
+      ...(needsSources ? ['COPY . .', install] : [`COPY ${inputs.join(' ')} ./`, install]),
+      ...(app?.build ?? [!needsSources && 'COPY . .']),
+      '',
+      'FROM base',
+      addUser(...Object.keys(app?.recipe.volumes ?? {})),
+      'COPY --from=build /usr/local/bundle /usr/local/bundle',
+      'COPY --from=build --chown=app:app /app /app',
+      'USER app',
+      app?.recipe.volumes && 'VOLUME /app/storage',
+      cmd(start),
+    ],
+    ignore: ['.bundle', 'vendor/bundle', '**/node_modules', ...(app?.ignore ?? [])],
+  };
+}
+
+function versionOf(files: Files, gemfile: string): string {
+  const range = gemfile.match(/^ruby[ (]+(["'].*)/m)?.[1];
+  return (
+    // Bundler refuses any other version than an exact one of the Gemfile.
+    range?.match(/^["'](\d+\.\d+\.\d+)["']/)?.[1] ??
+    pinnedVersion(files, ['.ruby-version'], 'ruby') ??
+    files.text('Gemfile.lock').match(/^RUBY VERSION\s+ruby (\d+\.\d+)/m)?.[1] ??
+    seriesIn(range, series)
+  );
+}
+
+interface Rails {
+  readonly start: string;
+  readonly environ: string;
+  /** Copies the sources, and compiles the assets. */
+  readonly build: Lines;
+  readonly ignore: Lines;
+  readonly recipe: Pick<Recipe, 'prepare' | 'check' | 'secrets' | 'volumes' | 'postgres' | 'notes'>;
+}
+
+function rails(files: Files, uses: Uses): Rails {
+  const databases = codeOf(files, 'config/database.yml');
+  const postgres = uses('pg');
+  const hasSqlite = !postgres && uses('sqlite3');
+  const hasUploads = /active_storage\.service *= *:local/.test(codeOf(files, 'config/environments/production.rb'));
+  const movesSqlite = hasSqlite && !databases.includes('storage/production');
+  const key = ['config/credentials/production.key', 'config/master.key'].find((path) => files.has(path));
+  const packages = files.has('package.json') ? nodePackages(files) : undefined;
+  const hasAssets = files.has('app/assets') || packages !== undefined;
+  const kept = [hasSqlite && 'the SQLite database', hasUploads && 'uploads'].filter(Boolean).join(' and ');
+  return {
+    start: 'bundle exec rails server --binding 0.0.0.0',
+    environ:
+      'RAILS_ENV=production RAILS_LOG_TO_STDOUT=1 RAILS_SERVE_STATIC_FILES=1' +
+      (movesSqlite ? ' DATABASE_URL=sqlite3:storage/production.sqlite3' : ''),
+    build: [
+      ...(packages
+        ? [`COPY --from=node:${packages.version}-slim /usr/local /usr/local`, ...packages.setup, ...packages.install]
+        : ['COPY . .']),
+      hasAssets &&
+        `RUN SECRET_KEY_BASE=build bundle exec rails assets:precompile${packages ? ' && rm -rf node_modules' : ''}`,
+      'RUN mkdir -p log tmp/pids',
+    ],
+    ignore: [
+      ...['config/master.key', 'config/credentials/*.key', '.kamal', 'log', 'tmp', 'storage', '**/*.sqlite3*'],
+      ...['public/assets', ...(packages?.ignore.slice(1) ?? [])],
+    ],
+    recipe: {
+      prepare: databases === '' ? undefined : 'bundle exec rails db:prepare',
+      check: /["']\/?up["'] *=>/.test(codeOf(files, 'config/routes.rb')) ? '/up' : undefined,
+      secrets: [key ? 'RAILS_MASTER_KEY' : 'SECRET_KEY_BASE'],
+      postgres,
+      ...(kept !== '' && { volumes: { '/app/storage': 'storage' } }),
+      notes: [
+        key
+          ? `Rails needs its key: "stellwerk secret RAILS_MASTER_KEY < ${key}".`
+          : 'Rails needs a key: "openssl rand -hex 64 | stellwerk secret SECRET_KEY_BASE".',
+        kept !== '' && `The volume storage keeps ${kept}. It starts empty.`,
+      ],
+    },
+  };
+}

@@ -1,0 +1,103 @@
+// Derives a Dockerfile, its .dockerignore and a stellwerk.yaml from the source code of a project.
+import { manifestFile } from '../manifest/manifest.ts';
+import type { ManifestValues } from '../manifest/read.ts';
+import { existing, type Files, filesIn } from './files.ts';
+import { go } from './go.ts';
+import { manifestText } from './manifest-text.ts';
+import { node } from './node.ts';
+import { php } from './php.ts';
+import { mainCommand, type Procfile, procfileOf } from './procfile.ts';
+import { python } from './python.ts';
+import { type Language, type Lines, present, type Recipe } from './recipe.ts';
+import { ruby } from './ruby.ts';
+
+export interface Starter {
+  /** Such as "Django with uv". */
+  readonly title: string;
+  readonly dockerfile: string;
+  /** The text of .dockerignore. */
+  readonly ignore: string;
+  /** The text of stellwerk.yaml. It may be empty. */
+  readonly manifest: string;
+  /** Sentences for the user. */
+  readonly notes: readonly string[];
+}
+
+/** Null if the language is unknown, or if nothing shows how to start the app. Throws a ManifestError. */
+export function starterOf(folder: string): Starter | null {
+  return starterFor(filesIn(folder));
+}
+
+export function starterFor(files: Files): Starter | null {
+  const procfile = procfileOf(files);
+  for (const language of languagesFor(procfile)) {
+    const recipe = language(files, procfile);
+    if (recipe === null) continue;
+    const values = manifestValues(recipe, procfile);
+    return {
+      title: recipe.title,
+      dockerfile: textOf(recipe.dockerfile),
+      ignore: textOf([...neverCopied, ...(recipe.site ? ['**/.env*.local'] : envFiles), ...recipe.ignore]),
+      manifest: manifestText(values),
+      notes: present([...(recipe.notes ?? []), ...generalNotes(files, recipe, values)]),
+    };
+  }
+  return null;
+}
+
+/** Projects in all languages have a package.json for their assets, so Node.js is last unless the Procfile starts it. */
+function languagesFor(procfile: Procfile): readonly Language[] {
+  const startsNode = /^(?:node|npm|npx|pnpm|yarn|next) /.test(mainCommand(procfile) ?? '');
+  return startsNode ? [node] : [ruby, php, python, go, node];
+}
+
+const neverCopied = ['.git', '.vagga', '.dockerignore', 'Dockerfile', manifestFile];
+/** The build of a site may read these, because only its output is published. */
+const envFiles = ['**/.env', '**/.env.*', '**/.envrc'];
+
+function textOf(lines: Lines): string {
+  return `${present(lines).join('\n')}\n`;
+}
+
+function manifestValues(recipe: Recipe, procfile: Procfile): ManifestValues {
+  const { check, volumes = {}, postgres } = recipe;
+  if (recipe.site?.program === 'none') return { static: { ...recipe.static }, processes: {} };
+  const prepare = procfile.release ?? recipe.prepare;
+  const secrets = [...(recipe.secrets ?? []), ...(postgres ? ['POSTGRES_PASSWORD', 'DATABASE_URL'] : [])];
+  const shared = { ...(Object.keys(volumes).length > 0 && { volumes }), ...(postgres && { after: ['db'] }) };
+  // The command of `web` is the CMD of the Dockerfile.
+  const web = { ...(check !== undefined && { check }), ...shared };
+  const others = [...procfile.processes].filter(([name]) => name !== 'web');
+  const processes = {
+    ...((others.length === 0 || procfile.processes.has('web')) && { web }),
+    ...Object.fromEntries(others.map(([name, run]) => [name, { run, ...shared }])),
+    ...(postgres && { db: { image: 'postgres:17', volumes: { '/var/lib/postgresql/data': 'database' } } }),
+  };
+  return {
+    ...(secrets.length > 0 && { secrets }),
+    ...(prepare !== undefined && { prepare }),
+    ...(recipe.static && { static: recipe.static }),
+    ...(others.length > 0 || postgres ? { processes } : web),
+  };
+}
+
+function generalNotes(files: Files, recipe: Recipe, values: ManifestValues): Lines {
+  const [envFile] = recipe.site ? [] : existing(files, ['.env.production', '.env', '.env.local']);
+  const copiesEnv = files.has('.dockerignore') && !files.text('.dockerignore').includes('.env');
+  const own = files.text(manifestFile);
+  const wanted = Object.keys({ ...values, ...values.processes, ...values.processes?.web });
+  const missing = wanted.filter((key) => key !== 'web' && !new RegExp(`(?:^|[\\s{,])${key}:`).test(own));
+  return [
+    recipe.postgres &&
+      'PostgreSQL runs as the process db. Set the secret POSTGRES_PASSWORD to a new password, and DATABASE_URL to ' +
+        `postgres://postgres:PASSWORD@db/postgres. To use another database, remove db from ${manifestFile}.`,
+    envFile !== undefined &&
+      (copiesEnv
+        ? `Your .dockerignore does not exclude ${envFile}. Add it there to keep its values out of the image.`
+        : `${envFile} is not copied into the image. Set the values for production with "stellwerk secret".`),
+    files.has(manifestFile) &&
+      missing.length > 0 &&
+      `Your ${manifestFile} lacks keys that this project probably needs: ${missing.join(', ')}. ` +
+        '"stellwerk init --print" shows their values.',
+  ];
+}
