@@ -30,6 +30,8 @@ export function allOf(command: Command): readonly Command[] {
 
 async function definition(name: CommandName): Promise<Command> {
   switch (name) {
+    case 'init':
+      return (await import('../apps/init.ts')).initCommand();
     case 'deploy':
       return (await import('../apps/deploy/command.ts')).deployCommand();
     case 'secret':

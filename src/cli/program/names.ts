@@ -1,4 +1,5 @@
 const apps = {
+  init: 'write a Dockerfile and stellwerk.yaml for the source code in this folder',
   deploy: 'build the project in this folder and run it on the cluster',
   secret: 'set, list and remove the secrets of an app',
   rollback: 'return an app to an earlier release',
