@@ -11,33 +11,48 @@ export interface Django {
   readonly recipe: Pick<Recipe, 'prepare' | 'static' | 'volumes' | 'postgres' | 'notes'>;
 }
 
+const databaseFromUrl = [
+  'from urllib.parse import unquote, urlsplit',
+  '_url = urlsplit(os.environ["DATABASE_URL"])',
+  'DATABASES["default"].update(ENGINE="django.db.backends.postgresql", HOST=_url.hostname, PORT=_url.port or "",',
+  '    NAME=_url.path[1:], USER=unquote(_url.username or ""), PASSWORD=unquote(_url.password or ""))',
+];
+
 export function django(files: Files, uses: (name: string) => boolean, hasPostgresDriver: boolean): Django | null {
   const named = files.text('manage.py').match(/DJANGO_SETTINGS_MODULE["'],\s*["']([\w.]+)["']/)?.[1];
   if (named === undefined) return null;
   const { module, code } = settingsOf(files, named);
   const wsgi = code.match(/^WSGI_APPLICATION *= *["']([\w.]+)\.(\w+)["']/m);
   const application = wsgi ? `${wsgi[1]}:${wsgi[2]}` : `${named.split('.')[0]}.wsgi`;
-  const postgres = hasPostgresDriver && /DATABASE_URL|dj_database_url|env\.db(?:_url)?\(/.test(code);
+  const readsUrl = /DATABASE_URL|dj_database_url|env\.db(?:_url)?\(/.test(code);
+  const postgres = hasPostgresDriver && (readsUrl || code.includes('backends.postgresql'));
   const hasSqlite = !postgres && code.includes('sqlite');
   const hasUploads = /^MEDIA_ROOT\b/m.test(code);
   const hasStatic = code.includes('django.contrib.staticfiles');
   const staticPath = code.match(/^STATIC_URL *= *["']\/?([\w/-]+?)\/?["']/m)?.[1];
   const hasWeakKey = /^SECRET_KEY *= *["']/m.test(code);
+  const keyVariable = code.match(/^SECRET_KEY *=[^"']*\(\s*["'](\w+)["']|^SECRET_KEY *=.*\[["'](\w+)["']/m);
+  const keyName = keyVariable?.[1] ?? keyVariable?.[2];
   // Settings that require variables must also load during the build, which has no secrets.
-  const placeholders = [...new Set(code.match(/\b\w*SECRET_KEY(?=["'])/g))].map((name) => `${name}=build `).join('');
+  const required = [...code.matchAll(/\b(?:environ\[|env\(|config\()["'](\w+)["'][\])]/g)].map(([, name]) => name);
+  const placeholders = [...new Set([keyName, ...required, postgres && 'DATABASE_URL'])]
+    .filter((name) => typeof name === 'string')
+    .map((name) => `${name}=${name === 'DATABASE_URL' ? 'postgres://build/build' : 1} `)
+    .join('');
   return {
     title: 'Django',
     start: `gunicorn --bind 0.0.0.0:$PORT --threads 4 ${application}`,
     dockerfile: [
       `COPY <<'EOF' deploy_settings.py`,
-      (hasSqlite || hasWeakKey) && 'import os',
       `from ${module} import *`,
+      (hasSqlite || hasWeakKey || (postgres && !readsUrl)) && 'import os',
       'DEBUG = False',
       'ALLOWED_HOSTS = ["*"]  # The router forwards only the domains of the app.',
       'SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")',
       hasWeakKey && 'SECRET_KEY = os.environ.get("SECRET_KEY", SECRET_KEY)',
       hasStatic && 'STATIC_ROOT = "/app/staticfiles"',
       hasUploads && 'MEDIA_ROOT = "/data/media"',
+      ...(postgres && !readsUrl ? databaseFromUrl : []),
       hasSqlite && 'for _database in DATABASES.values():',
       hasSqlite && '    if "sqlite" in _database.get("ENGINE", ""):',
       hasSqlite && '        _database["NAME"] = "/data/" + os.path.basename(_database["NAME"])',
@@ -47,8 +62,7 @@ export function django(files: Files, uses: (name: string) => boolean, hasPostgre
           '           "handlers": {"console": {"class": "logging.StreamHandler"}}}',
       'EOF',
       'ENV DJANGO_SETTINGS_MODULE=deploy_settings',
-      hasStatic &&
-        `RUN ${placeholders}${postgres ? 'DATABASE_URL=postgres://build/build ' : ''}python manage.py collectstatic --noinput`,
+      hasStatic && `RUN ${placeholders}python manage.py collectstatic --noinput`,
     ],
     ignore: ['**/*.sqlite3', 'staticfiles', hasUploads && 'media'],
     recipe: {
@@ -59,6 +73,7 @@ export function django(files: Files, uses: (name: string) => boolean, hasPostgre
       notes: [
         `The image overrides ${module} with DEBUG = False and other settings for production.`,
         hasWeakKey && 'SECRET_KEY is in the source code. Replace it with "stellwerk secret SECRET_KEY".',
+        keyName !== undefined && `Give Django a key: "openssl rand -hex 32 | stellwerk secret ${keyName}".`,
         hasSqlite && 'The SQLite database is kept in the volume data. It starts empty.',
         hasUploads && 'Uploads are kept in the volume data. Without DEBUG, the app needs its own view to serve them.',
         ...storageNotes({ sqlite: false, uploads: false, postgres: hasPostgresDriver && !postgres }),

@@ -5,8 +5,8 @@ import { mainCommand, type Procfile } from './procfile.ts';
 import { addUser, aptInstall, cachedRun, cmd, type Lines, type Recipe, storageNotes } from './recipe.ts';
 import { pinnedVersion, seriesIn } from './versions.ts';
 
-/** The default first. */
-const series = ['3.13', '3.14', '3.12', '3.11', '3.10'] as const;
+/** The default is first. It is not the newest, because pinned packages have no wheels for versions that came later. */
+const series = ['3.12', '3.13', '3.14', '3.11', '3.10'] as const;
 
 interface Installer {
   readonly name: string;
@@ -32,7 +32,9 @@ export function python(files: Files, procfile: Procfile): Recipe | null {
   const range = (files.text('pyproject.toml') + files.text('Pipfile')).match(
     /^(?:requires-python|python|python_version)\s*=\s*["'](.*)["']/m,
   )?.[1];
-  const version = pinnedVersion(files, ['.python-version', 'runtime.txt'], 'python') ?? seriesIn(range, series);
+  const version =
+    pinnedVersion(files, ['.python-version', 'runtime.txt'], 'python') ??
+    seriesIn(range ?? rangeOfDjango(installer.packages), series);
   const path = installer.usesVenv ? ' PATH=/app/.venv/bin:$PATH' : '';
   const hasData = framework?.recipe.volumes !== undefined;
   return {
@@ -66,6 +68,12 @@ export function python(files: Files, procfile: Procfile): Recipe | null {
     ],
     ignore: ['**/__pycache__', '.venv', 'venv', ...(framework?.ignore ?? [])],
   };
+}
+
+/** Old releases of Django do not run on the default version. */
+function rangeOfDjango(packages: string): string | undefined {
+  const release = Number(packages.match(/^django *[=~]= *(\d+\.\d+)/im)?.[1]);
+  return release < 4.1 ? '<=3.10' : release < 4.2 ? '<=3.11' : undefined;
 }
 
 function pip(command: string): string {
