@@ -19,8 +19,7 @@ export function pinnedVersion(files: Files, paths: readonly string[], tool: stri
  */
 export function seriesIn(range: string | undefined, preferred: readonly [string, ...string[]]): string {
   const alternatives = (range ?? '')
-    .replace(/(\d)\s+-\s+(?=\d)/g, '$1 <=')
-    .replace(/([\d.]+) <=/g, '>=$1 <=')
+    .replace(/([\d.]+)\s+-\s+(?=\d)/g, '>=$1 <=')
     .split(/\|+/)
     .map((each) => [...each.matchAll(/([<>=!~^]*)\s*v?(\d+(?:\.\d+)*)/g)]);
   const fitting = preferred.find((series) =>

@@ -1,0 +1,145 @@
+import { describe, expect, it } from 'vitest';
+import { seriesIn } from '../../../../src/apps/project/starter/versions.ts';
+import { starter } from './project.ts';
+
+describe('Go', () => {
+  it('builds all programs with the toolchain of go.mod, and starts the server', () => {
+    const { dockerfile, command, said } = starter({
+      'go.mod': 'module example.com/shop/v2\ngo 1.22\ntoolchain go1.24.1',
+      'cmd/admin/main.go': 'package main',
+      'cmd/server/main.go': 'package main',
+      'shop.go': 'package shop',
+    });
+    expect(dockerfile).toMatch(
+      /golang:1\.24 [\s\S]*go mod download\nCOPY \. \.[\s\S]*\.\/cmd\/admin \.\/cmd\/server\n/,
+    );
+    expect(command).toBe('/app/bin/server');
+    expect(said).toContain('several programs');
+  });
+
+  it('names the program after the module, and downloads nothing if it is vendored', () => {
+    const { dockerfile, command } = starter({
+      'go.mod': 'module example.com/shop/v2\ngo 1.13',
+      'main.go': 'package main',
+      'vendor/modules.txt': '',
+    });
+    expect(command).toBe('/app/bin/shop');
+    expect(dockerfile).toContain('FROM golang:1 ');
+    expect(dockerfile).not.toContain('download');
+  });
+});
+
+describe('Ruby', () => {
+  const rails = { 'config/application.rb': '', 'config.ru': '', 'config/database.yml': 'production: {}' };
+
+  it('keeps the SQLite database of Rails on a volume that workers share, and its key out of the image', () => {
+    const { keys, dockerfile, ignored } = starter({
+      ...rails,
+      Gemfile: 'gem "sqlite3"',
+      '.ruby-version': 'ruby-3.3.6',
+      'config/master.key': 'x',
+      Procfile: 'web: bin/rails server\nworker: bin/jobs',
+    });
+    const volumes = { '/app/storage': 'storage' };
+    expect(keys).toEqual({
+      secrets: ['RAILS_MASTER_KEY'],
+      prepare: 'bundle exec rails db:prepare',
+      processes: { web: { volumes }, worker: { run: 'bin/jobs', volumes } },
+    });
+    expect(dockerfile).toMatch(/ruby:3\.3\.6-slim[\s\S]*DATABASE_URL=sqlite3:storage\/production/);
+    expect(ignored).toContain('config/master.key');
+  });
+
+  it('builds the assets of Rails with Node.js, and adds PostgreSQL', () => {
+    const { title, keys, dockerfile } = starter({ ...rails, Gemfile: "gem 'pg'", 'package.json': {}, 'yarn.lock': '' });
+    expect(title).toBe('Rails');
+    expect(keys.secrets).toEqual(['SECRET_KEY_BASE', 'POSTGRES_PASSWORD', 'DATABASE_URL']);
+    expect(dockerfile).toMatch(/libpq-dev[\s\S]*yarn install[\s\S]*assets:precompile/);
+  });
+
+  it('starts another Rack application with its server', () => {
+    expect(starter({ Gemfile: 'gem "puma"', 'config.ru': '' }).command).toContain('puma --bind tcp://0.0.0.0:$PORT');
+  });
+});
+
+describe('PHP', () => {
+  it('takes the document root from a Procfile for Heroku, and extensions from Composer', () => {
+    const { lines, command } = starter({
+      Procfile: 'web: vendor/bin/heroku-php-nginx -C nginx.conf www/',
+      'composer.json': { require: { php: '~8.2.0', 'ext-intl': '*', 'ext-json': '*' } },
+      'composer.lock': { packages: [{ require: { 'ext-gd': '*' } }] },
+    });
+    expect(lines).toEqual(
+      expect.arrayContaining(['FROM php:8.2-apache', 'DocumentRoot /app/www', 'RUN docker-php-ext-install gd intl']),
+    );
+    expect(command).toBe('');
+  });
+
+  it('warns of public sources and of discarded files', () => {
+    expect(starter({ 'index.php': '' }).said).toMatch(/restart discards[\s\S]*All files of the project are public/);
+  });
+
+  it('gives Laravel a key, a volume and its assets', () => {
+    const { keys, dockerfile } = starter({
+      artisan: '',
+      'public/index.php': '',
+      'composer.json': {},
+      'package.json': { scripts: { build: 'vite build' } },
+    });
+    expect(keys).toMatchObject({ secrets: ['APP_KEY'], volumes: { '/app/storage/app': 'storage' } });
+    expect(dockerfile).toMatch(/DB_DATABASE=\/app\/storage\/app\/[\s\S]*npm run build/);
+  });
+});
+
+describe('a project in any language', () => {
+  const mixed = { 'package.json': {}, 'requirements.txt': '' };
+
+  it('has the language that its Procfile starts', () => {
+    expect(starter({ ...mixed, Procfile: 'web: node a.js' }).title).toBe('Node.js with npm');
+    expect(starter({ ...mixed, Procfile: 'web: python a.py' }).title).toBe('Python with pip');
+  });
+
+  it('has no web process if its Procfile has none', () => {
+    expect(starter({ ...mixed, Procfile: 'bot: node a.js' }).keys).toEqual({
+      processes: { bot: { run: 'node a.js' } },
+    });
+  });
+
+  it('is told what its own manifest and .dockerignore lack', () => {
+    const { said } = starter({
+      ...mixed,
+      Procfile: 'web: node a.js\nmailer: node b.js\nrelease: node c.js',
+      'stellwerk.yaml': 'name: shop',
+      '.dockerignore': '.git',
+      '.env': '',
+    });
+    expect(said).toMatch(/does not exclude \.env[\s\S]*needs: prepare, processes, mailer\./);
+  });
+});
+
+it.each([
+  [undefined, '24'],
+  ['*', '24'],
+  ['>=18.17.0', '24'],
+  ['>=18 <23', '22'],
+  ['^20.19.0 || >=22.12.0', '24'],
+  ['18 - 22', '22'],
+  ['~22.1', '22'],
+  ['16.x', '16'],
+  ['>=28', '28'],
+])('chooses for the range %s of major versions %s', (range, series) => {
+  expect(seriesIn(range, ['24', '22', '26', '20'])).toBe(series);
+});
+
+it.each([
+  ['>=3.9,<3.12', '3.11'],
+  ['~=3.10', '3.12'],
+  ['~=3.11.2', '3.11'],
+  ['==3.13.*', '3.13'],
+  ['^3.13', '3.13'],
+  ["'>= 3.2', '< 4.0'", '3.12'],
+  ['>=3.9 <=3.11', '3.11'],
+  ['3.8.10', '3.8'],
+])('chooses for the range %s of minor versions %s', (range, series) => {
+  expect(seriesIn(range, ['3.12', '3.13', '3.11'])).toBe(series);
+});

@@ -1,0 +1,140 @@
+import { describe, expect, it } from 'vitest';
+import { starterFor } from '../../../../src/apps/project/starter/starter.ts';
+import { filesOf, starter } from './project.ts';
+
+const server = { scripts: { start: 'node server.js' } };
+const vite = { scripts: { dev: 'vite', build: 'vite build' }, devDependencies: { vite: '8' } };
+
+describe('a Node.js server', () => {
+  it('installs its packages before the sources, and runs without npm and without root', () => {
+    expect(starter({ 'package.json': server, 'package-lock.json': {} }).lines).toEqual([
+      'FROM node:24-slim AS build',
+      'WORKDIR /app',
+      'COPY package.json package-lock.json ./',
+      'RUN --mount=type=cache,target=/root/.npm npm ci',
+      'COPY . .',
+      '',
+      'FROM node:24-slim',
+      'ENV NODE_ENV=production HOST=0.0.0.0 PORT=8080 PATH=/app/node_modules/.bin:$PATH',
+      'COPY --from=build --chown=node:node /app /app',
+      'WORKDIR /app',
+      'USER node',
+      'CMD ["node", "server.js"]',
+    ]);
+  });
+
+  it.each([
+    [{ 'pnpm-lock.yaml': "lockfileVersion: '9.0'" }, undefined, 'pnpm@10', 'pnpm install --frozen-lockfile'],
+    [{ 'pnpm-lock.yaml': "lockfileVersion: '6.0'" }, undefined, 'pnpm@8', 'pnpm install --frozen-lockfile'],
+    [{ 'yarn.lock': '# yarn lockfile v1' }, undefined, 'yarn@1', 'yarn install --frozen-lockfile'],
+    [{ 'yarn.lock': '__metadata:\n  version: 8' }, undefined, 'cli-dist@4', 'yarn install --immutable'],
+    [{ 'yarn.lock': '' }, 'pnpm@9.1.0+sha512.ab', 'pnpm@9.1.0', 'pnpm install'],
+  ])('follows %j and the package manager %s', (locks, packageManager, tool, install) => {
+    const { dockerfile } = starter({ 'package.json': { ...server, packageManager }, ...locks });
+    expect(dockerfile).toContain(`${tool}\n`);
+    expect(dockerfile).toContain(`${install}\n`);
+  });
+
+  it.each([
+    [{ '.nvmrc': 'v20.11.1\n' }, '>=18', '20.11.1'],
+    [{ '.nvmrc': 'lts/jod' }, undefined, '22'],
+    [{ '.tool-versions': 'ruby 3.3.0\nnodejs 22.3.0' }, undefined, '22.3.0'],
+    [{}, '20.x', '20'],
+  ])('takes its version from %j before the engine %s', (files, node, version) => {
+    const { lines } = starter({ 'package.json': { ...server, engines: { node } }, ...files });
+    expect(lines).toContain(`FROM node:${version}-slim`);
+  });
+
+  it.each([
+    [{ start: 'nodemon app.js' }, 'node app.js'],
+    [{ start: 'nest start', 'start:prod': 'node dist/main' }, 'node dist/main'],
+    [{ prestart: 'node check.js', start: 'node app.js' }, 'npm run start'],
+    [{ start: 'node app.js --port $PORT' }, 'sh -c exec node app.js --port $PORT'],
+    [{ start: 'A=1 node app.js' }, 'sh -c A=1 node app.js'],
+  ])('starts %j as "%s"', (scripts, command) => {
+    expect(starter({ 'package.json': { scripts } }).command).toBe(command);
+  });
+
+  it('copies the sources first if the installation reads them', () => {
+    const { dockerfile } = starter({ 'package.json': { scripts: { ...server.scripts, postinstall: 'node x.js' } } });
+    expect(dockerfile).toMatch(/COPY \. \.\nRUN .*npm install/);
+  });
+
+  it('removes packages for development unless a program needs one', () => {
+    const devDependencies = { tsx: '4' };
+    expect(starter({ 'package.json': { ...server, devDependencies } }).dockerfile).toContain('npm prune');
+    const scripts = { ...server.scripts, migrate: 'tsx migrate.ts' };
+    const migrating = { 'package.json': { scripts, devDependencies }, Procfile: 'release: npm run migrate' };
+    expect(starter(migrating).dockerfile).not.toContain('prune');
+  });
+
+  it('keeps logins and .env out of the image, and says so', () => {
+    const npmrc = '//registry.example/:_authToken=abc';
+    const { ignored, dockerfile, said } = starter({ 'package.json': server, '.npmrc': npmrc, '.env': 'A=1' });
+    expect(ignored).toEqual(expect.arrayContaining(['.npmrc', '**/.env', '**/.env.*', '.git']));
+    expect(dockerfile).not.toContain('.npmrc');
+    expect(said).toMatch(/\.npmrc contains a login[\s\S]*\.env is not copied/);
+  });
+
+  it('warns that a restart discards SQLite and uploads', () => {
+    const { said } = starter({ 'package.json': { ...server, dependencies: { 'better-sqlite3': '1', multer: '1' } } });
+    expect(said).toContain('an SQLite database and uploads. Each restart discards');
+  });
+
+  it('replaces the development server of Next.js', () => {
+    const scripts = { start: 'next dev', build: 'next build' };
+    const { title, command } = starter({ 'package.json': { scripts, dependencies: { next: '16' } } });
+    expect([title, command]).toEqual(['Next.js with npm', 'next start']);
+  });
+});
+
+describe('a site with a build script', () => {
+  it('is served by the router, even if its start script is a development server', () => {
+    const { keys, lines } = starter({
+      'package.json': { ...vite, scripts: { ...vite.scripts, start: 'vite --open' } },
+      'vite.config.ts': "export default { build: { outDir: 'www' } }",
+      'index.html': '',
+    });
+    expect(keys).toEqual({ static: { '/': '/site' }, processes: {} });
+    expect(lines.slice(-2)).toEqual(['FROM scratch', 'COPY --from=build /app/www /site']);
+  });
+
+  it('gets a server with a fallback to index.html if it routes in the browser', () => {
+    const json = { ...vite, dependencies: { 'vue-router': '4' } };
+    const { manifest, dockerfile } = starter({ 'package.json': json, 'index.html': '' });
+    expect(manifest).toBe('');
+    expect(dockerfile).toContain('$uri/ /index.html;');
+  });
+
+  it('gets a server if its own manifest does not name the folder', () => {
+    const project = { 'package.json': vite, 'index.html': '' };
+    expect(starter({ ...project, 'stellwerk.yaml': 'name: shop' }).dockerfile).toContain('FROM nginx');
+    const written = starter(project);
+    expect(starter({ ...project, 'stellwerk.yaml': written.manifest })).toEqual(written);
+  });
+
+  it.each([
+    ['/app/out', { next: '16' }, { 'next.config.mjs': "export default { output: 'export' }" }],
+    ['/app/build', { 'react-scripts': '5' }, {}],
+    [
+      '/app/dist/shop/browser',
+      { '@angular/core': '20' },
+      { 'angular.json': { projects: { shop: { architect: { build: { builder: '@angular/build:application' } } } } } },
+    ],
+  ])('is taken from %s with %j', (folder, dependencies, files) => {
+    const { lines } = starter({ 'package.json': { scripts: { build: 'x' }, dependencies }, ...files });
+    expect(lines.at(-1)).toBe(`COPY --from=build ${folder} /site`);
+  });
+});
+
+it.each([
+  ['a library', { 'package.json': vite }],
+  ['a page with a script for the browser', { 'package.json': {}, 'index.html': '', 'app.js': '' }],
+  ['an empty folder', {}],
+])('does not recognise %s', (_, project) => {
+  expect(starterFor(filesOf(project))).toBeNull();
+});
+
+it('names a package.json that is not JSON', () => {
+  expect(() => starter({ 'package.json': '{,' })).toThrow('package.json is not valid JSON');
+});

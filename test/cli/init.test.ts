@@ -1,0 +1,50 @@
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { projectAt } from '../../src/apps/project/locate.ts';
+import { packageRoot } from '../../src/native/load.ts';
+import { folder, useProjectFolder, write } from '../apps/project/project-folder.ts';
+
+useProjectFolder();
+
+const app = { 'package.json': '{"scripts": {"start": "node server.js"}}' };
+const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
+
+function init(...words: readonly string[]) {
+  const program = join(packageRoot(), 'bin/stellwerk.js');
+  return spawnSync(process.execPath, [program, 'init', ...words], { cwd: folder, encoding: 'utf8' });
+}
+
+it('writes the missing files, and names the next step', () => {
+  write({ ...app, '.dockerignore': 'mine' });
+  const { status, stdout } = init();
+  expect(status).toBe(0);
+  expect(stdout).toMatch(
+    /Node.js with npm.\nWrote Dockerfile.\nKept .dockerignore.*\nWrote stellwerk.yaml.[\s\S]*deploy/,
+  );
+  expect(read('Dockerfile')).toContain('CMD ["node", "server.js"]');
+  expect(read('.dockerignore')).toBe('mine');
+  expect(projectAt(folder).manifest.processes.map(({ name }) => name)).toEqual(['web']);
+});
+
+it('converts only the Procfile of a project with its own Containerfile', () => {
+  write({ ...app, Containerfile: 'FROM scratch', Procfile: 'release: migrate' });
+  expect(init().status).toBe(0);
+  expect(readdirSync(folder).sort()).toEqual(['Containerfile', 'Procfile', 'package.json', 'stellwerk.yaml']);
+  expect(read('stellwerk.yaml')).toContain('prepare: migrate');
+});
+
+it.each([
+  [app, ['--print'], 0, '==> Dockerfile <==\nFROM node'],
+  [{ 'README.md': '' }, [], 1, 'no app is recognised'],
+  [{ ...app, 'vagga.yaml': '' }, [], 1, 'this is a vagga project'],
+  [{ ...app, Procfile: 'web' }, [], 2, 'Procfile:1'],
+  [app, ['missing'], 2, 'missing is not a folder'],
+])('writes nothing into %j with the arguments %j, and exits with %i', (files, words, code, text) => {
+  write(files);
+  const { status, stdout, stderr } = init(...words);
+  expect(status).toBe(code);
+  expect(stdout + stderr).toContain(text);
+  expect(readdirSync(folder).sort()).toEqual(Object.keys(files).sort());
+});
