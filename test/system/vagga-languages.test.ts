@@ -81,6 +81,8 @@ is-number@^7.0.0:
   integrity ${registry.integrity}
 `;
 
+const npmSections = { dependencies: { 'is-number': '>=6' }, devDependencies: { isarray: '2.0.5' } };
+
 let host: Awaited<ReturnType<typeof vaggaHost>>;
 let repositories: Repositories;
 let project: Project;
@@ -129,6 +131,7 @@ containers:
     ${noNpm ? '' : '- !YarnDependencies { dir: yarn, production: true }'}
     - !GemBundle { gemfile: ruby/Gemfile, without: [development] }
     - !ComposerDependencies { working-dir: php, dev: false, prefer: dist }
+  ci: { setup: [!Container base, !NpmCi { dev: false }] }
   locked:
     setup:
     - !Container base
@@ -149,6 +152,12 @@ commands:
   hello: !Command { container: all, run: [vagga-hello] }
   php-hello: !Command { container: all, run: [vagga-hello-php] }
   number: !Command { container: projects, run: [node, -p, "require('is-number')(5)"] }
+  imported: !Command
+    container: ci
+    run: [node, --input-type=module, -e, "import isNumber from 'is-number'; console.log(isNumber(5))"]
+  trusted: !Command
+    container: debian
+    run: [python3, -c, "import ssl; print(ssl.create_default_context().cert_store_stats()['x509_ca'])"]
   bundled: !Command { container: projects, run: [ruby, -e, "require 'vagga-hello'; puts VERSION_OF_VAGGA_HELLO"] }
   php: !Command
     container: projects
@@ -164,6 +173,15 @@ commands:
         devDependencies: { semver: '7.5.4' },
         bundledDependencies: ['is-number'],
         peerDependencies: { 'vagga-absent-peer': '1.0.0' },
+      }),
+      'package.json': JSON.stringify({ ...npmSections, scripts: { postinstall: 'exit 1' } }),
+      'package-lock.json': JSON.stringify({
+        lockfileVersion: 3,
+        packages: {
+          '': npmSections,
+          'node_modules/is-number': { version: '6.0.0' },
+          'node_modules/isarray': { version: '2.0.5', dev: true },
+        },
       }),
       'yarn/package.json': JSON.stringify({ dependencies: { 'is-number': '^7.0.0' }, devDependencies: {} }),
       'yarn/yarn.lock': isNumber === null ? '' : yarnLock(isNumber),
@@ -254,6 +272,10 @@ describe.skipIf(noLanguages || noPip || noDebian)('pip on a distribution', () =>
     expect(list('debian', 'pip3-freeze.txt')).toBe('six==1.16.0\n');
     expect(readdirSync(project.file('.vagga/.cache'))).toContain('pip-cache-wheels-debian-bookworm');
   });
+
+  it('keeps the CA certificates', async () => {
+    expect(Number(await says('trusted'))).toBeGreaterThan(100);
+  });
 });
 
 describe.skipIf(noLanguages || noNpm)('npm', () => {
@@ -262,6 +284,13 @@ describe.skipIf(noLanguages || noNpm)('npm', () => {
     expect(await says('semver')).toBe('1.2.3');
     const listed = list('all', 'npm-list.txt');
     for (const each of ['is-odd@3.0.1', 'is-number@7.0.0', 'semver@7.5.4']) expect(listed).toContain(each);
+  });
+
+  it('installs the versions of package-lock.json where programs of the project can import them', async () => {
+    expect(await says('imported')).toBe('true');
+    const modules = image('ci', 'usr/lib/npm-ci/node_modules');
+    expect(JSON.parse(readFileSync(join(modules, 'is-number/package.json'), 'utf8')).version).toBe('6.0.0');
+    expect([join(modules, 'isarray'), project.file('node_modules')].filter(existsSync)).toEqual([]);
   });
 });
 

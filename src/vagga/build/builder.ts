@@ -13,6 +13,7 @@ import { writeLanguageLists } from './languages/lists.ts';
 import { checkLanguageSteps } from './languages/steps.ts';
 import { layeredStage } from './layers/stage.ts';
 import { eventsFd } from './progress.ts';
+import { keepProjectWrites } from './project-writes.ts';
 import { report, reportTo } from './report.ts';
 import { plainStage, type Stage } from './stage.ts';
 import { stepTitle } from './step-title.ts';
@@ -42,6 +43,7 @@ async function build(job: BuildJob): Promise<void> {
       await finishDistribution(job, state);
       finishRoot(job, state);
     });
+    keepProjectWrites(job, state);
     timing.mark('Finish');
   } finally {
     stage.close();

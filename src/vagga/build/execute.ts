@@ -16,6 +16,7 @@ import type { AtEnd, BuildJob, BuildState } from './job.ts';
 import { executeLanguageStep, isLanguageStep } from './languages/steps.ts';
 import { devcontainerStep, imageStep } from './oci/image-step.ts';
 import { runAs, runInRoot, shellWords } from './program.ts';
+import { notingWrites } from './project-writes.ts';
 import { ensureFolder, pathInRoot } from './root-path.ts';
 import { subConfig } from './sub-config.ts';
 import { unpackTar } from './tar.ts';
@@ -29,14 +30,11 @@ export async function executeStep(job: BuildJob, state: BuildState, given: Step)
   const { step } = pinnedStep(job.lock, given);
   switch (step.tag) {
     case 'Sh':
-      await runInRoot(job, state, shellWords(step.value));
-      return state;
+      return notingWrites(job, state, step, () => runInRoot(job, state, shellWords(step.value)));
     case 'Cmd':
-      await runInRoot(job, state, step.value);
-      return state;
+      return notingWrites(job, state, step, () => runInRoot(job, state, step.value));
     case 'RunAs':
-      await runAs(job, state, step.value);
-      return state;
+      return notingWrites(job, state, step, () => runAs(job, state, step.value));
     case 'Env':
       return { ...state, env: new Map([...state.env, ...step.value]) };
     case 'Download': {

@@ -51,6 +51,15 @@ export interface BuildState {
   /** The distribution that a step selected. If null, the root may still contain one. */
   readonly distro: Distribution | null;
   readonly languages: LanguageState;
+  /** Absent if there are none, and in the layers of an older vagga. */
+  readonly projectWrites?: readonly ProjectWrite[];
+}
+
+/** What a step has written below /work. */
+export interface ProjectWrite {
+  /** Its title. */
+  readonly step: string;
+  readonly paths: readonly string[];
 }
 
 export interface AtEnd {

@@ -8,6 +8,7 @@ import { containersOfVolumes } from '../config/references.ts';
 import { type Lock, loadLock } from '../lock/lock-file.ts';
 import { containerIdMaps, type IdMaps } from '../run/own-id-maps.ts';
 import { keptBuild, lastBuild, touchLastUse, useBuild } from '../store/commit.ts';
+import { hideFromGit } from '../store/git-ignore.ts';
 import { folderCache } from '../version/cache.ts';
 import { loadSubConfig } from '../version/sub-config.ts';
 import { type Version, versionOf } from '../version/version.ts';
@@ -20,6 +21,7 @@ const fewestBuilds = 4;
 
 export function containersOf(place: Workplace, how: Readiness): Containers {
   const { project, settings, store, tell } = place;
+  hideFromGit(store.links);
   const folders = new Map<string, string>();
   const underWay = new Map<string, Promise<string>>();
   const maps = new Map<string, IdMaps>();

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import { parseHumanDuration } from '../../config/duration.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
+import { isAlive } from '../base/is-alive.ts';
 import { Refusal } from '../base/refusal.ts';
 import { containersOf } from '../build/ready.ts';
 import type { Workplace } from '../build/workplace.ts';
@@ -180,15 +181,6 @@ function volumesOfCommand(command: VaggaCommand): readonly ReadonlyMap<string, V
       return [];
     default:
       return command satisfies never;
-  }
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM';
   }
 }
 

@@ -45,6 +45,7 @@ export const languageSteps = {
     bundled: flag(true),
     optional: flag(false),
   }),
+  NpmCi: record('!NpmCi', { dir: optional(path, '.'), dev: flag(true) }),
   YarnDependencies: record('!YarnDependencies', {
     dir: optional(path, '.'),
     production: flag(false),

@@ -45,7 +45,7 @@ const knownSteps: ReadonlySet<Step['tag']> = new Set<Step['tag']>([
   ...(['Git', 'GitInstall', 'Text', 'EnsureDir', 'EmptyDir', 'Remove', 'CacheDirs', 'PipConfig', 'NpmConfig'] as const),
   ...(['GemConfig', 'ComposerConfig', 'Copy', 'Depends', 'Container', 'Build'] as const),
   ...(['Py2Requirements', 'Py3Requirements', 'NpmDependencies', 'YarnDependencies'] as const),
-  ...(['GemBundle', 'ComposerDependencies'] as const),
+  ...(['NpmCi', 'GemBundle', 'ComposerDependencies'] as const),
 ]);
 
 /** Variables that make vagga print diagnostics. */

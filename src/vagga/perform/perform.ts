@@ -55,7 +55,7 @@ async function runIn(
     expectInotifyLimit(command.expectInotifyLimit, place);
     const withdrawBanner = showBanner(command, place.tell);
     const onStart = plannedStart(performance, { command, word, args, start, fills: filling.names.size });
-    const code = await runCommand(start, { onStart });
+    const code = await runCommand(start, { onStart, isUnattended: performance.copy !== undefined });
     withdrawBanner();
     if (code === exitCodes.ok) {
       filling.keep();

@@ -10,6 +10,8 @@ export interface Performance {
   readonly print: (text: string) => void;
   /** Names of commands that have run: each runs once. */
   readonly done: Set<string>;
+  /** A folder to mount at /work instead of the project. Commands then have no input, and print only to stderr. */
+  readonly copy?: string;
 }
 
 export type Perform = (performance: Performance, word: string, args: readonly string[]) => Promise<number>;

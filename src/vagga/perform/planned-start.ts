@@ -21,7 +21,7 @@ export function plannedStart(
   performance: Performance,
   { fills, ...started }: ReadyStart,
 ): ((spec: ContainerSpec) => void) | null {
-  if (process.env.VAGGA_NO_FAST_PATH || ownCapsule() !== null) return null;
+  if (process.env.VAGGA_NO_FAST_PATH || ownCapsule() !== null || performance.copy !== undefined) return null;
   // These variables request output that the fast path does not print.
   if (tellingVariables.some((name) => process.env[name])) return null;
   if (fills > 0 || !isPlannable(performance, started.command)) return null;

@@ -15,6 +15,8 @@ export interface StartPlace {
   readonly options: GlobalOptions;
   /** The caller's folder. */
   readonly cwd: string;
+  /** Replaces the project at /work. */
+  readonly copy?: string;
 }
 
 export interface BuiltContainer {
@@ -52,7 +54,7 @@ export function fileVariables(
 }
 
 export function startOf(
-  { place, containers, options, cwd: caller }: StartPlace,
+  { place, containers, options, cwd: caller, copy }: StartPlace,
   { name, built, container }: BuiltContainer,
   { command, fromFile, initialising, ...program }: Launch,
 ): Start {
@@ -85,7 +87,7 @@ export function startOf(
     command: { ...command, isolateNetwork: command.isolateNetwork || options.isolateNetwork },
     maps: containers.mapsOf(name),
     places: {
-      project: project.root,
+      project: copy ?? project.root,
       externalVolumes: settings.externalVolumes,
       cache: store.cache,
       volumes: join(store.storage, '.volumes'),

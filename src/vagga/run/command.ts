@@ -23,7 +23,7 @@ import { outsideId } from './id-map.ts';
 import { planMounts, type VolumePlaces } from './mounts.ts';
 import { removeAsNamespaceRoot } from './namespace-root.ts';
 import type { IdMaps } from './own-id-maps.ts';
-import { plainSpec, runAtTerminal } from './process.ts';
+import { plainSpec, runAtTerminal, runQuietly } from './process.ts';
 import { inNetwork, type SharedNetwork } from './shared-network.ts';
 import { programCandidates } from './words.ts';
 import { writableRoot } from './writable.ts';
@@ -66,6 +66,8 @@ export interface RunOptions {
   readonly network?: SharedNetwork | null;
   /** Called when the program has started. */
   readonly onStart?: ((spec: ContainerSpec) => void) | null;
+  /** The program gets no input and no terminal, and its stdout goes to stderr. */
+  readonly isUnattended?: boolean;
 }
 
 const setUpFailed = 124;
@@ -83,14 +85,19 @@ export interface PreparedCommand {
   readonly release: () => Promise<void>;
 }
 
-export async function runCommand(start: Start, { network = null, onStart }: RunOptions = {}): Promise<number> {
+export async function runCommand(
+  start: Start,
+  { network = null, onStart, isUnattended }: RunOptions = {},
+): Promise<number> {
   const { tell } = start;
   const prepared = await prepareCommand(start);
   if ('exitCode' in prepared) return told(tell, prepared.problem, prepared.exitCode);
   try {
     const spec = network === null ? prepared.spec : inNetwork(prepared.spec, network);
     if ('problem' in spec) return told(tell, spec.problem, setUpFailed);
-    const end = await runAtTerminal(spec, () => onStart?.(spec));
+    const end = await (isUnattended
+      ? runQuietly({ ...spec, stdio: [-1, 2, 2] })
+      : runAtTerminal(spec, () => onStart?.(spec)));
     return 'kind' in end ? end.exitCode : told(tell, prepared.problem(end), setUpFailed);
   } finally {
     await prepared.release();

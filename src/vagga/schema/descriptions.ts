@@ -78,6 +78,10 @@ export const keyDescriptions: Readonly<Record<string, Readonly<Record<string, st
     'temporary-mount': 'where it is mounted, read-only, until the build ends',
     'content-hash': 'compute the version from the built files instead of the build steps',
   },
+  '!NpmCi': {
+    dir: 'folder with package.json and package-lock.json',
+    dev: 'also install devDependencies',
+  },
   'a persistent volume': {
     name: 'name of the volume; commands that use the same name share it',
     'init-command': 'command that fills it once, before it is first used',
@@ -153,5 +157,6 @@ export const tagDescriptions: Readonly<Record<string, string>> = {
   '!Repo': 'a further repository of the distribution',
   '!Install': 'packages of the distribution',
   '!BuildDeps': 'packages that are removed when the build ends',
+  '!NpmCi': 'the packages of package-lock.json, installed by npm ci',
   '!Debian': 'Debian by its code name',
 };

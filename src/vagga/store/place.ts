@@ -13,6 +13,7 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { Refusal } from '../base/refusal.ts';
 import type { Settings } from '../config/settings.ts';
+import { hideFromGit } from './git-ignore.ts';
 import { projectStore, type Store } from './layout.ts';
 
 // Where a project stores its builds, with the settings storage-dir and cache-dir.
@@ -132,6 +133,7 @@ function makeFolder(path: string): boolean {
 /** Links `.vagga/.lnk` to the storage. If another vagga created the link first, its link wins. */
 function linkTo(links: string, storage: string, isOwn: boolean): string {
   mkdirSync(links, { recursive: true });
+  hideFromGit(links);
   try {
     symlinkSync(storage, join(links, lnk));
     return storage;

@@ -20,6 +20,7 @@ export type LookingTag =
   | 'Py2Requirements'
   | 'Py3Requirements'
   | 'NpmDependencies'
+  | 'NpmCi'
   | 'YarnDependencies'
   | 'GemBundle'
   | 'ComposerDependencies';

@@ -8,6 +8,7 @@ import { hashTree, type TreeRequest } from './files.ts';
 import { gitDescribe } from './git-describe.ts';
 import { devcontainer, ociImage } from './image.ts';
 import { npmDependencies, yarnDependencies } from './node-packages.ts';
+import { npmCi } from './npm-lock.ts';
 import type { VersionedProject, VersionOptions } from './options.ts';
 import { failed, notReady, type Stop } from './outcome.ts';
 import { plainFields } from './plain-steps.ts';
@@ -72,6 +73,8 @@ async function hashStep(context: StepContext, step: Step, nesting: Nesting): Pro
     }
     case 'NpmDependencies':
       return npmDependencies(stream, project.root, step.value);
+    case 'NpmCi':
+      return npmCi(stream, project.root, step.value);
     case 'YarnDependencies':
       return yarnDependencies(stream, project.root, step.value);
     case 'GemBundle':

@@ -109,7 +109,7 @@ describe('pip', () => {
 
   it('keeps Python, and version control only while it builds', () => {
     const needs = pipNeeds(pip, 3, { kind: 'packages', packages: ['git+https://h/x', 'hg+https://h/y'] });
-    expect(needs.keep.debian).toEqual(['python3']);
+    expect(needs.keep.debian).toEqual(['python3', 'ca-certificates']);
     expect(needs.build.debian).toEqual(['python3-pip-whl', 'git', 'ca-certificates', 'mercurial']);
     const own = pipNeeds({ ...pip, installPython: false }, 3, { kind: 'packages', packages: ['git+https://h/x'] });
     expect(own.keep.debian).toEqual([]);

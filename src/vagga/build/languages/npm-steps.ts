@@ -1,16 +1,21 @@
-import { existsSync, lstatSync, readdirSync, readlinkSync, symlinkSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, readlinkSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { StepOf } from '../../config/steps.ts';
 import { npmDependencyList } from '../../version/node-packages.ts';
+import { readNpmLock } from '../../version/npm-lock.ts';
 import type { BuildJob, BuildState } from '../job.ts';
 import { ensureFolder, pathInRoot } from '../root-path.ts';
 import {
   dependencySpecs,
   isDefaultYarn,
+  type Link,
+  lockedFolder,
   modulesFolder,
+  npmCiWords,
   npmInstall,
   npmNeeds,
   npmSurroundings,
+  topModules,
   yarnFolder,
   yarnInstall,
   yarnLinks,
@@ -50,6 +55,27 @@ async function install(
   return used(state, 'npm');
 }
 
+/** !NpmCi */
+export async function npmCiStep(job: BuildJob, before: BuildState, step: StepOf<'NpmCi'>): Promise<BuildState> {
+  const files = readNpmLock(job.project, step);
+  if ('kind' in files) throw new Error(files.reason);
+  const { npm } = before.languages.settings;
+  const state = await provide(job, before, npmNeeds(npm, files.lock.toString().match(/(?<=")git\+[^"]+/g) ?? []));
+  const folder = ensureFolder(job.root, lockedFolder);
+  writeFileSync(join(folder, 'package.json'), files.manifest);
+  writeFileSync(join(folder, 'package-lock.json'), files.lock);
+  // It may have tokens, so it is not copied into the image.
+  const settings = files.settings === null ? null : insideProject(join(step.dir, '.npmrc'));
+  await run(job, state, npmSurroundings, npmCiWords(npm, step.dev, settings), { cwd: lockedFolder });
+  const modules = `${lockedFolder}/node_modules`;
+  const programs = namesIn(join(ensureFolder(job.root, modules), '.bin'));
+  makeLinks(job, [
+    { path: topModules, to: modules },
+    ...programs.map((name) => ({ path: `/usr/local/bin/${name}`, to: `${modules}/.bin/${name}` })),
+  ]);
+  return state;
+}
+
 /** !YarnDependencies */
 export async function yarnDependenciesStep(
   job: BuildJob,
@@ -69,7 +95,11 @@ export async function yarnDependenciesStep(
 /** Links yarn's packages and programs into npm's folders. Keeps existing entries. */
 function linkAll(job: BuildJob): void {
   const folder = pathInRoot(job.root, yarnFolder);
-  for (const { path, to } of yarnLinks(namesIn(join(folder, '.bin')), packagesIn(folder))) {
+  makeLinks(job, yarnLinks(namesIn(join(folder, '.bin')), packagesIn(folder)));
+}
+
+function makeLinks(job: BuildJob, links: readonly Link[]): void {
+  for (const { path, to } of links) {
     ensureFolder(job.root, dirname(path));
     const place = pathInRoot(job.root, path, false);
     const there = lstatSync(place, { throwIfNoEntry: false });

@@ -46,6 +46,17 @@ export function npmInstall(config: NpmConfig, specs: readonly string[]): readonl
   return [...[config.npmExe, 'install', '--global', '--prefix=/usr', '--no-audit', '--no-fund', '--', ...specs]];
 }
 
+/** Node looks here for the packages of programs in /work, with `require` and with `import`. */
+export const topModules = '/node_modules';
+
+/** The container folder with the packages of a lock file. */
+export const lockedFolder = '/usr/lib/npm-ci';
+
+/** `settings` is the path of an `.npmrc`. */
+export function npmCiWords(config: NpmConfig, dev: boolean, settings: string | null): readonly string[] {
+  return [config.npmExe, 'ci', dev ? '--include=dev' : '--omit=dev', ...(settings ? [`--userconfig=${settings}`] : [])];
+}
+
 export function npmList(config: NpmConfig): readonly string[] {
   return [...[config.npmExe, 'list', '--global', '--prefix=/usr', '--all']];
 }

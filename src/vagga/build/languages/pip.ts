@@ -46,7 +46,11 @@ export function pipNeeds(config: PipConfig, version: PythonVersion, source: PipS
   const tools = vcs.filter(([scheme]) => lines.some((line) => line.includes(`${scheme}+`))).map(([, names]) => names);
   if (!config.installPython) return { keep: nothing, build: together(...tools) };
   const python = `python${version}`;
-  return { keep: { debian: [python], alpine: [python] }, build: together(wheels[version], ...tools) };
+  // The base of Alpine has the CA certificates.
+  return {
+    keep: { debian: [python, 'ca-certificates'], alpine: [python] },
+    build: together(wheels[version], ...tools),
+  };
 }
 
 const cacheFolder = '/tmp/pip-cache';

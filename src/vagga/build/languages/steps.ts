@@ -5,7 +5,7 @@ import { composerProblem } from './composer.ts';
 import { composerDependenciesStep, composerPackages } from './composer-steps.ts';
 import { gemBundleProblem } from './gem.ts';
 import { gemBundleStep, gemPackages } from './gem-steps.ts';
-import { npmDependenciesStep, npmPackages, yarnDependenciesStep } from './npm-steps.ts';
+import { npmCiStep, npmDependenciesStep, npmPackages, yarnDependenciesStep } from './npm-steps.ts';
 import { pipPackages, pipRequirements } from './pip-steps.ts';
 import { configured } from './settings.ts';
 
@@ -48,6 +48,8 @@ export async function executeLanguageStep(job: BuildJob, state: BuildState, step
       return npmPackages(job, state, step.value);
     case 'NpmDependencies':
       return npmDependenciesStep(job, state, step.value);
+    case 'NpmCi':
+      return npmCiStep(job, state, step.value);
     case 'YarnDependencies':
       return yarnDependenciesStep(job, state, step.value);
     case 'GemInstall':

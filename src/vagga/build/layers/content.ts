@@ -40,6 +40,12 @@ export async function stepContent(job: BuildJob, given: Step): Promise<StepConte
         return { kind: 'unknown' };
       }
     }
+    case 'Py2Install':
+    case 'Py3Install':
+    case 'Py2Requirements':
+    case 'Py3Requirements':
+      // Excludes the layers of vagga 0.2.0, which lack the CA certificates.
+      return { kind: 'known', content: ['ca-certificates'] };
     case 'Copy':
       // Files in external volumes are not hashed.
       return step.value.source.startsWith('/volumes/') ? { kind: 'undetermined' } : nothing;
