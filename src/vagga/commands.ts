@@ -78,6 +78,11 @@ async function main(args: readonly string[], symlink: string | null): Promise<nu
     const workDir = relative(project.root, cwd);
     return refusable(() => named.runBuiltIn(builtIn, { project, workDir, print, place, options, cwd }, rest, complain));
   }
+  if (project.isDockerfile && named === null && !options.runMulti) {
+    const { runInDockerfile } = await import('./built-ins/run-inside.ts');
+    const problem = ownerProblem(project.root, options.ignoreOwnerCheck);
+    return problem ?? refusable(() => runInDockerfile({ place, options, cwd }, words));
+  }
   const isKnown = (each: string): boolean =>
     findCommand(project, each) !== null || project.mistakes.has(`commands.${each}`);
   const unknown = (options.runMulti ? words : [word]).find((each) => !isKnown(each));

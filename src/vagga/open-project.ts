@@ -6,6 +6,7 @@ import { exitCodes } from './base/exit-codes.ts';
 import { isTold, logLevel } from './base/log-level.ts';
 import { notedInputs, noteInput, noteObstacle } from './base/noted-inputs.ts';
 import type { Workplace } from './build/workplace.ts';
+import { findDockerfile, loadDockerfileProject } from './config/dockerfile-project.ts';
 import { findProject } from './config/find-project.ts';
 import { loadProject, localFiles, mainFiles, type Project } from './config/project.ts';
 import { readSettings, type Settings } from './config/settings.ts';
@@ -47,24 +48,26 @@ export function workplaceOf(project: Project, settings: Settings): Workplace {
  */
 export function load(from: string): { readonly project: Project; readonly settings: Settings } | number {
   const found = findProject(from);
-  const { root } = found;
+  const dockerfile = found.root === null && found.typos.length === 0 ? findDockerfile(from) : null;
+  const root = found.root ?? dockerfile?.root ?? null;
   for (const typo of found.typos) {
     noteObstacle('vagga had a message to print');
     complain(`vagga: ${typo} is not read: the name must be vagga.yaml\n`);
   }
   if (root === null) {
     complain(`vagga: no ${mainFiles[1]} in ${from} nor in a folder above it\n`);
-    complain('hint: a project begins with a vagga.yaml that has containers and commands\n');
+    complain('hint: a project begins with a vagga.yaml that has containers and commands, or with a Dockerfile\n');
     return exitCodes.config;
   }
   for (const file of [...mainFiles, ...localFiles]) noteInput('file', join(root, file));
-  const known = findConfig(root);
+  const known = dockerfile === null ? findConfig(root) : null;
   if (known !== null) return known;
   const read = (path: string): Uint8Array | string => {
     noteInput('file', join(root, path));
     return readRegularFile(join(root, path));
   };
-  const loaded = loadProject(root, found.files, read);
+  const loaded =
+    dockerfile === null ? loadProject(root, found.files, read) : loadDockerfileProject(root, dockerfile.file);
   switch (loaded.kind) {
     case 'too-old':
       complain(`Please upgrade vagga to at least ${JSON.stringify(loaded.needs)}\n`);
@@ -97,7 +100,7 @@ export function load(from: string): { readonly project: Project; readonly settin
   }
   const config = { project: loaded.project, settings: settings.settings };
   const { inputs, obstacles } = notedInputs();
-  if (obstacles.length === 0) setImmediate(() => keepConfig(config, inputs));
+  if (obstacles.length === 0 && dockerfile === null) setImmediate(() => keepConfig(config, inputs));
   return config;
 }
 

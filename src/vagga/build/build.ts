@@ -14,6 +14,7 @@
 import { closeSync, existsSync, mkdirSync, openSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { serialize } from 'node:v8';
+import { errorText } from '../../base/error-text.ts';
 import { packageRoot } from '../../native/load.ts';
 import { proxyVariables } from '../run/environment.ts';
 import { removeAsNamespaceRoot } from '../run/namespace-root.ts';
@@ -82,13 +83,18 @@ async function buildLocked(request: BuildRequest): Promise<BuildOutcome> {
     const left = await removeAsNamespaceRoot(maps, [needless]);
     if (left !== null) tell(`WARNING: ${left}`);
   }
-  if (request.layers !== null) await collectUnused(store, request.layers.collect, tell);
+  if (request.layers !== null) await collectUnused(store, request.collect, tell);
   return { kind: 'built', folder };
 }
 
 /** Returns the builder's exit code, or the reason why it could not start. */
 async function runBuilder(request: BuildRequest, unfinished: string): Promise<number | string> {
   const { env } = process;
+  const hasDockerfile = request.container.setup.some(({ tag }) => tag === 'Dockerfile');
+  const images = hasDockerfile
+    ? await (await import('./dockerfile/images.ts')).buildImages(request).catch(errorText)
+    : new Map();
+  if (typeof images === 'string') return `container ${request.name}: ${images}`;
   const job: BuildJob = {
     name: request.name,
     root: join(unfinished, 'root'),
@@ -98,6 +104,7 @@ async function runBuilder(request: BuildRequest, unfinished: string): Promise<nu
     container: request.container,
     containers: request.containers,
     built: request.built,
+    images,
     environment: request.proxies ? proxyVariables(env) : new Map(),
     unmaskedProc: process.geteuid?.() !== 0,
     caCertificates: request.caCertificates,

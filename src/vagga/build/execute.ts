@@ -7,6 +7,7 @@ import { gitDescribe } from '../version/git-describe.ts';
 import { compileRules } from '../version/rules.ts';
 import { cacheDirs } from './cache-dirs.ts';
 import { executeDistributionStep, isDistributionStep } from './distro/steps.ts';
+import { dockerfileStep } from './dockerfile/step.ts';
 import { sourceFile } from './download.ts';
 import { copySelected, copyStep, emptyFolder, removePath, writeTexts } from './files.ts';
 import { checkOut } from './git.ts';
@@ -114,6 +115,8 @@ export async function executeStep(job: BuildJob, state: BuildState, given: Step)
       return imageStep(job, state, step.value);
     case 'Devcontainer':
       return devcontainerStep(job, state, step.value);
+    case 'Dockerfile':
+      return dockerfileStep(job, state, step.value);
     case 'Build':
       return await useBuild(job, state, step.value);
     default:

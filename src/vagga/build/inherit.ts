@@ -1,7 +1,7 @@
-import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import type { Step } from '../config/steps.ts';
 import { cacheDirs } from './cache-dirs.ts';
+import { copyTree } from './copy-tree.ts';
 import { detectDistribution } from './distro/distribution.ts';
 import { withDistribution } from './distro/packages.ts';
 import type { BuildJob, BuildState } from './job.ts';
@@ -9,18 +9,11 @@ import { withSettings } from './languages/steps.ts';
 import { imageVariables, withImageVariables } from './oci/image-environment.ts';
 import { subConfig } from './sub-config.ts';
 
-/** Copies the root of another container with owners, modes, times and hard links. Uses reflinks if possible. */
+/** Copies the root of another container. */
 export async function takeRoot(job: BuildJob, name: string): Promise<void> {
   const built = job.built.get(name);
   if (built === undefined) throw new Error(`container ${name} is not built`);
-  await new Promise<void>((resolve, reject) => {
-    const words = ['-a', '--reflink=auto', '--', `${join(built, 'root')}/.`, job.root];
-    const child = spawn('cp', words, { stdio: ['ignore', 2, 2] });
-    child.on('error', reject);
-    child.on('close', (code) =>
-      code === 0 ? resolve() : reject(new Error(`copying container ${name} ended with exit code ${code}`)),
-    );
-  });
+  await copyTree(join(built, 'root'), job.root, `container ${name}`);
 }
 
 /** Inherits the settings and final actions from the steps of that container and its bases. */

@@ -1,5 +1,6 @@
 import type { Container } from '../config/container.ts';
 import type { StepOf } from '../config/steps.ts';
+import type { BuiltImage } from '../dockerfile/request.ts';
 import type { Lock } from '../lock/lock-file.ts';
 import type { Distribution } from './distro/distribution.ts';
 import { initialLanguages, type LanguageState } from './languages/settings.ts';
@@ -18,6 +19,8 @@ export interface BuildJob {
   readonly containers: ReadonlyMap<string, Container>;
   /** Folder of the build of each container that the steps name. */
   readonly built: ReadonlyMap<string, string>;
+  /** By the value of each !Dockerfile step. The serialization of a job keeps the identity of objects. */
+  readonly images: ReadonlyMap<object, BuiltImage>;
   /** Proxies. */
   readonly environment: ReadonlyMap<string, string>;
   readonly unmaskedProc: boolean;
@@ -27,7 +30,7 @@ export interface BuildJob {
   readonly mirrors: Mirrors;
   /** Null: builds the root without caching its steps as layers. */
   readonly layers: LayerPlan | null;
-  /** The container whose layers already form the root, so that !Container has nothing to copy. */
+  /** The container, or the id of the image, whose layers already form the root. Its step has nothing to copy. */
   readonly standsOn?: string;
 }
 

@@ -52,6 +52,13 @@ export function containersOf(place: Workplace, how: Readiness): Containers {
       cache: folderCache(join(store.cache, 'hash')),
       builtRoot: (other) => (folders.has(other) ? join(folders.get(other) ?? '', 'root') : null),
       subConfig: loadSubConfig,
+      async dockerfile(step) {
+        const [{ dockerfileParts }, { collectPolicy }] = await Promise.all([
+          import('./dockerfile/inputs.ts'),
+          import('./layers/collect.ts'),
+        ]);
+        return dockerfileParts(project.root, step, how.force, collectPolicy(settings));
+      },
       lock: lock(),
       // Owners are hashed as container ids, so the same files give the same version for all users.
       ...mapsOf(name),

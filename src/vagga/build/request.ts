@@ -37,6 +37,8 @@ export interface BuildRequest {
   readonly autoClean?: boolean;
   /** Caches the result of each step; null disables this. */
   readonly layers: LayerRequest | null;
+  /** Selects the layers to remove after a build. */
+  readonly collect: CollectPolicy;
   readonly indexing: Indexing;
   readonly lock: Lock;
   /** Prints a line to stderr. */
@@ -47,6 +49,4 @@ export interface BuildRequest {
 export interface LayerRequest {
   /** The fields of the version, with one field for each file. */
   readonly fields: readonly Field[];
-  /** Selects the layers to remove after a build. */
-  readonly collect: CollectPolicy;
 }

@@ -1,4 +1,7 @@
+import { exitCodes } from '../base/exit-codes.ts';
+import { containersOf } from '../build/ready.ts';
 import type { Containers } from '../build/workplace.ts';
+import { dockerfileContainer } from '../config/dockerfile-project.ts';
 import { builtContainer, fileVariables, startOf } from '../perform/start.ts';
 import { type CommandKeys, runCommand } from '../run/command.ts';
 import { defaultPath } from '../run/environment.ts';
@@ -24,6 +27,26 @@ export async function runInside(
     initialising: new Set(),
   });
   return runCommand(start, { network });
+}
+
+/** Runs a command line in a project without vagga.yaml. As with Docker, it has a home and a writable root. */
+export async function runInDockerfile(
+  context: Pick<BuiltInContext, 'place' | 'options' | 'cwd'>,
+  words: readonly string[],
+): Promise<number> {
+  const { place, options } = context;
+  const { build, versionCheck } = options;
+  const where = { ...context, containers: containersOf(place, { force: false, build, versionCheck }) };
+  const built = await builtContainer(where, dockerfileContainer);
+  if (options.containersOnly) return exitCodes.ok;
+  return runCommand(
+    startOf(where, built, {
+      command: { ...asRoot, volumes: built.container.volumes, writeMode: 'transient-hard-link-copy' },
+      words,
+      fromFile: new Map([['HOME', '/root'], ...fileVariables(place.project.root, built)]),
+      initialising: new Set(),
+    }),
+  );
 }
 
 const asRoot: Omit<CommandKeys, 'volumes' | 'writeMode'> = {

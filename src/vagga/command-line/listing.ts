@@ -1,4 +1,5 @@
 import type { Command } from '../config/command.ts';
+import { dockerfileContainer } from '../config/dockerfile-project.ts';
 import type { Project } from '../config/project.ts';
 
 export interface ListingOptions {
@@ -31,7 +32,8 @@ function indented(line: string): string {
 }
 
 /** What `vagga` alone prints: commands under the headings of their groups, in the order of the file. */
-export function overview({ commands, mistakes }: Project): string {
+export function overview({ commands, mistakes, isDockerfile, root, file }: Project): string {
+  if (isDockerfile) return dockerfileOverview(`${root}/${file}`);
   const groups = new Map<string | null, string[]>();
   for (const [name, command] of commands) {
     if (isHidden(name)) continue;
@@ -50,6 +52,19 @@ export function overview({ commands, mistakes }: Project): string {
     );
   const sections = [...groups].map(([group, lines]) => `${group ?? 'Available commands'}:\n${lines.join('\n')}\n`);
   return sections.length === 0 ? 'There is no command in vagga.yaml.\n' : sections.join('\n');
+}
+
+function dockerfileOverview(file: string): string {
+  return `There is no vagga.yaml, so vagga runs programs in the container of ${file}.
+The project is mounted at /work.
+
+    vagga sh                    start a shell
+    vagga PROGRAM [ARGS...]     run a program, such as: vagga npm test
+    vagga _build --force ${dockerfileContainer}    build again, with new base images and without the cache
+    vagga _clean --old          remove earlier builds
+
+To define commands, write a vagga.yaml with the step !Dockerfile.
+`;
 }
 
 function sorted<T>(entries: ReadonlyMap<string, T>): readonly (readonly [string, T])[] {

@@ -23,8 +23,8 @@ const usualPlaces = ['.devcontainer/devcontainer.json', '.devcontainer.json'] as
 
 /** Unsupported keys. Ignoring them would produce a different container than intended. */
 const notHere: Readonly<Record<string, string>> = {
-  build: 'a Dockerfile is not built here; expected an image',
-  dockerFile: 'a Dockerfile is not built here; expected an image',
+  build: 'a Dockerfile is not built here; expected an image, or use the step !Dockerfile',
+  dockerFile: 'a Dockerfile is not built here; expected an image, or use the step !Dockerfile',
   dockerComposeFile: 'Docker Compose is not supported; expected an image',
   features: 'features are not installed here; install their content in steps after !Devcontainer',
 };

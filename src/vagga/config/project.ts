@@ -13,6 +13,8 @@ export interface Project {
   readonly root: string;
   /** The main file, relative to `root`. If there is none, the local mixin that marks the project. */
   readonly file: string;
+  /** There is no vagga.yaml, and `file` is a Dockerfile. */
+  readonly isDockerfile?: true;
   readonly containers: ReadonlyMap<string, Container>;
   readonly commands: ReadonlyMap<string, Command>;
   /** Which file, relative to `root`, each command comes from. */

@@ -15,7 +15,8 @@ import {
 import { bare, shorthand, tagged } from '../../config/tagged.ts';
 import { parsePlatform } from '../../oci/platform.ts';
 import { parseReference } from '../../oci/reference.ts';
-import { environment, name, texts } from './common.ts';
+import { type SecretSource, secretSchema } from '../dockerfile/secrets.ts';
+import { environment, name, noEnvironment, texts } from './common.ts';
 import { languageSteps } from './language-steps.ts';
 
 // The keys of all build steps with their defaults.
@@ -141,6 +142,14 @@ const ociImage = record('!OciImage', {
     scalar('a platform as linux/amd64 or linux/arm/v7', (value) => (parsePlatform(value) === null ? null : value)),
   ),
 });
+const noSecrets: ReadonlyMap<string, SecretSource> = new Map();
+const dockerfile = record('!Dockerfile', {
+  file: maybe(path),
+  context: maybe(path),
+  target: maybe(text),
+  args: optional(environment, noEnvironment),
+  secrets: optional(mapping(text, secretSchema), noSecrets),
+});
 const gitDescribe = record('!GitDescribe', {
   repo: optional(path, '/work'),
   'output-file': maybe(plainAbsolutePath),
@@ -171,6 +180,13 @@ const distributionSteps = {
   OciImage: oneKey(ociImage, 'image', imageReference, { platform: null }),
   // Extension: the image of a devcontainer.json. Without a path, the default locations are searched.
   Devcontainer: nullable(path),
+  // Extension: the image that a Dockerfile builds.
+  Dockerfile: oneKey(dockerfile, 'file', nullable(path), {
+    context: null,
+    target: null,
+    args: noEnvironment,
+    secrets: noSecrets,
+  }),
   // Extension: a root from Debian packages, following debootstrap's rules.
   Debian: oneKey(debian, 'codename', text, { url: null, arch: null, components: ['main'], variant: 'minbase' }),
 } as const;

@@ -78,6 +78,13 @@ export const keyDescriptions: Readonly<Record<string, Readonly<Record<string, st
     'temporary-mount': 'where it is mounted, read-only, until the build ends',
     'content-hash': 'compute the version from the built files instead of the build steps',
   },
+  '!Dockerfile': {
+    file: 'the Dockerfile, relative to the project; default: Dockerfile or Containerfile in the context',
+    context: 'folder that COPY reads, relative to the project',
+    target: 'stage to build; default: the last one',
+    args: 'values for ARG',
+    secrets: 'sources for RUN --mount=type=secret, by id',
+  },
   '!NpmCi': {
     dir: 'folder with package.json and package-lock.json',
     dev: 'also install devDependencies',
@@ -157,6 +164,7 @@ export const tagDescriptions: Readonly<Record<string, string>> = {
   '!Repo': 'a further repository of the distribution',
   '!Install': 'packages of the distribution',
   '!BuildDeps': 'packages that are removed when the build ends',
+  '!Dockerfile': 'the image that a Dockerfile builds',
   '!NpmCi': 'the packages of package-lock.json, installed by npm ci',
   '!Debian': 'Debian by its code name',
 };

@@ -1,5 +1,6 @@
 import type { IdSpan } from '../../native/hash.ts';
 import type { Container } from '../config/container.ts';
+import type { StepOf } from '../config/steps.ts';
 import type { Lock } from '../lock/lock-file.ts';
 import type { HashCache } from './cache.ts';
 
@@ -23,10 +24,19 @@ export interface VersionOptions {
   readonly builtRoot: (container: string) => string | null;
   /** Loads the containers of a YAML file below a folder, for !SubConfig; null if the file does not exist. */
   readonly subConfig: (folder: string, path: string) => SubConfig | null;
+  /** Hashes the inputs of a !Dockerfile step. Throws an error that names file and line. */
+  readonly dockerfile?: (step: StepOf<'Dockerfile'>) => Promise<readonly DockerfilePart[]>;
   /** Digests of what builds fetch; none by default. */
   readonly lock?: Lock;
   /** Called once per warning, for rules that match nothing and for skipped files. */
   readonly warn?: (message: string) => void;
+}
+
+export interface DockerfilePart {
+  readonly key: 'base' | 'input' | 'config';
+  /** Its place in the Dockerfile. It is not hashed. */
+  readonly source: string;
+  readonly digest: string;
 }
 
 export type SubConfig =

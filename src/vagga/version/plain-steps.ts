@@ -17,6 +17,7 @@ export type LookingTag =
   | 'GitDescribe'
   | 'OciImage'
   | 'Devcontainer'
+  | 'Dockerfile'
   | 'Py2Requirements'
   | 'Py3Requirements'
   | 'NpmDependencies'

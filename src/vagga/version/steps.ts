@@ -1,3 +1,4 @@
+import { errorText } from '../../base/error-text.ts';
 import type { IdSpan } from '../../native/hash.ts';
 import { projectPath, workFolder } from '../config/project-file.ts';
 import type { Step, StepOf } from '../config/steps.ts';
@@ -19,6 +20,7 @@ import type { VersionStream } from './stream.ts';
 export interface StepContext extends Pick<VersionOptions, 'threads' | 'builtRoot' | 'subConfig'> {
   readonly project: VersionedProject;
   readonly stream: VersionStream;
+  readonly dockerfile: VersionOptions['dockerfile'];
   readonly lock: Lock;
   readonly uidMap: readonly IdSpan[];
   readonly gidMap: readonly IdSpan[];
@@ -52,6 +54,8 @@ async function hashStep(context: StepContext, step: Step, nesting: Nesting): Pro
       return ociImage(context, step.value);
     case 'Devcontainer':
       return devcontainer(context, step.value);
+    case 'Dockerfile':
+      return dockerfile(context, step.value);
     case 'Copy':
       return copy(context, step.value);
     case 'Depends':
@@ -95,6 +99,18 @@ async function hashStep(context: StepContext, step: Step, nesting: Nesting): Pro
 /** Whether this key holds the value of a lock entry. */
 function isPinned(key: string): boolean {
   return key === 'hash' || key === 'revision';
+}
+
+async function dockerfile(context: StepContext, step: StepOf<'Dockerfile'>): Promise<Stop | null> {
+  if (context.dockerfile === undefined) return failed('its version is not available here');
+  try {
+    // 128 bits keep the explanation of a change readable.
+    for (const { key, digest, source } of await context.dockerfile(step))
+      context.stream.value(key, digest.slice(0, 32), source);
+    return null;
+  } catch (error) {
+    return failed(errorText(error));
+  }
 }
 
 type TreeOptions = Omit<TreeRequest, 'judge' | 'uidMap' | 'gidMap'>;

@@ -36,6 +36,7 @@ export async function versionOf(project: VersionedProject, name: string, options
     gidMap: options.gidMap ?? [],
     builtRoot: options.builtRoot,
     subConfig: options.subConfig,
+    dockerfile: options.dockerfile,
     lock: options.lock ?? noLock,
     warn(message) {
       if (!warned.has(message)) options.warn?.(message);

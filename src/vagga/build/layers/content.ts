@@ -52,6 +52,8 @@ export async function stepContent(job: BuildJob, given: Step): Promise<StepConte
     case 'OciImage':
       // A tag or a project folder may refer to a different image each time.
       return step.value.image.includes('@sha256:') ? nothing : { kind: 'undetermined' };
+    case 'Dockerfile':
+      return { kind: 'known', content: [job.images.get(step.value)?.id ?? ''] };
     case 'Devcontainer':
     case 'SubConfig':
       // It may contain any of these steps.

@@ -7,6 +7,7 @@ import type { Field } from '../../version/field.ts';
 import { type BuildJob, type BuildState, initialState } from '../job.ts';
 import type { Stage } from '../stage.ts';
 import { leavesRoot, stepContent } from './content.ts';
+import { copyLayers } from './image-copies.ts';
 import { fieldsOfStep, finishKey, layerKey } from './key.ts';
 import { overlaid, throwFailure } from './overlaid.ts';
 import { overlayProblem } from './overlay-probe.ts';
@@ -15,8 +16,8 @@ import { packState, unpackState } from './state.ts';
 import {
   chainOf,
   forgetKeys,
+  isWhole,
   keepLayer,
-  type Layer,
   type LayerSession,
   layerFiles,
   openSession,
@@ -96,11 +97,6 @@ async function findLayers(job: BuildJob, plan: LayerPlan, session: LayerSession)
   return best;
 }
 
-function isWhole(folder: string, { fingerprint }: Layer): boolean {
-  const size = containerAddon().measureTree(folder);
-  return !isFailure(size) && size.fingerprint === fingerprint;
-}
-
 function keyOf(plan: LayerPlan, at: Standing, fields: readonly Field[], content: readonly string[]): string {
   return layerKey(plan.world, at.top, [...at.waiting, fields], content);
 }
@@ -127,8 +123,13 @@ function stageFrom(job: BuildJob, plan: LayerPlan, session: LayerSession, found:
     return keepLayer(session, folder, { key, below, depth, state, step, ...size }, plan.force);
   };
 
-  /** If the base container was built from layers, reuses them instead of copying its root. */
+  /** If the base container was built from layers, reuses them instead of copying its root. Likewise for an image. */
   const standOn = async (step: Step): Promise<{ job: BuildJob; top: string | null; folders: readonly string[] }> => {
+    const image = step.tag === 'Dockerfile' && at.folders.length === 0 ? job.images.get(step.value) : undefined;
+    if (image !== undefined) {
+      const top = await copyLayers(session, plan.world, image);
+      return { job: { ...job, standsOn: image.id }, top, folders: top === null ? [] : foldersOf(session, top) };
+    }
     const other = step.tag === 'Container' && at === ground ? topOf(job.built.get(step.value)) : null;
     const chain = other === null ? null : await useLayer(session, other);
     if (step.tag !== 'Container' || chain === null) return { job, top: at.top, folders: at.folders };

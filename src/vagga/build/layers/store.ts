@@ -140,6 +140,12 @@ export function readLayer(store: LayerStore, name: string): Layer | null {
   }
 }
 
+/** Whether the files of a layer are as they were made. */
+export function isWhole(folder: string, { fingerprint }: Layer): boolean {
+  const size = containerAddon().measureTree(folder);
+  return !isFailure(size) && size.fingerprint === fingerprint;
+}
+
 /** The layer followed by those below it; null if one is missing. */
 export function chainOf(store: LayerStore, name: string): readonly string[] | null {
   const chain: string[] = [];
