@@ -41,7 +41,7 @@ export function site(files: Files, packages: NodePackages): Recipe | null {
   const needsServer =
     fallback !== '=404' ||
     ['Next.js', 'SvelteKit'].includes(title) ||
-    (files.has(manifestFile) && !/^static:.*\s*\/site\b/m.test(files.text(manifestFile)));
+    (files.has(manifestFile) && !/:\s*["']?\/site\b/.test(files.text(manifestFile)));
   return {
     title: `${title} with ${packages.manager}`,
     dockerfile: [

@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { expect } from 'vitest';
 import { parse } from 'yaml';
 import { readManifest } from '../../../../src/apps/project/manifest/read.ts';
@@ -17,7 +18,7 @@ export function filesOf(project: Project): Files {
   return {
     has: (path) => path in project || list(path).length > 0,
     text: (path) => {
-      const content = project[path] ?? '';
+      const content = project[posix.normalize(path)] ?? '';
       return typeof content === 'string' ? content : JSON.stringify(content, null, 2);
     },
     list,
