@@ -19,6 +19,7 @@ const benches: Readonly<Record<string, Entry>> = {
     about: 'CPU and memory of a running agent beside node_exporter and netdata',
     load: () => import('./agent.ts'),
   },
+  build: { about: 'builds of a Dockerfile beside docker build', load: () => import('./build/build.ts') },
   cli: { about: 'start of the command line beside node -e 0', load: () => import('./cli.ts') },
   container: {
     about: 'container start beside the bare C program, bubblewrap, runc and crun',

@@ -13,6 +13,7 @@ const packages: Readonly<Record<string, string>> = {
   crun: 'crun',
   curl: 'curl',
   docker: 'docker.io',
+  'docker-registry': 'docker-registry',
   etcd: 'etcd-server',
   ip: 'iproute2',
   'lua5.4': 'lua5.4',

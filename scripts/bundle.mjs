@@ -148,6 +148,7 @@ export async function bundleTools(outdir = 'build/tools') {
     ...modules(outdir),
     entryPoints: {
       bench: 'bench/main.ts',
+      'bench-build': 'bench/build/once.ts',
       sim: 'src/sim/main.ts',
       soak: 'examples/quickstart/soak/main.ts',
       'soak-apps': 'test/soak/apps/main.ts',

@@ -1,0 +1,11 @@
+// Builds the Dockerfile of the working folder as `stellwerk deploy` does, and lists the files of the result.
+import { buildDockerfile } from '../../src/vagga/dockerfile/build/build.ts';
+import { listImage } from '../../src/vagga/dockerfile/build/list-image.ts';
+import { readDockerfile } from '../../src/vagga/dockerfile/read.ts';
+
+const built = await buildDockerfile({
+  ...readDockerfile(process.cwd(), null, null),
+  ...{ target: null, args: new Map(), secrets: new Map(), platform: null },
+  ...{ force: process.argv.includes('--no-cache'), env: process.env, onEvent() {} },
+});
+process.stdout.write(`${listImage(built).length}\n`);
