@@ -27,6 +27,8 @@ export function forwardingFinding(nftOutput: string, iptablesOutput: string): Fi
   });
   if (/^-(P FORWARD DROP|A FORWARD -j (DROP|REJECT))/m.test(iptablesOutput) && !iptablesOutput.includes(mention)) {
     const rules = ['-i', '-o'].map((side) => `iptables -I FORWARD ${side} lithos+ -j ACCEPT`);
+    // A published port may lead to another host, without passing an interface of lithos.
+    rules.push('iptables -I FORWARD -m conntrack --ctstate DNAT -j ACCEPT');
     return dropped('the chain FORWARD of iptables', rules.join('; '));
   }
   // Warnings of nft are on other lines.
@@ -37,6 +39,7 @@ export function forwardingFinding(nftOutput: string, iptablesOutput: string): Fi
     if (JSON.stringify(ofTable).includes(mention)) continue;
     const name = `${chain.family} ${chain.table} ${chain.name}`;
     const rules = ['iifname', 'oifname'].map((side) => `nft 'insert rule ${name} ${side} "lithos*" accept'`);
+    rules.push(`nft 'insert rule ${name} ct status dnat accept'`);
     return dropped(`the chain ${name} of nftables`, rules.join('; '));
   }
   return { feature, available: true, detail: 'no firewall drops forwarded packets by default' };
