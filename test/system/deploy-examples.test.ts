@@ -317,6 +317,32 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
       await changeBreakAndRollBack({ app, file, damage, code: 2, complaint: /found no program/ });
     });
 
+    it.skipIf(noRootless)('a Dockerfile', slow, async () => {
+      const [app, file] = ['dockerfile', 'pages/index.txt'];
+      await copy(app);
+      // A stage with this machine's BusyBox replaces the image from the public registry.
+      cpSync('/bin/busybox', path(app, 'busybox'));
+      edit(app, 'Dockerfile', /busybox:stable/g, 'base');
+      edit(
+        app,
+        'Dockerfile',
+        /^/,
+        'FROM scratch AS base\nCOPY busybox /bin/\nRUN ["busybox", "--install", "-s", "/bin"]\n',
+      );
+      expect(await output(app, 'deploy')).toMatch(/build +\[pages 3\/3\] RUN mkdir.*2 of 2 ready/s);
+      await expectGreeting(app, 'Hello');
+      edit(app, file, 'Hello', 'Howdy');
+      expect(await output(app, 'deploy')).not.toContain('[base');
+      await expectGreeting(app, 'Howdy');
+      edit(app, 'Dockerfile', 'mkdir /site', 'mkdir /no/site');
+      expect(await run(app, 'deploy')).toMatchObject({
+        code: 1,
+        output: expect.stringMatching(/Dockerfile:8: RUN mkdir.*exit code 1\n +mkdir: can't create/),
+      });
+      await output(app, 'rollback');
+      await expectGreeting(app, 'Hello');
+    });
+
     it('an OCI image', slow, async () => {
       const app = 'oci';
       await copy(app);

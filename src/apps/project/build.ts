@@ -1,20 +1,21 @@
+import { dockerfileIn } from '../../vagga/dockerfile/read.ts';
 import { type Program, type Release, releaseFile } from '../model/release.ts';
 import { chooser } from './choose.ts';
 import { type Draft, Drafts } from './image/images.ts';
 import { type PackedImage, pack } from './image/pack.ts';
 import { type Items, Tree } from './image/tree.ts';
-import { kindOfFolder, type Project } from './locate.ts';
+import type { Project } from './locate.ts';
 import { namesOf } from './manifest/declaration.ts';
 import { type Heir, inherit } from './manifest/inherit.ts';
 import { appKeys, processKeys } from './manifest/keys.ts';
-import { type Declared, has } from './manifest/manifest.ts';
+import { type Declared, has, hasOwnImage, manifestFile } from './manifest/manifest.ts';
 import type { ProgramInput } from './program/input.ts';
 import { addJob, addProcess, addShell, volumeMounts } from './program/program.ts';
 import { inheritedVolumes, refuseNewKeys, warnOfJob } from './program/sharing.ts';
 import { routingOf } from './routing.ts';
 import { Settings } from './settings.ts';
 import { keptBy } from './sources/mode.ts';
-import type { BuildContext } from './sources/source.ts';
+import type { BuildContext, Source } from './sources/source.ts';
 import { openSources, staticSource } from './sources/sources.ts';
 
 export interface Built {
@@ -37,13 +38,13 @@ export async function buildProject(context: BuildContext, settings: Settings): P
   const main = mainProgram(context.project, [...daemons, ...manifest.jobs]);
   const [drafts, sourceOf] = [new Drafts(context), openSources(context)];
   const inputOf = async (own: Declared, heir: Heir, below: Settings): Promise<Input> => {
-    const inherits = main !== null && own !== main && !own.keys.image && !own.keys.command;
+    const inherits = main !== null && own !== main && !hasOwnImage(own) && !own.keys.command;
     const declared = inherits ? inherit(own, main, heir) : own;
     const isLikeMain = inherits && (has(own.keys, 'run') || own.name === 'run');
     // Without `command`, vagga would look for a child of `run` with the name of this program.
-    const source = await sourceOf(isLikeMain && kindOfFolder(context.project.folder) === 'vagga' ? main : declared);
+    const source = await sourceOf(isLikeMain && context.project.kind === 'vagga' ? main : declared);
     const owner = inherits && !own.keys.files ? main : own;
-    const isApart = owner.keys.files || (owner.keys.image && (owner !== main || site !== null));
+    const isApart = owner.keys.files || (hasOwnImage(owner) && (owner !== main || site !== null));
     const draft = drafts.of(source, isApart ? owner : null, declared);
     return { ...context, declared, source, draft, tree: draft.tree, settings: below };
   };
@@ -63,7 +64,7 @@ export async function buildProject(context: BuildContext, settings: Settings): P
 
   const mainDraft =
     site !== null || main === null
-      ? drafts.of(staticSource, null, null)
+      ? drafts.of(await siteSource(context, sourceOf), null, null)
       : (await inputOf(main, 'process', settings)).draft;
   const choose = chooser(appKeys, keys, originOf, settings);
   choose('files');
@@ -92,7 +93,7 @@ export async function buildProject(context: BuildContext, settings: Settings): P
   });
   const prepare = prepareInput && addJob(prepareInput, mounts);
   const shell = shellInput && addShell(shellInput, mounts);
-  const served = drafts.served(mainDraft, Object.values(routing.static));
+  const served = drafts.served(mainDraft, Object.values(routing.static), main === null);
   return {
     content: {
       format: 1,
@@ -116,26 +117,43 @@ export function packRelease(release: Release): PackedImage {
 }
 
 /** `web`, or else the first program that is built from the folder. Null: the app has no programs. */
-function mainProgram({ folder, manifest }: Project, programs: readonly Declared[]): Declared | null {
-  const isBuilt = ['vagga', 'lithos'].includes(kindOfFolder(folder) ?? '');
-  const main = programs.find(({ name, keys }) => name === 'web' || has(keys, 'image') !== isBuilt) ?? programs[0];
+function mainProgram({ kind, manifest }: Project, programs: readonly Declared[]): Declared | null {
+  const isBuilt = kind === 'vagga' || kind === 'lithos';
+  const main = programs.find((each) => each.name === 'web' || hasOwnImage(each) !== isBuilt) ?? programs[0];
   if (main === undefined && manifest.processes.length === 0 && !manifest.keys.static?.size)
     throw manifest.errorAt('processes', 'the app has no processes, jobs or static files');
   return main ?? null;
 }
 
+/** The files of an app without a main program. A Dockerfile may build them. */
+function siteSource(
+  { project, warn }: BuildContext,
+  sourceOf: ReturnType<typeof openSources>,
+): Source | Promise<Source> {
+  if (project.kind === 'dockerfile' || project.kind === 'starter')
+    return sourceOf({ name: 'web', keys: { readOnly: true }, pathOf: () => 'static' });
+  const file = dockerfileIn(project.folder);
+  if (file !== null && !project.manifest.keys.static)
+    warn(
+      `The folder is published as a static site because of index.html. To build ${file} instead, set "build: ." in ${manifestFile}.`,
+    );
+  return staticSource;
+}
+
 /** Returns `web` if the router serves it from files. */
-function staticSite({ folder, manifest }: Project): Declared | null {
+function staticSite({ kind, manifest }: Project): Declared | null {
   const [web] = manifest.processes;
-  const kind = kindOfFolder(folder) ?? (manifest.keys.static?.size ? 'static' : null);
-  if (web?.name !== 'web' || web.keys.image || kind !== 'static') return null;
+  if (web?.name !== 'web' || hasOwnImage(web) || kind !== 'static') return null;
   const waiting = manifest.processes.find(({ keys }) => keys.after?.includes('web'));
   if (waiting)
     throw manifest.errorAt(waiting.pathOf('after'), 'web is a static site, which runs no program; remove it');
   const key = namesOf(processKeys).find((each) => each !== 'http' && has(web.keys, each));
-  const hasImage = [...manifest.processes, ...manifest.jobs].some(({ keys }) => keys.image);
+  const hasImage = [...manifest.processes, ...manifest.jobs].some(hasOwnImage);
   const task = hasImage ? undefined : (['prepare', 'jobs'] as const).find((each) => manifest.keys[each] !== null);
   const path = key === undefined ? task : web.pathOf(key);
   if (path === undefined) return web;
-  throw manifest.errorAt(path, 'a static site runs no program; remove this key, or add image or a vagga.yaml');
+  throw manifest.errorAt(
+    path,
+    'a static site runs no program; remove this key, or add image, a Dockerfile or a vagga.yaml',
+  );
 }

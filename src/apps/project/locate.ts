@@ -1,9 +1,11 @@
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { readRegularFile } from '../../config/load.ts';
 import { ManifestError } from './failure.ts';
+import { hasVagga, kindOf, type ProjectKind } from './kind.ts';
 import { type Manifest, manifestFile } from './manifest/manifest.ts';
 import { readManifest } from './manifest/read.ts';
+import type { Starter } from './starter/starter.ts';
 
 export interface Project {
   readonly folder: string;
@@ -12,6 +14,9 @@ export interface Project {
   /** Empty: the agent of this host. */
   readonly cluster: readonly string[];
   readonly manifest: Manifest;
+  readonly kind: ProjectKind | null;
+  /** Stands for the Dockerfile that the project lacks. */
+  readonly starter?: Starter;
 }
 
 /** Finds the project that contains a folder. Throws a ManifestError. */
@@ -21,7 +26,7 @@ export function projectIn(from: string): Project | null {
     const typo = join(folder, 'stellwerk.yml');
     if (existsSync(typo)) throw new ManifestError(`${typo} is not read; rename it to ${manifestFile}`);
     if (hasVagga(folder)) return projectAt(folder);
-    if (folder === dirname(folder)) return kindOfFolder(from) === null ? null : projectAt(resolve(from));
+    if (folder === dirname(folder)) return kindOf(from, null) === null ? null : projectAt(resolve(from));
   }
 }
 
@@ -34,27 +39,11 @@ export function projectAt(folder: string): Project {
     basename(folder)
       .toLowerCase()
       .match(/[a-z\d]+/g) ?? [];
-  return { folder, name: manifest.keys.name ?? words.join('-'), cluster: manifest.keys.cluster ?? [], manifest };
-}
-
-export function kindOfFolder(folder: string): 'vagga' | 'lithos' | 'static' | null {
-  if (hasVagga(folder)) return 'vagga';
-  if (lithosConfigs(folder).length > 0) return 'lithos';
-  return existsSync(join(folder, 'index.html')) ? 'static' : null;
-}
-
-function hasVagga(folder: string): boolean {
-  return ['vagga.yaml', '.vagga/vagga.yaml'].some((file) => existsSync(join(folder, file)));
-}
-
-/** Names of the container configs in config/. Other projects have YAML files there too, so the content counts. */
-export function lithosConfigs(folder: string): readonly string[] {
-  const configs = join(folder, 'config');
-  if (statSync(configs, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
-  return readdirSync(configs)
-    .filter(
-      (name) => name.endsWith('.yaml') && Buffer.from(readRegularFile(join(configs, name))).includes('executable'),
-    )
-    .map((name) => basename(name, '.yaml'))
-    .sort();
+  return {
+    folder,
+    name: manifest.keys.name ?? words.join('-'),
+    cluster: manifest.keys.cluster ?? [],
+    manifest,
+    kind: kindOf(folder, manifest),
+  };
 }

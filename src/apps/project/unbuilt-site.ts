@@ -3,17 +3,20 @@ import { join } from 'node:path';
 import { decodeText } from '../../base/text-file.ts';
 import { readRegularFile } from '../../config/load.ts';
 import type { Release } from '../model/release.ts';
-import type { Project } from './locate.ts';
-import { manifestFile } from './manifest/manifest.ts';
+import { type Manifest, manifestFile } from './manifest/manifest.ts';
 
 type Served = Pick<Release, 'static'>;
 
 /** The project folder in the image. */
 const projectRoot = '/work';
 
+export function servesFolder(release: Served | undefined): boolean {
+  return Object.values(release?.static ?? {}).includes(projectRoot);
+}
+
 /** `serving` is the release that the app has now. An app that is public already must stay deployable. */
 export function judgeUnbuiltSite(
-  { folder, manifest }: Project,
+  { folder, manifest }: { readonly folder: string; readonly manifest: Manifest },
   release: Served,
   serving: Served | undefined,
 ): { readonly refusal?: string; readonly warning?: string } {
@@ -23,13 +26,13 @@ export function judgeUnbuiltSite(
   const advice =
     `Run the build, and name its output in ${manifestFile}: "static: {${path}: dist}". ` +
     `To publish the whole folder on purpose, write "static: {${path}: .}".`;
-  const reason = 'package.json has a build script, but deploy runs no build.';
-  return listed?.size || Object.values(serving?.static ?? {}).includes(projectRoot)
+  const reason = 'package.json has a build script, but this project is deployed without a build.';
+  return listed?.size || servesFolder(serving)
     ? { warning: `${reason} The whole folder is public, with its sources. ${advice}` }
     : { refusal: `${reason} The whole folder would be public, with its sources.\n${advice}` };
 }
 
-function hasBuildScript(folder: string): boolean {
+export function hasBuildScript(folder: string): boolean {
   const bytes = readRegularFile(join(folder, 'package.json'));
   if (typeof bytes === 'string') return false;
   const text = decodeText(bytes);

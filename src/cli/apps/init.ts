@@ -2,7 +2,7 @@ import { statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { ManifestError } from '../../apps/project/failure.ts';
-import { kindOfFolder } from '../../apps/project/locate.ts';
+import { kindOf } from '../../apps/project/kind.ts';
 import { manifestFile } from '../../apps/project/manifest/manifest.ts';
 import { existing, filesIn } from '../../apps/project/starter/files.ts';
 import { procfileManifest } from '../../apps/project/starter/procfile.ts';
@@ -51,7 +51,7 @@ function init(folder: string, prints: boolean): readonly string[] {
     throw new UsageError(`${folder} is not a folder`);
   const files = filesIn(folder);
   if (files.has('stellwerk.yml')) throw new UsageError(`stellwerk.yml is not read; rename it to ${manifestFile}`);
-  const kind = kindOfFolder(folder);
+  const kind = kindOf(folder, null);
   if (!prints && (kind === 'vagga' || kind === 'lithos'))
     throw new Error(`this is a ${kind} project, which "stellwerk deploy" builds without a Dockerfile`);
   const starter = starterOf(folder);
@@ -61,7 +61,7 @@ function init(folder: string, prints: boolean): readonly string[] {
     const manifest = withHeader(procfileManifest(folder) ?? '');
     return [`Kept ${own}, which exists.`, write(folder, [manifestFile, manifest]), '', nextStep];
   }
-  if (starter === null) throw new Error(kind === 'static' ? needsNoBuild : notRecognised);
+  if (starter === null) throw new Error(files.has('index.html') ? needsNoBuild : notRecognised);
   if (prints) return filesOf(starter).map(([name, text]) => `==> ${name} <==\n${text}`);
   return [
     `Found ${starter.title}.`,

@@ -267,7 +267,9 @@ describe('a front end with a build script', () => {
   const scripts = '{"scripts": {"build": "vite build"}}';
   async function judged(manifest: string, served?: string, packageJson = scripts) {
     write({ 'index.html': '', 'src/main.ts': '', 'dist/index.html': '', 'package.json': packageJson });
-    const { content } = await build(manifest);
+    write({ 'stellwerk.yaml': manifest });
+    // As if no Dockerfile could be generated for it.
+    const { content } = await build(manifest, [], [], { project: { ...projectAt(folder), kind: 'static' } });
     return judgeUnbuiltSite(projectAt(folder), content, served === undefined ? served : { static: { '/': served } });
   }
 

@@ -3,7 +3,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach } from 'vitest';
+import { afterEach, beforeEach, vi } from 'vitest';
 import type { Program } from '../../../src/apps/model/release.ts';
 import { buildProject } from '../../../src/apps/project/build.ts';
 import { BuildCache } from '../../../src/apps/project/cache.ts';
@@ -24,6 +24,7 @@ export function useProjectFolder(): void {
     top = mkdtempSync(join(tmpdir(), 'project-'));
     folder = join(top, 'My_Shop');
     mkdirSync(folder);
+    vi.stubEnv('XDG_CACHE_HOME', top);
   });
   afterEach(() => rmSync(top, { recursive: true }));
 }

@@ -30,15 +30,25 @@ export class Drafts {
    * Programs with the same root and mounts share an image. One that is `apart` gets its own, which changes only with it.
    */
   of(source: Source, apart: Declared | null, program: Declared | null): Draft {
-    const key = JSON.stringify([source.title, source.mode, apart?.name, [...(program?.keys.mounts ?? [])]]);
+    const key = JSON.stringify([
+      source.id ?? source.title,
+      source.mode,
+      apart?.name,
+      [...(program?.keys.mounts ?? [])],
+    ]);
     const draft = this.#drafts.get(key) ?? this.#compose(source, apart, program);
     this.#drafts.set(key, draft);
     return draft;
   }
 
-  /** The image from which the router serves these folders of `main`. It cannot read an image with owners. */
-  served(main: Draft, folders: readonly string[]): Draft {
-    if (main.source.mode !== 'image' || folders.length === 0) return main;
+  /**
+   * The image from which the router serves these folders of `main`. It cannot read an image with owners.
+   * With `isUnused`, no program needs `main`.
+   */
+  served(main: Draft, folders: readonly string[], isUnused: boolean): Draft {
+    if (main.source.mode === undefined || folders.length === 0 || (main.source.mode === 'strict' && !isUnused))
+      return main;
+    if (isUnused) this.#drafts.clear();
     const wanted = folders.map(toBytes);
     const items = [...main.tree.items].filter(([path]) =>
       wanted.some((folder) => isBelow(path, folder) || isBelow(folder, path)),

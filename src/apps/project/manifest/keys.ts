@@ -6,6 +6,7 @@ import { boolean, checked, integer, oneOf, text } from '../../../config/schema.t
 import { signalName, sigterm, stopSignal } from '../../../config/signal.ts';
 import { environment, run } from '../../../vagga/config/common.ts';
 import { mostInstances, usualStopMs } from '../../model/release.ts';
+import { buildKey } from './build.ts';
 import { checkKey } from './check.ts';
 import { checkCron } from './cron.ts';
 import { type Group, group, type InheritedBy, type Key, key, schemaOf, type Values } from './declaration.ts';
@@ -21,6 +22,7 @@ export const programKeys = {
     description: 'An [OCI image](#oci-images): a name in a registry, `./LAYOUT` or `./ARCHIVE.tar`.',
     example: './other.tar',
   }),
+  build: buildKey,
   command: key({
     type: text,
     default: null,
@@ -57,7 +59,7 @@ export const programKeys = {
   'read-only': key({
     type: boolean,
     default: null,
-    defaultText: '`false` with `image`, else `true`',
+    defaultText: '`false` for OCI images and Dockerfiles, else `true`',
     inheritedBy: 'all',
     description: 'Selects the strict mode instead of the [image mode](images.md).',
     example: 'false',

@@ -32,6 +32,10 @@ export function has(keys: Declared['keys'], name: ProcessKeyName): boolean {
   return (keys[camel(name)] ?? null) !== null;
 }
 
+export function hasOwnImage({ keys }: Pick<Declared, 'keys'>): boolean {
+  return has(keys, 'image') || has(keys, 'build');
+}
+
 /** The values of these keys only. */
 export function only(keys: Declared['keys'], names: readonly ProcessKeyName[]): Declared['keys'] {
   return Object.fromEntries(names.map((name) => [camel(name), keys[camel(name)]]));

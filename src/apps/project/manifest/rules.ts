@@ -18,6 +18,11 @@ function contradictions({ keys, pathOf }: Declared): readonly Mistake[] {
   const checksPort = typeof check === 'string' && check !== 'none';
   const rules = [
     [image && command, 'command', 'a command of vagga.yaml has its own container; with image, use run'],
+    [
+      keys.build && (image || command),
+      'build',
+      `${image ? 'image' : 'command'} selects another source; remove one of both`,
+    ],
     [run && args, 'args', 'run replaces the entry point; add the arguments to run, or remove it'],
     [volumes?.size && (instances ?? 1) > 1, 'instances', 'a process with volumes has at most one instance'],
     [volumes?.size && update?.order === 'start-first', 'update.order', 'a process with volumes must stop first'],
@@ -74,7 +79,7 @@ function conflicts({ keys, processes, jobs }: Manifest): readonly Mistake[] {
   for (const domain of keys.redirects ?? []) claim(`the address ${domain}`, 'redirects');
   for (const { name, keys } of jobs) {
     claim(`the name ${name}`, `jobs.${name}`);
-    if (!(['run', 'args', 'command', 'image', 'config'] as const).some((key) => has(keys, key)))
+    if (!(['run', 'args', 'command', 'image', 'build', 'config'] as const).some((key) => has(keys, key)))
       mistakes.push([`jobs.${name}`, 'a job needs run or command']);
   }
   return mistakes;

@@ -79,7 +79,11 @@ export const port = scalar<number | 'none'>('a port from 1 to 65535, or none', (
   value === 'none' ? value : /^[1-9]\d*$/.test(value) && Number(value) <= 65_535 ? Number(value) : null,
 );
 
+/** Names an image of the Docker or Podman on the user's machine. */
+export const localImagePrefix = 'docker-daemon:';
+
 export const image = checked(text, (value) => {
+  if (value.startsWith(localImagePrefix)) return { value };
   const reference = parseReference(value);
   return 'problem' in reference ? reference : { value };
 });

@@ -127,6 +127,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
   const { declared, source, tree, settings, own, choose } = input;
   const { keys } = declared;
   if (keys.image) choose('image');
+  if (keys.build) choose('build');
   if (source.command) choose('command', [[source.command, 'vagga.yaml']]);
   if (own.file) choose('config', [[source.config, source.origin]]);
   if (keys.files) choose('files');

@@ -88,7 +88,7 @@ export function warnOfJob(
   main: Declared | null,
 ): void {
   const volumes = [...(main?.keys.volumes ?? [])].map(([path, volume]) => `${path}: ${volume}`);
-  if (keys.volumes || keys.image || volumes.length === 0 || outdatedHosts.length > 0) return;
+  if (keys.volumes || keys.image || keys.build || volumes.length === 0 || outdatedHosts.length > 0) return;
   warn(
     `The job ${name} does not get the volumes of ${main?.name}. ` +
       `If it needs them, add volumes: {${volumes.join(', ')}} to it; otherwise add volumes: {}.`,

@@ -4,12 +4,12 @@ import type { Declared } from '../manifest/manifest.ts';
 import type { BuildContext, Source } from './source.ts';
 
 /** Returns a function that decides for each program. It warns only once. */
-export function modeChooser(context: BuildContext): (program: Declared) => Source['mode'] {
+export function modeChooser(context: BuildContext): (program: Declared, isOci: boolean) => Source['mode'] {
   let hasWarned = false;
-  return ({ keys, pathOf }) => {
+  return ({ keys, pathOf }, isOci) => {
     const readOnly = keys.readOnly ?? null;
     if (readOnly === true) return 'strict';
-    if (readOnly === null && !keys.image) return undefined;
+    if (readOnly === null && !isOci) return undefined;
     const obstacle = obstacleOf(context);
     if (obstacle === null) return 'image';
     // An app that relies on the image mode must not lose it unnoticed.

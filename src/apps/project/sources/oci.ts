@@ -11,6 +11,7 @@ import { variablesOf } from '../../../vagga/build/oci/image-environment.ts';
 import type { OpenImage } from '../../../vagga/build/oci/open-image.ts';
 import { appId } from '../../model/app-sandbox.ts';
 import { Tree } from '../image/tree.ts';
+import { localImagePrefix } from '../manifest/values.ts';
 import { strictGuesses } from './oci-strict.ts';
 import { type Unpacked, unpack, unpackedFormat } from './oci-unpack.ts';
 import { architecturesToTry } from './platform.ts';
@@ -29,9 +30,23 @@ export async function ociSource(
   image: string,
   mountPoints: readonly string[] | null,
 ): Promise<Source> {
-  const { config, root } = await unpacked(context, image);
+  if (!image.startsWith(localImagePrefix))
+    return imageSource(context, await unpacked(context, image), `image ${image}`, mountPoints);
+  const { localImage, savedImage } = await import('./docker.ts');
+  const name = image.slice(localImagePrefix.length);
+  const found = localImage(name);
+  if (found === null) throw new Error(`neither Docker nor Podman on this machine has the image ${name}`);
+  const saved = await savedImage(context, found.engine, found.id, found.platform);
+  return imageSource(context, saved, `image ${name} of the local ${found.engine}`, mountPoints);
+}
+
+export function imageSource(
+  context: BuildContext,
+  { config, root }: Unpacked,
+  title: string,
+  mountPoints: readonly string[] | null,
+): Source {
   const tree = new Tree(root);
-  const title = `image ${image}`;
   const words = [...(config.Entrypoint ?? []), ...(config.Cmd ?? [])];
   const ports = Object.keys(config.ExposedPorts ?? {}).flatMap((each) => /^(\d+)(?:\/tcp)?$/.exec(each)?.[1] ?? []);
   const data = Object.keys(config.Volumes ?? {});

@@ -17,6 +17,14 @@ export interface BuildContext {
   };
   /** One for each host. Null: the host does not report it. */
   readonly hostArchitectures: readonly (string | null)[];
+  /** Builds Dockerfiles instead of vagga. */
+  readonly builder?: 'docker' | 'podman';
+  /** Runs all steps of a Dockerfile, also those that are cached. */
+  readonly force?: boolean;
+  /** Reports a step of a build that has run. */
+  finished?(text: string, ms: number): void;
+  /** Takes each line that a build prints. */
+  output?(line: string): void;
   /** Reports the progress of a long step. */
   tell(text: string): void;
   /** Takes a complete sentence. */
@@ -32,6 +40,8 @@ export interface Source {
   readonly kind: 'vagga' | 'oci' | 'lithos' | 'static';
   /** Identifies the root: `container app of vagga.yaml`. */
   readonly title: string;
+  /** Identifies the root if several have the same title. */
+  readonly id?: string;
   /** Names the origin of the values below. */
   readonly origin: string;
   readonly root: Items;

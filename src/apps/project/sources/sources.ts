@@ -2,8 +2,10 @@ import { ManifestError } from '../failure.ts';
 import { isToolFile } from '../image/project-files.ts';
 import { readFolder } from '../image/read-folder.ts';
 import type { Items } from '../image/tree.ts';
-import { kindOfFolder, lithosConfigs } from '../locate.ts';
-import type { Declared } from '../manifest/manifest.ts';
+import { lithosConfigs } from '../kind.ts';
+import { buildKey } from '../manifest/build.ts';
+import { type Declared, hasOwnImage } from '../manifest/manifest.ts';
+import type { BuiltDockerfile } from './dockerfile.ts';
 import { modeChooser } from './mode.ts';
 import type { BuildContext, Source } from './source.ts';
 
@@ -14,24 +16,35 @@ export function nothingToDeploy(folder: string): ManifestError {
   "image" in stellwerk.yaml   an OCI image
   vagga.yaml                  with a command "run"
   config/NAME.yaml            the folder is a lithos image
-  index.html                  a static site`);
+  index.html                  a static site
+  Dockerfile                  or Containerfile
+  source code                 for Node.js, Python, Go, Ruby or PHP; see "stellwerk init --help"`);
 }
 
 /** Returns a function that finds the source of a program. The code for each kind is loaded on demand. */
 export function openSources(context: BuildContext): (program: Declared) => Promise<Source> {
-  const { folder, manifest } = context.project;
-  const kind = kindOfFolder(folder);
+  const { folder, manifest, kind } = context.project;
+  const builds = new Map<unknown, BuiltDockerfile>();
   const images = new Map<string, Source>();
   let vagga: ((program: Declared) => Promise<Source>) | undefined;
   let root: Items | undefined;
   const modeOf = modeChooser(context);
+  const isOci = (program: Declared): boolean =>
+    hasOwnImage(program) || (!program.keys.command && (kind === 'dockerfile' || context.project.starter !== undefined));
+  const openOci = async (program: Declared, origin: string, mountPoints: readonly string[] | null): Promise<Source> => {
+    const { imageSource, ociSource } = await import('./oci.ts');
+    if (program.keys.image) return ociSource(context, program.keys.image, mountPoints);
+    const built = builds.get(origin) ?? (await (await import('./dockerfile.ts')).builtDockerfile(context, program));
+    builds.set(origin, built);
+    return { ...imageSource(context, built, built.title, mountPoints), id: built.id };
+  };
   const open = async (program: Declared, mode: Source['mode']): Promise<Source> => {
-    const { image, command, volumes } = program.keys;
-    if (image) {
-      const { ociSource } = await import('./oci.ts');
-      const mountPoints = [...(volumes?.keys() ?? [])];
-      const key = `${image} ${mode} ${mountPoints}`;
-      const source = images.get(key) ?? (await ociSource(context, image, mode === 'image' ? null : mountPoints));
+    const { image, build, command, volumes } = program.keys;
+    if (isOci(program)) {
+      const mountPoints = mode === 'image' ? null : [...(volumes?.keys() ?? [])];
+      const origin = image ?? JSON.stringify(build ? buildKey.show(build) : null);
+      const key = `${origin} ${mode} ${mountPoints}`;
+      const source = images.get(key) ?? (await openOci(program, origin, mountPoints));
       images.set(key, source);
       return source;
     }
@@ -50,7 +63,7 @@ export function openSources(context: BuildContext): (program: Declared) => Promi
     return { kind, title, origin: title, root, ...(name === undefined ? {} : { config: `/config/${name}.yaml` }) };
   };
   return async (program) => {
-    const mode = modeOf(program);
+    const mode = modeOf(program, isOci(program));
     return { ...(await open(program, mode)), ...(mode && { mode }) };
   };
 }

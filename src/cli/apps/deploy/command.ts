@@ -25,7 +25,18 @@ export function deployCommand(): Command {
         .argParser(releaseNumber)
         .conflicts('image'),
     )
-    .option('--image <image>', 'use this OCI archive, layout or registry image for the process web')
+    .option(
+      '--image <image>',
+      'use this image for the process web: an archive, a layout, or a name in the local Docker or a registry',
+    )
+    .addOption(
+      new Option('--builder <name>', 'what builds Dockerfiles; docker and podman also serve other architectures')
+        .choices(['vagga', 'docker', 'podman'])
+        .default('vagga')
+        .env('STELLWERK_BUILDER'),
+    )
+    .option('--no-cache', 'run all steps of a Dockerfile, also those that have not changed')
+    .option('--verbose', 'print the output of all steps of a Dockerfile', false)
     .option('-y, --yes', 'do not ask before a volume is left unused', false)
     .action(async (app: string | undefined, options: DeployOptions) =>
       (await import('./deploy.ts')).deploy(app, options),
@@ -33,7 +44,7 @@ export function deployCommand(): Command {
   return withNotes(withRelease(command), {
     ...sharedNotes,
     text: [
-      'The program comes from the first of: "image" in stellwerk.yaml, the command "run" of vagga.yaml, config/NAME.yaml of a lithos image, index.html of a static site.',
+      'The program comes from the first of: "image" or "build" in stellwerk.yaml, the command "run" of vagga.yaml, config/NAME.yaml of a lithos image, index.html of a static site, a Dockerfile, source code for which "stellwerk init" can write one.',
       'A release that does not start or causes errors is rolled back. Once the cluster has accepted a release, interrupting this command does not stop the update.',
     ],
     examples: [
@@ -42,7 +53,7 @@ export function deployCommand(): Command {
     ],
     files: [
       ['stellwerk.yaml', 'settings of the app; optional'],
-      ['~/.cache/stellwerk/', 'unpacked images and digests of files; can be deleted'],
+      ['~/.cache/stellwerk/', 'unpacked images, layers of builds, and digests of files'],
     ],
   });
 }

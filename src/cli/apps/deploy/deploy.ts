@@ -1,21 +1,20 @@
-import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
 import type { PlanAnswer, PlanRequest, SecretsView } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { buildProject, packRelease } from '../../../apps/project/build.ts';
 import { BuildCache } from '../../../apps/project/cache.ts';
+import { withProjectDefaults } from '../../../apps/project/defaults.ts';
 import { lastCommit } from '../../../apps/project/git.ts';
 import { type Project, projectAt, projectIn } from '../../../apps/project/locate.ts';
 import { Settings } from '../../../apps/project/settings.ts';
 import { nothingToDeploy } from '../../../apps/project/sources/sources.ts';
-import { judgeUnbuiltSite } from '../../../apps/project/unbuilt-site.ts';
+import { judgeUnbuiltSite, servesFolder } from '../../../apps/project/unbuilt-site.ts';
 import { accepted } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
-import { parseReference } from '../../../oci/reference.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { appView, patiently } from '../requests.ts';
 import { buildText, historyText } from './changes.ts';
 import { hostsForBuild } from './hosts.ts';
+import { withImage } from './image-option.ts';
 import { decisionLines, settingsLines } from './plan-text.ts';
 import { send, signerOf } from './send.ts';
 import { onRelease, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
@@ -26,6 +25,9 @@ export interface DeployOptions extends ReleaseOptions {
   readonly yes: boolean;
   readonly release?: number;
   readonly image?: string;
+  readonly builder: 'vagga' | 'docker' | 'podman';
+  readonly cache: boolean;
+  readonly verbose: boolean;
 }
 
 export function deploy(named: string | undefined, options: DeployOptions): Promise<void> {
@@ -36,9 +38,15 @@ export function deploy(named: string | undefined, options: DeployOptions): Promi
       if (app === undefined) throw new UsageError('name the app, or run this command in its project folder');
       return deployStored(await connect(app), options.release, options);
     }
-    const project = options.image === undefined ? found : withImage(found ?? projectAt(process.cwd()), options.image);
-    if (project === null) throw nothingToDeploy(process.cwd());
-    const session = await connect(named ?? project.name);
+    const given =
+      options.image === undefined ? found : await withImage(found ?? projectAt(process.cwd()), options.image);
+    if (given === null) throw nothingToDeploy(process.cwd());
+    const session = await connect(named ?? given.name);
+    const project = await withProjectDefaults(given, async () => {
+      const serving = (await appView(session.cluster, session.app))?.release;
+      return serving != null && servesFolder(await storedRelease(session, serving));
+    });
+    if (project.starter !== undefined) session.report.starter(project.starter);
     const { keys, originOf } = project.manifest;
     const settings = new Settings();
     settings.pick(
@@ -60,19 +68,6 @@ export function deploy(named: string | undefined, options: DeployOptions): Promi
     );
     return deployProject(session, project, settings, options);
   });
-}
-
-function withImage(project: Project, given: string): Project {
-  const image = existsSync(given) || /^\.|\.t(?:ar|gz)(?:\.\w+)?$/.test(given) ? resolve(given) : given;
-  const reference = parseReference(image);
-  if ('problem' in reference) throw new UsageError(`--image: ${reference.problem}`);
-  const { manifest } = project;
-  const [first, ...others] = manifest.processes;
-  if (first === undefined || (first.name !== 'web' && others.length > 0))
-    throw new UsageError('--image needs a process web, or a single process; set image in stellwerk.yaml instead');
-  const processes = [{ ...first, keys: { ...first.keys, image, command: null } }, ...others];
-  const originOf = (path: string): string => (path === first.pathOf('image') ? '--image' : manifest.originOf(path));
-  return { ...project, manifest: { ...manifest, processes, originOf } };
 }
 
 async function deployStored(session: Session, number: number, options: DeployOptions): Promise<number> {
@@ -105,7 +100,17 @@ async function deployProject(
   const tell = (text: string): void => report.progress('build', text);
   const hosts = await hostsForBuild(session);
   const warn = (text: string): void => report.warn(text);
-  const built = await buildProject({ project, cache, ...hosts, tell, warn }, settings);
+  const { builder, verbose } = options;
+  const built = await buildProject(
+    {
+      ...{ project, cache, ...hosts, tell, warn, force: !options.cache },
+      ...(builder !== 'vagga' && { builder }),
+      // The output of --plan must remain a valid manifest.
+      ...(!isPlan && { finished: (text: string, ms: number) => report.step('build', text, ms) }),
+      ...(verbose && { output: (line: string) => report.output(line) }),
+    },
+    settings,
+  );
   const release: Release = {
     ...built.content,
     app,

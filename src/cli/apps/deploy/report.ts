@@ -52,12 +52,29 @@ export class Report {
     for (const line of lines) this.print({ kind: 'log', ...line }, [`    ${stripVTControlCharacters(line.text)}`]);
   }
 
+  /** A line that a build has printed. */
+  output(text: string): void {
+    this.#aside({ kind: 'output', text }, stripVTControlCharacters(text));
+  }
+
+  /** Says that the project is built without a Dockerfile of its own. */
+  starter({ title, notes }: { readonly title: string; readonly notes: readonly string[] }): void {
+    const text = `No Dockerfile: building this folder as ${title}. To see and change how, run "stellwerk init".`;
+    this.#aside({ kind: 'note', text }, text);
+    for (const note of notes) this.#aside({ kind: 'note', text: note }, `note: ${note}`);
+  }
+
+  /** Goes to standard error, unless the output is JSON. */
+  #aside(event: { readonly kind: string; readonly text: string }, line: string): void {
+    this.print(event, []);
+    if (!this.#isJson) process.stderr.write(`${plain(line)}\n`);
+  }
+
   /** Each text is printed once. */
   warn(text: string): void {
     if (this.#warnings.has(text)) return;
     this.#warnings.add(text);
-    this.print({ kind: 'warning', text }, []);
-    if (!this.#isJson) process.stderr.write(`warning: ${plain(text)}\n`);
+    this.#aside({ kind: 'warning', text }, `warning: ${text}`);
   }
 
   /** Removes the line that is being redrawn. */

@@ -1,0 +1,32 @@
+// Adds what a project without a manifest or a Dockerfile leaves unsaid.
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Project } from './locate.ts';
+import { withDefaults } from './manifest/defaults.ts';
+import { manifestFile } from './manifest/manifest.ts';
+
+/** `servesFolder` tells whether the app that runs now publishes the project folder as it is. */
+export async function withProjectDefaults(project: Project, servesFolder: () => Promise<boolean>): Promise<Project> {
+  const { folder, kind, manifest } = project;
+  if (kind !== 'dockerfile' && kind !== 'starter') return project;
+  const exists = (file: string): boolean => existsSync(join(folder, file));
+  const web = manifest.processes.find(({ name }) => name === 'web');
+  const main = web ?? manifest.processes[0];
+  if (main?.keys.image || main?.keys.build) return project;
+  const asBefore: Project = { ...project, kind: exists('index.html') ? 'static' : null };
+  // Version 0.2.0 published such a folder without its build.
+  if (
+    asBefore.kind === 'static' &&
+    web !== undefined &&
+    Object.keys(web.keys).every((key) => key === 'http') &&
+    (await servesFolder())
+  )
+    return asBefore;
+  if (kind === 'dockerfile') {
+    const text = exists(manifestFile) ? null : (await import('./starter/procfile.ts')).procfileManifest(folder);
+    return text === null ? project : { ...project, manifest: withDefaults(manifest, text, 'Procfile') };
+  }
+  const starter = (await import('./starter/starter.ts')).starterOf(folder);
+  if (starter === null) return asBefore;
+  return { ...project, starter, manifest: withDefaults(manifest, starter.manifest, starter.title) };
+}

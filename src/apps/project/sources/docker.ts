@@ -1,0 +1,139 @@
+// Uses the Docker or Podman of this machine: to build a Dockerfile, and to get an image of its store.
+
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { isObject, parseJson } from '../../../base/json.ts';
+import { masker } from '../../../vagga/dockerfile/build/mask.ts';
+import type { BuildRequest } from '../../../vagga/dockerfile/request.ts';
+import { type Unpacked, unpack, unpackedFormat } from './oci-unpack.ts';
+import type { BuildContext } from './source.ts';
+
+export type Engine = 'docker' | 'podman';
+
+const lastLines = 30;
+/** An engine that does not answer must not delay an image from a registry. */
+const inspectMs = 5_000;
+
+/** `docker` also stands for Podman, if only that is installed. */
+function installed(wanted: Engine): Engine | null {
+  const candidates: readonly Engine[] = wanted === 'docker' ? ['docker', 'podman'] : [wanted];
+  return candidates.find((each) => spawnSync(each, ['--version']).error === undefined) ?? null;
+}
+
+export async function byDocker(
+  context: BuildContext,
+  wanted: Engine,
+  { context: folder, text, ignore, target, args, secrets, platform, force, file }: Omit<BuildRequest, 'onEvent'>,
+): Promise<Unpacked & { readonly id: string }> {
+  const engine = installed(wanted);
+  if (engine === null) throw new Error(`--builder ${wanted}: it is not installed`);
+  if (engine === 'docker' && spawnSync(engine, ['buildx', 'version']).status !== 0)
+    throw new Error('--builder docker needs the plugin buildx (Debian: apt-get install docker-buildx)');
+  // The Dockerfile may be generated, and its rules exclude more than the project's.
+  const scratch = mkdtempSync(join(tmpdir(), 'stellwerk-build-'));
+  const [dockerfile, idFile] = [join(scratch, 'Dockerfile'), join(scratch, 'id')];
+  try {
+    writeFileSync(dockerfile, text);
+    writeFileSync(`${dockerfile}.dockerignore`, ignore);
+    const files = [...secrets].map(([id, value], index) => {
+      writeFileSync(join(scratch, `secret-${index}`), value, { mode: 0o600 });
+      return `--secret=id=${id},src=${join(scratch, `secret-${index}`)}`;
+    });
+    const words = [
+      // Podman's own format drops HEALTHCHECK and SHELL.
+      ...(engine === 'docker'
+        ? ['buildx', 'build', '--load', '--progress=plain', '--provenance=false']
+        : ['build', '--format=docker', `--ignorefile=${dockerfile}.dockerignore`]),
+      ...[`--file=${dockerfile}`, `--iidfile=${idFile}`, ...files],
+      ...[...args].map(([name, value]) => `--build-arg=${name}=${value}`),
+      ...(target === null ? [] : [`--target=${target}`]),
+      ...(platform === null ? [] : [`--platform=${platform}`]),
+      ...(force ? ['--no-cache'] : []),
+      folder,
+    ];
+    await runEngine(context, engine, words, `${file}: ${engine} build`, masker([...secrets.values()]));
+    const id = readFileSync(idFile, 'utf8').trim();
+    return { id, ...(await savedImage(context, engine, id, platform)) };
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+export interface LocalImage {
+  readonly engine: Engine;
+  readonly id: string;
+  readonly platform: string;
+  /** It was built or tagged here. An image that was only pulled may be older than that of its registry. */
+  readonly isOwn: boolean;
+}
+
+/** Null: no engine answers, or it has no such image. */
+export function localImage(name: string): LocalImage | null {
+  for (const engine of ['docker', 'podman'] as const) {
+    const { stdout, status } = spawnSync(engine, ['image', 'inspect', '--', name], {
+      encoding: 'utf8',
+      timeout: inspectMs,
+    });
+    const all = status === 0 ? parseJson(stdout) : null;
+    const found = Array.isArray(all) ? all[0] : null;
+    if (!isObject(found) || typeof found.Id !== 'string') continue;
+    const digests = Array.isArray(found.RepoDigests) ? found.RepoDigests : [];
+    const tagged = isObject(found.Metadata) ? Date.parse(String(found.Metadata.LastTagTime)) : 0;
+    const isOwn = tagged > 0 || digests.every((each) => String(each).startsWith('localhost/'));
+    return { engine, id: found.Id, platform: `linux/${found.Architecture}`, isOwn };
+  }
+  return null;
+}
+
+export function savedImage(
+  context: BuildContext,
+  engine: Engine,
+  id: string,
+  platform: string | null,
+): Promise<Unpacked> {
+  const { cache, tell } = context;
+  return cache.once(`saved ${unpackedFormat} ${id}`, tell, async (root) => {
+    const archive = `${root}.tar`;
+    try {
+      tell(`${engine} save`);
+      await runEngine(context, engine, ['save', `--output=${archive}`, id], `${engine} save`);
+      const { withImage } = await import('../../../vagga/build/oci/unpack-image.ts');
+      const places = {
+        project: dirname(archive),
+        externalVolumes: new Map(),
+        environment: new Map(),
+        cache: cache.downloads(),
+      };
+      return await withImage(places, `./${basename(archive)}`, platform, tell, (opened, found) =>
+        unpack(opened, found, root, tell),
+      );
+    } finally {
+      rmSync(archive, { force: true });
+    }
+  });
+}
+
+async function runEngine(
+  { tell, output }: BuildContext,
+  engine: Engine,
+  words: readonly string[],
+  title: string,
+  mask = (line: string): string => line,
+): Promise<void> {
+  const child = spawn(engine, words, { stdio: ['ignore', 'pipe', 'pipe'] });
+  const last: string[] = [];
+  for (const input of [child.stdout, child.stderr]) {
+    createInterface({ input }).on('line', (text) => {
+      const line = mask(text);
+      output?.(line);
+      if (last.push(line) > lastLines) last.shift();
+      if (line.trim() !== '') tell(line.trim());
+    });
+  }
+  const [code] = await once(child, 'close');
+  if (code !== 0) throw new Error(`${title} has failed:${last.map((line) => `\n    ${line}`).join('')}`);
+}

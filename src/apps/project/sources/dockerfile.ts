@@ -1,0 +1,90 @@
+// Builds the Dockerfile of a program.
+import { relative } from 'node:path';
+import { errorText } from '../../../base/error-text.ts';
+import { machinePlatform } from '../../../oci/platform.ts';
+import { type DockerfileInput, readDockerfile } from '../../../vagga/dockerfile/read.ts';
+import type { BuildRequest, ImageEntry } from '../../../vagga/dockerfile/request.ts';
+import { buildSecrets, secretFile } from '../../../vagga/dockerfile/secrets.ts';
+import type { Item } from '../image/tree.ts';
+import { type Build, usualBuild } from '../manifest/build.ts';
+import type { Declared } from '../manifest/manifest.ts';
+import { buildProgress } from './dockerfile-progress.ts';
+import type { Unpacked } from './oci-unpack.ts';
+import { architecturesToTry } from './platform.ts';
+import type { BuildContext } from './source.ts';
+
+export interface BuiltDockerfile extends Unpacked {
+  readonly id: string;
+  readonly title: string;
+}
+
+type DockerfileRequest = Omit<BuildRequest, 'onEvent'>;
+
+export async function builtDockerfile(context: BuildContext, program: Declared): Promise<BuiltDockerfile> {
+  const build = program.keys.build ?? usualBuild;
+  const request = requestOf(context, program, build);
+  const title = `${request.file}${build.target === null ? '' : `, stage ${build.target}`}`;
+  if (context.builder === undefined) return { title, ...(await byVagga(context, request)) };
+  const { byDocker } = await import('./docker.ts');
+  return { title, ...(await byDocker(context, context.builder, request)) };
+}
+
+function requestOf(
+  { project, hostArchitectures, force = false }: BuildContext,
+  program: Declared,
+  build: Build,
+): DockerfileRequest {
+  const { folder, manifest, starter } = project;
+  const [architecture] = architecturesToTry(hostArchitectures, machinePlatform().architecture);
+  try {
+    const input: DockerfileInput =
+      starter === undefined || program.keys.build
+        ? readDockerfile(folder, build.file, build.context)
+        : {
+            context: folder,
+            file: `generated Dockerfile for ${starter.title}`,
+            text: starter.dockerfile,
+            ignore: starter.ignore,
+          };
+    // COPY . would otherwise put the file of a secret into the image.
+    const secretFiles = [...build.secrets.values()].flatMap(({ file }) =>
+      file === null ? [] : relative(input.context, secretFile(folder, file)).replace(/[*?[\\]/g, '\\$&'),
+    );
+    return {
+      ...input,
+      ignore: [input.ignore, '.vagga', ...secretFiles.filter((each) => !each.startsWith('../'))].join('\n'),
+      ...{ target: build.target, args: build.args, secrets: buildSecrets(folder, build.secrets, process.env) },
+      ...{ platform: architecture === undefined ? null : `linux/${architecture}`, force, env: process.env },
+    };
+  } catch (error) {
+    throw manifest.errorAt(program.pathOf('build'), errorText(error));
+  }
+}
+
+async function byVagga(context: BuildContext, request: DockerfileRequest): Promise<Omit<BuiltDockerfile, 'title'>> {
+  const [{ buildDockerfile }, { listImage }, { userPolicy }] = await Promise.all([
+    import('../../../vagga/dockerfile/build/build.ts'),
+    import('../../../vagga/dockerfile/build/list-image.ts'),
+    import('../../../vagga/dockerfile/build/policy.ts'),
+  ]);
+  const progress = buildProgress(context);
+  try {
+    const built = await buildDockerfile(
+      { ...request, onEvent: progress.onEvent },
+      userPolicy(context.project.folder, request.env),
+    );
+    return { id: built.id, config: built.config, root: listImage(built).map((entry) => [entry.path, itemOf(entry)]) };
+  } finally {
+    progress.end();
+  }
+}
+
+function itemOf(entry: ImageEntry): Item {
+  const { uid, gid, mode, mtime } = entry;
+  const attributes = { uid, gid, mode, mtime };
+  if (entry.kind === 'folder') return { kind: 'folder', attributes };
+  if (entry.kind === 'link') return { kind: 'link', target: entry.target, attributes };
+  const { size, digests, content, inode } = entry;
+  const file = { kind: 'file', isExecutable: (mode & 0o111) !== 0, mtime, size, digests, content } as const;
+  return { ...file, attributes: inode === undefined ? attributes : { ...attributes, inode } };
+}

@@ -1,0 +1,28 @@
+// The option --image of `stellwerk deploy`.
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { Project } from '../../../apps/project/locate.ts';
+import { localImagePrefix } from '../../../apps/project/manifest/values.ts';
+import { UsageError } from '../../../client/exits.ts';
+import { parseReference } from '../../../oci/reference.ts';
+
+export async function withImage(project: Project, given: string): Promise<Project> {
+  const image = await imageOf(given);
+  const { manifest } = project;
+  const [first, ...others] = manifest.processes;
+  if (first === undefined || (first.name !== 'web' && others.length > 0))
+    throw new UsageError('--image needs a process web, or a single process; set image in stellwerk.yaml instead');
+  const processes = [{ ...first, keys: { ...first.keys, image, command: null, build: null } }, ...others];
+  const originOf = (path: string): string => (path === first.pathOf('image') ? '--image' : manifest.originOf(path));
+  return { ...project, manifest: { ...manifest, processes, originOf } };
+}
+
+async function imageOf(given: string): Promise<string> {
+  if (given.startsWith(localImagePrefix)) return given;
+  const image = existsSync(given) || /^\.|\.t(?:ar|gz)(?:\.\w+)?$/.test(given) ? resolve(given) : given;
+  const reference = parseReference(image);
+  if ('problem' in reference) throw new UsageError(`--image: ${reference.problem}`);
+  if (reference.kind !== 'registry' || image.includes('://')) return image;
+  const { localImage } = await import('../../../apps/project/sources/docker.ts');
+  return localImage(image)?.isOwn ? localImagePrefix + image : image;
+}
